@@ -21,6 +21,7 @@ export interface MemberState {
   corrupt: boolean;
   /** Where clients dial each member, as far as is known. */
   client_urls: ReadonlyMap<MemberId, readonly string[]>;
+  peer_urls: ReadonlyMap<MemberId, readonly string[]>;
   /** The learners' progress, as the leader last reported it. */
   catch_up: ReadonlyMap<MemberId, CatchUp>;
 }
@@ -36,6 +37,7 @@ export const initialState = (): MemberState => ({
   leaderless_ticks: 0,
   corrupt: false,
   client_urls: new Map(),
+  peer_urls: new Map(),
   catch_up: new Map(),
 });
 

@@ -62,7 +62,9 @@ export type RequestsMessage =
   /** An update of the member state from another actor. */
   | {
       readonly type: 'noted';
-      readonly facts: Partial<Pick<MemberState, 'catch_up' | 'client_urls' | 'corrupt' | 'leaderless_ticks'>>;
+      readonly facts: Partial<
+        Pick<MemberState, 'catch_up' | 'client_urls' | 'corrupt' | 'leaderless_ticks' | 'peer_urls'>
+      >;
     }
   /** A read or a compaction failed through a fault of the node, which ends the node. */
   | { readonly type: 'failed'; readonly error: unknown }

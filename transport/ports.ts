@@ -55,6 +55,8 @@ export interface ClientAddresses {
   readonly urls: readonly string[];
   /** The newest format of log entries that it knows. Earlier versions neither report it nor pass it on. */
   readonly format?: number;
+  /** Its --initial-advertise-peer-urls. The first configuration has no place for them. */
+  readonly peer_urls?: readonly string[];
 }
 
 export interface PeerHandlers {

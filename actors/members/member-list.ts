@@ -8,6 +8,7 @@ type Listed = ResultBody<'cluster.list'>['members'][number];
 
 interface Gossip {
   readonly client_urls: ReadonlyMap<MemberId, readonly string[]>;
+  readonly peer_urls: ReadonlyMap<MemberId, readonly string[]>;
   readonly catch_up: ReadonlyMap<MemberId, CatchUp>;
 }
 
@@ -19,7 +20,7 @@ export const listMembers = (cluster_name: string, configuration: Configuration, 
       id: member.id,
       // As in etcd, an unstarted member has no name, and is listed as the kind of member it was added as.
       name: member.unstarted ? '' : member.name,
-      peer_urls: peerUrlsOf(cluster_name, member),
+      peer_urls: peerUrlsOf(cluster_name, member, gossip.peer_urls),
       client_urls: gossip.client_urls.get(member.id) ?? [],
       is_learner: member.unstarted ? !member.auto_promote : isCatchingUp,
       state,

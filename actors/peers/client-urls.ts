@@ -1,4 +1,4 @@
-/** Gossips the members' client URLs and log formats: each member sends its own and all that it has received. */
+/** Gossips the members' URLs and log formats: each member sends its own and all that it has received. */
 import { limits } from '../../machines/common/limits.js';
 import type { Configuration, MemberId } from '../../machines/common/raft-types.js';
 import type { ClientAddresses, Self } from '../../transport/ports.js';
@@ -15,7 +15,7 @@ export interface ClientUrls {
 
 export interface ClientUrlsInput {
   readonly ports: Pick<NodePorts, 'peers' | 'clock'>;
-  readonly settings: Pick<NodeSettings, 'client_urls'>;
+  readonly settings: Pick<NodeSettings, 'client_urls' | 'peer_urls'>;
   readonly self: Pick<Self, 'member' | 'epoch'>;
   readonly configuration: Configuration;
   /** Called at once, and again on every change. */
@@ -48,7 +48,13 @@ export function gossipClientUrls({ ports, settings, self, changed, ...input }: C
     return epoch === known.epoch && known.format === undefined && format !== undefined;
   };
 
-  byMember.set(own, { member: own, epoch: self.epoch, urls: settings.client_urls, format: ENTRY_FORMAT });
+  byMember.set(own, {
+    member: own,
+    epoch: self.epoch,
+    urls: settings.client_urls,
+    format: ENTRY_FORMAT,
+    ...(settings.peer_urls.length > 0 && { peer_urls: settings.peer_urls }),
+  });
   publish();
   return {
     receive: (from, known) => {
@@ -72,6 +78,9 @@ export function gossipClientUrls({ ports, settings, self, changed, ...input }: C
     },
   };
 }
+
+export const advertisedPeerUrls = (reports: readonly ClientAddresses[]): ReadonlyMap<MemberId, readonly string[]> =>
+  new Map(reports.flatMap(({ member, peer_urls }) => (peer_urls === undefined ? [] : [[member, peer_urls]])));
 
 const idsOf = ({ voters, learners }: Configuration): ReadonlySet<MemberId> =>
   new Set([...voters, ...learners].map(({ id }) => id));

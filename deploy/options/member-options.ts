@@ -27,7 +27,7 @@ export const memberOptions = {
     preset: 'new',
   },
   'initial-advertise-peer-urls': {
-    help: 'peer URLs that this node was announced with by `member add`; nothing listens there',
+    help: 'peer URLs that this node is listed with, or was announced with by `member add`; nothing listens there',
     kind: listOf(peerUrl, limits.client_urls_max),
   },
 } satisfies Options;

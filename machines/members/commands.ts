@@ -42,7 +42,7 @@ function planPromote(view: View, member: Member): Plan {
 
 /** The URLs that `owner` is listed with are always valid for it. */
 function checkUrls(view: View, urls: readonly string[], owner?: Member): Plan | null {
-  const own = owner === undefined ? [] : peerUrlsOf(view.cluster_name, owner);
+  const own = owner === undefined ? [] : peerUrlsOf(view.cluster_name, owner, view.advertised);
   const added = urls.filter((url) => !own.includes(url));
   if (holdersOf(view, added).length > 0) return refuse('PeerURLExist');
   const isValid = urls.length > 0 && urls.length <= limits.client_urls_max && added.every(isPeerUrl);
@@ -87,12 +87,13 @@ function planReplace(view: View, member: Member, id: MemberId): Plan {
     const other = hex16(successor.id);
     return refuseWith(`${other} is already replacing ${member.name}: to start over, remove ${other} first`);
   }
+  const peer_urls = member.peer_urls ?? view.advertised?.get(member.id);
   return addLearner(view, {
     id,
     name: member.name,
     unstarted: true,
     replaces: member.id,
-    ...(member.peer_urls !== undefined && { peer_urls: member.peer_urls }),
+    ...(peer_urls !== undefined && { peer_urls }),
     ...((member.auto_promote ?? hasVoter(configuration, member.id)) && { auto_promote: true }),
   });
 }

@@ -17,8 +17,16 @@ export function hostLabel(url: string): string | undefined {
 }
 
 /** A member that was given no URLs is listed with its NATS subject. */
-export const peerUrlsOf = (cluster_name: string, { id, peer_urls }: Member): readonly string[] =>
-  peer_urls ?? [`nats:_quorate.${cluster_name}.peer.${hex16(id)}`];
+export const peerUrlsOf = (
+  cluster_name: string,
+  { id, peer_urls }: Member,
+  advertised: View['advertised'],
+): readonly string[] => peer_urls ?? advertised?.get(id) ?? [`nats:_quorate.${cluster_name}.peer.${hex16(id)}`];
 
-export const holdersOf = ({ cluster_name, configuration }: View, urls: readonly string[]): readonly Member[] =>
-  membersOf(configuration).filter((member) => peerUrlsOf(cluster_name, member).some((url) => urls.includes(url)));
+export const holdersOf = (
+  { cluster_name, configuration, advertised }: View,
+  urls: readonly string[],
+): readonly Member[] =>
+  membersOf(configuration).filter((member) =>
+    peerUrlsOf(cluster_name, member, advertised).some((url) => urls.includes(url)),
+  );

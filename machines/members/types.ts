@@ -35,6 +35,8 @@ export interface View {
   readonly caughtUp: ReadonlySet<MemberId>;
   /** The members that have reported, since their last known start, that they know this build's entry format. */
   readonly capable: ReadonlySet<MemberId>;
+  /** The peer URLs that running members were started with. They count where the configuration has none. */
+  readonly advertised?: ReadonlyMap<MemberId, readonly string[]>;
 }
 
 export type Plan =

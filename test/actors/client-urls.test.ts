@@ -26,7 +26,7 @@ function begin() {
   };
   const addresses = gossipClientUrls({
     ports: { peers: peers as PeerTransport, clock: { now_ms: () => 0 } as never },
-    settings: { client_urls: ['http://one'] },
+    settings: { client_urls: ['http://one'], peer_urls: [] },
     self: { member: { id: one, name: 'n1' }, epoch: 2 as Epoch },
     configuration: all,
     changed: (urls) => (shown = urls),

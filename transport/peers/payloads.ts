@@ -152,7 +152,11 @@ function readCatchUp(value: Value | undefined): CatchUp {
 
 /** A map, so that a later version can add fields. */
 export const addressesBody = (known: readonly ClientAddresses[]): Value => ({
-  known: known.map((entry) => ({ ...entry, urls: [...entry.urls] })),
+  known: known.map(({ urls, peer_urls, ...entry }) => ({
+    ...entry,
+    urls: [...urls],
+    ...(peer_urls && { peer_urls: [...peer_urls] }),
+  })),
 });
 
 export const readAddresses = (value: Value): readonly ClientAddresses[] =>
@@ -163,6 +167,7 @@ export const readAddresses = (value: Value): readonly ClientAddresses[] =>
       epoch: countOf(entry['epoch']) as Epoch,
       urls: listOf(entry['urls'], urlOf, limits.client_urls_max),
       ...(entry['format'] !== undefined && { format: countOf(entry['format']) }),
+      ...(entry['peer_urls'] !== undefined && { peer_urls: listOf(entry['peer_urls'], urlOf, limits.client_urls_max) }),
     };
   });
 

@@ -51,7 +51,10 @@ async function etcdSide(t: TestContext): Promise<Side> {
 async function quorateSide(t: TestContext): Promise<Side> {
   const endpoints = await addresses(3);
   const flags = new Map<string, Record<string, string>>(
-    endpoints.map((each, index) => [`n${index + 1}`, { 'listen-client-urls': `http://${each}` }]),
+    endpoints.map((each, index) => [
+      `n${index + 1}`,
+      { 'listen-client-urls': `http://${each}`, 'initial-advertise-peer-urls': `http://n${index + 1}:2380` },
+    ]),
   );
   const cluster = await withCluster({ flags: (name) => flags.get(name) ?? {} }, t);
   const start: Side['start'] = (url, { ETCD_INITIAL_ADVERTISE_PEER_URLS: peerUrl = '' }) => {
@@ -95,15 +98,7 @@ test("the Cluster service answers as etcd's does", { skip }, async (t) => {
     assert.doesNotMatch(theirs, /FAILED/);
     assert.equal(ours, expected(theirs));
   };
-  await compare(
-    ({ endpoints }) => output(program, 'cluster-refusals', endpoints.join()),
-    // A first member is listed with its NATS subject, which clientv3 refuses to send.
-    (theirs) =>
-      theirs.replace(
-        /(?<=first member's URLs: ).*/,
-        'URL scheme must be http, https, unix, or unixs: nats:_quorate.test.peer. ID',
-      ),
-  );
+  await compare(({ endpoints }) => output(program, 'cluster-refusals', endpoints.join()));
   await compare(({ endpoints }) => output(program, 'cluster-changes', endpoints[0] ?? ''));
   await compare(
     (side) => fourthMember(side, program),
