@@ -8,6 +8,7 @@ import { type Clock, CLOCK } from '../machines/common/clock.js';
 import type { ClusterId, Entry, Index, Revision } from '../machines/common/raft-types.js';
 import { emptyPending, encodeBatch, makeVisible, nothingNew, type Pending } from './state/write-batch.js';
 import { applyBatch, type Fetched, locationName } from './apply/apply-batch.js';
+import { exportState } from './etcd-file/export.js';
 import { hashKv, hashState } from './read/hash.js';
 import { readHistory, readPage, readPrevious } from './read/history.js';
 import { viewOf } from './state/lease-table.js';
@@ -201,6 +202,8 @@ export class MvccStore implements KvStore {
   async snapshot(cluster: ClusterId, cluster_name: string): Promise<SnapshotSource> {
     return streamOf(this.#open(), cluster, cluster_name, this.status.db_size);
   }
+
+  readonly exportEtcdFile: KvStore['exportEtcdFile'] = async (target) => exportState(this.#open(), this.clock, target);
 
   async close(): Promise<void> {
     const state = this.#state;

@@ -345,10 +345,47 @@ export interface KvStore {
   verify(): Promise<void>;
   /** A consistent stream of the state as written. */
   snapshot(cluster: ClusterId, cluster_name: string): Promise<SnapshotSource>;
+  /**
+   * Writes the state as flushed at the call as an etcd snapshot, hash included. Throws DamagedStateError for bad or
+   * missing rows, the target's own errors, and an Error if the state is closed or replaced. None of them stops the
+   * store.
+   */
+  exportEtcdFile(target: ExportTarget): Promise<ExportResult>;
   /** Waits for the write in flight, drops unflushed changes, and closes; open() may follow. */
   close(): Promise<void>;
 }
 export const KV_STORE = Symbol('KvStore');
+
+/** The empty file that an export fills, one call at a time. The caller syncs it, and removes it after a failure. */
+export interface ExportTarget {
+  /** `bytes` is reused afterwards. Positions ascend, except that the first 8 KiB are written just before the hash. */
+  write(bytes: Uint8Array, at: number): Promise<void>;
+  /** Fills `into` with what was written at `at`. */
+  read(into: Uint8Array, at: number): Promise<void>;
+  /** Called after each slice of a few milliseconds. Waiting here paces the export, and throwing cancels it. */
+  step(progress: ExportProgress): Promise<void>;
+}
+
+export interface ExportProgress {
+  readonly phase: 'counting' | 'writing' | 'hashing';
+  /** Within the phase. */
+  readonly done_bytes: number;
+  /** An estimate before `hashing`. */
+  readonly total_bytes: number;
+}
+
+export interface ExportResult {
+  readonly applied: Index;
+  readonly revision: Revision;
+  /** -1 before any compaction. */
+  readonly compact_revision: number;
+  readonly keys: number;
+  readonly leases: number;
+  /** Of the whole file. */
+  readonly size_bytes: number;
+  /** The file's last 32 bytes, in hex. */
+  readonly sha256: string;
+}
 
 /* ---- snapshots --------------------------------------------------------------------------------------------------- */
 

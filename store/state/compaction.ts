@@ -14,6 +14,10 @@ import { compactionKey, encodeJson, type StoreState } from './store-state.js';
 export async function sweep(state: StoreState, clock: Clock, finished: (revision: number) => void): Promise<void> {
   while (!state.closed && state.finished_compaction < state.written.compact_revision) {
     const revision = state.written.compact_revision;
+    if ([...state.sweepHolds].some((hold) => hold.revision < revision)) {
+      await pause(clock, limits.compaction_pause_ms);
+      continue;
+    }
     let next: string | undefined = FIRST_KEY;
     while (next !== undefined && !state.closed) {
       next = await sweepSome(state, revision, next);
@@ -26,6 +30,13 @@ export async function sweep(state: StoreState, clock: Clock, finished: (revision
     state.finished_compaction = revision;
     finished(revision);
   }
+}
+
+/** Until the returned function is called, the key index loses nothing that the present compaction keeps. */
+export function holdLaterSweeps(state: StoreState): () => void {
+  const hold = { revision: state.written.compact_revision };
+  state.sweepHolds.add(hold);
+  return () => void state.sweepHolds.delete(hold);
 }
 
 /** One batch of keys. Returns where to go on. */

@@ -68,6 +68,8 @@ export async function recoverState(
     journal_bytes,
     request_rows,
     keys: countLiving(index),
+    flushed_leases: leases.size,
+    sweepHolds: new Set(),
     finished_compaction:
       compactionRow === undefined ? -1 : (decodeJson(compactionRow) as { revision: number }).revision,
     inTurn: makeTurns(),

@@ -2,7 +2,7 @@
  * One change of one key as it stands in the engine (B-02, B-04): its key is (main, sub), its value the key-value
  * record, or a tombstone with the key alone.
  *
- *     kind:1 | key length:4 | [create:8 | version:8 | lease:8 | value]… | key
+ *     kind:1 | key length:4 | [create:8 | version:8 | lease:8] | key | [value]
  */
 import type { DeleteCause, KeyValue, StoreEvent } from '../../machines/common/commands.js';
 import { EMPTY } from '../../machines/common/bytes.js';
@@ -18,6 +18,18 @@ const causes = new Map(Object.entries(TOMBSTONES).map(([cause, kind]) => [kind, 
 const UINT32 = 2 ** 32;
 const TOMBSTONE_HEAD = 5;
 const PUT_HEAD = TOMBSTONE_HEAD + 24;
+
+/** For code that converts records without decoding them. */
+export const recordLayout = {
+  put: PUT,
+  last_kind: PUT + causes.size,
+  key_length_at: 1,
+  create_at: 5,
+  version_at: 13,
+  lease_at: 21,
+  tombstone_head: TOMBSTONE_HEAD,
+  put_head: PUT_HEAD,
+} as const;
 
 /** A change of a key: what the key index remembers of it, and the record that watchers and readers see. */
 export interface Change {

@@ -51,6 +51,10 @@ export interface StoreState {
   request_rows: number[];
   /** Keys that are alive. */
   keys: number;
+  /** Leases in the engine. */
+  flushed_leases: number;
+  /** While one is here, no sweep begins for a compaction after its revision. */
+  readonly sweepHolds: Set<{ readonly revision: number }>;
   /** The compaction whose physical work is done. */
   finished_compaction: number;
   /** Serializes engine writes, and any work that needs the engine and memory to agree. */

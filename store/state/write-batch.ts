@@ -81,6 +81,7 @@ export function makeVisible(state: StoreState, pending: Pending, mark: Mark, jou
     state.index.add(change, create_revision, version);
     if (!change.tombstone) state.cache.set(change.key, change.kv);
   }
+  for (const { before, after } of pending.leases) state.flushed_leases += Number(!before) - Number(!after);
   state.overlay.settle(pending.changes);
   state.written = mark;
   if (pending.configuration !== null) state.configuration = pending.configuration;

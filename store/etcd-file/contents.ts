@@ -1,0 +1,73 @@
+/** What an etcd database holds: its history, leases, marks and users. */
+import type { Lease } from '../../machines/common/leases.js';
+import { limits } from '../../machines/common/limits.js';
+import type { Refuse } from '../bolt/format.js';
+import type { BoltReader } from '../bolt/reader.js';
+import { HistoryCursor } from './history-cursor.js';
+import { compactionMarks, isRevisionKey, leaseTags, readNumber } from './layout.js';
+import { FieldReader } from './protobuf.js';
+
+/** The methods read the file, and throw BadFileError where it is damaged. */
+export interface EtcdContents {
+  /** The revision at which an etcd would start on it. */
+  readonly revision: number;
+  /** -1 before any compaction. One that was cut short counts as done, but `history` still has what it left. */
+  readonly compact_revision: number;
+  /** The last entry of etcd's Raft log that is applied, and its term; 0 where the file has none. */
+  readonly consistent_index: number;
+  readonly term: number;
+  /** Empty before etcd 3.6, and in Quorate's files. */
+  readonly storage_version: string;
+  readonly auth_enabled: boolean;
+  users(): string[];
+  leases(): Iterable<Lease>;
+  history(): HistoryCursor;
+  readonly database: BoltReader;
+  readonly refuse: Refuse;
+}
+
+export function contentsOf(database: BoltReader, refuse: Refuse): EtcdContents {
+  if (database.bucket('key') === undefined) refuse('is a bbolt database, but not one of etcd: it has no bucket "key"');
+  const metaNumber = (name: string, isValid: (value: Buffer) => boolean): number | undefined => {
+    const value = database.get('meta', name);
+    if (value === undefined) return undefined;
+    if (!isValid(value)) refuse(`is damaged: its ${name} cannot be 0x${value.toString('hex', 0, 32)}`);
+    return readNumber(value, 0);
+  };
+  const counter = (name: string): number => metaNumber(name, (value) => value.length === 8) ?? 0;
+  const mark = (name: string): number => metaNumber(name, (value) => isRevisionKey(value, 0, value.length)) ?? -1;
+  const compact_revision = Math.max(...compactionMarks.map(mark));
+  const last = new HistoryCursor(database.bucket('key')?.lastLeaf ?? [], refuse);
+  while (last.next());
+  return {
+    revision: Math.max(1, last.main, compact_revision),
+    compact_revision,
+    consistent_index: counter('consistent_index'),
+    term: counter('term'),
+    storage_version: database.get('meta', 'storageVersion')?.toString() ?? '',
+    auth_enabled: database.get('auth', 'authEnabled')?.[0] === 1,
+    users: () => Array.from(database.entries('authUsers'), ([name]) => name.toString()),
+    leases: () => leasesOf(database, refuse),
+    history: () => new HistoryCursor(database.bucket('key')?.leaves ?? [], refuse),
+    database,
+    refuse,
+  };
+}
+
+function* leasesOf(database: BoltReader, refuse: Refuse): Generator<Lease, void> {
+  const fields = new FieldReader();
+  for (const [key, value] of database.entries('lease')) {
+    const refuseLease: Refuse = (reason) => refuse(`is damaged: lease ${key.toString('hex', 0, 16)} ${reason}`);
+    fields.begin(value, 0, value.length);
+    const id = fields.int64(leaseTags.id);
+    const ttl_ms = fields.number(leaseTags.ttl) * 1000;
+    const remaining_ms = fields.number(leaseTags.remaining) * 1000;
+    if (!fields.isWhole) refuseLease('is not a Lease message');
+    if (id === 0n || key.length !== 8 || key.readBigInt64BE() !== id) refuseLease(`has the id ${id.toString(16)}`);
+    if (ttl_ms === 0 || ttl_ms > limits.lease_ttl_ms_max) {
+      refuseLease(`has a TTL of ${ttl_ms / 1000} s, not 1 to ${limits.lease_ttl_ms_max / 1000}`);
+    }
+    // A new etcd leader extends leases by an election timeout, so a checkpoint may exceed the TTL.
+    yield { id, ttl_ms, remaining_ms: Math.min(remaining_ms, ttl_ms) };
+  }
+}

@@ -1,0 +1,158 @@
+/**
+ * Writes the flushed state as an etcd snapshot, in slices, while the store keeps working. The file depends only on the
+ * replicated state: it has what a finished compaction keeps, however far this member's sweep has got.
+ */
+import type { Clock } from '../../machines/common/clock.js';
+import { limits } from '../../machines/common/limits.js';
+import type { Index, Revision } from '../../machines/common/raft-types.js';
+import { DamagedStateError, type EnginePair, type ExportResult, type ExportTarget } from '../ports.js';
+import { holdLaterSweeps } from '../state/compaction.js';
+import type { Mark } from '../state/index-journal.js';
+import { countFrom, isAliveAt, isNewestAt } from '../state/key-history.js';
+import { FIRST_KEY, PAST_LAST_KEY } from '../state/key-index.js';
+import { asBuffer, leasePrefix, prefixRange, revisionPrefix } from '../state/keys.js';
+import { keyOfRecord } from '../state/revision-record.js';
+import type { StoreState } from '../state/store-state.js';
+import { ExportFile } from './export-file.js';
+import { checkChange, putChange, putLease } from './export-rows.js';
+import { compactionMarks, encodeRevisionKey, readNumber } from './layout.js';
+
+/** The rows of one slice. */
+const SLICE_BYTES = 256 * 1024;
+/** About how much larger a record is in the file than in the engine. */
+const GROWTH_BYTES = 32;
+
+type Rows = AsyncIterator<readonly EnginePair[], unknown>;
+
+/** The state at one instant. */
+interface View {
+  readonly state: StoreState;
+  readonly mark: Mark;
+  readonly keys: number;
+  readonly leases: number;
+  /** Whether the rows are free of what the compaction removes. */
+  readonly isSwept: boolean;
+  readonly changeRows: Rows;
+  readonly leaseRows: Rows;
+  /** Until this is called, the key index has all that the view's compaction keeps. */
+  readonly releaseIndex: () => void;
+}
+
+export async function exportState(state: StoreState, clock: Clock, target: ExportTarget): Promise<ExportResult> {
+  // [safety] Serialized with writes, so that keys, leases and marks describe the same state.
+  const view = await state.inTurn(async () => takeView(state));
+  const { mark, keys, leases } = view;
+  const { revision, compact_revision } = mark;
+  const file = new ExportFile(target, mark.record_bytes + (mark.records + leases) * GROWTH_BYTES);
+  try {
+    const changes = await countChanges(view, clock, file);
+    checkCount('records', await copyChanges(view, file), changes);
+    checkCount('leases', await copyLeases(view, file), leases);
+  } finally {
+    view.releaseIndex();
+    // An engine that was closed has ended them already.
+    await Promise.allSettled([view.changeRows, view.leaseRows].map(async (rows) => rows.return?.()));
+  }
+  // [safety] Without the marks, etcd answers reads of compacted revisions, and forgets a jump of the revision.
+  for (const name of compact_revision < 0 ? [] : compactionMarks) {
+    file.database.bucket('meta').put(Buffer.from(name), encodeRevisionKey(compact_revision));
+  }
+  const written = await file.finish();
+  return { applied: mark.index as Index, revision: revision as Revision, compact_revision, keys, leases, ...written };
+}
+
+function takeView(state: StoreState): View {
+  checkOpen(state);
+  const { engine, written } = state;
+  return {
+    state,
+    mark: written,
+    keys: state.keys,
+    leases: state.flushed_leases,
+    isSwept: state.finished_compaction >= written.compact_revision,
+    changeRows: engine.iterate(...prefixRange(revisionPrefix), SLICE_BYTES)[Symbol.asyncIterator](),
+    leaseRows: engine.iterate(...prefixRange(leasePrefix), SLICE_BYTES)[Symbol.asyncIterator](),
+    releaseIndex: holdLaterSweeps(state),
+  };
+}
+
+function checkOpen(state: StoreState): void {
+  if (state.closed) throw new Error("the member's state was closed or replaced during the snapshot: try again");
+}
+
+/** [safety] Checksums do not show a missing row, and an iterator may skip a damaged block silently. */
+function checkCount(rows: string, found: number, expected: number): void {
+  if (found !== expected) throw new DamagedStateError(`store: it holds ${found} ${rows}, and should hold ${expected}`);
+}
+
+/** Null after the last slice. */
+async function nextSlice(state: StoreState, rows: Rows): Promise<readonly EnginePair[] | null> {
+  checkOpen(state);
+  // Closing may end the rows early, which is not damage.
+  const slice = await rows.next().finally(() => checkOpen(state));
+  return slice.done === true ? null : slice.value;
+}
+
+/** How many changes the file must have, according to the key index. */
+async function countChanges({ state, mark }: View, clock: Clock, file: ExportFile): Promise<number> {
+  const { revision, compact_revision } = mark;
+  let changes = 0;
+  for (let next: string | undefined = FIRST_KEY; next !== undefined;) {
+    next = state.index.visit(next, PAST_LAST_KEY, limits.keys_per_turn_max, (_key, history) => {
+      const later = countFrom(history, compact_revision + 1);
+      changes += later - countFrom(history, revision + 1);
+      if (isAliveAt(history, compact_revision) || countFrom(history, compact_revision) > later) changes++;
+    });
+    await file.step('counting');
+    if (next !== undefined) await new Promise<void>((resolve) => clock.soon(resolve));
+  }
+  return changes;
+}
+
+async function copyChanges(view: View, file: ExportFile): Promise<number> {
+  const { state, mark } = view;
+  const tree = file.database.bucket('key');
+  const unswept_to = view.isSwept ? -1 : mark.compact_revision;
+  let copied = 0;
+  let main = 0;
+  const copy = (pair: EnginePair): void => {
+    const row = asBuffer(pair[0]);
+    const record = asBuffer(pair[1]);
+    checkChange(row, record);
+    main = readNumber(row, 1);
+    if (main <= unswept_to && !isKept(view, main, row.readUInt32BE(9), record)) return;
+    putChange(tree, row, record);
+    copied++;
+  };
+  for (;;) {
+    if (main > unswept_to) view.releaseIndex();
+    const slice = await nextSlice(state, view.changeRows);
+    if (slice === null) break;
+    slice.forEach(copy);
+    await file.step('writing');
+  }
+  view.releaseIndex();
+  // A state restored from a file that ends with an empty entry has a revision that only such an entry can carry.
+  const carried = Math.max(1, main, mark.compact_revision);
+  if (mark.revision > carried) tree.put(encodeRevisionKey(mark.revision), Buffer.alloc(0));
+  return copied;
+}
+
+/** A compaction keeps each key's newest change, unless that is a deletion before the compaction's revision (B-24). */
+function isKept({ state, mark }: View, main: number, sub: number, record: Buffer): boolean {
+  const { key, tombstone } = keyOfRecord(record);
+  if (tombstone && main < mark.compact_revision) return false;
+  const history = state.index.get(key);
+  return history !== undefined && isNewestAt(history, mark.compact_revision, main, sub);
+}
+
+async function copyLeases({ state, leaseRows }: View, file: ExportFile): Promise<number> {
+  const tree = file.database.bucket('lease');
+  for (let copied = 0; ;) {
+    const slice = await nextSlice(state, leaseRows);
+    if (slice === null) return copied;
+    for (const pair of slice) putLease(tree, asBuffer(pair[0]), asBuffer(pair[1]));
+    copied += slice.length;
+    await file.step('writing');
+  }
+}

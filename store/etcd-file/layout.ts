@@ -1,0 +1,49 @@
+/**
+ * What etcd keeps in its bbolt database. A snapshot is that database followed by its SHA-256. Numbers in keys are
+ * big-endian.
+ *
+ *     key     revision:8 | "_" | position in it:8 | "t" for a deletion   →  KeyValue, in protobuf
+ *     lease   id:8                                                       →  Lease, in protobuf
+ *     meta    finishedCompactRev, scheduledCompactRev                    →  a revision key
+ */
+
+export const HASH_BYTES = 32;
+export const REVISION_KEY_BYTES = 17;
+export const SEPARATOR = 0x5f;
+export const TOMBSTONE_MARK = 0x74;
+
+export const bucketNames = [
+  ...['alarm', 'auth', 'authRoles', 'authUsers', 'cluster'],
+  ...['key', 'lease', 'members', 'members_removed', 'meta'],
+] as const;
+
+export const compactionMarks = ['finishedCompactRev', 'scheduledCompactRev'] as const;
+
+/** The byte before each protobuf field: its number and wire type. */
+export const kvTags = { key: 0x0a, create: 0x10, mod: 0x18, version: 0x20, value: 0x2a, lease: 0x30 } as const;
+export const leaseTags = { id: 0x08, ttl: 0x10, remaining: 0x18 } as const;
+
+const UINT32 = 2 ** 32;
+
+/** Inexact above 2^53. */
+export const readNumber = (bytes: Buffer, at: number): number =>
+  bytes.readUInt32BE(at) * UINT32 + bytes.readUInt32BE(at + 4);
+
+/** The key of a revision's first change. */
+export function encodeRevisionKey(revision: number): Buffer {
+  const key = Buffer.alloc(REVISION_KEY_BYTES);
+  key.writeBigUInt64BE(BigInt(revision));
+  key[8] = SEPARATOR;
+  return key;
+}
+
+/** Whether these bytes are a revision key whose numbers the store can hold. */
+export function isRevisionKey(bytes: Buffer, start: number, end: number): boolean {
+  const length = end - start;
+  return (
+    (length === REVISION_KEY_BYTES || (length === REVISION_KEY_BYTES + 1 && bytes[end - 1] === TOMBSTONE_MARK)) &&
+    bytes[start + 8] === SEPARATOR &&
+    readNumber(bytes, start) <= Number.MAX_SAFE_INTEGER &&
+    readNumber(bytes, start + 9) < 2 ** 31
+  );
+}

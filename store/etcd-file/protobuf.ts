@@ -1,0 +1,82 @@
+/** The protobuf fields of etcd's records, read and written in place. A field that is zero or empty is left out. */
+
+const VARINT_BYTES_MAX = 10;
+
+/** Writes a 64-bit field from its unsigned halves, and returns where it ends. */
+export function writeField(bytes: Buffer, start: number, tag: number, high: number, low: number): number {
+  if (high === 0 && low === 0) return start;
+  let at = start;
+  let upper = high;
+  let lower = low;
+  bytes[at++] = tag;
+  while (upper !== 0 || lower > 0x7f) {
+    bytes[at++] = (lower & 0x7f) | 0x80;
+    lower = ((lower >>> 7) | (upper << 25)) >>> 0;
+    upper >>>= 7;
+  }
+  bytes[at++] = lower;
+  return at;
+}
+
+/** Reads the fields of a message in the order of their numbers, as etcd writes them. Check `isWhole` afterwards. */
+export class FieldReader {
+  at = 0;
+  #end = 0;
+  #isBroken = false;
+  #bytes: Buffer = Buffer.alloc(0);
+
+  begin(bytes: Buffer, start: number, end: number): void {
+    this.#bytes = bytes;
+    this.at = start;
+    this.#end = end;
+    this.#isBroken = false;
+  }
+
+  /** Every field was well-formed, and nothing is left. */
+  get isWhole(): boolean {
+    return !this.#isBroken && this.at === this.#end;
+  }
+
+  /** A field from 0 to 2^53 - 1. */
+  number(tag: number): number {
+    const value = this.#varint(tag);
+    if (value > Number.MAX_SAFE_INTEGER) this.#isBroken = true;
+    return value;
+  }
+
+  int64(tag: number): bigint {
+    const start = this.at;
+    if (this.#varint(tag) === 0) return 0n;
+    // Two parts of 35 bits, each exact as a number.
+    let high = 0;
+    let low = 0;
+    for (let at = this.at - 1; at > start; at--) {
+      const bits = (this.#bytes[at] as number) & 0x7f;
+      if (at > start + 5) high = high * 0x80 + bits;
+      else low = low * 0x80 + bits;
+    }
+    return BigInt.asIntN(64, (BigInt(high) << 35n) | BigInt(low));
+  }
+
+  /** Skips a field of bytes and returns where they start. They end at `at`. */
+  span(tag: number): number {
+    const length = this.#varint(tag);
+    const start = this.at;
+    if (length > this.#end - start) this.#isBroken = true;
+    else this.at += length;
+    return start;
+  }
+
+  #varint(tag: number): number {
+    const bytes = this.#bytes;
+    if (this.at >= this.#end || bytes[this.at] !== tag) return 0;
+    const end = Math.min(this.#end, ++this.at + VARINT_BYTES_MAX);
+    for (let value = 0, scale = 1; this.at < end; scale *= 0x80) {
+      const byte = bytes[this.at++] as number;
+      value += (byte & 0x7f) * scale;
+      if (byte < 0x80) return value;
+    }
+    this.#isBroken = true;
+    return 0;
+  }
+}
