@@ -3,6 +3,7 @@ import type { StateHash } from '../machines/common/status.js';
 import type { Operation } from '../machines/common/commands.js';
 import type { CoordinationRequest } from '../machines/common/lock-types.js';
 import type { QuorateError } from '../machines/common/errors.js';
+import type { RequestBody, ResultBody } from '../machines/common/operations/registry.js';
 import type { InspectionRequest } from '../machines/common/inspection.js';
 import type {
   ClusterId,
@@ -15,7 +16,15 @@ import type {
   Term,
 } from '../machines/common/raft-types.js';
 import type { RevisionEvents, WatchRequest } from '../machines/common/watch-types.js';
-import type { AppliedEntry, History, LeaseChange, Page, SnapshotSource, FlushResult } from '../store/ports.js';
+import type {
+  AppliedEntry,
+  ExportResult,
+  History,
+  LeaseChange,
+  Page,
+  SnapshotSource,
+  FlushResult,
+} from '../store/ports.js';
 import type {
   ClientAddresses,
   PendingRequest,
@@ -103,6 +112,19 @@ export type SnapshotMessage =
   | { readonly type: 'fetchFailed'; readonly index: Index; readonly reason: string }
   | { readonly type: 'failed'; readonly error: unknown }
   | Tick;
+
+export type Reply<T> = (outcome: Promise<T>) => void;
+
+export type BackupMessage =
+  /** The steps of a client's download. The reply to `begin` is its id. */
+  | { readonly type: 'begin'; readonly reply: Reply<string> }
+  | {
+      readonly type: 'read';
+      readonly request: RequestBody<'snapshot.read'>;
+      readonly reply: Reply<ResultBody<'snapshot.read'>>;
+    }
+  | { readonly type: 'end'; readonly id: string; readonly reply: Reply<void> }
+  | { readonly type: 'write'; readonly path: string; readonly reply: Reply<ExportResult> };
 
 export type StateWriterMessage =
   /** A batch was applied and awaits a flush. `unwritten_bytes` is the total over all such batches. */
@@ -194,6 +216,7 @@ export interface MessagesByActor {
   readonly requests: RequestsMessage;
   readonly peers: PeersMessage;
   readonly members: MembersMessage;
+  readonly backup: BackupMessage;
   readonly snapshot: SnapshotMessage;
   readonly compactor: CompactorMessage;
   readonly hashCheck: HashCheckMessage;

@@ -3,6 +3,7 @@ import { setup } from 'xstate';
 import type { ClusterId, Configuration } from '../machines/common/raft-types.js';
 import type { RaftInput } from '../machines/raft/context.js';
 import type { Self } from '../transport/ports.js';
+import { backupActor } from './backup/backup.js';
 import { applyActor, createFlushBarrier } from './consensus/apply.js';
 import { tickerActor } from './ticker.js';
 import { compactorActor } from './consensus/compactor.js';
@@ -42,6 +43,7 @@ export function nodeActorsMachine(ports: NodePorts, raft: typeof raftActor, chan
       log: logWriterActor(ports.log, ports.vitals),
       apply: applyActor(ports.kv, ports.snapshots, barrier, ports.vitals),
       state: stateWriterActor(ports.kv, barrier, ports.vitals),
+      backup: backupActor,
       requests: requestsActor,
       peers: peersActor,
       members: membersActor(change),
@@ -63,6 +65,7 @@ export function nodeActorsMachine(ports: NodePorts, raft: typeof raftActor, chan
       { src: 'log', systemId: 'log' },
       { src: 'apply', systemId: 'apply' },
       { src: 'state', systemId: 'state' },
+      { src: 'backup', systemId: 'backup', input: ({ context }) => context },
       {
         src: 'requests',
         systemId: 'requests',

@@ -3,7 +3,7 @@ import type { AutoCompaction } from '../machines/auto-compaction.js';
 import type { Buckets } from '../machines/common/histogram.js';
 import type { VitalSigns } from '../machines/common/status.js';
 import type { Clock, Random } from '../machines/common/clock.js';
-import type { IdentityStore, KvStore, LogStore, SnapshotStore } from '../store/ports.js';
+import type { CopyFiles, IdentityStore, KvStore, LogStore, SnapshotStore } from '../store/ports.js';
 import type { ClientApi, PeerTransport } from '../transport/ports.js';
 
 export interface NodePorts {
@@ -11,6 +11,7 @@ export interface NodePorts {
   readonly log: LogStore;
   readonly kv: KvStore;
   readonly snapshots: SnapshotStore;
+  readonly copyFiles: CopyFiles;
   readonly peers: PeerTransport;
   readonly clientApi: ClientApi;
   readonly clock: Clock;

@@ -42,5 +42,6 @@ export { QuorateError } from '../machines/common/errors.js';
 export { compare, keyExists, keyMissing, op } from './txn.js';
 export type { Comparable } from './txn.js';
 export type * from './lease-types.js';
+export type * from './snapshot-types.js';
 export type * from './types.js';
 export type * from './watch-types.js';

@@ -1,4 +1,4 @@
-/** The client's maintenance methods: a member's status, the hash of its state, and the transfer of leadership. */
+/** The client's maintenance methods: a member's status, the hash of its state, snapshots, and the transfer of leadership. */
 import { badRequest } from '../machines/common/errors.js';
 import { memberId } from '../machines/common/raft-types.js';
 import { checkName } from '../transport/subjects.js';
@@ -6,6 +6,7 @@ import { toHashKv, toStatus } from './convert/responses.js';
 import type { Connection } from './connection/connection.js';
 import { clusterOf } from './cluster.js';
 import { call, reading, rejecting, send } from './operation-call.js';
+import { openSnapshot } from './snapshot.js';
 import type { MoveLeaderResponse, CallOptions, Maintenance } from './types.js';
 
 const readStatus = reading('maintenance.status', toStatus);
@@ -26,6 +27,7 @@ export const maintenanceOf = (connection: Connection): Maintenance => ({
       }
       return send(connection, { op: 'maintenance.hashkv', body: { revision } }, at(member, options), readHash);
     }),
+  snapshot: (options) => openSnapshot(connection, options),
   moveLeader: (member, options) =>
     typeof member === 'bigint' ? moveToId(connection, member, options) : moveToName(connection, member, options),
 });

@@ -3,6 +3,7 @@ import type { SortOrder, SortTarget } from '../machines/common/commands.js';
 import type { Clock, Random } from '../machines/common/clock.js';
 import type { ClientLink } from '../transport/ports.js';
 import type { Leases } from './lease-types.js';
+import type { Snapshot, SnapshotOptions } from './snapshot-types.js';
 import type { Watches } from './watch-types.js';
 import type { Bytes, CallOptions, KeyValue, ResponseHeader } from './base-types.js';
 
@@ -303,6 +304,11 @@ export interface Maintenance {
    * down, or far behind.
    */
   moveLeader(member: string | bigint, options?: Omit<CallOptions, 'member'>): Promise<MoveLeaderResponse>;
+  /**
+   * Has a member, preferably a follower, write the whole state as an etcd snapshot file, and resolves when that can be
+   * read. It holds every write that was acknowledged before the call, and is not confined to a namespace.
+   */
+  snapshot(options?: SnapshotOptions): Promise<Snapshot>;
 }
 
 export interface Client {

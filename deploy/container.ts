@@ -7,6 +7,7 @@ import { container, type DependencyContainer } from 'tsyringe';
 import type { Logger, NodePorts, NodeSettings } from '../actors/ports.js';
 import { CLOCK, RANDOM } from '../machines/common/clock.js';
 import type { Clock, Random } from '../machines/common/clock.js';
+import { copyFilesIn } from '../store/backup/copy-file.js';
 import { DIRECTORY_LOCK, SocketLock } from '../store/engine/directory-lock.js';
 import { FileDisk } from '../store/engine/file-disk.js';
 import { CheckedEngineFactory } from '../store/engine/checked-engine.js';
@@ -87,6 +88,7 @@ export function composeNode(
     log: node.resolve<LogStore>(LOG_STORE),
     kv: node.resolve<KvStore>(KV_STORE),
     snapshots: node.resolve<SnapshotStore>(SNAPSHOT_STORE),
+    copyFiles: copyFilesIn(directory),
     peers: isolated ?? peers,
     clientApi: node.resolve<ClientApi>(CLIENT_API),
     clock: realClock,

@@ -68,6 +68,31 @@ export const DISK = Symbol('Disk');
 /** The path of the data directory, for the adapters that work below it. */
 export const DATA_DIRECTORY = Symbol('DataDirectory');
 
+/** A new file of mode 0600 for a copy of the state. Unlike a DiskFile's, its errors do not end the node. */
+export interface CopyFile {
+  readonly directory: string;
+  write(bytes: Uint8Array, at: number): Promise<void>;
+  /** Fills `into`, or throws. */
+  read(into: Uint8Array, at: number): Promise<void>;
+  sync(): Promise<void>;
+  /** The space left on its disk; Infinity if the file system reports no size. */
+  free_bytes(): Promise<number>;
+  /** Also removes the file, unless it was published. */
+  close(): Promise<void>;
+}
+
+export interface PartFile extends CopyFile {
+  /** Syncs the file and gives it its final name, durably. */
+  publish(): Promise<void>;
+}
+
+export interface CopyFiles {
+  /** A file without a name in the data directory. One call at a time. */
+  scratch(): Promise<CopyFile>;
+  /** `path.part`, which is to become `path`. The path is not relative to the data directory. */
+  part(path: string): Promise<PartFile>;
+}
+
 /* ---- engine ------------------------------------------------------------------------------------------------------ */
 
 export type EngineWrite =

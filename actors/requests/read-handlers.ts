@@ -6,6 +6,9 @@ import { type Configuration, type Index, revision } from '../../machines/common/
 import { normalize } from '../../machines/ranges.js';
 import type { KvStore } from '../../store/ports.js';
 import type { Operation, Request, Result } from '../../transport/ports.js';
+import { callBackup } from '../backup/backup.js';
+import { stoppingError } from '../backup/copy.js';
+import type { System } from '../dispatch.js';
 import type { MemberState } from '../member-state.js';
 import { listMembers } from '../members/member-list.js';
 import type { RequestsInput } from './input.js';
@@ -14,6 +17,7 @@ import { statusOf } from './responses.js';
 type LeaseRead = 'lease.keepalive' | 'lease.timetolive';
 
 export interface ReadContext extends RequestsInput {
+  readonly system: System;
   readonly memberState: MemberState;
   /** The latest committed configuration, which is never older than the applied state. */
   readonly committedMembers: () => Configuration | null;
@@ -37,6 +41,18 @@ const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>
   'cluster.list': memberList,
   'maintenance.status': (_, node, applied) => statusOf({ ...node, applied }),
   'maintenance.hashkv': (body, { ports }) => ports.kv.hashKv(body.revision),
+  'snapshot.begin': async (_, { system, settings, memberState }) => ({
+    id: await callBackup<string>(system, (reply) => ({ type: 'begin', reply })),
+    member: settings.name,
+    is_leader: memberState.role === 'leader',
+  }),
+  'snapshot.read': (request, { system, memberState }) => {
+    // A download always has a read waiting, which would hold up the shutdown.
+    if (memberState.draining) throw stoppingError();
+    return callBackup<ResultBody<'snapshot.read'>>(system, (reply) => ({ type: 'read', request, reply }));
+  },
+  'snapshot.end': ({ id }, { system }) =>
+    callBackup<void>(system, (reply) => ({ type: 'end', id, reply })).then(() => ({})),
   'watch.history': (query, { ports }) => readHistory(ports.kv, query),
 };
 

@@ -2,7 +2,7 @@
 import type { Header } from '../../machines/common/commands.js';
 import { errorOf, QuorateError } from '../../machines/common/errors.js';
 import { index, type Index, type ReadId, bootCount } from '../../machines/common/raft-types.js';
-import type { PendingRequest, Result } from '../../transport/ports.js';
+import type { Operation, PendingRequest, Result } from '../../transport/ports.js';
 import { headerOf } from './responses.js';
 import { countRead } from '../metric-counters.js';
 import type { Group } from './writes.js';
@@ -57,6 +57,9 @@ export const readsWaiting = (reads: Reads): number =>
     reads.gathered.length + reads.waiting.length + reads.serving,
   );
 
+/** These read no keys, so they wait for no flush. */
+const withoutState: ReadonlySet<Operation> = new Set(['maintenance.status', 'snapshot.read', 'snapshot.end']);
+
 export function addRead(
   reads: Reads,
   pending: PendingRequest,
@@ -67,8 +70,7 @@ export function addRead(
   const read: PendingRead = { pending, deadline_ms: now_ms + pending.timeout_ms, after: group.last, index: index(0) };
   if (route === 'readIndex') reads.gathered.push(read);
   // [safety] No read is older than this member's earlier answers, or than the index that the client has seen.
-  else
-    serveWhenApplied(reads, read, pending.request.op === 'maintenance.status' ? index(0) : seenBefore(reads, pending));
+  else serveWhenApplied(reads, read, withoutState.has(pending.request.op) ? index(0) : seenBefore(reads, pending));
 }
 
 const seenBefore = ({ answered }: Reads, { after_index = 0 }: PendingRequest): Index =>

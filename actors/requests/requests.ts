@@ -39,6 +39,7 @@ export const requestsActor = fromCallback<RequestsMessage, RequestsInput>((actor
   const requestFlush = (): void => post(system, 'state', { type: 'flushRequested' });
   const reads = openReads({
     ...input,
+    system,
     memberState,
     failed: failIn(system, 'requests'),
     requestFlush,

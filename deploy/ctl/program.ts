@@ -20,6 +20,7 @@ import { moveLeaderCommand } from './commands/move-leader.js';
 import { putCommand } from './commands/put.js';
 import { defineCommand } from './support/command-context.js';
 import type { OpenContext, Run, CommandContext } from './support/command-context.js';
+import { snapshotCommand } from './commands/snapshot/snapshot.js';
 import { txnCommand } from './commands/txn.js';
 import { usageOf } from './output/usage.js';
 import { versionCommand } from './commands/version.js';
@@ -44,6 +45,7 @@ export function buildProgram(open: OpenContext): Command {
     checkCommand(open, showGroup('check')),
     endpointCommand(open, showGroup('endpoint')),
     moveLeaderCommand(open),
+    snapshotCommand(open, showGroup('snapshot')),
     versionCommand(open),
     memberCommand(open, showGroup('member')),
     contextCommand(open, showGroup('context')),

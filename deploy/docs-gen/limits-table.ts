@@ -1,13 +1,8 @@
 /** The tables of docs/LIMITS.md: every limit, what it bounds, and what happens when it is reached. */
 import { bounds } from '../../client/connection/state.js';
 import { limits } from '../../machines/common/limits.js';
-
-interface LimitDescription {
-  readonly bounds: string;
-  /** What happens at the limit. */
-  readonly then: string;
-  readonly flag?: string;
-}
+import { backupRows } from './backup-limits.js';
+import { type LimitDescription, table } from './limits-format.js';
 
 /** A bound without a row does not compile. */
 const nodeRows: Record<keyof typeof limits, LimitDescription> = {
@@ -133,6 +128,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   },
   keepalive_leases_max: { bounds: 'leases in one keepalive', then: 'refused with an error that says so' },
   snapshot_chunk_bytes: { bounds: 'a piece of a snapshot; the receiver asks for one after the other', then: '' },
+  ...backupRows,
   snapshot_idle_ms: { bounds: 'how long a snapshot waits for the next request', then: 'it is dropped' },
   watch_sessions_max: {
     bounds: 'streams of watches at one member',
@@ -231,19 +227,3 @@ const clientRows: Record<keyof typeof bounds, LimitDescription> = {
 
 export const nodeLimits = (): string => table(nodeRows, limits);
 export const clientLimits = (): string => table(clientRows, bounds);
-
-function table(rows: Readonly<Record<string, LimitDescription>>, values: Readonly<Record<string, number>>): string {
-  const lines = Object.entries(values).map(([name, value]) => {
-    const { bounds, then, flag } = rows[name] ?? { bounds: '', then: '' };
-    const shownFlag = flag === undefined ? '' : `\`${flag}\``;
-    return `| \`${name}\` | ${inUnits(name, value)} | ${bounds} | ${then} | ${shownFlag} |`;
-  });
-  return ['| bound | is | on | then | flag |', '|---|---:|---|---|---|', ...lines].join('\n');
-}
-
-function inUnits(name: string, value: number): string {
-  if (/_ms(_|$)/.test(name)) return `${value.toLocaleString('en')} ms`;
-  if (!/(^|_)bytes(_|$)/.test(name)) return value.toLocaleString('en');
-  if (value >= 1024 ** 3 && value % 1024 ** 3 === 0) return `${value / 1024 ** 3} GiB`;
-  return value % 1024 ** 2 === 0 ? `${value / 1024 ** 2} MiB` : `${value / 1024} KiB`;
-}

@@ -87,6 +87,18 @@ export const limits = {
   snapshot_chunk_bytes: 256 * KiB,
   snapshot_idle_ms: 30_000,
 
+  /* snapshot files, for backups */
+  backup_bytes_per_second_max: 64 * MiB,
+  backup_sync_bytes: 8 * MiB,
+  backup_copy_ms_max: 600_000,
+  backup_free_bytes_min: 2 * 1024 * MiB,
+  backup_idle_ms: 60_000,
+  /** Downloads at one member, the files that it keeps for them, and their reads under way. */
+  backup_downloads_max: 64,
+  backup_files_max: 4,
+  backup_reads_max: 64,
+  backup_read_bytes_max: 512 * KiB,
+
   /* watches */
   /** Clients' streams at one member. */
   watch_sessions_max: 4_096,

@@ -128,8 +128,9 @@ class Database implements RocksDatabase {
     }
   }
 
+  /** Live files only: a long iteration, such as a backup, keeps replaced files on disk, and must not fill the quota. */
   size_bytes(): number {
-    const names = ['total-sst-files-size', 'total-blob-file-size', 'cur-size-all-mem-tables'];
+    const names = ['live-sst-files-size', 'live-blob-file-size', 'cur-size-all-mem-tables'];
     return names.reduce((bytes, name) => bytes + (this.db.getDBIntProperty(`rocksdb.${name}`) ?? 0), 0);
   }
 

@@ -119,8 +119,9 @@ class Database implements RocksDatabase {
     return call((callback) => this.db.clear({ gte: from, lt: to }, callback));
   }
 
+  /** Live files only: a long iteration, such as a backup, keeps replaced files on disk, and must not fill the quota. */
   size_bytes(): number {
-    const files = Number(this.db.getProperty('rocksdb.total-sst-files-size'));
+    const files = Number(this.db.getProperty('rocksdb.live-sst-files-size'));
     const memory = Number(this.db.getProperty('rocksdb.cur-size-all-mem-tables'));
     return (Number.isFinite(files) ? files : 0) + (Number.isFinite(memory) ? memory : 0);
   }

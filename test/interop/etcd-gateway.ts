@@ -57,6 +57,7 @@ export function etcdAccess(address: string): ClusterAccess {
     memberReplace: notCompared,
     status: async () => statusResponse(await ask('maintenance/status', {})),
     hashKv: async (_member, revision) => hashResponse(await ask('maintenance/hash', { revision })),
+    snapshot: () => Promise.reject(new Error('snapshots are not compared through the gateway')),
     moveLeader: async (member) => ({
       header: header(await ask('maintenance/transfer-leadership', { targetID: String(member) })),
     }),

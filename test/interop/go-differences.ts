@@ -33,11 +33,4 @@ export const goDifferences: readonly OtherLine[] = [
   unbuilt('auth enable', 'FailedPrecondition: etcdserver: root user does not exist', users),
   unbuilt('user add', 'InvalidArgument: etcdserver: user name is empty', users),
   unbuilt('role get', 'FailedPrecondition: etcdserver: role name not found', users),
-  unbuilt('snapshot', 'OK: ', 'a snapshot for clients is'),
-  {
-    topic: 'unbuilt',
-    etcd: 'snapshot: some bytes true',
-    quorate: 'snapshot: some bytes false',
-    why: 'it is not built yet',
-  },
 ];

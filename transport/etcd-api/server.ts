@@ -57,11 +57,11 @@ export interface EtcdServer {
 
 export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
   const message_bytes_max = options.request_bytes_max + OVERHEAD_BYTES;
-  const { cluster, member, version, started, isLearner = () => false } = options;
+  const { cluster, member, version, started } = options;
   const context = createServiceContext({ cluster, member, version, message_bytes_max, started });
   const guard = guardLeader(context, options.clock, started ?? Promise.resolve());
   const streams = createOpenStreams();
-  const services = servicesOf(context, isLearner).map((service) => streams.follow(guard(service)));
+  const services = servicesOf(context, options).map((service) => streams.follow(guard(service)));
   const connections = createConnections();
   const grpc = createGrpcServer(services, message_bytes_max, options.clock, connections);
   const injector = grpc.createConnectionInjector(ServerCredentials.createInsecure());
@@ -104,8 +104,10 @@ export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
   };
 }
 
-function servicesOf(context: ServiceContext, isLearner: () => boolean): readonly Service[] {
-  const etcd = [kvService, watchService, leaseService, clusterService, maintenanceService, authService];
+function servicesOf(context: ServiceContext, options: EtcdServerOptions): readonly Service[] {
+  const { clock, member, isLearner = () => false } = options;
+  const maintenance = (): Service => maintenanceService(context, { clock, member, isLearner });
+  const etcd = [kvService, watchService, leaseService, clusterService, maintenance, authService];
   const made = [...etcd, lockService, electionService].map((service) => guardLearner(service(context), isLearner));
   return [...made, healthService(new Set(made.map(({ name }) => name)))];
 }

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { didYouMean, listed } from './suggestions.js';
 
 /** etcdctl's commands that come in later versions. A prefix that also fits one of these is not unique. */
-const laterCommands = ['alarm', 'auth', 'defrag', 'downgrade', 'role', 'snapshot', 'user'];
+const laterCommands = ['alarm', 'auth', 'defrag', 'downgrade', 'role', 'user'];
 
 export function findSubcommand(parent: Command, word: string): Command | undefined {
   const exact = parent.commands.find((command) => command.name() === word || command.aliases().includes(word));

@@ -6,6 +6,7 @@ import { leaseOperations } from './lease.js';
 import { lockOperations } from './lock.js';
 import { maintenanceOperations } from './maintenance.js';
 import type { Declaration, Route, ValidationSettings } from './operation.js';
+import { snapshotOperations } from './snapshot.js';
 import { watchOperations } from './watch.js';
 
 /** In the order in which service discovery lists the endpoints. */
@@ -15,6 +16,7 @@ export const declarations = [
   ...lockOperations,
   ...clusterOperations,
   ...maintenanceOperations,
+  ...snapshotOperations,
   ...watchOperations,
 ] as const;
 

@@ -22,6 +22,7 @@ import { StateDirectories } from '../../../store/snapshot/state-directories.js';
 import { MemoryNetwork, type MemoryPolicy } from '../../../transport/memory/network.js';
 import { MemoryClientApi } from '../../../transport/memory/client-api.js';
 import { MemoryPeers } from '../../../transport/memory/peers.js';
+import { MemoryCopyFiles } from '../../model/memory-copy-files.js';
 import { stillVitals } from '../../model/still-vitals.js';
 import { bothClientApis } from './both-client-apis.js';
 import { type ClusterWitness, createClusterWitness } from '../checks/cluster-witness.js';
@@ -388,6 +389,7 @@ function portsOf(
     log: new RaftLog(disk, { segment_bytes: 32 * 1024, allocation_bytes: 8 * 1024 }),
     kv,
     snapshots: new StateDirectories(disk, engines('snapshots')),
+    copyFiles: new MemoryCopyFiles(),
     peers,
     clientApi: bothClientApis(clientNetwork.clientApi(name, incarnation), clientApi),
     clock: incarnation.clock,

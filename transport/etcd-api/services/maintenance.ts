@@ -1,10 +1,11 @@
 /** etcd's Maintenance service. */
 import { badRequest, QuorateError } from '../../../machines/common/errors.js';
 import { hasNoSpace, isCorrupt } from '../../../machines/common/status.js';
-import { type Service, type StreamMethod, noopListener } from '../service-types.js';
+import type { Service } from '../service-types.js';
 import { type ServiceContext, resultOf, unbuilt } from '../service-context.js';
 import { fromId } from '../int64.js';
 import { declaredMethods } from './declared-methods.js';
+import { snapshotMethod, type SnapshotOptions } from './snapshot.js';
 
 interface AlarmMessage {
   readonly action: number;
@@ -18,7 +19,7 @@ const ALARM_NONE = 0;
 const ALARM_NOSPACE = 1;
 const ALARM_CORRUPT = 2;
 
-export const maintenanceService = (context: ServiceContext): Service => ({
+export const maintenanceService = (context: ServiceContext, snapshots: SnapshotOptions): Service => ({
   name: 'etcdserverpb.Maintenance',
   unary: {
     Status: async (_message, caller) => {
@@ -69,11 +70,5 @@ export const maintenanceService = (context: ServiceContext): Service => ({
     Downgrade: unbuilt('a downgrade'),
     ...declaredMethods(context, 'Maintenance'),
   },
-  streams: {
-    Snapshot: endsWith(new QuorateError('Unimplemented', 'quorate: a snapshot for clients is not built yet')),
-  },
+  streams: { Snapshot: snapshotMethod(context, snapshots) },
 });
-
-function endsWith(error: QuorateError): StreamMethod {
-  return (streaming) => ({ ...noopListener, received: () => streaming.end(error) });
-}

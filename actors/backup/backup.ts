@@ -1,0 +1,76 @@
+/** The backup actor: writes the state as etcd snapshot files, for clients to download and for the schedule. */
+import { fromCallback } from 'xstate';
+import { unreachable } from '../../machines/common/invariant.js';
+import { limits } from '../../machines/common/limits.js';
+import type { ExportResult } from '../../store/ports.js';
+import type { PendingRequest } from '../../transport/ports.js';
+import { post, type System } from '../dispatch.js';
+import type { BackupMessage, Reply } from '../messages.js';
+import { CopyQueue } from './copy-queue.js';
+import { asCopyError, type CopyPorts, copyState, stoppingError } from './copy.js';
+import { Downloads } from './downloads.js';
+
+export const backupActor = fromCallback<BackupMessage, { readonly ports: CopyPorts }>(({ input, receive }) => {
+  const { ports } = input;
+  const queue = new CopyQueue(ports.clock);
+  const downloads = new Downloads(ports, queue);
+  receive((message) => {
+    switch (message.type) {
+      case 'begin':
+        return answer(message.reply, () => downloads.begin());
+      case 'read':
+        return answer(message.reply, () => downloads.read(message.request));
+      case 'end':
+        return answer(message.reply, () => downloads.end(message.id));
+      case 'write':
+        return answer(message.reply, () => queue.run((signal) => writeFile(ports, message.path, signal)));
+      default:
+        return unreachable(message);
+    }
+  });
+  return () => {
+    queue.stop();
+    downloads.endAll();
+  };
+});
+
+function answer<T>(reply: Reply<T>, work: () => T | Promise<T>): void {
+  const working = new Promise<T>((resolve) => resolve(work()));
+  reply(working.catch((error: unknown) => Promise.reject(asCopyError(error))));
+}
+
+async function writeFile(ports: CopyPorts, path: string, signal: AbortSignal): Promise<ExportResult> {
+  const file = await ports.copyFiles.part(path);
+  try {
+    const result = await copyState(ports, file, signal);
+    await file.publish();
+    return result;
+  } finally {
+    await file.close();
+  }
+}
+
+/** Sends the backup actor a message, and settles with its reply. Rejects with a QuorateError only. */
+export const callBackup = <T>(system: System, message: (reply: Reply<T>) => BackupMessage): Promise<T> =>
+  new Promise((resolve, reject) =>
+    system.get('backup') === undefined ? reject(stoppingError()) : post(system, 'backup', message(resolve)),
+  );
+
+/**
+ * Writes a snapshot file into an existing directory. Rejects with a QuorateError. [safety] A linearizable read comes
+ * first, so the file holds every write that was acknowledged before this call.
+ */
+export async function writeBackup(system: System, path: string): Promise<ExportResult> {
+  if (system.get('requests') === undefined) throw stoppingError();
+  await new Promise<void>((resolve, reject) => {
+    const read: PendingRequest = {
+      request: { op: 'cluster.list', body: { linearizable: true } },
+      id: null,
+      term: null,
+      timeout_ms: limits.request_timeout_ms,
+      answer: (outcome) => (outcome.ok ? resolve() : reject(outcome.error)),
+    };
+    post(system, 'requests', { type: 'asked', requests: [read] });
+  });
+  return callBackup<ExportResult>(system, (reply) => ({ type: 'write', path, reply }));
+}

@@ -1,0 +1,69 @@
+/** Copies the state into a file: paced, synced as it goes, and only while the disk has space to spare. */
+import { QuorateError } from '../../machines/common/errors.js';
+import { limits } from '../../machines/common/limits.js';
+import { type CopyFile, DamagedError, type ExportProgress, type ExportResult } from '../../store/ports.js';
+import type { NodePorts } from '../ports.js';
+import { createPace } from './pace.js';
+
+export type CopyPorts = Pick<NodePorts, 'clock' | 'copyFiles' | 'kv' | 'log' | 'logger' | 'random'>;
+
+/** The copy is of the state as flushed at some moment after this call. */
+export async function copyState(
+  ports: CopyPorts,
+  file: CopyFile,
+  signal: AbortSignal,
+  report?: (progress: ExportProgress) => void,
+): Promise<ExportResult> {
+  await checkSpace(file, 0);
+  signal.throwIfAborted();
+  const pace = createPace(ports);
+  let unsynced_bytes = 0;
+  let unpaced_bytes = 0;
+  return ports.kv.exportEtcdFile({
+    write: async (bytes, at) => {
+      await checkSpace(file, bytes.length);
+      await file.write(bytes, at);
+      unpaced_bytes += bytes.length;
+      unsynced_bytes += bytes.length;
+      if (unsynced_bytes < limits.backup_sync_bytes) return;
+      // Otherwise a sync of the log may have to wait for all of the copy's dirty pages.
+      unsynced_bytes = 0;
+      await file.sync();
+    },
+    read: (into, at) => file.read(into, at),
+    step: async (progress) => {
+      report?.(progress);
+      const bytes = unpaced_bytes;
+      unpaced_bytes = 0;
+      await pace(bytes);
+      signal.throwIfAborted();
+    },
+  });
+}
+
+const inMiB = (bytes: number): string => `${Math.floor(bytes / 2 ** 20)} MiB`;
+
+/** [safety] A full disk ends the member, so a copy gives up long before. */
+async function checkSpace(file: CopyFile, bytes: number): Promise<void> {
+  const left_bytes = Math.max(0, (await file.free_bytes()) - bytes);
+  if (left_bytes >= limits.backup_free_bytes_min) return;
+  const reserve = inMiB(limits.backup_free_bytes_min);
+  throw new QuorateError(
+    'ResourceExhausted',
+    `quorate: no space for the snapshot: ${inMiB(left_bytes)} would be left in ${file.directory}, and ${reserve} ` +
+      'must stay free',
+  );
+}
+
+/** [safety] Any failure of a copy becomes an error for its caller. None ends the member. */
+export function asCopyError(error: unknown): QuorateError {
+  if (error instanceof QuorateError) return error;
+  const text = `quorate: the snapshot failed: ${error instanceof Error ? error.message : String(error)}`;
+  const isFull = error instanceof Error && 'code' in error && (error.code === 'ENOSPC' || error.code === 'EDQUOT');
+  const code = isFull ? 'ResourceExhausted' : error instanceof DamagedError ? 'DataLoss' : 'Aborted';
+  return new QuorateError(code, text, false, { cause: error });
+}
+
+/** Not `Unavailable`, which a client would retry at this member. */
+export const stoppingError = (): QuorateError =>
+  new QuorateError('Aborted', 'quorate: the snapshot failed: the member is stopping');

@@ -1,0 +1,94 @@
+/** The snapshots that clients download from this member: their ids, the copy that each reads, and their expiry. */
+import { toHex } from '../../machines/common/bytes.js';
+import { errorOf, QuorateError } from '../../machines/common/errors.js';
+import { limits } from '../../machines/common/limits.js';
+import type { RequestBody, ResultBody } from '../../machines/common/operations/registry.js';
+import type { CopyQueue } from './copy-queue.js';
+import type { CopyPorts } from './copy.js';
+import { SharedCopy } from './shared-copy.js';
+
+/** Fits a NATS message of the default size even as JSON text, where a byte takes up to six. */
+const DEFAULT_READ_BYTES = 128 * 1024;
+
+interface Download {
+  /** Null until the first read. */
+  copy: SharedCopy | null;
+  expiry: unknown;
+}
+
+export class Downloads {
+  readonly #byId = new Map<string, Download>();
+  #reads = 0;
+
+  constructor(
+    private readonly ports: CopyPorts,
+    private readonly queue: CopyQueue,
+  ) {}
+
+  /** Returns the id of a new download. Its file will hold at least what is flushed now. */
+  begin(): string {
+    if (this.#byId.size >= limits.backup_downloads_max) throw tooMany(`${this.#byId.size} snapshot downloads`);
+    const id = toHex(this.ports.random.bytes(16));
+    this.#byId.set(id, { copy: null, expiry: this.#expireLater(id) });
+    return id;
+  }
+
+  async read({ id, offset, limit }: RequestBody<'snapshot.read'>): Promise<ResultBody<'snapshot.read'>> {
+    const download = this.#byId.get(id);
+    if (download === undefined) throw unknownId(id);
+    this.ports.clock.clearTimeout(download.expiry);
+    download.expiry = this.#expireLater(id);
+    if (this.#reads >= limits.backup_reads_max) throw errorOf('RequestTooManyRequests');
+    download.copy ??= this.#nextCopy();
+    this.#reads++;
+    try {
+      return await download.copy.read(offset, Math.min(limit || DEFAULT_READ_BYTES, limits.backup_read_bytes_max));
+    } finally {
+      this.#reads--;
+    }
+  }
+
+  end(id: string): void {
+    const download = this.#byId.get(id);
+    if (download === undefined) return;
+    this.#byId.delete(id);
+    this.ports.clock.clearTimeout(download.expiry);
+    if (download.copy !== null && !this.#copies().includes(download.copy)) download.copy.drop();
+  }
+
+  endAll(): void {
+    for (const id of this.#byId.keys()) this.end(id);
+  }
+
+  /** [safety] Only a copy that has not started is shared: any other may lack writes from before this download. */
+  #nextCopy(): SharedCopy {
+    const copies = this.#copies();
+    const waiting = copies.find((copy) => copy.isWaiting);
+    if (waiting !== undefined) return waiting;
+    if (copies.length >= limits.backup_files_max) throw tooMany(`${copies.length} snapshot files`);
+    return new SharedCopy(this.ports, this.queue);
+  }
+
+  #copies(): readonly SharedCopy[] {
+    return [...new Set([...this.#byId.values()].flatMap(({ copy }) => copy ?? []))];
+  }
+
+  #expireLater(id: string): unknown {
+    return this.ports.clock.setTimeout(() => this.end(id), limits.backup_idle_ms);
+  }
+}
+
+const IDLE = `${limits.backup_idle_ms / 1_000} s`;
+
+const tooMany = (what: string): QuorateError =>
+  new QuorateError(
+    'ResourceExhausted',
+    `quorate: this member has ${what} open, which is the limit; one is closed once it is read, or unread for ${IDLE}`,
+  );
+
+const unknownId = (id: string): QuorateError =>
+  new QuorateError(
+    'NotFound',
+    `quorate: this member has no snapshot ${JSON.stringify(id.slice(0, 64))}: it was ended, was not read for ${IDLE}, ` +
+      'or is of another member or from before a restart',
+  );

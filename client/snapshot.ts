@@ -1,0 +1,50 @@
+/** Downloads the cluster's state as an etcd snapshot file. */
+import { openDownload, type SendRequest } from '../machines/common/snapshot-download.js';
+import type { Request } from '../transport/ports.js';
+import type { Connection } from './connection/connection.js';
+import { requestLeaderlessStatus } from './connection/leaderless.js';
+import { call, reading, rejecting, send } from './operation-call.js';
+import type { Snapshot, SnapshotOptions } from './snapshot-types.js';
+
+/** For requests that the download can do without, so that a member that is down does not hold it up. */
+const OPTIONAL_MS = 1_000;
+
+export async function openSnapshot(connection: Connection, options: SnapshotOptions = {}): Promise<Snapshot> {
+  const { serializable = false, avoid, signal, timeoutMs, onProgress } = options;
+  const request: SendRequest = (op, body, member) => {
+    const isOptional = op === 'snapshot.end' || op === 'maintenance.status';
+    const how = isOptional ? { member, timeoutMs: OPTIONAL_MS } : { member, timeoutMs, signal };
+    const read = reading(op, (_, result) => result);
+    return rejecting(() => send(connection, { op, body } as Request, how, read));
+  };
+  const { member, file, chunks, end } = await openDownload(request, {
+    serializable,
+    avoid,
+    member: options.member ?? (serializable ? await mostAdvancedMember(connection, options) : undefined),
+    progress: (name, { phase, done_bytes, total_bytes }) =>
+      onProgress?.({ member: name, phase, doneBytes: done_bytes, totalBytes: total_bytes }),
+  });
+  const { size_bytes, ...rest } = file;
+  return { member, ...rest, sizeBytes: size_bytes, close: end, [Symbol.asyncIterator]: chunks };
+}
+
+/** Undefined if no member reports its status. */
+async function mostAdvancedMember(connection: Connection, options: SnapshotOptions): Promise<string | undefined> {
+  const { signal, timeoutMs, avoid = [] } = options;
+  const list = (member?: string) =>
+    call(connection, 'cluster.list', { linearizable: false }, { signal, timeoutMs, member });
+  // Members without a leader serve only requests that name them.
+  const { members } = await list().catch(async (error: unknown) => {
+    const leaderless = await requestLeaderlessStatus(connection.state).catch(() => null);
+    if (leaderless === null) throw error;
+    return list(leaderless.name);
+  });
+  const statuses = await Promise.all(
+    members
+      .filter(({ name, state }) => name !== '' && state !== 'joining' && !avoid.includes(name))
+      .map(({ name }) =>
+        call(connection, 'maintenance.status', {}, { signal, timeoutMs: OPTIONAL_MS, member: name }).catch(() => []),
+      ),
+  );
+  return statuses.flat().sort((a, b) => b.raftAppliedIndex - a.raftAppliedIndex)[0]?.name;
+}

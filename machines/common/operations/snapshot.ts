@@ -1,0 +1,49 @@
+/** The operations that download a member's state as an etcd snapshot file. */
+import { badRequest } from '../errors.js';
+import { checked, field } from './field.js';
+import { operation } from './operation.js';
+
+const byteCount = (name: string) =>
+  checked(field.integer, (value) => {
+    if (value < 0) throw badRequest(`read: ${name} is ${value}; it must be 0 or more`);
+  });
+
+/** None is a `read`: a copy takes disk space and time, which a client that may only read must not claim. */
+export const snapshotOperations = [
+  operation('snapshot.begin', {
+    request: { serializable: field.flag },
+    response: { id: field.text, member: field.text, is_leader: field.flag },
+    servedBy: 'member',
+    route: ({ serializable }) => (serializable ? 'local' : 'readIndex'),
+    // Nothing is copied before the first read, so a repeated request only leaves an id that expires.
+    effect: 'idempotent',
+  }),
+  operation('snapshot.read', {
+    request: { id: field.text, offset: byteCount('offset'), limit: byteCount('limit') },
+    response: {
+      phase: field.oneOf(['waiting', 'counting', 'writing', 'hashing', 'ready']),
+      /** Progress within the phase. The total is an estimate until `hashing`. */
+      done_bytes: field.integer,
+      total_bytes: field.integer,
+      /** Null until the file is ready. */
+      file: field.optionalMap('file', {
+        revision: field.integer,
+        keys: field.integer,
+        leases: field.integer,
+        size_bytes: field.integer,
+        sha256: field.text,
+      }),
+      data: field.bytes,
+    },
+    servedBy: 'member',
+    route: 'local',
+    effect: 'idempotent',
+  }),
+  operation('snapshot.end', {
+    request: { id: field.text },
+    response: {},
+    servedBy: 'member',
+    route: 'local',
+    effect: 'idempotent',
+  }),
+] as const;

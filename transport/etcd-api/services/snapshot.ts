@@ -1,0 +1,85 @@
+/** etcd's Maintenance.Snapshot: streams the file that a member writes, no faster than the client reads. */
+import type { Clock } from '../../../machines/common/clock.js';
+import { errorOf, QuorateError } from '../../../machines/common/errors.js';
+import { limits } from '../../../machines/common/limits.js';
+import type { ResultBody } from '../../../machines/common/operations/registry.js';
+import { type Download, openDownload, type SendRequest } from '../../../machines/common/snapshot-download.js';
+import type { Request } from '../../ports.js';
+import { resultOf, type ServiceContext } from '../service-context.js';
+import type { Streaming, StreamMethod } from '../service-types.js';
+import { asQuorateError } from '../status-codes.js';
+
+const BLOB_BYTES = 32 * 1024;
+const HASH_BYTES = 32;
+/** The storage version, as in a member's status. */
+const VERSION = '3.6.0';
+/** For requests that the download can do without. */
+const OPTIONAL_MS = 1_000;
+
+export interface SnapshotOptions {
+  readonly clock: Clock;
+  /** The member that this server runs in; null for a standalone gateway. */
+  readonly member: string | null;
+  readonly isLearner: () => boolean;
+}
+
+export const snapshotMethod =
+  (context: ServiceContext, { clock, member, isLearner }: SnapshotOptions): StreamMethod =>
+  (streaming) => {
+    const closed = new AbortController();
+    let started = false;
+    let resume = (): void => undefined;
+    const drained = async (): Promise<void> => {
+      const timer = clock.setTimeout(() => streaming.end(stalledError()), limits.backup_idle_ms);
+      await new Promise<void>((resolve) => (resume = resolve));
+      clock.clearTimeout(timer);
+      closed.signal.throwIfAborted();
+    };
+    const start = (): void => {
+      if (started) return;
+      started = true;
+      // As in etcd, a learner gives its own state. It serves no linearizable reads.
+      openDownload(senderOf(context, closed.signal), { member: member ?? undefined, serializable: isLearner() })
+        .then((download) => sendFile(download, streaming, drained))
+        .then(
+          () => streaming.end(),
+          (error: unknown) => streaming.end(asQuorateError(error)),
+        );
+    };
+    return {
+      received: start,
+      // A JSON request may have an empty body.
+      finished: start,
+      drained: () => resume(),
+      closed: () => {
+        closed.abort(errorOf('Canceled'));
+        resume();
+      },
+    };
+  };
+
+const senderOf =
+  ({ cluster }: ServiceContext, signal: AbortSignal): SendRequest =>
+  async (op, body, member) => {
+    const isOptional = op === 'snapshot.end' || op === 'maintenance.status';
+    if (!isOptional) signal.throwIfAborted();
+    const timeout_ms = isOptional ? OPTIONAL_MS : limits.request_timeout_ms;
+    const answered = await cluster.request({ op, body } as Request, { member, timeout_ms });
+    return resultOf(answered, op) as ResultBody<typeof op>;
+  };
+
+/** As in etcd, `remaining_bytes` does not count the SHA-256, which is the last message. */
+async function sendFile({ file, chunks }: Download, streaming: Streaming, drained: () => Promise<void>): Promise<void> {
+  let remaining_bytes = file.size_bytes - HASH_BYTES;
+  for await (const chunk of chunks()) {
+    for (let at = 0; at < chunk.length;) {
+      const blob = chunk.subarray(at, at + (Math.min(BLOB_BYTES, remaining_bytes) || HASH_BYTES));
+      at += blob.length;
+      remaining_bytes = Math.max(0, remaining_bytes - blob.length);
+      if (!streaming.send({ ...(remaining_bytes > 0 && { remaining_bytes }), blob, version: VERSION })) await drained();
+    }
+  }
+}
+
+const stalledError = (): QuorateError =>
+  new QuorateError('Aborted', `quorate: the snapshot was not read for ${limits.backup_idle_ms / 1_000} s`);
