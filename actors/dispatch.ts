@@ -58,6 +58,7 @@ export function dispatch(system: System, effect: Effect): void {
       post(system, 'peers', effect);
       post(system, 'watchHub', effect);
       post(system, 'hashCheck', effect);
+      post(system, 'backupSchedule', effect);
       return post(system, 'compactor', effect);
     case 'prepareSnapshot':
     case 'dropSnapshot':

@@ -66,6 +66,7 @@ export const peerHandlers = (inbound: InboundHandlers): PeerHandlers => ({
   wrongKey: (of) => inbound.peers?.wrongKey?.(of),
   addresses: (from, known) => inbound.peers?.addresses(from, known),
   hash: (from, stateHash) => inbound.peers?.hash(from, stateHash),
+  backupReport: (from, report) => inbound.peers?.backupReport?.(from, report),
   piece: (from, id, number) => inbound.peers?.piece(from, id, number) ?? Promise.resolve(null),
   link: (link, state) => inbound.peers?.link(link, state),
   dropped: (reason, from) => inbound.peers?.dropped(reason, from),

@@ -4,6 +4,13 @@ import type { EffectOf, MemberId, Role, Term } from '../machines/common/raft-typ
 import type { NodePorts, NodeSettings } from './ports.js';
 import type { CatchUp } from '../machines/common/members.js';
 
+export interface BackupState {
+  /** Why this member's last scheduled backup failed; empty if it did not. */
+  readonly error: string;
+  /** Of the newest scheduled backup of all members; Infinity if none is known. */
+  readonly age_ms: number;
+}
+
 export interface MemberState {
   role: Role;
   /** It is on its way to becoming a voter. */
@@ -24,6 +31,8 @@ export interface MemberState {
   peer_urls: ReadonlyMap<MemberId, readonly string[]>;
   /** The learners' progress, as the leader last reported it. */
   catch_up: ReadonlyMap<MemberId, CatchUp>;
+  /** Null without a backup schedule. */
+  backup: BackupState | null;
 }
 
 export const initialState = (): MemberState => ({
@@ -39,6 +48,7 @@ export const initialState = (): MemberState => ({
   client_urls: new Map(),
   peer_urls: new Map(),
   catch_up: new Map(),
+  backup: null,
 });
 
 export const admissionStateOf = (

@@ -1,5 +1,5 @@
 /** The messages that each of a node's actors accepts. The inspection feed shows their types and field names. */
-import type { StateHash } from '../machines/common/status.js';
+import type { BackupReport, StateHash } from '../machines/common/status.js';
 import type { Operation } from '../machines/common/commands.js';
 import type { CoordinationRequest } from '../machines/common/lock-types.js';
 import type { QuorateError } from '../machines/common/errors.js';
@@ -72,7 +72,7 @@ export type RequestsMessage =
   | {
       readonly type: 'noted';
       readonly facts: Partial<
-        Pick<MemberState, 'catch_up' | 'client_urls' | 'corrupt' | 'leaderless_ticks' | 'peer_urls'>
+        Pick<MemberState, 'backup' | 'catch_up' | 'client_urls' | 'corrupt' | 'leaderless_ticks' | 'peer_urls'>
       >;
     }
   /** A read or a compaction failed through a fault of the node, which ends the node. */
@@ -163,6 +163,9 @@ export type HashCheckMessage =
   /** Another member's state hash. */
   { readonly type: 'hashed'; readonly from: MemberId; readonly told: StateHash } | EffectOf<'announce'> | Tick;
 
+export type BackupScheduleMessage =
+  { readonly type: 'reported'; readonly from: MemberId; readonly report: BackupReport } | EffectOf<'announce'> | Tick;
+
 /** The result of a proposal. */
 export type Outcome =
   { readonly ok: true; readonly entry: AppliedEntry } | { readonly ok: false; readonly error: QuorateError };
@@ -218,6 +221,7 @@ export interface MessagesByActor {
   readonly members: MembersMessage;
   readonly backup: BackupMessage;
   readonly snapshot: SnapshotMessage;
+  readonly backupSchedule: BackupScheduleMessage;
   readonly compactor: CompactorMessage;
   readonly hashCheck: HashCheckMessage;
   readonly leaseTicker: LessorMessage;

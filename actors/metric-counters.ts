@@ -1,5 +1,6 @@
 /** The counters and timings that the actors record for metrics. */
 import type { TxnResult } from '../machines/common/commands.js';
+import { type QuorateError, withoutDetail } from '../machines/common/errors.js';
 import { count, doubling } from '../machines/common/histogram.js';
 import type { AppliedEntry } from '../store/ports.js';
 import type { Result } from '../transport/ports.js';
@@ -20,6 +21,10 @@ export const newCounts = (): Counts => ({
   lease_ttls: doubling(1, 24),
   took: { log: doubling(0.001, 14), store: doubling(0.001, 14), apply: doubling(0.0001, 20) },
   slow_applies: 0,
+  promotions_failed: new Map(),
+  backups_written: 0,
+  backups_failed: 0,
+  last_backup: null,
 });
 
 export function countDecided(counts: Counts, decided: readonly AppliedEntry[]): void {
@@ -39,6 +44,12 @@ export function countDecided(counts: Counts, decided: readonly AppliedEntry[]): 
 export function countRead(counts: Counts, result: Result): void {
   if (result.op === 'kv.range') counts.ranges++;
   else if (result.op === 'kv.txn') countTxn(counts, result.body);
+}
+
+/** The reason is etcd's text, or else the error's code: other texts name members, and would make labels without end. */
+export function countFailedPromotion({ promotions_failed }: Counts, error: QuorateError): void {
+  const reason = error.message.startsWith('etcdserver: ') ? withoutDetail(error).message : error.code;
+  promotions_failed.set(reason, (promotions_failed.get(reason) ?? 0) + 1);
 }
 
 function countTxn(counts: Counts, txn: TxnResult): void {

@@ -6,6 +6,7 @@ import type { Self } from '../transport/ports.js';
 import { backupActor } from './backup/backup.js';
 import { applyActor, createFlushBarrier } from './consensus/apply.js';
 import { tickerActor } from './ticker.js';
+import { backupScheduleActor } from './backup/schedule.js';
 import { compactorActor } from './consensus/compactor.js';
 import { lockServiceActor } from './locks/service.js';
 import { eventFeedActor } from './watch/event-feed.js';
@@ -48,6 +49,7 @@ export function nodeActorsMachine(ports: NodePorts, raft: typeof raftActor, chan
       peers: peersActor,
       members: membersActor(change),
       snapshot: snapshotActor,
+      backupSchedule: backupScheduleActor,
       compactor: compactorActor,
       hashCheck: hashCheckActor,
       leaseTicker: lessorActor,
@@ -78,6 +80,7 @@ export function nodeActorsMachine(ports: NodePorts, raft: typeof raftActor, chan
       { src: 'watchHub', systemId: 'watchHub', input: ({ context }) => context },
       { src: 'eventFeed', systemId: 'eventFeed', input: ({ context }) => context },
       { src: 'inspector', systemId: 'inspector', input: ({ context }) => context },
+      { src: 'backupSchedule', systemId: 'backupSchedule', input: ({ context }) => context },
       { src: 'compactor', systemId: 'compactor', input: ({ context }) => context },
       { src: 'hashCheck', systemId: 'hashCheck', input: ({ context }) => context },
       { src: 'coordination', systemId: 'coordination', input: ({ context }) => context },

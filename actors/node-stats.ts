@@ -21,6 +21,7 @@ export interface NodeStats extends WatchStats {
   readonly draining: boolean;
   /** The members it expects messages from: all others while it leads, otherwise its leader. */
   readonly partners: readonly MemberId[];
+  readonly backup: MemberState['backup'];
 }
 
 const noWatchers: WatchStats = {
@@ -54,6 +55,7 @@ export function nodeStatsOf(of: {
     proposals_pending: of.proposals_pending,
     draining: of.memberState.draining,
     partners: partnersOf(of.memberState, id),
+    backup: of.memberState.backup,
     ...(of.inbound.watches?.() ?? noWatchers),
   };
 }

@@ -3,7 +3,7 @@ import type { AutoCompaction } from '../machines/auto-compaction.js';
 import type { Buckets } from '../machines/common/histogram.js';
 import type { VitalSigns } from '../machines/common/status.js';
 import type { Clock, Random } from '../machines/common/clock.js';
-import type { CopyFiles, IdentityStore, KvStore, LogStore, SnapshotStore } from '../store/ports.js';
+import type { BackupDirectory, CopyFiles, IdentityStore, KvStore, LogStore, SnapshotStore } from '../store/ports.js';
 import type { ClientApi, PeerTransport } from '../transport/ports.js';
 
 export interface NodePorts {
@@ -20,6 +20,8 @@ export interface NodePorts {
   readonly vitals: RuntimeStats;
   /** Null: this node takes no drills. */
   readonly drill: Faults | null;
+  /** Absent without a backup schedule. */
+  readonly backupDirectory?: BackupDirectory | undefined;
 }
 
 /** The faults that a drill can inject. */
@@ -66,6 +68,12 @@ export interface Counts {
   readonly took: Readonly<Record<Work, Buckets>>;
   /** Applies that took more than 100 ms. */
   slow_applies: number;
+  /** Requests to promote a learner that failed while this member led, by reason. */
+  readonly promotions_failed: Map<string, number>;
+  /** Scheduled backups only. */
+  backups_written: number;
+  backups_failed: number;
+  last_backup: { readonly bytes: number; readonly took_ms: number } | null;
 }
 
 /** The log for operators, one line a call. deploy/ writes it as JSON. */
@@ -109,4 +117,6 @@ export interface NodeSettings {
   readonly client_urls: readonly string[];
   /** Whether the leader publishes every event on the event feed. */
   readonly event_feed: boolean;
+  /** Absent if this member writes no scheduled backups. */
+  readonly backup_schedule?: { readonly directory: string; readonly interval_ms: number; readonly keep: number };
 }

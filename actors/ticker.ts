@@ -28,6 +28,7 @@ export const tickerActor = fromCallback<Tick, TickerInput>(({ input: { clock, ti
       'peers',
       'members',
       'snapshot',
+      'backupSchedule',
       'compactor',
       'hashCheck',
       'leaseTicker',

@@ -203,6 +203,8 @@ export interface StatusResponse {
   readonly raftAppliedIndex: number;
   readonly isLearner: boolean;
   readonly errors: readonly string[];
+  /** Not in etcd: why this member's last scheduled backup failed. Absent if it did not. */
+  readonly backupError?: string;
   /** The raft role's name. */
   readonly role: string;
   /** The revision of this member's store. */

@@ -19,7 +19,7 @@ COPY --from=build /app/dist dist
 # The etcd API and `quoratectl -w protobuf` read these schemas at run time.
 COPY --from=build /app/transport/etcd-api/proto transport/etcd-api/proto
 RUN ln -s /app/deploy/bin/quorate /app/deploy/bin/quoratectl /usr/local/bin/ \
-  && mkdir /data && chown node:node /data
+  && mkdir /data /backups && chown node:node /data /backups
 USER node
 WORKDIR /data
 VOLUME /data

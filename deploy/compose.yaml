@@ -11,6 +11,7 @@
 # One fewer:      quoratectl member remove n5
 #                 docker compose -f deploy/compose.yaml rm --stop --force n5 && docker volume rm quorate_n5
 # A lost volume:  quoratectl member replace n2, as the node's log says
+# Backups:        docker compose -f deploy/compose.yaml cp n1:/backups .    (`down --volumes` removes them with the data)
 #
 # etcd clients find it at http://127.0.0.1:2379, :22379 and :32379, in this network at http://n1:2379 and so on (docs/etcd-api.md). Without TLS:
 # the network is this file's own, and its ports are open to this machine alone. Put nothing else into it, or give the nodes certificates.
@@ -73,13 +74,14 @@ services:
       - --join
       - --servers=nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222
       - --data-dir=/data/n1
+      - --backup-dir=/backups
       - --peer-key-file=/run/secrets/peer-key
       - --listen-client-urls=http://0.0.0.0:2379
       - --advertise-client-urls=http://n1:2379
       - --insecure-listen
       - --listen-metrics-urls=http://0.0.0.0:2381
       - --log-format=json
-    volumes: ['n1:/data']
+    volumes: ['n1:/data', 'backups:/backups']
     ports: ['127.0.0.1:2379:2379', '127.0.0.1:2381:2381']
   n2:
     <<: *node
@@ -91,13 +93,14 @@ services:
       - --join
       - --servers=nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222
       - --data-dir=/data/n2
+      - --backup-dir=/backups
       - --peer-key-file=/run/secrets/peer-key
       - --listen-client-urls=http://0.0.0.0:2379
       - --advertise-client-urls=http://n2:2379
       - --insecure-listen
       - --listen-metrics-urls=http://0.0.0.0:2381
       - --log-format=json
-    volumes: ['n2:/data']
+    volumes: ['n2:/data', 'backups:/backups']
     ports: ['127.0.0.1:22379:2379', '127.0.0.1:2382:2381']
   n3:
     <<: *node
@@ -109,13 +112,14 @@ services:
       - --join
       - --servers=nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222
       - --data-dir=/data/n3
+      - --backup-dir=/backups
       - --peer-key-file=/run/secrets/peer-key
       - --listen-client-urls=http://0.0.0.0:2379
       - --advertise-client-urls=http://n3:2379
       - --insecure-listen
       - --listen-metrics-urls=http://0.0.0.0:2381
       - --log-format=json
-    volumes: ['n3:/data']
+    volumes: ['n3:/data', 'backups:/backups']
     ports: ['127.0.0.1:32379:2379', '127.0.0.1:2383:2381']
   n4:
     <<: *node
@@ -126,13 +130,14 @@ services:
       - --join
       - --servers=nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222
       - --data-dir=/data/n4
+      - --backup-dir=/backups
       - --peer-key-file=/run/secrets/peer-key
       - --listen-client-urls=http://0.0.0.0:2379
       - --advertise-client-urls=http://n4:2379
       - --insecure-listen
       - --listen-metrics-urls=http://0.0.0.0:2381
       - --log-format=json
-    volumes: ['n4:/data']
+    volumes: ['n4:/data', 'backups:/backups']
     ports: ['127.0.0.1:42379:2379', '127.0.0.1:2384:2381']
   n5:
     <<: *node
@@ -143,13 +148,14 @@ services:
       - --join
       - --servers=nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222
       - --data-dir=/data/n5
+      - --backup-dir=/backups
       - --peer-key-file=/run/secrets/peer-key
       - --listen-client-urls=http://0.0.0.0:2379
       - --advertise-client-urls=http://n5:2379
       - --insecure-listen
       - --listen-metrics-urls=http://0.0.0.0:2381
       - --log-format=json
-    volumes: ['n5:/data']
+    volumes: ['n5:/data', 'backups:/backups']
     ports: ['127.0.0.1:52379:2379', '127.0.0.1:2385:2381']
 
 volumes:
@@ -158,6 +164,7 @@ volumes:
   n3:
   n4:
   n5:
+  backups:
 
 secrets:
   peer-key:

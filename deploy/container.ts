@@ -27,6 +27,7 @@ import {
 import type { IdentityStore, KvStore, LogStore, SnapshotStore } from '../store/ports.js';
 import { LOG_OPTIONS, defaultLogOptions } from '../store/log/log-options.js';
 import { RaftLog } from '../store/log/raft-log.js';
+import { FileBackupDirectory } from '../store/backup/backup-directory.js';
 import { StateDirectories } from '../store/snapshot/state-directories.js';
 import type { ConnectionOptions } from '../transport/nats/credentials.js';
 import { IsolatedPeers } from '../transport/peers/isolated-peers.js';
@@ -96,6 +97,8 @@ export function composeNode(
     logger,
     vitals: openRuntimeStats(),
     drill: isolated === null ? null : faultsOf(isolated),
+    backupDirectory:
+      settings.backup_schedule && new FileBackupDirectory(settings.backup_schedule.directory, settings.name),
   };
 }
 

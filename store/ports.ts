@@ -93,6 +93,23 @@ export interface CopyFiles {
   part(path: string): Promise<PartFile>;
 }
 
+export interface ScheduledBackup {
+  readonly path: string;
+  /** When it was begun, by the wall clock. */
+  readonly stamp_ms: number;
+  readonly revision: number;
+}
+
+/** This member's files in `--backup-dir`. Those of other members, clusters and programs are out of its reach. */
+export interface BackupDirectory {
+  /** Creates the directory and removes an unfinished backup. Returns the path at which to write the next. */
+  prepare(cluster: ClusterId): Promise<string>;
+  /** Gives the file at that path its final name, durably. */
+  publish(cluster: ClusterId, stamp_ms: number, revision: number): Promise<ScheduledBackup>;
+  list(cluster: ClusterId): Promise<readonly ScheduledBackup[]>;
+  remove(backup: ScheduledBackup): Promise<void>;
+}
+
 /* ---- engine ------------------------------------------------------------------------------------------------------ */
 
 export type EngineWrite =

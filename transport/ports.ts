@@ -1,5 +1,5 @@
 /** The interfaces of the network layer. The NATS and in-memory adapters implement them and pass the same tests. */
-import type { StateHash } from '../machines/common/status.js';
+import type { BackupReport, StateHash } from '../machines/common/status.js';
 import type { Header, RequestId, StoreEvent } from '../machines/common/commands.js';
 import type { Buckets } from '../machines/common/histogram.js';
 import type { QuorateError } from '../machines/common/errors.js';
@@ -68,6 +68,7 @@ export interface PeerHandlers {
   addresses(from: MemberId, known: readonly ClientAddresses[]): void;
   /** Another member reports the hash of its state. */
   hash(from: MemberId, report: StateHash): void;
+  backupReport?(from: MemberId, report: BackupReport): void;
   /** A peer asks for the next piece of a stream offered as `id`; null: the stream is unknown or over. */
   piece(from: MemberId, id: string, number: number): Promise<Uint8Array | null>;
   /** A connection has been silent for an election timeout, or works again. */
@@ -129,6 +130,8 @@ export interface PeerTransport {
   sendClientUrls(to: readonly MemberId[], known: readonly ClientAddresses[]): void;
   /** Sends the hash of this member's state. Members of earlier versions do not receive it. */
   sendHash(to: readonly MemberId[], report: StateHash): void;
+  /** Sends the state of this member's backup schedule. Members of earlier versions do not receive it. */
+  sendBackupReport(to: readonly MemberId[], report: BackupReport): void;
   /**
    * Fetches one chunk of an offered snapshot. Resolves with null after the last, or if the sender does not know the
    * stream. Rejects if no answer comes.

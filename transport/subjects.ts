@@ -99,6 +99,9 @@ export const addressesSubject = (cluster: string, id: MemberId): string => `_quo
 /** The same for the hashes of their states. */
 export const hashesSubject = (cluster: string, id: MemberId): string => `_quorate.${cluster}.hashes.${hex16(id)}`;
 
+/** The same for the reports of their backup schedules. */
+export const backupsSubject = (cluster: string, id: MemberId): string => `_quorate.${cluster}.backups.${hex16(id)}`;
+
 /** A connection sends itself a message here to check that it works. */
 export const probeSubject = (cluster: string, id: MemberId, what: Channel | 'door', nonce: string): string =>
   `_quorate.${cluster}.probe.${hex16(id)}.${what}.${nonce}`;

@@ -8,6 +8,7 @@ import type { MemberOperation } from '../../machines/members/types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import type { PendingRequest, Result } from '../../transport/ports.js';
 import { raftNow } from '../consensus/raft.js';
+import { countFailedPromotion } from '../metric-counters.js';
 import { headerOf } from '../requests/responses.js';
 import { advertisedPeerUrls } from '../peers/client-urls.js';
 import { listMembers } from './member-list.js';
@@ -19,11 +20,15 @@ const WAITING_MAX = 64;
 const WAIT_HEARTBEATS = 10;
 
 export function enqueueCommand(state: MembersState, pending: PendingRequest<MemberOperation>): void {
-  const { clock, random } = state.ports;
-  const { id, request, timeout_ms } = pending;
+  const { clock, random, vitals } = state.ports;
+  const { id, request, timeout_ms, term } = pending;
   const key = id === null ? null : `${toHex(id.client)}-${id.number}`;
   const fresh = memberId(BigInt(`0x${toHex(random.bytes(8))}`) || 1n);
-  const callers = [{ pending, deadline_ms: clock.now_ms() + timeout_ms }];
+  const answer: PendingRequest['answer'] = (given) => {
+    if (!given.ok && request.op === 'cluster.promote') countFailedPromotion(vitals.counts, given.error);
+    pending.answer(given);
+  };
+  const callers = [{ pending: { id, request, timeout_ms, term, answer }, deadline_ms: clock.now_ms() + timeout_ms }];
   enqueue(state, { key, intent: { type: 'command', request, key, fresh }, callers });
 }
 

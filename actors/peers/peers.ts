@@ -118,6 +118,7 @@ function handlersOf(
     },
     addresses: (from, reports) => clientUrls.receive(from, reports),
     hash: (from, stateHash) => post(system, 'hashCheck', { type: 'hashed', from, told: stateHash }),
+    backupReport: (from, report) => post(system, 'backupSchedule', { type: 'reported', from, report }),
     piece: (from, id, number) => requestPiece(system, from, id, number),
     link: (link, state) => linkChanged(ports.logger, system, link, state),
     dropped: (reason, from) => {

@@ -116,6 +116,7 @@ export function statusOf(of: {
       ...(of.memberState.corrupt ? [`memberID:${of.self.member.id} alarm:CORRUPT`] : []),
       ...stalledWrites(vitals, of.settings),
     ],
+    backup_error: of.memberState.backup?.error ?? '',
     role: of.memberState.joining ? 'learner' : of.memberState.role,
     revision: kv.status.revision,
     vitals,

@@ -18,6 +18,9 @@
 # The lines marked #: enable the etcd API (docs/etcd-api.md); sed 's/#: //' removes the marks. It needs a secret
 # quorate-door with tls.crt and tls.key, valid for *.quorate and *.quorate.NAMESPACE.svc, and ca.crt, which signed the
 # clients' certificates. Clients connect to https://quorate-0.quorate:2379 and so on.
+#
+# The lines marked #backup: enable scheduled backups (docs/backup.md); sed 's/#backup: //' removes the marks. They need
+# a ReadWriteMany claim quorate-backups that user 1000 can write, best on other storage than the data.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -98,6 +101,7 @@ spec:
             - --join
             - --servers=nats://nats-0.nats-headless:4222,nats://nats-1.nats-headless:4222,nats://nats-2.nats-headless:4222
             - --data-dir=/data/$(POD_NAME)
+            #backup: - --backup-dir=/backups
             - --peer-key-file=/etc/quorate/peer.key
             #: - --listen-client-urls=https://0.0.0.0:2379
             #: - --advertise-client-urls=https://$(POD_NAME).quorate:2379
@@ -141,8 +145,10 @@ spec:
           volumeMounts:
             #: - { name: door, mountPath: /etc/quorate-door, readOnly: true }
             - { name: data, mountPath: /data }
+            #backup: - { name: backups, mountPath: /backups }
             - { name: peer-key, mountPath: /etc/quorate, readOnly: true }
       volumes:
+        #backup: - { name: backups, persistentVolumeClaim: { claimName: quorate-backups } }
         #: - { name: door, secret: { secretName: quorate-door, defaultMode: 288 } }
         - name: peer-key
           secret:

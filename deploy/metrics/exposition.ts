@@ -3,9 +3,10 @@ import { collectDefaultMetrics, type Metric as PromMetric, Registry } from 'prom
 import { networkMetrics } from './network-metrics.js';
 import type { Metric, View } from './metric.js';
 import { serverMetrics } from './server-metrics.js';
+import { backupMetrics } from './backup-metrics.js';
 import { storeMetrics } from './store-metrics.js';
 
-export const allMetrics: readonly Metric[] = [...serverMetrics, ...storeMetrics, ...networkMetrics];
+export const allMetrics: readonly Metric[] = [...serverMetrics, ...storeMetrics, ...networkMetrics, ...backupMetrics];
 
 export interface Exposition {
   readonly contentType: string;

@@ -22,6 +22,12 @@ export const serverMetrics: readonly Metric[] = [
     'Promotion requests that succeeded while this member led. Automatic promotions are not counted.',
     ({ clientApi }) => clientApi.served.get('cluster.promote')?.ok.counts.reduce((sum, each) => sum + each, 0) ?? 0,
   ),
+  counters(
+    'etcd_server_learner_promote_failures',
+    'Promotion requests that failed while this member led, most often because the learner had not caught up.',
+    ['Reason'],
+    ({ counts }) => Array.from(counts.promotions_failed, ([Reason, times]) => [{ Reason }, times]),
+  ),
   counter(
     'etcd_server_leader_changes_seen_total',
     'Times that this member found a leader that it did not have just before.',

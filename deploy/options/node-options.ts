@@ -23,6 +23,7 @@ import { readDuration_ms, readTruth, readWhole } from './spellings.js';
 import { advertisedUrls } from '../etcd-api/listeners.js';
 import { etcdApiOptions } from '../etcd-api/options.js';
 import { version } from '../version.js';
+import { backupOptions, backupSchedule } from './backup-options.js';
 import { firstMembers, memberOptions } from './member-options.js';
 
 const subjectToken = token(limits.name_length_max);
@@ -100,6 +101,7 @@ export const clusterOptions = {
     kind: textSuchAs('a duration such as 12h or 30m, or 0'),
     preset: '12h',
   },
+  ...backupOptions,
   'event-feed': {
     help: 'the leader publishes every event on CLUSTER.events.KEY for any subscriber (docs/event-feed.md)',
     kind: yesOrNo,
@@ -161,6 +163,7 @@ export function nodeSettings(values: ServeValues): NodeSettings {
     min_lease_ttl_ms: values['min-lease-ttl'] ?? Math.ceil((1.5 * values['election-timeout']) / 1000) * 1000,
     auto_compaction: readAutoCompaction(values['auto-compaction-mode'], values['auto-compaction-retention']),
     client_urls: advertisedUrls(values),
+    ...backupSchedule(values, values['data-dir'] ?? `${name}.quorate`),
     event_feed: values['event-feed'],
     hash_check_ms: readHashCheck(values['corrupt-check-time']),
     watch_progress_ms: readProgress(values['watch-progress-notify-interval']),

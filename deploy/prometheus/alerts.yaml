@@ -104,3 +104,17 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has {{ $value | humanizePercentage }} of its file descriptors open'
           description: Raise LimitNOFILE.
+      - alert: QuorateBackupOverdue
+        expr: min by (job) (quorate_backup_age_seconds) > min by (job) (quorate_backup_interval_seconds)
+        for: 30m
+        labels: { severity: critical }
+        annotations:
+          summary: 'the scheduled backup of {{ $labels.job }} is overdue'
+          description: No member with --backup-dir has written it. `quoratectl endpoint status` shows their errors.
+      - alert: QuorateBackupFailing
+        expr: quorate_backup_failing == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: 'scheduled backups fail on {{ $labels.instance }}'
+          description: Its log and `quoratectl endpoint status` say why. Other members step in if they can.

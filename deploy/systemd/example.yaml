@@ -10,6 +10,11 @@ servers:
   - nats://10.0.0.3:4222
 peer-key-file: /etc/quorate/peer.key
 listen-metrics-urls: http://127.0.0.1:2381
+# Create it before the start, best on another disk: install -d -o quorate -m 700 /var/backups/quorate
+# Another path must be added to ReadWritePaths in the unit.
+backup-dir: /var/backups/quorate
+backup-interval: 6h
+backup-keep: 8
 # etcd clients (docs/etcd-api.md): any client with a certificate of that authority can read and write. sed 's/#: //'
 # removes the marks.
 #: listen-client-urls: https://10.0.0.1:2379

@@ -12,6 +12,18 @@ export interface StateHash {
   readonly hash: number;
 }
 
+export const BACKUP_PHASES = ['idle', 'volunteering', 'writing'] as const;
+
+/** What a member with a backup schedule reports to the others. */
+export interface BackupReport {
+  readonly phase: (typeof BACKUP_PHASES)[number];
+  readonly is_leader: boolean;
+  /** Of its own newest backup; null if it has none. An age holds however the members' clocks differ. */
+  readonly age_ms: number | null;
+  /** That backup's wall-clock time, or 0. It only orders the volunteers. */
+  readonly stamp_ms: number;
+}
+
 /** Etcd's alarm CORRUPT: the members' states differ, and no majority of them agrees. */
 export const isCorrupt = ({ errors }: Pick<StatusResult, 'errors'>): boolean =>
   errors.some((error) => error.endsWith(' alarm:CORRUPT'));

@@ -106,6 +106,7 @@ const leaderlessStatus: StatusResult = {
   db_size_quota: 1,
   leader: 0n,
   leader_lost: true,
+  backup_error: '',
   raft_index: 1,
   raft_term: 1,
   raft_applied_index: 1,

@@ -1,5 +1,5 @@
 /** What every PeerTransport promises; NATS and memory run the same cases. */
-import type { StateHash } from '../../machines/common/status.js';
+import type { BackupReport, StateHash } from '../../machines/common/status.js';
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, test } from 'node:test';
 import {
@@ -59,6 +59,7 @@ export function listener(pieces: PeerHandlers['piece'] = async () => null) {
   const messages: PeerMessage[] = [];
   const bootstraps: { from: Member; message: BootstrapMessage }[] = [];
   const hashes: { from: MemberId; told: StateHash }[] = [];
+  const backups: { from: MemberId; report: BackupReport }[] = [];
   const addresses: { from: MemberId; known: readonly ClientAddresses[] }[] = [];
   const dropped: string[] = [];
   const refused: string[] = [];
@@ -77,6 +78,7 @@ export function listener(pieces: PeerHandlers['piece'] = async () => null) {
     message: (message) => note(messages, message),
     bootstrap: (from, message) => note(bootstraps, { from, message }),
     hash: (from, told) => note(hashes, { from, told }),
+    backupReport: (from, report) => note(backups, { from, report }),
     addresses: (from, known) => note(addresses, { from, known }),
     piece: pieces,
     link: (link, state) => note(links, `${link} ${state}`),
@@ -88,7 +90,7 @@ export function listener(pieces: PeerHandlers['piece'] = async () => null) {
       waiting.push({ ready, resolve });
       look();
     });
-  return { messages, bootstraps, hashes, addresses, dropped, refused, links, handlers, until };
+  return { messages, bootstraps, backups, hashes, addresses, dropped, refused, links, handlers, until };
 }
 
 export function transportSuite(name: string, begin: () => Promise<TransportWorld>): void {
@@ -266,6 +268,12 @@ export function transportSuite(name: string, begin: () => Promise<TransportWorld
         a.sendHash([bob.id], told);
         await received.until(() => received.hashes.at(-1)?.told.compact_revision === compact_revision);
         assert.deepEqual(received.hashes.at(-1), { from: alice.id, told });
+      }
+      for (const age_ms of [null, 2 ** 33]) {
+        const report = { phase: 'writing', is_leader: true, age_ms, stamp_ms: 1_800_000_000_000 } as const;
+        a.sendBackupReport([bob.id], report);
+        await received.until(() => received.backups.at(-1)?.report.age_ms === age_ms);
+        assert.deepEqual(received.backups.at(-1), { from: alice.id, report });
       }
       await expectDropped(await enter(alice, listener(), { epoch: 1 }), 'epoch');
     });

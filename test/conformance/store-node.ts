@@ -127,7 +127,16 @@ async function resultOf(store: MvccStore, request: Request): Promise<Result> {
       const words = { name: 'n1', version: '', storage_version: '', errors: [], role: 'leader', is_learner: false };
       return {
         op: 'maintenance.status',
-        body: { ...numbers, ...words, leader: SELF, leader_lost: false, raft_applied_index: 0, revision, vitals: null },
+        body: {
+          ...numbers,
+          ...words,
+          leader: SELF,
+          leader_lost: false,
+          backup_error: '',
+          raft_applied_index: 0,
+          revision,
+          vitals: null,
+        },
       };
     }
     case 'lease.list':

@@ -74,7 +74,7 @@ describe('compose.yaml', () => {
         values.servers,
         servers.map(([each]) => `nats://${each}:4222`),
       );
-      assert.deepEqual(service.volumes, [`${name}:/data`]);
+      assert.deepEqual(service.volumes, [`${name}:/data`, `backups:${values['backup-dir']}`]);
       assert.ok(name in compose.volumes && values['data-dir']?.startsWith('/data/') === true);
       assert.deepEqual(service.secrets, Object.keys(compose.secrets));
       // Docker leaves what ended with 0 down after a restart of the machine where it restarts on failure alone.
@@ -200,6 +200,15 @@ describe('k8s/quorate.yaml', () => {
     assert.deepEqual(service.ports[0], { name: 'client', port: 2379, targetPort: 'client' });
   });
 
+  test('with the backup marks taken away it writes backups to a volume of their own', () => {
+    const enabled = documentsOf(read('k8s/quorate.yaml').replace(/#backup: /g, ''));
+    const { containers, volumes } = spec<Set>('StatefulSet', enabled).template.spec;
+    assert.ok(containers[0] !== undefined);
+    const { values } = settingsOf(containers[0].args.map((word) => word.replaceAll('$(POD_NAME)', 'quorate-0')));
+    const mount = containers[0].volumeMounts.find(({ mountPath }) => mountPath === values['backup-dir']);
+    assert.ok(volumes.some(({ name }) => name === mount?.name));
+  });
+
   test('the service is headless, and at most one pod is away by choice', () => {
     const service = spec<{ readonly clusterIP: string; readonly selector: unknown }>('Service');
     assert.deepEqual([service.clusterIP, service.selector], ['None', labels]);
@@ -223,6 +232,7 @@ describe('systemd and Docker', () => {
     assert.equal(values['data-dir'], `/var/lib/${valueOf('StateDirectory').replace('%i', 'n1')}`);
     assert.equal(valueOf('RestartPreventExitStatus'), `${exitCodes.damaged} ${exitCodes.removed}`);
     assert.deepEqual([valueOf('Restart'), valueOf('StartLimitIntervalSec')], ['always', '0']);
+    assert.equal(valueOf('ReadWritePaths'), `-${values['backup-dir']}`);
     assert.equal(valueOf('KillSignal'), 'SIGTERM');
   });
 

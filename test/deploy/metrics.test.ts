@@ -158,6 +158,14 @@ describe('/livez and /readyz', () => {
     assert.equal((await get('/health?serializable=true')).status, 200);
   });
 
+  test('a learner that catches up refuses every read, and lives', async () => {
+    facts = { ...wellFacts, status: { ...wellFacts.status, is_learner: true } };
+    answer = (request) => request.answer({ ok: false, error: errorOf('NoLeader') });
+    assert.deepEqual([(await get('/livez')).status, (await get('/readyz/serializable_read')).status], [200, 503]);
+    facts = wellFacts;
+    assert.equal((await get('/livez')).status, 503);
+  });
+
   test('one that drains, and a learner, are not ready, and live', async () => {
     facts = { ...wellFacts, draining: true };
     assert.match((await get('/readyz')).body, /\[-\]not_draining failed: this member is draining/);

@@ -10,7 +10,7 @@ export interface MemoryMessage {
   /** A member's name, a client's name, or `server` (its answer when nobody serves a subject). */
   readonly from: string;
   readonly to: string;
-  readonly channel: Channel | 'addresses' | 'hashes' | JoinRoute | 'request' | 'answer' | 'door';
+  readonly channel: Channel | 'addresses' | 'hashes' | 'backups' | JoinRoute | 'request' | 'answer' | 'door';
   readonly bytes: Uint8Array;
 }
 

@@ -1,5 +1,5 @@
 /** The in-process peer transport: the same protocol, authentication and fragments as on NATS. */
-import type { StateHash } from '../../machines/common/status.js';
+import type { BackupReport, StateHash } from '../../machines/common/status.js';
 import { limits } from '../../machines/common/limits.js';
 import type { Clock } from '../../machines/common/clock.js';
 import type { ClusterId, Configuration, Epoch, MemberId, SnapshotOffer } from '../../machines/common/raft-types.js';
@@ -21,6 +21,7 @@ import {
   bootstrapSubject,
   CHANNELS,
   checkName,
+  backupsSubject,
   hashesSubject,
   JOIN_ROUTES,
   type JoinRoute,
@@ -75,6 +76,7 @@ export class MemoryPeers implements PeerTransport {
       listen(bootstrapSubject(cluster_name, member.name)),
       listen(addressesSubject(cluster_name, member.id)),
       listen(hashesSubject(cluster_name, member.id)),
+      listen(backupsSubject(cluster_name, member.id)),
       ...JOIN_ROUTES.map((route) => listen(`${joinSubject(cluster_name, route)}.${member.id}`, route)),
     ];
     this.selfProbes = CHANNELS.map((channel) => {
@@ -105,6 +107,10 @@ export class MemoryPeers implements PeerTransport {
 
   epochOf(member: MemberId): Epoch {
     return this.opened().epochOf(member);
+  }
+
+  sendBackupReport(to: readonly MemberId[], report: BackupReport): void {
+    this.opened().sendBackupReport(to, report);
   }
 
   sendHash(to: readonly MemberId[], hash: StateHash): void {

@@ -2,7 +2,7 @@
  * Peers over NATS: a connection each for control, bulk and snapshots, so that a heartbeat never queues behind a
  * snapshot.
  */
-import type { StateHash } from '../../machines/common/status.js';
+import type { BackupReport, StateHash } from '../../machines/common/status.js';
 import { type NatsConnection, nuid } from 'nats';
 import { inject, Lifecycle, scoped } from 'tsyringe';
 import { limits } from '../../machines/common/limits.js';
@@ -28,6 +28,7 @@ import {
   type Channel,
   CHANNELS,
   checkName,
+  backupsSubject,
   hashesSubject,
   JOIN_ROUTES,
   type JoinRoute,
@@ -109,6 +110,10 @@ export class NatsPeers implements PeerTransport {
     return this.opened().epochOf(member);
   }
 
+  sendBackupReport(to: readonly MemberId[], report: BackupReport): void {
+    this.opened().sendBackupReport(to, report);
+  }
+
   sendHash(to: readonly MemberId[], hash: StateHash): void {
     this.opened().sendHash(to, hash);
   }
@@ -168,6 +173,7 @@ export class NatsPeers implements PeerTransport {
     connection.subscribe(bootstrapSubject(self.cluster_name, self.member.name), { callback });
     connection.subscribe(addressesSubject(self.cluster_name, self.member.id), { callback });
     connection.subscribe(hashesSubject(self.cluster_name, self.member.id), { callback });
+    connection.subscribe(backupsSubject(self.cluster_name, self.member.id), { callback });
     for (const route of JOIN_ROUTES) {
       connection.subscribe(joinSubject(self.cluster_name, route), { callback: receiver(route) });
     }

@@ -2,7 +2,7 @@
  * Authenticates and decodes peer frames; frame-sealing.ts encodes them. A frame is a head (sender, receiver and their
  * epochs), a body and, with a cluster key, an HMAC-SHA256 over both.
  */
-import type { StateHash } from '../../machines/common/status.js';
+import type { BackupReport, StateHash } from '../../machines/common/status.js';
 import type { KeyObject } from 'node:crypto';
 import { decodePeerMessages, DecodeError, UnknownVersionError } from '../../machines/common/codec/codec.js';
 import type { ClusterId, Configuration, Epoch, MemberId, PeerMessage } from '../../machines/common/raft-types.js';
@@ -13,6 +13,7 @@ import {
   type PullResponse,
   type PullRequest,
   readAddresses,
+  readBackupReport,
   readHash,
   readId,
   readMembership,
@@ -31,8 +32,8 @@ export const UNKNOWN = 0 as Epoch;
 /** Beyond this many identities, the epochs of those that are not members are forgotten. */
 const EPOCHS_MAX = 1024;
 
-/** In order: Raft messages, bootstrap, a request for a snapshot piece, that piece, client URLs, a state hash, joins. */
-const FRAME_KINDS = ['messages', 'birth', 'pull', 'piece', 'addresses', 'hash', 'membership'] as const;
+/** Raft messages, bootstrap, a request for a snapshot piece, that piece, client URLs, a hash, joins, backup reports. */
+const FRAME_KINDS = ['messages', 'birth', 'pull', 'piece', 'addresses', 'hash', 'membership', 'backup'] as const;
 export type FrameKind = (typeof FRAME_KINDS)[number];
 
 /** Why a frame or an answer in it changed nothing. */
@@ -80,6 +81,7 @@ export type Opened =
   | { readonly kind: 'piece'; readonly from: MemberId; readonly piece: PullResponse }
   | { readonly kind: 'addresses'; readonly from: MemberId; readonly known: readonly ClientAddresses[] }
   | { readonly kind: 'hash'; readonly from: MemberId; readonly hash: StateHash }
+  | { readonly kind: 'backup'; readonly from: MemberId; readonly report: BackupReport }
   | { readonly kind: 'dropped'; readonly reason: DropReason; readonly from?: string };
 
 interface Head {
@@ -223,6 +225,8 @@ function openBody(auth: FrameAuth, head: Head, body: Uint8Array): Opened {
       return { kind: 'addresses', from: head.from, known: readAddresses(unpack(body)) };
     case 'hash':
       return { kind: 'hash', from: head.from, hash: readHash(unpack(body)) };
+    case 'backup':
+      return { kind: 'backup', from: head.from, report: readBackupReport(unpack(body)) };
     case 'piece':
       return isCurrentEpoch
         ? { kind: 'piece', from: head.from, piece: readPiece(unpack(body)) }

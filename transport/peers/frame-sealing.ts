@@ -1,6 +1,6 @@
 /** Encodes and signs outgoing peer frames. frame-auth.ts describes the layout and decodes them. */
 import { encodePeerMessages } from '../../machines/common/codec/codec.js';
-import type { StateHash } from '../../machines/common/status.js';
+import type { BackupReport, StateHash } from '../../machines/common/status.js';
 import type { Value } from '../../machines/common/codec/msgpack-decode.js';
 import type { MemberId, PeerMessage } from '../../machines/common/raft-types.js';
 import { pack } from '../wire/msgpack-encode.js';
@@ -31,6 +31,9 @@ export const sealAddresses = (auth: FrameAuth, to: MemberId, known: readonly Cli
 
 export const sealHash = (auth: FrameAuth, to: MemberId, hash: StateHash): Uint8Array =>
   seal(auth, 'hash', to, pack(hashBody(hash)));
+
+export const sealBackupReport = (auth: FrameAuth, to: MemberId, report: BackupReport): Uint8Array =>
+  seal(auth, 'backup', to, pack({ ...report }));
 
 function seal(auth: FrameAuth, kind: FrameKind, to: MemberId | string, body: Uint8Array): Uint8Array {
   const { self } = auth;

@@ -1,5 +1,5 @@
 /** Wraps a PeerTransport so that a drill can cut the member off for a while. */
-import type { StateHash } from '../../machines/common/status.js';
+import type { BackupReport, StateHash } from '../../machines/common/status.js';
 import type { Clock } from '../../machines/common/clock.js';
 import type {
   ClusterId,
@@ -44,6 +44,7 @@ export class IsolatedPeers implements PeerTransport {
       bootstrap: (from, message) => this.unlessIsolated(() => handlers.bootstrap(from, message)),
       membership: (from, message) => this.unlessIsolated(() => handlers.membership?.(from, message)),
       hash: (from, hash) => this.unlessIsolated(() => handlers.hash(from, hash)),
+      backupReport: (from, report) => this.unlessIsolated(() => handlers.backupReport?.(from, report)),
       addresses: (from, known) => this.unlessIsolated(() => handlers.addresses(from, known)),
       piece: async (from, id, number) => (this.isIsolated ? null : handlers.piece(from, id, number)),
     });
@@ -67,6 +68,10 @@ export class IsolatedPeers implements PeerTransport {
 
   epochOf(member: MemberId): Epoch {
     return this.peers.epochOf(member);
+  }
+
+  sendBackupReport(to: readonly MemberId[], report: BackupReport): void {
+    this.unlessIsolated(() => this.peers.sendBackupReport(to, report));
   }
 
   sendHash(to: readonly MemberId[], hash: StateHash): void {

@@ -1,8 +1,8 @@
 /**
- * The payloads of peer frames other than Raft messages: bootstrap, joins, snapshot pieces, client URLs and hashes.
- * Decoding checks every field.
+ * The payloads of peer frames other than Raft messages: bootstrap, joins, snapshot pieces, client URLs, hashes and
+ * backup reports. Decoding checks every field.
  */
-import type { StateHash } from '../../machines/common/status.js';
+import { BACKUP_PHASES, type BackupReport, type StateHash } from '../../machines/common/status.js';
 import { type Lineage, PREDECESSORS_MAX } from '../../machines/common/lineage.js';
 import { limits } from '../../machines/common/limits.js';
 import type { ClusterId, Epoch, MemberId } from '../../machines/common/raft-types.js';
@@ -182,6 +182,17 @@ export function readHash(value: Value): StateHash {
   // -1 stands for no compaction.
   const compact_revision = body['compact_revision'] === -1 ? -1 : countOf(body['compact_revision']);
   return { revision: countOf(body['revision']), compact_revision, hash: countOf(body['hash']) };
+}
+
+export function readBackupReport(value: Value): BackupReport {
+  const body = mapOf(value);
+  return {
+    // A phase of a later version is not waited for.
+    phase: BACKUP_PHASES.find((each) => each === body['phase']) ?? 'idle',
+    is_leader: body['is_leader'] === true,
+    age_ms: body['age_ms'] === null ? null : countOf(body['age_ms']),
+    stamp_ms: countOf(body['stamp_ms']),
+  };
 }
 
 function urlOf(value: Value): string {

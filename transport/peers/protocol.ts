@@ -2,7 +2,6 @@
  * The peer protocol, shared by NATS and memory: batches outgoing messages into frames, dispatches incoming frames, and
  * matches snapshot pieces to their requests.
  */
-import type { StateHash } from '../../machines/common/status.js';
 import type { Clock } from '../../machines/common/clock.js';
 import type {
   ClusterId,
@@ -14,6 +13,7 @@ import type {
 import { createFrameAuth, setMembership, openFrame, type Opened, UNKNOWN } from './frame-auth.js';
 import {
   sealAddresses,
+  sealBackupReport,
   sealBootstrap,
   sealHash,
   sealMembership,
@@ -23,7 +23,6 @@ import {
 } from './frame-sealing.js';
 import {
   type BootstrapMessage,
-  type ClientAddresses,
   LinkError,
   type PeerHandlers,
   type PeerMeters,
@@ -34,6 +33,7 @@ import type { PullResponse } from './payloads.js';
 import { createPeerCounter } from './metrics.js';
 import {
   addressesSubject,
+  backupsSubject,
   bootstrapSubject,
   hashesSubject,
   type JoinRoute,
@@ -46,7 +46,7 @@ import type { MembershipMessage } from '../../machines/common/members.js';
 const PULL_TIMEOUT_MS = 5_000;
 
 /** A channel, or one of the further subjects on the control connection. */
-export type Route = Channel | 'addresses' | 'hashes' | JoinRoute;
+export type Route = Channel | 'addresses' | 'hashes' | 'backups' | JoinRoute;
 
 export const channelOf = (route: Route): Channel => (route === 'bulk' || route === 'snapshot' ? route : 'control');
 
@@ -55,6 +55,7 @@ export function frameSubject(cluster: string, to: MemberId | string, route: Rout
   if (route === 'join.request' || route === 'join.answer') return joinSubject(cluster, route);
   if (typeof to === 'string') return bootstrapSubject(cluster, to);
   if (route === 'hashes') return hashesSubject(cluster, to);
+  if (route === 'backups') return backupsSubject(cluster, to);
   return route === 'addresses' ? addressesSubject(cluster, to) : peerSubject(cluster, to, route);
 }
 
@@ -69,7 +70,15 @@ export interface PeerProtocolOptions {
 
 export interface PeerProtocol extends Pick<
   PeerTransport,
-  'join' | 'send' | 'sendBootstrap' | 'sendClientUrls' | 'sendHash' | 'sendMembership' | 'epochOf' | 'pull'
+  | 'join'
+  | 'send'
+  | 'sendBootstrap'
+  | 'sendClientUrls'
+  | 'sendHash'
+  | 'sendBackupReport'
+  | 'sendMembership'
+  | 'epochOf'
+  | 'pull'
 > {
   /** A frame has come. `route` is given for the subjects of the join protocol. */
   receive(frame: Uint8Array, route?: JoinRoute): void;
@@ -174,6 +183,8 @@ export function createPeerProtocol(options: PeerProtocolOptions): PeerProtocol {
         return handlers.addresses(opened.from, opened.known);
       case 'hash':
         return handlers.hash(opened.from, opened.hash);
+      case 'backup':
+        return handlers.backupReport?.(opened.from, opened.report);
       case 'pull':
         return void answerPull(handlers, opened, (bytes) =>
           publish(opened.from, 'snapshot', sealPiece(auth, opened.from, { question: opened.pull.question, bytes })),
@@ -196,12 +207,9 @@ export function createPeerProtocol(options: PeerProtocolOptions): PeerProtocol {
       void options.publish(toName, 'control', sealBootstrap(auth, toName, message)),
     sendMembership: (message) => void options.publish('', joinRouteOf(message), sealMembership(auth, message)),
     epochOf: (member) => auth.epochs.get(member) ?? UNKNOWN,
-    sendClientUrls: (to: readonly MemberId[], known: readonly ClientAddresses[]) => {
-      for (const each of to) publish(each, 'addresses', sealAddresses(auth, each, known));
-    },
-    sendHash: (to: readonly MemberId[], hash: StateHash) => {
-      for (const each of to) publish(each, 'hashes', sealHash(auth, each, hash));
-    },
+    sendClientUrls: (to, known) => to.forEach((id) => publish(id, 'addresses', sealAddresses(auth, id, known))),
+    sendHash: (to, hash) => to.forEach((id) => publish(id, 'hashes', sealHash(auth, id, hash))),
+    sendBackupReport: (to, report) => to.forEach((id) => publish(id, 'backups', sealBackupReport(auth, id, report))),
     pull: (from: MemberId, { id }: SnapshotOffer, number: number) =>
       pulls.request(from, `no piece ${number} of snapshot ${id}`, (question) =>
         publish(from, 'snapshot', sealPull(auth, from, { question, id, number })),

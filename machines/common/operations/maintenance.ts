@@ -39,6 +39,8 @@ const status = message('status', {
   raft_applied_index: field.integer,
   is_learner: field.flag,
   errors: field.texts,
+  /** Not in etcd: why its last scheduled backup failed. It is not among `errors`, which make a member unhealthy. */
+  backup_error: field.text,
   /** Not in etcd: the Raft role, and the revision of the store. */
   role: field.text,
   revision: field.integer,

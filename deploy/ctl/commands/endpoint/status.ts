@@ -32,6 +32,9 @@ const status: Run<unknown> = async (context) => {
   if (failed !== undefined) throw new SilentFailure(exitCodes.error);
 };
 
+const errorsOf = ({ errors, backupError }: StatusResponse): readonly string[] =>
+  backupError === undefined ? errors : [...errors, `quorate: scheduled backup failed: ${backupError}`];
+
 const statusTitles = [
   'ENDPOINT',
   'ID',
@@ -67,7 +70,7 @@ const statusRows = (list: readonly MemberResponse<StatusResponse>[]): Rows => ({
     String(status.raftTerm),
     String(status.raftIndex),
     String(status.raftAppliedIndex),
-    status.errors.join(', '),
+    errorsOf(status).join(', '),
     '',
     'false',
   ]),
@@ -88,7 +91,7 @@ const statusShape = (status: StatusResponse): Json => ({
     raftIndex: status.raftIndex,
     raftTerm: status.raftTerm,
     raftAppliedIndex: status.raftAppliedIndex,
-    errors: status.errors,
+    errors: errorsOf(status),
     dbSizeInUse: status.dbSizeInUse,
     isLearner: status.isLearner,
     storageVersion: status.storageVersion,
@@ -111,7 +114,7 @@ const statusFields = ({ endpoint, response: status }: MemberResponse<StatusRespo
   field('RaftIndex', status.raftIndex),
   field('RaftTerm', status.raftTerm),
   field('RaftAppliedIndex', status.raftAppliedIndex),
-  field('Errors', `[${status.errors.join(' ')}]`),
+  field('Errors', `[${errorsOf(status).join(' ')}]`),
   field('Endpoint', quoteText(endpoint)),
   field('DowngradeTargetVersion', quoteText('')),
   field('DowngradeEnabled', false),

@@ -57,6 +57,12 @@ test('every member is live and ready, and one leads', async () => {
   assert.equal(sum('quorate_role{role="follower"}'), 2);
 });
 
+test('the leader counts refused promotions by their reason', async () => {
+  await assert.rejects(client.cluster.memberPromote('n2'));
+  const sample = 'etcd_server_learner_promote_failures{Reason="etcdserver: can only promote a learner member"}';
+  for (const values of await scrapeAll()) assert.equal(values.get(sample) ?? 0, values.get('etcd_server_is_leader'));
+});
+
 test('what was done is counted, at each member what it did', async () => {
   const before = await scrapeAll();
   const { id } = await client.lease.grant(60_000);

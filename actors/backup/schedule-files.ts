@@ -1,0 +1,56 @@
+/** The disk work of the backup schedule: finds this member's newest backup, writes another, and removes old ones. */
+import { expiredBackups } from '../../machines/backup/retention.js';
+import type { Newest } from '../../machines/backup/schedule.js';
+import type { ClusterId } from '../../machines/common/raft-types.js';
+import type { BackupDirectory, ScheduledBackup } from '../../store/ports.js';
+import type { NodePorts } from '../ports.js';
+
+export interface ScheduleFiles {
+  readonly ports: Pick<NodePorts, 'clock' | 'logger' | 'vitals'>;
+  readonly cluster: ClusterId;
+  readonly directory: BackupDirectory;
+  readonly keep: number;
+  /** Writes a whole, synced backup to that path, or leaves nothing there. */
+  readonly write: (path: string) => Promise<{ readonly revision: number; readonly size_bytes: number }>;
+}
+
+/** The only place where the wall clock decides an age. A file from the future has none, and does not count. */
+export async function findNewest({ ports: { clock }, cluster, directory }: ScheduleFiles): Promise<Newest | null> {
+  await directory.prepare(cluster);
+  const backups = await directory.list(cluster);
+  const wall_ms = clock.wall_ms();
+  const stamps = backups.map(({ stamp_ms }) => stamp_ms).filter((each) => each <= wall_ms);
+  const [stamp_ms] = stamps.sort((a, b) => b - a);
+  return stamp_ms === undefined ? null : { stamp_ms, begun_ms: clock.now_ms() - (wall_ms - stamp_ms) };
+}
+
+export async function writeScheduled(files: ScheduleFiles): Promise<Newest> {
+  const { cluster, directory } = files;
+  const { clock, logger, vitals } = files.ports;
+  const newest = { begun_ms: clock.now_ms(), stamp_ms: Math.floor(clock.wall_ms()) };
+  const path = await directory.prepare(cluster);
+  // Also beforehand, so that lowering --backup-keep frees a full disk.
+  await removeExpired(files, null);
+  const { revision, size_bytes: bytes } = await files.write(path);
+  const backup = await directory.publish(cluster, newest.stamp_ms, revision);
+  const took_ms = Math.round(clock.now_ms() - newest.begun_ms);
+  await removeExpired(files, backup);
+  vitals.counts.backups_written++;
+  vitals.counts.last_backup = { bytes, took_ms };
+  logger.info('scheduled backup written', { file: backup.path, revision, bytes, took_ms });
+  return newest;
+}
+
+/** A file that cannot be removed does not keep new ones from being written. */
+async function removeExpired(files: ScheduleFiles, written: ScheduledBackup | null): Promise<void> {
+  const { cluster, directory, keep } = files;
+  for (const backup of expiredBackups(await directory.list(cluster), keep)) {
+    if (backup.path === written?.path) continue;
+    try {
+      await directory.remove(backup);
+      files.ports.logger.info('old backup removed', { file: backup.path });
+    } catch (error) {
+      files.ports.logger.warn('an old backup cannot be removed', { file: backup.path, error });
+    }
+  }
+}

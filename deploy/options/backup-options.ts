@@ -1,0 +1,52 @@
+/** The flags of scheduled backups. */
+import { join, resolve, sep } from 'node:path';
+import type { NodeSettings } from '../../actors/ports.js';
+import { ConfigError, type Options, type Values } from './config.js';
+import { type Kind, path, wholeNumber } from './flag-types.js';
+import { readDuration_ms } from './spellings.js';
+
+const INTERVAL_HOURS = 6;
+const KEEP = 8;
+
+/** File names have whole seconds. */
+const interval: Kind<number> = {
+  takes: 'a duration of at least 1s, such as 30m, 6h or 1d',
+  read: (text) => {
+    const interval_ms = readDuration_ms(text) ?? 0;
+    return interval_ms >= 1_000 ? interval_ms : undefined;
+  },
+};
+
+export const backupOptions = {
+  'backup-dir': { help: 'directory for scheduled backups (docs/backup.md); default: none are written', kind: path },
+  'backup-interval': {
+    help: `age of the cluster's newest backup at which a member writes another (default: ${INTERVAL_HOURS}h)`,
+    kind: interval,
+  },
+  'backup-keep': {
+    help: `newest backups that each member keeps, besides one a day for 14 days (default: ${KEEP})`,
+    kind: wholeNumber(1, 10_000, 'files'),
+  },
+} satisfies Options;
+
+/** Does not touch the directory: a node starts even if it cannot write backups. */
+export function backupSchedule(
+  values: Values<typeof backupOptions>,
+  dataDirectory: string,
+): Pick<NodeSettings, 'backup_schedule'> {
+  const given = values['backup-dir'];
+  if (given === undefined) {
+    const flag = (['backup-interval', 'backup-keep'] as const).find((each) => values[each] !== undefined);
+    if (flag === undefined) return {};
+    throw new ConfigError(`--${flag} needs --backup-dir: without a directory, no backups are written`);
+  }
+  const directory = resolve(given);
+  if (join(directory, sep).startsWith(join(resolve(dataDirectory), sep))) {
+    throw new ConfigError(
+      `--backup-dir: ${JSON.stringify(given)} is within the data directory ${JSON.stringify(dataDirectory)}, ` +
+        'and would be lost with it: give a directory outside, best on another disk',
+    );
+  }
+  const interval_ms = values['backup-interval'] ?? INTERVAL_HOURS * 3_600_000;
+  return { backup_schedule: { directory, interval_ms, keep: values['backup-keep'] ?? KEEP } };
+}

@@ -1,0 +1,58 @@
+/** One member's files in the directory of scheduled backups, which other members and clusters may share. */
+import { access, constants, mkdir, readdir, rename, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { hex16 } from '../../machines/common/bytes.js';
+import type { ClusterId } from '../../machines/common/raft-types.js';
+import { FileDisk } from '../engine/file-disk.js';
+import type { BackupDirectory, ScheduledBackup } from '../ports.js';
+
+const NAME = /^(\d{4}-\d\d-\d\dT\d\d)(\d\d)(\d\dZ)-.+-r(\d{1,16})\.db$/;
+
+export class FileBackupDirectory implements BackupDirectory {
+  constructor(
+    private readonly root: string,
+    private readonly member: string,
+  ) {}
+
+  async prepare(cluster: ClusterId): Promise<string> {
+    await mkdir(this.root, { recursive: true, mode: 0o700 });
+    await access(this.root, constants.W_OK);
+    const path = this.#newPath(cluster);
+    // A backup is written under its path with `.part` added.
+    for (const unfinished of [path, `${path}.part`]) await rm(unfinished, { force: true });
+    return path;
+  }
+
+  async list(cluster: ClusterId): Promise<readonly ScheduledBackup[]> {
+    const entries = await readdir(this.root, { withFileTypes: true });
+    return entries.flatMap((entry) => {
+      const [, hour, minute, second, revision] = NAME.exec(entry.name) ?? [];
+      const stamp_ms = Date.parse([hour, minute, second].join(':'));
+      if (!entry.isFile() || !(stamp_ms >= 0)) return [];
+      const backup = this.#backup(cluster, stamp_ms, Number(revision));
+      // [safety] A file is this member's only under the exact name that it would have given it.
+      return backup.path === join(this.root, entry.name) ? [backup] : [];
+    });
+  }
+
+  async publish(cluster: ClusterId, stamp_ms: number, revision: number): Promise<ScheduledBackup> {
+    const backup = this.#backup(cluster, stamp_ms, revision);
+    await rename(this.#newPath(cluster), backup.path);
+    await new FileDisk(this.root).syncDirectory('.');
+    return backup;
+  }
+
+  async remove({ path }: ScheduledBackup): Promise<void> {
+    await rm(path, { force: true });
+  }
+
+  #newPath(cluster: ClusterId): string {
+    return join(this.root, `${hex16(cluster)}-${this.member}.new`);
+  }
+
+  /** The name has no colons, which some network file systems refuse. */
+  #backup(cluster: ClusterId, stamp_ms: number, revision: number): ScheduledBackup {
+    const time = new Date(stamp_ms).toISOString().replace(/:|\.\d+/g, '');
+    return { path: join(this.root, `${time}-${hex16(cluster)}-${this.member}-r${revision}.db`), stamp_ms, revision };
+  }
+}
