@@ -1,4 +1,4 @@
-/** The client's maintenance methods: a member's status, the hash of its state, snapshots, and the transfer of leadership. */
+/** The client's maintenance methods: a member's status, its state hash, snapshots, and the transfer of leadership. */
 import { badRequest } from '../machines/common/errors.js';
 import { memberId } from '../machines/common/raft-types.js';
 import { checkName } from '../transport/subjects.js';

@@ -89,6 +89,6 @@ const tooMany = (what: string): QuorateError =>
 const unknownId = (id: string): QuorateError =>
   new QuorateError(
     'NotFound',
-    `quorate: this member has no snapshot ${JSON.stringify(id.slice(0, 64))}: it was ended, was not read for ${IDLE}, ` +
+    `quorate: this member has no snapshot ${JSON.stringify(id.slice(0, 64))}: it was ended, went unread for ${IDLE}, ` +
       'or is of another member or from before a restart',
   );

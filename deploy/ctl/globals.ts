@@ -37,7 +37,7 @@ export const globalFlags = (): readonly Option[] => [
   nameFlag('--nats-context', '', 'context of the NATS command line, for its servers and credentials'),
   nameFlag('--servers', 'nats://127.0.0.1:4222', 'NATS servers, separated by commas'),
   nameFlag('--cluster-name', 'quorate', 'name of the cluster: the first token of its subjects'),
-  nameFlag('--members', '', 'members that the endpoint commands ask, by name, separated by commas (default: all)'),
+  nameFlag('--members', '', 'members that endpoint and snapshot ask, by name, separated by commas (default: all)'),
   choiceFlag('-w, --write-out', 'simple', 'set the output format (fields, json, protobuf, simple, table)', formats),
   boolFlag('--hex', false, 'print byte strings as hex encoded strings'),
   boolFlag('--debug', false, 'print every global setting to stderr'),

@@ -1,5 +1,6 @@
 /** Every broken variant, in the order of the design's list, and those that the list does not have after them. */
 import '../engine/small-limits.js';
+import { backupVariants } from './backup-variants.js';
 import { clientVariants, type ClientVariant } from './client-variants.js';
 import { clusterVariants, type ClusterVariant } from './cluster-variants.js';
 import { designList } from './design-list.js';
@@ -19,6 +20,7 @@ export const allVariants: readonly Variant[] = [
   ...memberVariants,
   ...sessionVariants,
   ...clientVariants,
+  ...backupVariants,
   ...successionVariants,
 ].sort((a, b) => positionOf(a) - positionOf(b));
 

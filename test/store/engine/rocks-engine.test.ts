@@ -1,5 +1,6 @@
 /** RocksDB from each of its npm packages: the common suite, what only a disk can show, and the way between them. */
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -84,4 +85,29 @@ async function countOf(engine: Engine): Promise<number> {
   let count = 0;
   for await (const page of engine.iterate(...everyKey)) count += page.length;
   return count;
+}
+
+for (const [name, rocksdb] of Object.entries(packages)) {
+  if (typeof rocksdb === 'string') continue;
+  test(`${name}: files that only an open iteration keeps do not count for the size`, async (t) => {
+    const { factory, done } = await makeRoot(rocksdb);
+    t.after(done);
+    const engine = await factory.open('pinned');
+    const fill = async (key: string, bytes: number): Promise<number> => {
+      const keys = ['1', '2', '3', '4'].map((digit) => Buffer.from(`key-${digit}${key}`));
+      await engine.write(
+        keys.map((each) => ({ type: 'put', key: each, value: randomBytes(bytes) })),
+        true,
+      );
+      await engine.reclaim();
+      return engine.size_bytes();
+    };
+    const before = await fill('a', 250_000);
+    const rows = engine.iterate(...everyKey, 1)[Symbol.asyncIterator]();
+    await rows.next();
+    const during = await fill('b', 1);
+    await rows.return?.();
+    await engine.close();
+    assert.ok(before > 1_000_000 && during < 1.5 * before, `${before} bytes became ${during}`);
+  });
 }

@@ -87,11 +87,13 @@ function withQuorumHint(error: QuorateError): Error {
   return new CommandFailure(exitCodes.error, text, { cause: error });
 }
 
+const keysText = (count: number): string => (count === 1 ? '1 key' : `${count} keys`);
+
 /** Standard output has etcdctl's line alone, which scripts match. */
 const output: Output<Snapshot & { readonly path: string }> = {
   simple: ({ path, member, revision, keys, sizeBytes }) => [
     {
-      stderr: `Fetched revision ${revision} from ${member}: ${keys} key${keys === 1 ? '' : 's'}, ${formatSize(sizeBytes)}`,
+      stderr: `Fetched revision ${revision} from ${member}: ${keysText(keys)}, ${formatSize(sizeBytes)}`,
     },
     `Snapshot saved at ${path}`,
   ],
