@@ -1,5 +1,6 @@
 /** Brings a node into its cluster. A node with an empty log founds it, learns that it was founded, or joins it. */
 import {
+  answerOf,
   founderOf,
   gathering,
   withAnswer,
@@ -9,6 +10,7 @@ import {
   type Verdict,
 } from '../machines/cluster-bootstrap.js';
 import { invariant } from '../machines/common/invariant.js';
+import type { RestoredState } from '../machines/common/lineage.js';
 import type { ClusterId, Member } from '../machines/common/raft-types.js';
 import type { LogState } from '../store/ports.js';
 import { LinkError, type BootstrapMessage, type Self } from '../transport/ports.js';
@@ -24,6 +26,8 @@ export interface JoinInput {
   readonly self: Self;
   readonly state: LogState;
   readonly inbound: InboundHandlers;
+  /** Its list of members counts in place of the flags. */
+  readonly restored?: RestoredState | undefined;
 }
 
 const FIRST_WAIT_MS = 50;
@@ -64,7 +68,9 @@ async function enter(input: JoinInput, { cluster, id, lineage }: Acceptance, sig
     await openTransports({ ...input, self }, signal);
   }
   signal.throwIfAborted();
-  if (lineage !== undefined && lineage.predecessors.length > 0) await ports.identity.prepare(cluster, lineage);
+  if (lineage !== undefined && (lineage.predecessors.length > 0 || lineage.restored)) {
+    await ports.identity.prepare(cluster, lineage);
+  }
   await ports.log.install(ports.log.start, state.stateDirectory, cluster);
   ports.logger.info('the cluster has taken this node in', { cluster: hex16(cluster), id: hex16(id) });
   return { ...state, cluster, self };
@@ -98,16 +104,17 @@ interface BootstrapState extends JoinInput {
   readonly queriedAgain: Set<string>;
   /** Warnings already logged. A warning's text stays the same while its cause lasts. */
   readonly warned: Set<string>;
-  readonly joining: JoinAttempt;
+  /** [safety] Null for a restored directory: another cluster's log must not be applied to its state. */
+  readonly joining: JoinAttempt | null;
   readonly resolve: (state: Promise<LogState>) => void;
 }
 
 function awaitBootstrap(input: JoinInput, signal: AbortSignal): Promise<LogState | Acceptance> {
-  const { inbound, ports, self, settings } = input;
+  const { inbound, ports, self, settings, restored } = input;
   return new Promise((resolve, reject) => {
     // [safety] The first round is random, so an answer meant for a wiped data directory matches no round here.
     const round = ROUNDS_BETWEEN_LOGS * ports.random.below(0, 2 ** 26);
-    const known = gathering(self.member, settings.initial_members, round);
+    const known = gathering(self.member, restored?.members ?? settings.initial_members, round, restored);
     const state: BootstrapState = {
       ...input,
       known,
@@ -116,19 +123,21 @@ function awaitBootstrap(input: JoinInput, signal: AbortSignal): Promise<LogState
       queriedAgain: new Set(),
       warned: new Set(),
       resolve,
-      joining: attemptJoin(ports, settings, self.member.id, (outcome) => {
-        end(state);
-        if (outcome instanceof Error) reject(outcome);
-        else resolve(outcome);
-      }),
+      joining: restored
+        ? null
+        : attemptJoin(ports, settings, self.member.id, (outcome) => {
+            end(state);
+            if (outcome instanceof Error) reject(outcome);
+            else resolve(outcome);
+          }),
     };
     signal.addEventListener('abort', () => end(state), { once: true });
     const logDropped = logDroppedFrames(ports, self.member.name);
     inbound.peers = {
       message: () => undefined,
       bootstrap: (from, message) => receive(state, from, message),
-      membership: (_from, message) => state.joining.receive(message),
-      wrongKey: (of) => (of === 'answer' ? state.joining.wrongKey() : undefined),
+      membership: (_from, message) => state.joining?.receive(message),
+      wrongKey: (of) => (of === 'answer' ? state.joining?.wrongKey() : undefined),
       addresses: () => undefined,
       hash: () => undefined,
       piece: () => Promise.resolve(null),
@@ -142,22 +151,22 @@ function awaitBootstrap(input: JoinInput, signal: AbortSignal): Promise<LogState
 
 /** A new round: all listed members are asked again, and only answers to this round will count. */
 function startRound(state: BootstrapState): void {
-  const { ports, self, settings, known, inbound } = state;
+  const { ports, self, known, inbound } = state;
   inbound.refused.tick();
   const verdict = verdictOf(known);
   if (verdict.type === 'waiting' && verdict.missing.length > 0 && known.round % ROUNDS_BETWEEN_LOGS === 1) {
     ports.logger.info('waiting for all first members before the cluster is born', { missing: verdict.missing });
   }
-  state.known = gathering(self.member, settings.initial_members, known.round + 1);
+  state.known = gathering(self.member, known.names, known.round + 1, known.restored);
   state.timer = ports.clock.setTimeout(() => startRound(state), ROUND_MS);
   state.queriedAgain.clear();
-  for (const name of settings.initial_members) if (name !== self.member.name) queryMember(state, name);
+  for (const name of known.names) if (name !== self.member.name) queryMember(state, name);
   act(state, verdictOf(state.known));
-  if (!state.settled) state.joining.round();
+  if (!state.settled) state.joining?.round();
 }
 
-const queryMember = ({ ports, settings, known: { round } }: BootstrapState, name: string): void =>
-  ports.peers.sendBootstrap(name, { type: 'birth.asked', round, members: settings.initial_members });
+const queryMember = ({ ports, known: { round, names } }: BootstrapState, name: string): void =>
+  ports.peers.sendBootstrap(name, { type: 'birth.asked', round, members: names });
 
 /** The sender of a query may have just started and missed this round's queries. */
 function queryAgain(state: BootstrapState, name: string): void {
@@ -168,16 +177,13 @@ function queryAgain(state: BootstrapState, name: string): void {
 }
 
 function receive(state: BootstrapState, from: Member, message: BootstrapMessage): void {
-  const { ports, self, settings } = state;
+  const { ports, self, known } = state;
   // [safety] A node that may only join takes no part in founding a cluster.
-  if (state.settled || settings.initial_members.length === 0) return;
+  if (state.settled || known.names.length === 0) return;
   switch (message.type) {
-    case 'birth.asked': {
-      const { round } = message;
-      const answer = { type: 'birth.answered', round, members: settings.initial_members, cluster: null } as const;
-      ports.peers.sendBootstrap(from.name, answer);
+    case 'birth.asked':
+      ports.peers.sendBootstrap(from.name, { type: 'birth.answered', ...answerOf(known, message.round) });
       return queryAgain(state, from.name);
-    }
     case 'birth.answered': {
       const [next, verdict] = withAnswer(state.known, from, message);
       state.known = next;

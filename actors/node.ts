@@ -10,6 +10,7 @@ import { clientApiHandlers, newInboundHandlers, type InboundHandlers } from './i
 import { join, openTransports } from './bootstrap.js';
 import { clusterToReplace, forceNewCluster } from './succession/force.js';
 import { serveUnderName } from './succession/name-search.js';
+import { foundOnRestored } from './succession/restored.js';
 import { post, type System } from './dispatch.js';
 import { SupersededError } from './peers/warnings.js';
 import type { NodePorts, NodeSettings } from './ports.js';
@@ -98,12 +99,14 @@ async function joinCluster(
   signal: AbortSignal,
 ): Promise<NodeActorsInput> {
   const input = { ports, settings, inbound, ...recovered };
-  if (recovered.state.cluster !== null) await recordCluster(ports, recovered.state.cluster);
-  const old = clusterToReplace(input);
+  const { restored } = recovered;
+  if (recovered.state.cluster !== null && !restored) await recordCluster(ports, recovered.state.cluster);
+  const old = restored ? null : clusterToReplace(input);
   await openTransports(input, signal);
-  const { state, applied } = old === null ? recovered : await forceNewCluster(input, old, signal);
+  const { state, applied: opened } = old === null ? recovered : await forceNewCluster(input, old, signal);
   const joined = await join({ ...input, state }, signal);
   const { self } = joined;
+  const applied = restored ? await foundOnRestored(ports, joined, opened, signal) : opened;
   await recordCluster(ports, joined.cluster);
   await serveUnderName(input, joined.cluster, signal);
   const behind = applied < ports.log.start.index;

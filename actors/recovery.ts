@@ -1,13 +1,17 @@
 /** Opens a node's identity, log and state at startup, and repairs or replaces a damaged state. */
+import type { RestoredState } from '../machines/common/lineage.js';
 import type { Index, MemberId } from '../machines/common/raft-types.js';
 import { DamagedError, DamagedStateError, DiskError, type LogState } from '../store/ports.js';
 import type { Self } from '../transport/ports.js';
 import type { NodePorts, NodeSettings } from './ports.js';
+import { openRestored } from './succession/restored.js';
 
 export interface Recovered {
   readonly self: Self;
   readonly state: LogState;
   readonly applied: Index;
+  /** Set until a cluster is founded on it. */
+  readonly restored?: RestoredState | undefined;
 }
 
 /** Damage that recurs within this time points to faulty hardware. */
@@ -20,9 +24,10 @@ export async function recover(ports: NodePorts, settings: NodeSettings, damage: 
   if (log.cluster === null && identity.cluster !== null) {
     throw new DamagedError('the log holds nothing, but identity.json says that this node is a member of a cluster');
   }
-  const own = identity.member_id;
-  const { applied, state } =
-    damage instanceof DamagedStateError
+  const { member_id: own, restored } = identity;
+  const { applied, state } = restored
+    ? { applied: await openRestored(ports, log, restored), state: log }
+    : damage instanceof DamagedStateError
       ? await replaceState(ports, own, log, damage.message)
       : await openState(ports, own, log);
   if (applied > ports.log.last) {
@@ -32,7 +37,7 @@ export async function recover(ports: NodePorts, settings: NodeSettings, damage: 
     );
   }
   const member = { id: identity.member_id, name: identity.name };
-  return { self: { member, cluster_name: identity.cluster_name, epoch: identity.epoch }, state, applied };
+  return { self: { member, cluster_name: identity.cluster_name, epoch: identity.epoch }, state, applied, restored };
 }
 
 interface Opened {

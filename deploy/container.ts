@@ -102,6 +102,12 @@ export function composeNode(
   };
 }
 
+/** The files and engines of a data directory, for a command that runs no node. */
+export const composeStorage = (directory: string, rocksdb: RocksPackage) => ({
+  disk: new FileDisk(directory),
+  engines: new CheckedEngineFactory(new RocksEngineFactory(directory, rocksdb)),
+});
+
 const natsSettings = (
   connection: ConnectionOptions,
   peer_key: Uint8Array | null,

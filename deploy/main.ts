@@ -9,8 +9,9 @@ import { version } from './version.js';
 
 interface Program {
   readonly options: Options;
+  readonly argument?: readonly [name: string, help: string];
   /** Runs the command, and returns the exit code. */
-  readonly run: (given: Given) => Promise<number>;
+  readonly run: (given: Given, words: readonly string[]) => Promise<number>;
 }
 
 /** Each command is loaded on demand: loading all of them would slow every start. */
@@ -31,7 +32,18 @@ const commands: readonly (readonly [name: string, description: string, load: () 
         import('./options/node-options.js'),
         import('./serve/serve.js'),
       ]);
-      return { options: serveOptions, run: serve };
+      return { options: serveOptions, run: (given) => serve(given) };
+    },
+  ],
+  [
+    'restore',
+    "make a node's data directory from a backup, Quorate's or etcd's",
+    async () => {
+      const [{ restoreOptions }, { restore }] = await Promise.all([
+        import('./restore/options.js'),
+        import('./restore/restore.js'),
+      ]);
+      return { options: restoreOptions, argument: ['<file>', 'the file of `snapshot save`'], run: restore };
     },
   ],
   [
@@ -70,7 +82,8 @@ async function program(words: readonly string[]): Promise<Command> {
 }
 
 /** Commander only collects texts; options/config.ts knows what they mean. */
-function takeOptions(command: Command, { options, run }: Program): void {
+function takeOptions(command: Command, { options, argument, run }: Program): void {
+  if (argument !== undefined) command.argument(...argument);
   const attributes = new Map<string, string>();
   for (const [flag, { help, kind, preset }] of Object.entries(options)) {
     const shown = preset === undefined ? '' : ` (default: ${JSON.stringify(preset)})`;
@@ -81,11 +94,12 @@ function takeOptions(command: Command, { options, run }: Program): void {
       flag.replace(/-(.)/g, (_, character: string) => character.toUpperCase()),
     );
   }
-  command.action(async (parsed: Record<string, string | true>) => {
+  command.action(async () => {
+    const parsed = command.opts<Record<string, string | true>>();
     const textOf = (flag: string, given: string | true | undefined) =>
       given === true ? options[flag]?.kind.alone : given;
     const flags = Object.fromEntries([...attributes].map(([flag, name]) => [flag, textOf(flag, parsed[name])]));
-    process.exitCode = await run({ flags, environment: process.env });
+    process.exitCode = await run({ flags, environment: process.env }, command.args);
   });
 }
 

@@ -1,14 +1,16 @@
 /**
- * The text of identity.json. Format 2 is written once a cluster has a predecessor: a build that knows only format 1
- * would drop that record.
+ * The text of identity.json. Format 2 is written once a cluster has a predecessor, and format 3 if it was restored:
+ * a build that knows only an earlier format would drop that record.
  */
 import { hex16, toText } from '../machines/common/bytes.js';
-import { foundedAt, type Lineage } from '../machines/common/lineage.js';
+import { foundedAt, type Lineage, type RestoredState } from '../machines/common/lineage.js';
 import type { ClusterId, Epoch, MemberId } from '../machines/common/raft-types.js';
 import { DamagedError, DirectoryError, type Identity } from './ports.js';
 
 export const PATH = 'identity.json';
-const FORMAT = 2;
+/** Stands in its place while a restore is under way. */
+export const RESTORING = 'RESTORING';
+const FORMAT = 3;
 
 export interface StoredIdentity extends Omit<Identity, 'format'> {
   readonly lineage: Lineage;
@@ -26,28 +28,32 @@ export function formatIdentity({
   cluster,
   lineage,
   next,
+  restored,
 }: StoredIdentity): string {
+  const isRestored = restored !== undefined || lineage.restored === true || next?.lineage.restored === true;
   const fields = {
-    format: next === null && lineage.predecessors.length === 0 ? 1 : FORMAT,
+    format: isRestored ? FORMAT : next === null && lineage.predecessors.length === 0 ? 1 : 2,
     member_id: hex16(member_id),
     name,
     cluster_name,
     epoch,
     ...(cluster !== null && clusterFields(cluster, lineage)),
+    ...(cluster === null && { restored_state: restored }),
     ...(next !== null && { next: clusterFields(next.cluster, next.lineage) }),
   };
   return JSON.stringify(fields, null, 2);
 }
 
-const clusterFields = (cluster: ClusterId, { founded_ms, succeeded_ms, predecessors }: Lineage): Fields => ({
+const clusterFields = (cluster: ClusterId, { founded_ms, succeeded_ms, predecessors, restored }: Lineage): Fields => ({
   cluster_id: hex16(cluster),
   ...(founded_ms > 0 && { founded_ms }),
   ...(predecessors.length > 0 && { succeeded_ms, predecessors: predecessors.map(hex16) }),
+  restored,
 });
 
 export function parseIdentity(bytes: Uint8Array): StoredIdentity {
   const value = parseJson(toText(bytes) ?? '');
-  const { format, member_id, name, cluster_name, epoch } = value;
+  const { format, member_id, name, cluster_name, epoch, restored_state: restored } = value;
   if (typeof format === 'number' && format > FORMAT) {
     throw new DirectoryError(
       `${PATH}: format ${format} is not known to this build, which knows ${FORMAT}; a newer build wrote it`,
@@ -56,7 +62,8 @@ export function parseIdentity(bytes: Uint8Array): StoredIdentity {
   const own = value['cluster_id'] === undefined ? { cluster: null, lineage: foundedAt(0) } : parseCluster(value);
   const next = value['next'] === undefined ? null : parseCluster(Object(value['next']) as Fields);
   const whole =
-    (format === 1 || format === FORMAT) &&
+    (format === 1 || format === 2 || format === FORMAT) &&
+    (restored === undefined || isRestoredState(restored)) &&
     isId(member_id) &&
     own !== undefined &&
     next !== undefined &&
@@ -64,15 +71,35 @@ export function parseIdentity(bytes: Uint8Array): StoredIdentity {
     typeof cluster_name === 'string' &&
     isCount(epoch);
   if (!whole) throw new DamagedError(`${PATH} does not hold an identity: ${JSON.stringify(value)}`);
-  return { member_id: BigInt(`0x${member_id}`) as MemberId, name, cluster_name, epoch: epoch as Epoch, ...own, next };
+  return {
+    member_id: BigInt(`0x${member_id}`) as MemberId,
+    name,
+    cluster_name,
+    epoch: epoch as Epoch,
+    ...own,
+    next,
+    ...(restored && { restored }),
+  };
 }
 
 /** Undefined if a field is malformed. */
-function parseCluster({ cluster_id, founded_ms = 0, succeeded_ms = 0, predecessors = [] }: Fields) {
+function parseCluster({ cluster_id, founded_ms = 0, succeeded_ms = 0, predecessors = [], restored }: Fields) {
   if (!isId(cluster_id) || !isCount(founded_ms) || !isCount(succeeded_ms)) return undefined;
   if (!Array.isArray(predecessors) || !predecessors.every(isId)) return undefined;
   const idOf = (text: string): ClusterId => BigInt(`0x${text}`) as ClusterId;
-  return { cluster: idOf(cluster_id), lineage: { founded_ms, succeeded_ms, predecessors: predecessors.map(idOf) } };
+  const lineage: Lineage = {
+    founded_ms,
+    succeeded_ms,
+    predecessors: predecessors.map(idOf),
+    ...(restored === true && { restored }),
+  };
+  return { cluster: idOf(cluster_id), lineage };
+}
+
+function isRestoredState(value: unknown): value is RestoredState {
+  const { digest, revision, keys, members } = Object(value) as Fields;
+  const hasNames = Array.isArray(members) && members.every((name) => typeof name === 'string');
+  return typeof digest === 'string' && isCount(revision) && isCount(keys) && hasNames;
 }
 
 const isId = (value: unknown): value is string => typeof value === 'string' && /^[0-9a-f]{16}$/.test(value);

@@ -7,7 +7,7 @@ import { type ClusterId, type Epoch, EPOCH_CHANCE, type MemberId } from '../mach
 import { invariant } from '../machines/common/invariant.js';
 import { DIRECTORY_LOCK, type DirectoryLock } from './engine/directory-lock.js';
 import { foundedAt, type Lineage } from '../machines/common/lineage.js';
-import { formatIdentity, parseIdentity, PATH, type StoredIdentity } from './identity-format.js';
+import { formatIdentity, parseIdentity, PATH, RESTORING, type StoredIdentity } from './identity-format.js';
 import {
   DamagedError,
   DirectoryError,
@@ -54,11 +54,12 @@ export class FileIdentity implements IdentityStore {
       const starts = (found?.epoch ?? 0) + 1;
       const identity = {
         format: 1,
-        member_id: found?.member_id ?? this.#drawn(),
+        member_id: found !== undefined && found.member_id !== 0n ? found.member_id : this.#drawn(),
         name,
         cluster_name,
         epoch: starts as Epoch,
         cluster: found?.cluster ?? null,
+        ...(found?.restored && { restored: found.restored }),
       } as const;
       await this.#keep({ ...identity, lineage: found?.lineage ?? foundedAt(0), next: found?.next ?? null });
       // [safety] Copies of a directory have the same boot count. A random part separates their epochs, and peers accept
@@ -114,6 +115,9 @@ export class FileIdentity implements IdentityStore {
 
   async #requireCurrent(): Promise<void> {
     if ((await this.disk.read(REMOVED)) !== undefined) throw new RemovedError();
+    if ((await this.disk.read(RESTORING)) !== undefined) {
+      throw new DirectoryError('`quorate restore` did not finish in this data directory: run it again');
+    }
     const reason = await this.disk.read(OUTDATED);
     if (reason === undefined) return;
     throw new DamagedError(

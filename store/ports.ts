@@ -14,7 +14,7 @@ import type {
   TxnResult,
 } from '../machines/common/commands.js';
 import type { Clock } from '../machines/common/clock.js';
-import type { Lineage } from '../machines/common/lineage.js';
+import type { Lineage, RestoredState } from '../machines/common/lineage.js';
 import type { Lease } from '../machines/common/leases.js';
 import type { KeyRange, RevisionEvents, WatchEvent } from '../machines/common/watch-types.js';
 import type {
@@ -162,6 +162,8 @@ export interface Identity {
   readonly epoch: Epoch;
   /** Null until the member joins a cluster, and in directories of earlier builds, which did not record it. */
   readonly cluster: ClusterId | null;
+  /** Set from `quorate restore` until the member is in a cluster. */
+  readonly restored?: RestoredState;
 }
 
 export interface IdentityStore {

@@ -1,5 +1,6 @@
 /** The interfaces of the network layer. The NATS and in-memory adapters implement them and pass the same tests. */
 import type { BackupReport, StateHash } from '../machines/common/status.js';
+import type { RestoredState } from '../machines/common/lineage.js';
 import type { Header, RequestId, StoreEvent } from '../machines/common/commands.js';
 import type { Buckets } from '../machines/common/histogram.js';
 import type { QuorateError } from '../machines/common/errors.js';
@@ -43,6 +44,7 @@ export type BootstrapMessage =
       readonly round: number;
       readonly members: readonly string[];
       readonly cluster: ClusterId | null;
+      readonly restored?: RestoredState;
     }
   /** The cluster is bootstrapped. A listed member whose log is empty takes this as its first entry. */
   | { readonly type: 'born'; readonly members: readonly Member[] };
@@ -295,6 +297,8 @@ export interface ClientApi {
   noteLeader(heard: boolean): void;
   /** Serves the `leaderless` subject while the member has had no leader for longer than an election takes. */
   missLeader(missed: boolean): void;
+  /** Refuses requests that name no cluster id, while another cluster serves under the same name. */
+  requireClusterId(required: boolean): void;
   /** Open the leader's endpoints, in a queue group of this term. */
   lead(term: Term): void;
   /** Drains the leader's endpoints. Requests in flight still arrive, marked with their term. */

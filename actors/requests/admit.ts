@@ -9,6 +9,7 @@ import { operationOf, toAnswer } from './responses.js';
 import { trackRenewal } from '../leases/lease-requests.js';
 import { failIn } from '../dispatch.js';
 import type { Outcome } from '../messages.js';
+import { isBeyondLog, refuseBeyondLog } from './foreign-writes.js';
 import { addRead } from './reads.js';
 import { normalizeCommand } from './normalize-command.js';
 import { admissionStateOf } from '../member-state.js';
@@ -37,6 +38,7 @@ function admit(
   if (refused) return pending.answer({ ok: false, error: refused });
   switch (route) {
     case 'propose':
+      if (isBeyondLog(state, pending)) return refuseBeyondLog(state, pending, now_ms);
       return propose(state, pending, overQuota(admission, pending.request), now_ms, group);
     case 'local':
     case 'readIndex':

@@ -3,7 +3,7 @@
  * node that has the key can end a member.
  */
 import { hex16 } from '../../machines/common/bytes.js';
-import { type ReasonToYield, reasonToYield } from '../../machines/common/lineage.js';
+import { contestsName, type ReasonToYield, reasonToYield } from '../../machines/common/lineage.js';
 import { type ClaimMessage, membersOf } from '../../machines/common/members.js';
 import type { ClusterId, Member } from '../../machines/common/raft-types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
@@ -43,6 +43,8 @@ export function yieldError(reason: ReasonToYield, own: ClusterId, other: Cluster
  * cluster, and old members that reconnect and quickly elect a leader do not end their successor.
  */
 const SETTLED_AFTER_TIMEOUTS = 3;
+/** Beside a restored cluster, a member stops after this many election timeouts without a leader. */
+export const IDLE_AFTER_TIMEOUTS = 10;
 
 export interface NameGuard {
   tick(raft: RaftContext): void;
@@ -51,7 +53,7 @@ export interface NameGuard {
 }
 
 export function guardName(
-  { peers, identity, clock, logger }: NodePorts,
+  { peers, clientApi, identity, clock, logger }: NodePorts,
   { election_ticks }: NodeSettings,
   cluster: ClusterId,
 ): NameGuard {
@@ -63,6 +65,9 @@ export function guardName(
   );
   let ticks = 0;
   let unsettled_ticks = 0;
+  let leaderless_ticks = 0;
+  let contested_ticks = 0;
+  const isSuccessor = own.lineage.predecessors.length > 0 || own.lineage.restored === true;
   return {
     tick(raft) {
       own.lone = membersOf(activeConfiguration(raft)).length === 1;
@@ -71,17 +76,30 @@ export function guardName(
         own.has_leader = !own.has_leader;
         unsettled_ticks = 0;
       }
+      if (raft.leader === null) leaderless_ticks++;
+      else if (own.has_leader) leaderless_ticks = 0;
+      if (contested_ticks > 0 && --contested_ticks === 0) {
+        clientApi.requireClusterId(false);
+        logger.info('the other cluster of this name no longer serves: all requests are accepted again');
+      }
       const hasGainedLeader = !own.has_leader && unsettled_ticks === 1;
       // Every conflict that ends a member involves a lone cluster or a successor, so only those keep looking.
-      const isDue = ticks++ % election_ticks === 0 && (own.lone || own.lineage.predecessors.length > 0);
+      const isDue = ticks++ % election_ticks === 0 && (own.lone || isSuccessor);
       if (hasGainedLeader || isDue) peers.sendMembership({ type: 'name.claimed', ...own, is_answer: false });
     },
     receive(from, other) {
       if (other.cluster === cluster) return;
-      const reason = reasonToYield(own, other);
+      const reason = reasonToYield(own, other, leaderless_ticks >= IDLE_AFTER_TIMEOUTS * election_ticks);
       if (reason !== null) throw yieldError(reason, cluster, other.cluster, from);
       if (!other.is_answer) peers.sendMembership({ type: 'name.claimed', ...own, is_answer: true });
-      warnings.note(from.name, { member: from.name, its_cluster: hex16(other.cluster), cluster: hex16(cluster) });
+      const facts = { member: from.name, its_cluster: hex16(other.cluster), cluster: hex16(cluster) };
+      if (!contestsName(own, other)) return warnings.note(from.name, facts);
+      if (contested_ticks === 0) {
+        // [safety] Otherwise both clusters would apply such a request, and either might answer it.
+        clientApi.requireClusterId(true);
+        logger.error('two clusters serve under this name: new clients are refused until one is stopped', facts);
+      }
+      contested_ticks = SETTLED_AFTER_TIMEOUTS * election_ticks;
     },
   };
 }

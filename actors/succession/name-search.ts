@@ -3,7 +3,7 @@ import { type NameClaim, reasonToYield } from '../../machines/common/lineage.js'
 import type { ClusterId } from '../../machines/common/raft-types.js';
 import { NameInUseError, type PeerHandlers } from '../../transport/ports.js';
 import type { JoinInput } from '../bootstrap.js';
-import { yieldError } from './name-conflicts.js';
+import { IDLE_AFTER_TIMEOUTS, yieldError } from './name-conflicts.js';
 
 type SearchInput = Pick<JoinInput, 'ports' | 'settings' | 'inbound'>;
 
@@ -61,22 +61,24 @@ export async function findRunningMember(input: SearchInput, signal: AbortSignal)
 
 /** Begins to serve. If another cluster has the name, it gets this one's claim, and time to stop if it must. */
 export async function serveUnderName(input: SearchInput, cluster: ClusterId, signal: AbortSignal): Promise<void> {
-  const { clientApi, peers, identity } = input.ports;
+  const { clientApi, peers, identity, logger } = input.ports;
   // Not `lone`: a node that does not serve yet is refused anyway unless the other cluster stops.
   const own: NameClaim = { cluster, lineage: identity.lineage, has_leader: false, lone: false };
   const verdicts: Error[] = [];
   const membership: PeerHandlers['membership'] = (from, other) => {
     if (other.type !== 'name.claimed') return;
-    const reason = reasonToYield(own, other);
+    const reason = reasonToYield(own, other, true);
     if (reason !== null) verdicts.push(yieldError(reason, cluster, other.cluster, from));
   };
   let refusal: unknown;
-  for await (const _ of rounds(input, 2, { membership }, signal)) {
+  const timeouts = 2 + (own.lineage.restored ? IDLE_AFTER_TIMEOUTS : 0);
+  for await (const _ of rounds(input, timeouts, { membership }, signal)) {
     if (verdicts[0] !== undefined) throw verdicts[0];
     try {
       return await clientApi.serve(cluster);
     } catch (error) {
       if (!(error instanceof NameInUseError)) throw error;
+      if (refusal === undefined) logger.warn('another cluster has this name: waiting for it to stop');
       refusal = error;
     }
     peers.sendMembership({ type: 'name.claimed', ...own, is_answer: false });

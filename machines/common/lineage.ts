@@ -8,16 +8,30 @@ export interface Lineage {
   readonly succeeded_ms: number;
   /** The clusters whose state it continues, the latest last. */
   readonly predecessors: readonly ClusterId[];
+  /** It began with a backup. A backup names no cluster, so it replaces any that was founded earlier. */
+  readonly restored?: true;
+}
+
+/** What `quorate restore` left in a data directory. */
+export interface RestoredState {
+  /** Identifies the file and the jump of revisions. */
+  readonly digest: string;
+  readonly revision: number;
+  readonly keys: number;
+  /** The names of all members that restore it. */
+  readonly members: readonly string[];
 }
 
 export const PREDECESSORS_MAX = 64;
 
 export const foundedAt = (founded_ms: number): Lineage => ({ founded_ms, succeeded_ms: 0, predecessors: [] });
 
-export const successorOf = (cluster: ClusterId, { founded_ms, predecessors }: Lineage, now_ms: number): Lineage => ({
-  founded_ms,
+export const restoredAt = (founded_ms: number): Lineage => ({ ...foundedAt(founded_ms), restored: true });
+
+export const successorOf = (cluster: ClusterId, lineage: Lineage, now_ms: number): Lineage => ({
+  ...lineage,
   succeeded_ms: now_ms,
-  predecessors: [...predecessors, cluster].slice(-PREDECESSORS_MAX),
+  predecessors: [...lineage.predecessors, cluster].slice(-PREDECESSORS_MAX),
 });
 
 /** What a member reports of its cluster to other clusters of the same name. */
@@ -35,12 +49,22 @@ export type ReasonToYield = 'replaced' | 'predecessor leads' | 'younger';
  * Why a member with the claim `own` must not serve beside `other`; null if it may go on.
  * [safety] A successor never serves beside a predecessor that has a leader.
  * [safety] A lone cluster yields to an older one: it may be that cluster's first member, started on an empty disk.
+ * [safety] Of a restored cluster and an earlier one, a member yields if it is `idle`: it does not serve yet, or has long
+ * had no leader. If neither has a leader, the restored one stays.
  */
-export function reasonToYield(own: NameClaim, other: NameClaim): ReasonToYield | null {
+export function reasonToYield(own: NameClaim, other: NameClaim, idle: boolean): ReasonToYield | null {
   if (other.lineage.predecessors.includes(own.cluster)) return own.has_leader ? null : 'replaced';
   if (own.lineage.predecessors.includes(other.cluster)) return other.has_leader ? 'predecessor leads' : null;
+  if (isRestoredAfter(other.lineage, own.lineage)) return idle ? 'replaced' : null;
+  if (isRestoredAfter(own.lineage, other.lineage)) return idle && other.has_leader ? 'predecessor leads' : null;
   return own.lone && isOlder(other.lineage, own.lineage) ? 'younger' : null;
 }
+
+/** Whether `other` keeps serving under the name, so that a request without a cluster id could reach either. */
+export const contestsName = (own: NameClaim, other: NameClaim): boolean =>
+  other.has_leader && (own.lineage.restored === true || other.lineage.restored === true);
+
+const isRestoredAfter = (a: Lineage, b: Lineage): boolean => a.restored === true && b.founded_ms < a.founded_ms;
 
 const isOlder = (a: Lineage, b: Lineage): boolean =>
   (a.founded_ms - b.founded_ms || a.succeeded_ms - b.succeeded_ms) < 0;

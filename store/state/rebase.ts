@@ -2,7 +2,6 @@
 import { createHash } from 'node:crypto';
 import type { Clock } from '../../machines/common/clock.js';
 import { invariant } from '../../machines/common/invariant.js';
-import type { ClusterId } from '../../machines/common/raft-types.js';
 import type { Engine, EngineWrite, Rebase } from '../ports.js';
 import { numberOfKey, partOfKey, prefixRange, revisionPrefix, toLatin1 } from './keys.js';
 import { type LeaseTable, moveWrites } from './lease-table.js';
@@ -34,7 +33,7 @@ export async function rebaseState(
     configuration: { index, configuration },
   };
   if (revision_jump > 0 && state.leases.size > 0) {
-    const ids = newLeaseIds(state.leases, cluster);
+    const ids = newLeaseIds(state.leases, String(cluster));
     await reattachKeys(state, ids);
     for (const before of state.leases.all()) {
       // The full TTL, because a renewal may be among the lost entries.
@@ -47,11 +46,11 @@ export async function rebaseState(
 
 /**
  * [safety] A lease may have ended in the lost entries, so its holder must not be able to renew it. The new ids depend
- * only on the state and the cluster id: members that rebase the same state agree.
+ * only on the state and the seed: members that rebase the same state agree.
  */
-function newLeaseIds(leases: LeaseTable, cluster: ClusterId): ReadonlyMap<bigint, bigint> {
+export function newLeaseIds(leases: Pick<LeaseTable, 'all' | 'get'>, seed: string): ReadonlyMap<bigint, bigint> {
   const ids = new Map<bigint, bigint>();
-  let next = BigInt(createHash('sha256').update(String(cluster)).digest().readUIntBE(0, 6)) + 2n ** 48n;
+  let next = BigInt(createHash('sha256').update(seed).digest().readUIntBE(0, 6)) + 2n ** 48n;
   for (const { id } of leases.all()) {
     while (leases.get(next) !== undefined) next++;
     ids.set(id, next++);

@@ -26,9 +26,10 @@ export function requestId(message: RequestMessage): RequestId | null {
 
 const VALIDATED_HEADERS = [headerNames.clusterId, headerNames.pieces, headerNames.acknowledges];
 
-/** Throws if the client pins another cluster. */
-export function checkCluster(message: RequestMessage, cluster: ClusterId | null): void {
+/** Throws if the client pins another cluster, or none although that is `required`. */
+export function checkCluster(message: RequestMessage, cluster: ClusterId | null, required: boolean): void {
   // [safety] Headers that the answer needs are validated here too: after execution it is too late to refuse.
   const [pinned] = VALIDATED_HEADERS.map((name) => message.header(name));
+  if (pinned === '' && required) throw errorOf('NameContested');
   if (pinned !== '' && cluster !== null && pinned !== formatClusterId(cluster)) throw errorOf('ClusterIDMismatch');
 }

@@ -33,6 +33,7 @@ import { tooLarge } from '../wire/message-size.js';
 export interface RequestHandler {
   /** Clients that pin another cluster are refused from now on. */
   serve(cluster: ClusterId): void;
+  requireClusterId(required: boolean): void;
   receive(message: RequestMessage): void;
   readonly sessions: Sessions;
   /** Resolves when every request has its answer, or after limits.drain_max_ms. */
@@ -48,6 +49,7 @@ interface HandlerState {
   readonly counter: ClientApiCounter;
   readonly waiting: Set<() => void>;
   cluster: ClusterId | null;
+  requiresClusterId: boolean;
   readonly memory: RequestMemory;
   readonly outbound: Outbound;
   /** Unanswered requests, plus large answers that are being sent. */
@@ -71,6 +73,7 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
     counter: createClientApiCounter(),
     waiting: new Set(),
     cluster: null,
+    requiresClusterId: false,
     open: 0,
     memory: createRequestMemory(),
     outbound: {
@@ -83,10 +86,11 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
   return {
     sessions,
     serve: (cluster) => void (state.cluster = cluster),
+    requireClusterId: (required) => void (state.requiresClusterId = required),
     receive: (message) => {
       try {
         const { endpoint } = message;
-        checkCluster(message, state.cluster);
+        checkCluster(message, state.cluster, state.requiresClusterId);
         state.memory.check(message.body.length);
         if (endpoint === 'batch' || endpoint === 'batch.read') receiveBatch(state, message);
         else if (endpoint === 'watch.create') openStream(state, sessions, message);

@@ -109,6 +109,10 @@ export class MemoryClientApi implements ClientApi {
     else if (!this.plans.has(planKey(plan))) this.add(plan);
   }
 
+  requireClusterId(required: boolean): void {
+    this.whenOpen().handler.requireClusterId(required);
+  }
+
   lead(term: Term): void {
     this.add(leaderService(this.whenOpen().self, term));
   }

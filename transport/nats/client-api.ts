@@ -135,6 +135,10 @@ export class NatsClientApi implements ClientApi {
     else if (!this.plans.has(services.planKey(plan))) this.add(plan);
   }
 
+  requireClusterId(required: boolean): void {
+    this.whenOpen().handler.requireClusterId(required);
+  }
+
   lead(term: Term): void {
     const { self } = this.whenOpen();
     this.add(services.leaderService(self, term));

@@ -3,7 +3,7 @@
  * backup reports. Decoding checks every field.
  */
 import { BACKUP_PHASES, type BackupReport, type StateHash } from '../../machines/common/status.js';
-import { type Lineage, PREDECESSORS_MAX } from '../../machines/common/lineage.js';
+import { type Lineage, PREDECESSORS_MAX, type RestoredState } from '../../machines/common/lineage.js';
 import { limits } from '../../machines/common/limits.js';
 import type { ClusterId, Epoch, MemberId } from '../../machines/common/raft-types.js';
 import type { BootstrapMessage, ClientAddresses } from '../ports.js';
@@ -62,7 +62,8 @@ export function readBootstrap(value: Value): BootstrapMessage {
     case 'birth.answered': {
       const cluster = body['cluster'] === null ? null : (readBig(body['cluster']) as ClusterId);
       const members = listOf(body['members'], textOf);
-      return { type: 'birth.answered', round: countOf(body['round']), members, cluster };
+      const restored = body['restored'] !== undefined && { restored: readRestored(body['restored']) };
+      return { type: 'birth.answered', round: countOf(body['round']), members, cluster, ...restored };
     }
     case 'born': {
       const members = listOf(body['members'], (each) => {
@@ -140,7 +141,13 @@ function readLineage(value: Value | undefined): Lineage {
     founded_ms: countOf(body['founded_ms']),
     succeeded_ms: countOf(body['succeeded_ms']),
     predecessors: listOf(body['predecessors'], (id) => readId(id) as ClusterId, PREDECESSORS_MAX),
+    ...(body['restored'] === true && { restored: true }),
   };
+}
+
+function readRestored(value: Value): RestoredState {
+  const { digest, revision, keys, members } = mapOf(value);
+  return { digest: textOf(digest), revision: countOf(revision), keys: countOf(keys), members: listOf(members, textOf) };
 }
 
 function readCatchUp(value: Value | undefined): CatchUp {

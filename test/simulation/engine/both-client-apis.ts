@@ -18,6 +18,10 @@ export const bothClientApis = (simulated: ClientApi, own: ClientApi): ClientApi 
     simulated.noteLeader(known);
     own.noteLeader(known);
   },
+  requireClusterId(required) {
+    simulated.requireClusterId(required);
+    own.requireClusterId(required);
+  },
   missLeader(missed) {
     simulated.missLeader(missed);
     own.missLeader(missed);

@@ -137,6 +137,7 @@ const clientApiOf = (endpoint: Endpoint): ClientApi => ({
   findServing: () => Promise.resolve(null),
   serve: async () => void (endpoint.serving = true),
   noteLeader: (known) => void (endpoint.knowsLeader = known),
+  requireClusterId: () => undefined,
   missLeader: () => undefined,
   lead: (term) => void endpoint.terms.add(term),
   retire: (term) => void endpoint.terms.delete(term),

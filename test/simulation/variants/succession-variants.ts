@@ -128,7 +128,7 @@ const playYoungerAlone = succession(async (s) => {
 });
 
 /** Members send their claims with these fields changed. */
-const claiming =
+export const claiming =
   (fields: object): ClusterTwist =>
   () => ({
     ports: (ports) => ({

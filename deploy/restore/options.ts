@@ -1,0 +1,34 @@
+/** The flags of `quorate restore`. */
+import { REVISION_JUMP } from '../../actors/succession/successor.js';
+import type { Options, Values } from '../options/config.js';
+import { path, wholeNumber, yesOrNo } from '../options/flag-types.js';
+import { serveOptions } from '../options/node-options.js';
+
+export const restoreOptions = {
+  name: serveOptions.name,
+  'initial-members': {
+    ...serveOptions['initial-members'],
+    help: 'names of all nodes that restore this file (default: this one alone)',
+  },
+  'data-dir': { help: 'new or empty directory of this node (default: NAME.quorate)', kind: path },
+  'cluster-name': serveOptions['cluster-name'],
+  'bump-revision': {
+    help: 'added to the revision; 0 keeps revisions, history and lease ids, for the last state of a stopped cluster',
+    kind: wholeNumber(0, 10 ** 15),
+    preset: REVISION_JUMP,
+  },
+  'skip-hash-check': {
+    help: 'do not check the SHA-256; needed for the member/snap/db of a stopped etcd',
+    kind: yesOrNo,
+    preset: false,
+  },
+  'wal-dir': { help: "etcd's write-ahead log, if it is not in member/wal beside member/snap/db", kind: path },
+  'discard-auth': {
+    help: 'restore a file that has authentication enabled, without its users and roles',
+    kind: yesOrNo,
+    preset: false,
+  },
+  'rocksdb-package': serveOptions['rocksdb-package'],
+  'config-file': { help: 'YAML file with flags as keys, such as that of `quorate serve`', kind: path },
+} satisfies Options;
+export type RestoreValues = Values<typeof restoreOptions>;

@@ -1,0 +1,103 @@
+/** `quorate restore FILE`: makes the data directory of one member of a new cluster from a backup. */
+import { existsSync } from 'node:fs';
+import { rmdir, stat } from 'node:fs/promises';
+import { dirname, resolve } from 'node:path';
+import { BadFileError } from '../../store/bolt/format.js';
+import { SocketLock } from '../../store/engine/directory-lock.js';
+import { openEtcdFile } from '../../store/etcd-file/etcd-file.js';
+import { DamagedError, DirectoryError, DiskError, type Engine } from '../../store/ports.js';
+import { importState } from '../../store/restore/import-state.js';
+import { requireEmpty, restoreDirectory, type RestoreTarget } from '../../store/restore/restore-directory.js';
+import { composeStorage } from '../container.js';
+import { errorText } from '../error-text.js';
+import { exitCodes } from '../exit-codes.js';
+import { ConfigError, type Given, required, resolveOptions } from '../options/config.js';
+import { firstMembers } from '../options/member-options.js';
+import { serveOptions } from '../options/node-options.js';
+import { onStop } from '../process-control.js';
+import { loadRocksdb } from '../serve/rocksdb-package.js';
+import { restoreOptions, type RestoreValues } from './options.js';
+import { printReport, type RestoreReport } from './report.js';
+import { checkSource } from './source-checks.js';
+
+class InterruptedError extends Error {}
+
+export async function restore(given: Given, [path = '']: readonly string[]): Promise<number> {
+  // With the flags of `serve`, so that the node's own configuration file is accepted.
+  const values = resolveOptions({ ...serveOptions, ...restoreOptions }, given);
+  const name = required('name', values.name, restoreOptions.name.kind);
+  const members = firstMembers(name, { ...values, join: false, 'initial-cluster-state': 'new' });
+  const directory = resolve(values['data-dir'] ?? `${name}.quorate`);
+  const storage = composeStorage(directory, await loadRocksdb(values['rocksdb-package']));
+  const target = { ...storage, name, members, cluster_name: values['cluster-name'] };
+  const stop = new AbortController();
+  onStop((why) => stop.abort(new InterruptedError(`interrupted by ${why}`)));
+  try {
+    const fill = (engine: Engine) => readInto(engine, path, values, stop.signal);
+    printReport(await whileLocked(directory, target, () => restoreDirectory(target, fill)), directory, target, values);
+    return exitCodes.stopped;
+  } catch (error) {
+    const [code, text] = describeFailure(error, directory);
+    process.stderr.write(`quorate restore: ${text}\nNothing was restored.\n`);
+    return code;
+  }
+}
+
+/** After a failure, removes the directories that it made. */
+async function whileLocked<T>(directory: string, { disk }: RestoreTarget, work: () => Promise<T>): Promise<T> {
+  await requireEmpty(disk);
+  const missing: string[] = [];
+  for (let each = directory; !existsSync(each); each = dirname(each)) missing.push(each);
+  const lock = new SocketLock(directory);
+  try {
+    await disk.makeDirectory('.');
+    await lock.acquire();
+    return await work().finally(() => lock.release());
+  } catch (error) {
+    for (const each of missing) await rmdir(each).catch(() => undefined);
+    throw error;
+  }
+}
+
+async function readInto(
+  engine: Engine,
+  path: string,
+  values: RestoreValues,
+  stop: AbortSignal,
+): Promise<RestoreReport> {
+  const before = await versionOf(path);
+  const file = await openEtcdFile(path, { hash: values['skip-hash-check'] ? 'ignored' : 'required' });
+  try {
+    const warnings = await checkSource(path, file, values);
+    const imported = await importState(file, engine, values['bump-revision'], () => stop.throwIfAborted());
+    if ((await versionOf(path)) !== before) {
+      throw new ConfigError(`${path} changed while it was read: stop the program that writes it`);
+    }
+    return { ...imported, file_revision: file.revision, size_bytes: await engine.size_bytes(), warnings };
+  } finally {
+    await file.close();
+  }
+}
+
+async function versionOf(path: string): Promise<string> {
+  const found = await stat(path).catch((error: unknown) => {
+    throw new ConfigError(`${JSON.stringify(path)} cannot be read: ${errorText(error)}`);
+  });
+  if (found.isFile()) return `${found.size} ${found.mtimeMs}`;
+  throw new ConfigError(`${path} is not a regular file: give a snapshot, or the member/snap/db of a stopped etcd`);
+}
+
+/** Rethrows what is unforeseen. */
+function describeFailure(error: unknown, directory: string): readonly [code: number, text: string] {
+  const text = errorText(error);
+  const { code = '', syscall } = error as NodeJS.ErrnoException;
+  if (error instanceof InterruptedError) return [exitCodes.failed, text];
+  if (error instanceof BadFileError || error instanceof DamagedError) return [exitCodes.damaged, text];
+  if (error instanceof DirectoryError) return [exitCodes.badConfiguration, `--data-dir ${directory}: ${text}`];
+  if (code === 'ENOSPC' || code === 'EDQUOT') {
+    return [exitCodes.disk, `the disk of ${directory} is full: keep twice the file's size free (${text})`];
+  }
+  if (error instanceof DiskError || code === 'EIO') return [exitCodes.disk, text];
+  if (error instanceof ConfigError || syscall !== undefined) return [exitCodes.badConfiguration, text];
+  throw error;
+}

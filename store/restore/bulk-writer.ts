@@ -1,0 +1,43 @@
+/** Unsynced writes in batches: the engine writes one while the caller gathers the next. */
+import type { Engine, EngineWrite } from '../ports.js';
+
+const BATCH_BYTES = 512 * 1024;
+
+export class BulkWriter {
+  #batch: EngineWrite[] = [];
+  #bytes = 0;
+  #writing = Promise.resolve();
+
+  constructor(
+    private readonly engine: Engine,
+    private readonly step: () => void,
+  ) {}
+
+  /** True when the batch is full, and should be sent. */
+  add(write: EngineWrite): boolean {
+    this.#batch.push(write);
+    this.#bytes += write.key.length + (write.type === 'put' ? write.value.length : 0);
+    return this.#bytes >= BATCH_BYTES;
+  }
+
+  /** Starts the write of the batch. Throws if the previous one failed. */
+  async send(): Promise<void> {
+    await this.#writing;
+    this.step();
+    this.#writing = this.engine.write(this.#batch, false);
+    // Keeps a failure from counting as unhandled until the next call throws it.
+    void this.idle();
+    this.#batch = [];
+    this.#bytes = 0;
+  }
+
+  async drain(): Promise<void> {
+    await this.send();
+    await this.#writing;
+  }
+
+  /** Resolves when no write is under way. Never rejects. */
+  idle(): Promise<void> {
+    return this.#writing.catch(() => undefined);
+  }
+}
