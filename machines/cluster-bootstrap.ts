@@ -76,7 +76,7 @@ const conflict = (reason: string): Verdict => ({ type: 'conflict', reason });
 
 const alreadyBootstrapped = (known: Gathering, from: Member): string =>
   known.restored
-    ? `${from.name} is in a cluster already, and a restored directory joins none: stop ${from.name} and restore it too, ` +
+    ? `${from.name} is in a cluster already, and a restored directory joins none: stop and restore it too, ` +
       'or start this node on an empty directory to join that cluster'
     : `${from.name} is in a cluster already, and this data directory of ${known.self.name} is new: ` +
       `it takes part once the cluster has taken in its identity (quoratectl member replace ${known.self.name})`;

@@ -49,8 +49,8 @@ export type ReasonToYield = 'replaced' | 'predecessor leads' | 'younger';
  * Why a member with the claim `own` must not serve beside `other`; null if it may go on.
  * [safety] A successor never serves beside a predecessor that has a leader.
  * [safety] A lone cluster yields to an older one: it may be that cluster's first member, started on an empty disk.
- * [safety] Of a restored cluster and an earlier one, a member yields if it is `idle`: it does not serve yet, or has long
- * had no leader. If neither has a leader, the restored one stays.
+ * [safety] Of a restored cluster and an earlier one, a member yields if it is `idle`: it does not serve yet, or has
+ * long had no leader. If neither has a leader, the restored one stays.
  */
 export function reasonToYield(own: NameClaim, other: NameClaim, idle: boolean): ReasonToYield | null {
   if (other.lineage.predecessors.includes(own.cluster)) return own.has_leader ? null : 'replaced';

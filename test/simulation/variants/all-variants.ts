@@ -6,6 +6,7 @@ import { clusterVariants, type ClusterVariant } from './cluster-variants.js';
 import { designList } from './design-list.js';
 import { memberVariants } from './member-variants.js';
 import { sessionVariants } from './session-variants.js';
+import { restoreVariants } from './restore-variants.js';
 import { successionVariants } from './succession-variants.js';
 import { raftVariants, type RaftVariant } from './variants.js';
 
@@ -22,6 +23,7 @@ export const allVariants: readonly Variant[] = [
   ...clientVariants,
   ...backupVariants,
   ...successionVariants,
+  ...restoreVariants,
 ].sort((a, b) => positionOf(a) - positionOf(b));
 
 export const isListed = (variant: Variant): boolean => positions.has(variant.name);

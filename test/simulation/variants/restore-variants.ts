@@ -80,7 +80,7 @@ const playBesideLeader = succession(async (s) => {
 
 const playBesideLeaderless = succession(async (s) => {
   for (const lost of [s.first, s.survivor]) s.cluster.stop(lost, true);
-  await s.pass(6_000);
+  await s.pass(3_000);
   const member = s.start(await restored(s, 'r1'));
   await s.pass(1_000);
   const check = 'a member without a leader yields to a restored cluster, but not at once';
