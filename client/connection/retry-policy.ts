@@ -45,6 +45,10 @@ const memberLimits: ReadonlySet<string> = new Set([errors.RequestTooLarge.messag
 export const isForeign = (error: unknown): boolean =>
   error instanceof QuorateError && error.message === errors.ClusterIDMismatch.message;
 
+/** Two clusters serve under the name, and the request named neither. */
+export const isContested = (error: Error): error is QuorateError =>
+  error instanceof QuorateError && error.message === errors.NameContested.message;
+
 /** The error that the caller gets for an outcome. */
 export function outcomeError(call: Call, error: QuorateError): QuorateError {
   if (isRefusedChange(error)) return withDoubt(call, error, call.possibleDeliveries > 1);

@@ -11,7 +11,7 @@ import { subjectOf } from './destination.js';
 import { refreshMembers } from './member-discovery.js';
 import { nextMember } from './members.js';
 import { endAttempt, receive, receivePart } from './receive.js';
-import { deniedError, refusedUnsent } from './retry-policy.js';
+import { deniedError, isContested, refusedUnsent } from './retry-policy.js';
 import { awaitProbe, backOff, maySend, noteSent } from './send-queue.js';
 import { bounds, type ConnectionState, fail, markInFlight } from './state.js';
 import { submit } from './submit.js';
@@ -96,6 +96,7 @@ function primer(state: ConnectionState, queue: SendQueue): Call {
       for (const call of [...queue.waiting]) {
         call.lastError = error;
         if (denied !== undefined && !call.settled) fail(state, call, deniedError(call, denied));
+        else if (isContested(error) && !call.settled) fail(state, call, refusedUnsent(call, error));
       }
       backOff(queue, state.clock.now_ms(), state.random);
       done();

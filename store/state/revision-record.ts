@@ -64,7 +64,7 @@ export const tombstoneOf = (key: Uint8Array, main: number): KeyValue => ({
   lease: 0n,
 });
 
-export function encodeRecord(change: Change): Buffer {
+export function encodeRecord(change: Partial<Change> & Pick<Change, 'kv' | 'tombstone'>): Buffer {
   const { kv } = change;
   const head = change.tombstone ? TOMBSTONE_HEAD : PUT_HEAD;
   const bytes = Buffer.allocUnsafe(head + pairBytes(kv));

@@ -1,0 +1,138 @@
+/**
+ * Collects changes in revision order, and gives each key's history in key order. Flat arrays and one radix sort take a
+ * fraction of the time of inserting into the key index. A change takes 48 bytes and its key, outside the heap.
+ */
+import { constants } from 'node:buffer';
+import type { HistoryCursor } from '../etcd-file/history-cursor.js';
+import { append, type KeyHistory } from '../state/key-history.js';
+
+/** The columns of a change. A tombstone has version 0. A key ends where the next row's begins. */
+const [KEY_START, MAIN, SUB, CREATE, VERSION, COLUMNS] = [0, 1, 2, 3, 4, 5];
+/** Up to this many changes are sorted by insertion. */
+const FEW = 24;
+
+/** The changes at from ≤ position < to, whose keys agree in their first `depth` bytes. */
+type Span = readonly [from: number, to: number, depth: number];
+
+export class ChangeList {
+  #keys = Buffer.allocUnsafe(1024);
+  #rows = new Float64Array(64 * COLUMNS);
+  #count = 0;
+
+  add({ bytes, key_start, key_end, main, sub, create_revision, version }: HistoryCursor): void {
+    const row = this.#count * COLUMNS;
+    let at = this.#start(this.#count++);
+    this.#reserve(at + key_end - key_start);
+    const [keys, rows] = [this.#keys, this.#rows];
+    for (let from = key_start; from < key_end; from++) keys[at++] = bytes[from] as number;
+    rows[row + MAIN] = main;
+    rows[row + SUB] = sub;
+    rows[row + CREATE] = create_revision;
+    rows[row + VERSION] = version;
+    rows[row + COLUMNS + KEY_START] = at;
+  }
+
+  *histories(): Iterable<readonly [key: string, history: KeyHistory]> {
+    const order = this.#sorted();
+    const cell = (change: number, column: number): number => this.#rows[change * COLUMNS + column] as number;
+    let history: KeyHistory | undefined;
+    for (let at = 0; at < order.length; at++) {
+      const change = order[at] as number;
+      const version = cell(change, VERSION);
+      history = append(history, {
+        main: cell(change, MAIN),
+        sub: cell(change, SUB),
+        create: cell(change, CREATE),
+        version,
+        tombstone: version === 0,
+      });
+      if (at + 1 < order.length && this.#compare(change, order[at + 1] as number, 0) === 0) continue;
+      yield [this.#keys.toString('latin1', this.#start(change), this.#start(change + 1)), history];
+      history = undefined;
+    }
+  }
+
+  #reserve(key_bytes: number): void {
+    if (key_bytes > this.#keys.length) {
+      const keys = Buffer.allocUnsafe(Math.max(key_bytes, Math.min(2 * key_bytes, constants.MAX_LENGTH)));
+      keys.set(this.#keys);
+      this.#keys = keys;
+    }
+    if (this.#count * COLUMNS < this.#rows.length) return;
+    const rows = new Float64Array(2 * this.#rows.length);
+    rows.set(this.#rows);
+    this.#rows = rows;
+  }
+
+  #start(change: number): number {
+    return this.#rows[change * COLUMNS + KEY_START] as number;
+  }
+
+  /** The key's byte plus one, or 0 beyond its end. */
+  #digit(change: number, depth: number): number {
+    const at = this.#start(change) + depth;
+    return at < this.#start(change + 1) ? (this.#keys[at] as number) + 1 : 0;
+  }
+
+  /** Where two keys first differ or one ends, between `depth` and `limit`. */
+  #mismatch(a: number, b: number, depth: number, limit: number): number {
+    const keys = this.#keys;
+    const first = this.#start(a);
+    const second = this.#start(b);
+    const end = Math.min(limit, this.#start(a + 1) - first, this.#start(b + 1) - second);
+    let at = depth;
+    while (at < end && keys[first + at] === keys[second + at]) at++;
+    return at;
+  }
+
+  #compare(a: number, b: number, depth: number): number {
+    const at = this.#mismatch(a, b, depth, Infinity);
+    return this.#digit(a, at) - this.#digit(b, at);
+  }
+
+  /** Stable, so the changes of a key stay in revision order. */
+  #sorted(): Uint32Array {
+    const order = new Uint32Array(this.#count).map((_, change) => change);
+    const spare = new Uint32Array(this.#count);
+    const spans: Span[] = [[0, this.#count, 0]];
+    for (let span = spans.pop(); span !== undefined; span = spans.pop()) {
+      if (span[1] - span[0] <= FEW) this.#sortFew(order, span);
+      else spans.push(...this.#split(order, spare, span));
+    }
+    return order;
+  }
+
+  #sortFew(order: Uint32Array, [from, to, depth]: Span): void {
+    for (let next = from + 1; next < to; next++) {
+      const change = order[next] as number;
+      let at = next;
+      for (; at > from && this.#compare(order[at - 1] as number, change, depth) > 0; at--) {
+        order[at] = order[at - 1] as number;
+      }
+      order[at] = change;
+    }
+  }
+
+  /** Orders a span by the first byte in which its keys differ. Returns the parts that are left to sort. */
+  #split(order: Uint32Array, spare: Uint32Array, [from, to, known]: Span): Span[] {
+    let depth = Infinity;
+    for (let at = from + 1; at < to && depth > known; at++) {
+      depth = this.#mismatch(order[from] as number, order[at] as number, known, depth);
+    }
+    const places = new Array<number>(257).fill(0);
+    for (let at = from; at < to; at++) (places[this.#digit(order[at] as number, depth)] as number)++;
+    const parts: Span[] = [];
+    for (let digit = 0, place = from; place < to; digit++) {
+      const count = places[digit] as number;
+      if (digit > 0 && count > 1) parts.push([place, place + count, depth + 1]);
+      places[digit] = place;
+      place += count;
+    }
+    for (let at = from; at < to; at++) {
+      const change = order[at] as number;
+      spare[(places[this.#digit(change, depth)] as number)++] = change;
+    }
+    order.set(spare.subarray(from, to), from);
+    return parts;
+  }
+}
