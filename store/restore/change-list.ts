@@ -1,21 +1,27 @@
 /**
  * Collects changes in revision order, and gives each key's history in key order. Flat arrays and one radix sort take a
- * fraction of the time of inserting into the key index. A change takes 48 bytes and its key, outside the heap.
+ * fraction of the time of inserting into the key index. A change takes 44 bytes and its key, outside the heap.
  */
-import { constants } from 'node:buffer';
+import { BadFileError } from '../bolt/format.js';
 import type { HistoryCursor } from '../etcd-file/history-cursor.js';
 import { append, type KeyHistory } from '../state/key-history.js';
 
-/** The columns of a change. A tombstone has version 0. A key ends where the next row's begins. */
-const [KEY_START, MAIN, SUB, CREATE, VERSION, COLUMNS] = [0, 1, 2, 3, 4, 5];
+/** The columns of a change. A tombstone has version 0. */
+const [MAIN, SUB, CREATE, VERSION, COLUMNS] = [0, 1, 2, 3, 4];
 /** Up to this many changes are sorted by insertion. */
-const FEW = 24;
+const FEW = 16;
+/** Longer than any key. Infinity would make V8 compute offsets as floats. */
+const NO_LIMIT = 2 ** 30 - 1;
+const KEY_BYTES_MAX = 2 ** 32 - 1;
+const TOO_LONG = "the keys in the file's history exceed 4 GiB: compact it, and save it again";
 
 /** The changes at from ≤ position < to, whose keys agree in their first `depth` bytes. */
 type Span = readonly [from: number, to: number, depth: number];
 
 export class ChangeList {
   #keys = Buffer.allocUnsafe(1024);
+  /** Where each key begins, and the one before it ends. Apart from the rows, so that sorting reads less memory. */
+  #starts = new Uint32Array(64);
   #rows = new Float64Array(64 * COLUMNS);
   #count = 0;
 
@@ -29,7 +35,7 @@ export class ChangeList {
     rows[row + SUB] = sub;
     rows[row + CREATE] = create_revision;
     rows[row + VERSION] = version;
-    rows[row + COLUMNS + KEY_START] = at;
+    this.#starts[this.#count] = at;
   }
 
   *histories(): Iterable<readonly [key: string, history: KeyHistory]> {
@@ -54,7 +60,8 @@ export class ChangeList {
 
   #reserve(key_bytes: number): void {
     if (key_bytes > this.#keys.length) {
-      const keys = Buffer.allocUnsafe(Math.max(key_bytes, Math.min(2 * key_bytes, constants.MAX_LENGTH)));
+      if (key_bytes > KEY_BYTES_MAX) throw new BadFileError(TOO_LONG);
+      const keys = Buffer.allocUnsafe(Math.min(2 * key_bytes, KEY_BYTES_MAX));
       keys.set(this.#keys);
       this.#keys = keys;
     }
@@ -62,10 +69,13 @@ export class ChangeList {
     const rows = new Float64Array(2 * this.#rows.length);
     rows.set(this.#rows);
     this.#rows = rows;
+    const starts = new Uint32Array(2 * this.#starts.length);
+    starts.set(this.#starts);
+    this.#starts = starts;
   }
 
   #start(change: number): number {
-    return this.#rows[change * COLUMNS + KEY_START] as number;
+    return this.#starts[change] as number;
   }
 
   /** The key's byte plus one, or 0 beyond its end. */
@@ -86,7 +96,7 @@ export class ChangeList {
   }
 
   #compare(a: number, b: number, depth: number): number {
-    const at = this.#mismatch(a, b, depth, Infinity);
+    const at = this.#mismatch(a, b, depth, NO_LIMIT);
     return this.#digit(a, at) - this.#digit(b, at);
   }
 
@@ -115,7 +125,7 @@ export class ChangeList {
 
   /** Orders a span by the first byte in which its keys differ. Returns the parts that are left to sort. */
   #split(order: Uint32Array, spare: Uint32Array, [from, to, known]: Span): Span[] {
-    let depth = Infinity;
+    let depth = NO_LIMIT;
     for (let at = from + 1; at < to && depth > known; at++) {
       depth = this.#mismatch(order[from] as number, order[at] as number, known, depth);
     }
