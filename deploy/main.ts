@@ -64,7 +64,8 @@ const commands: readonly (readonly [name: string, description: string, load: () 
   ],
 ];
 
-async function program(words: readonly string[]): Promise<Command> {
+async function runProgram(given: readonly string[]): Promise<void> {
+  let words = given;
   const quorate = new Command('quorate')
     .description('A strongly consistent, replicated key-value store on NATS and RocksDB.')
     .version(version, '-V, --version')
@@ -72,18 +73,28 @@ async function program(words: readonly string[]): Promise<Command> {
   const isHelp = !commands.some(([name]) => words.includes(name));
   for (const [name, description, load] of commands) {
     const command = quorate.command(name).description(description).allowExcessArguments(false);
-    if (isHelp || words.includes(name)) takeOptions(command, await load());
+    if (!isHelp && !words.includes(name)) continue;
+    const program = await load();
+    takeOptions(command, program);
+    if (words[0] === name && program.argument !== undefined) words = withExplicitSwitches(words, program.options);
   }
   quorate
     .command('version')
     .description('print the version')
     .action(() => void process.stdout.write(`quorate version: ${version}\nNode.js: ${process.versions.node}\n`));
-  return quorate;
+  await quorate.parseAsync(words, { from: 'user' });
 }
+
+/** Keeps a flag that needs no value from taking the command's argument for one. */
+const withExplicitSwitches = (words: readonly string[], options: Options): readonly string[] =>
+  words.map((word, at) => {
+    const kind = word.startsWith('--') ? options[word.slice(2)]?.kind : undefined;
+    return kind?.alone === undefined || kind.read(words[at + 1] ?? '-') !== undefined ? word : `${word}=${kind.alone}`;
+  });
 
 /** Commander only collects texts; options/config.ts knows what they mean. */
 function takeOptions(command: Command, { options, argument, run }: Program): void {
-  if (argument !== undefined) command.argument(...argument);
+  if (argument !== undefined) command.argument(...argument).showHelpAfterError('(--help lists the flags)');
   const attributes = new Map<string, string>();
   for (const [flag, { help, kind, preset }] of Object.entries(options)) {
     const shown = preset === undefined ? '' : ` (default: ${JSON.stringify(preset)})`;
@@ -105,8 +116,7 @@ function takeOptions(command: Command, { options, argument, run }: Program): voi
 
 async function main(): Promise<void> {
   try {
-    const quorate = await program(process.argv.slice(2));
-    await quorate.parseAsync(process.argv);
+    await runProgram(process.argv.slice(2));
   } catch (error) {
     process.exitCode = report(error);
   }

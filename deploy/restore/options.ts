@@ -17,6 +17,7 @@ export const restoreOptions = {
     kind: wholeNumber(0, 10 ** 15),
     preset: REVISION_JUMP,
   },
+  'mark-compacted': { help: "etcdutl's flag; implied unless --bump-revision is 0", kind: yesOrNo },
   'skip-hash-check': {
     help: 'do not check the SHA-256; needed for the member/snap/db of a stopped etcd',
     kind: yesOrNo,

@@ -27,6 +27,9 @@ export async function restore(given: Given, [path = '']: readonly string[]): Pro
   const values = resolveOptions({ ...serveOptions, ...restoreOptions }, given);
   const name = required('name', values.name, restoreOptions.name.kind);
   const members = firstMembers(name, { ...values, join: false, 'initial-cluster-state': 'new' });
+  if (values['mark-compacted'] === (values['bump-revision'] === 0)) {
+    throw new ConfigError('--mark-compacted: history is compacted exactly if --bump-revision is above 0: leave it out');
+  }
   const directory = resolve(values['data-dir'] ?? `${name}.quorate`);
   const storage = composeStorage(directory, await loadRocksdb(values['rocksdb-package']));
   const target = { ...storage, name, members, cluster_name: values['cluster-name'] };
@@ -94,6 +97,7 @@ function describeFailure(error: unknown, directory: string): readonly [code: num
   if (error instanceof InterruptedError) return [exitCodes.failed, text];
   if (error instanceof BadFileError || error instanceof DamagedError) return [exitCodes.damaged, text];
   if (error instanceof DirectoryError) return [exitCodes.badConfiguration, `--data-dir ${directory}: ${text}`];
+  if (code === 'ENOTDIR') return [exitCodes.badConfiguration, `--data-dir ${directory}: it is not a directory`];
   if (code === 'ENOSPC' || code === 'EDQUOT') {
     return [exitCodes.disk, `the disk of ${directory} is full: keep twice the file's size free (${text})`];
   }

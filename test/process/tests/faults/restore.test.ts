@@ -15,7 +15,7 @@ mkdirSync(join(file, '..'), { recursive: true });
 
 function restore(bytes: Uint8Array, name: string, ...flags: string[]) {
   writeFileSync(file, bytes);
-  const words = [file, '--name', name, '--cluster-name=test', '--data-dir', cluster.dataDirectory(name), ...flags];
+  const words = ['--name', name, '--cluster-name=test', '--data-dir', cluster.dataDirectory(name), ...flags, file];
   return spawnSync(process.execPath, [program, 'restore', ...words], { encoding: 'utf8', env: {} });
 }
 
