@@ -10,6 +10,7 @@
 import 'reflect-metadata';
 import { crc32c } from '@node-rs/crc32';
 import { inject, Lifecycle, scoped } from 'tsyringe';
+import { ChecksumBatch } from './checksum-batch.js';
 import { asBuffer, nameKey } from '../state/keys.js';
 import {
   BARE_ENGINE_FACTORY,
@@ -133,12 +134,22 @@ function withoutChecksum(key: Uint8Array, row: Uint8Array): Uint8Array {
   throw new DamagedStateError(`store: the row at ${asBuffer(key).toString('hex')} is not what its checksum says`);
 }
 
+const smallRows = new ChecksumBatch();
+
 function pairsOf(rows: readonly EnginePair[]): readonly EnginePair[] {
+  const pairs = mapRows(rows, (key, row) =>
+    smallRows.add(key, row) ? row.subarray(0, row.length - CHECKSUM_BYTES) : withoutChecksum(key, row),
+  );
+  // [safety] A batch that fails is checked row by row, which names the damaged one.
+  return smallRows.verify() ? pairs : mapRows(rows, withoutChecksum);
+}
+
+function mapRows(rows: readonly EnginePair[], valueOf: typeof withoutChecksum): readonly EnginePair[] {
   const pairs: EnginePair[] = [];
   for (const [storedKey, row] of rows) {
     if (isFormatKey(storedKey)) continue;
     const key = keyAt(storedKey);
-    pairs.push([key, withoutChecksum(key, row)]);
+    pairs.push([key, valueOf(key, row)]);
   }
   return pairs;
 }

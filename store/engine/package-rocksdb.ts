@@ -78,6 +78,8 @@ async function refuseNewer(path: string): Promise<void> {
 }
 
 class Database implements RocksDatabase {
+  #isClosing = false;
+
   constructor(private readonly db: Binding) {}
 
   getMany(keys: readonly Buffer[]): Promise<readonly (Buffer | undefined)[]> {
@@ -111,7 +113,8 @@ class Database implements RocksDatabase {
         fetched.length = 0;
         return page;
       },
-      end: () => call((callback) => iterator.end(callback)),
+      // close() ends all iterators, and the binding never calls back for one that has ended.
+      end: () => (this.#isClosing ? Promise.resolve() : call((callback) => iterator.end(callback))),
     };
   }
 
@@ -134,6 +137,7 @@ class Database implements RocksDatabase {
   async flush(): Promise<void> {}
 
   close(): Promise<void> {
+    this.#isClosing = true;
     return call((callback) => this.db.close(callback));
   }
 }
