@@ -2,7 +2,7 @@
 import type { TreeWriter } from '../bolt/tree-writer.js';
 import { DamagedStateError } from '../ports.js';
 import { recordLayout } from '../state/revision-record.js';
-import { kvTags, leaseTags, readNumber, REVISION_KEY_BYTES, SEPARATOR, TOMBSTONE_MARK } from './layout.js';
+import { kvTags, leaseTags, readNumber, readUint32, REVISION_KEY_BYTES, SEPARATOR, TOMBSTONE_MARK } from './layout.js';
 import { writeField } from './protobuf.js';
 
 /** More than an entry needs for its bbolt key, tags, lengths and numbers. */
@@ -10,25 +10,25 @@ const OVERHEAD_BYTES_MAX = 80;
 const UINT32 = 2 ** 32;
 
 /** Writes the big-endian 64-bit number at `from` as a field. A negative one needs no special care. */
-const copyField = (bytes: Buffer, at: number, tag: number, source: Buffer, from: number): number =>
-  writeField(bytes, at, tag, source.readUInt32BE(from), source.readUInt32BE(from + 4));
+const copyField = (bytes: Buffer, at: number, tag: number, source: Uint8Array, from: number): number =>
+  writeField(bytes, at, tag, readUint32(source, from), readUint32(source, from + 4));
 
-function refuseRow(row: Buffer, expected: string): never {
-  throw new DamagedStateError(`store: the row at ${row.toString('hex')} is not ${expected}`);
+function refuseRow(row: Uint8Array, expected: string): never {
+  throw new DamagedStateError(`store: the row at ${Buffer.from(row).toString('hex')} is not ${expected}`);
 }
 
 /** `row` is `r <main:8> <sub:4>`. */
-export function checkChange(row: Buffer, record: Buffer): void {
+export function checkChange(row: Uint8Array, record: Uint8Array): void {
   const kind = record[0] ?? 0;
   const head = kind === recordLayout.put ? recordLayout.put_head : recordLayout.tombstone_head;
   const isKnown = row.length === 13 && kind >= recordLayout.put && kind <= recordLayout.last_kind;
-  if (!isKnown || record.length < head || record.length < head + record.readUInt32BE(recordLayout.key_length_at)) {
+  if (!isKnown || record.length < head || record.length < head + readUint32(record, recordLayout.key_length_at)) {
     refuseRow(row, 'a put or a tombstone');
   }
 }
 
 /** For a row that passed `checkChange`. */
-export function putChange(tree: TreeWriter, row: Buffer, record: Buffer): void {
+export function putChange(tree: TreeWriter, row: Uint8Array, record: Uint8Array): void {
   const isPut = record[0] === recordLayout.put;
   const start = tree.reserve(OVERHEAD_BYTES_MAX + record.length);
   const { bytes } = tree;
@@ -36,7 +36,7 @@ export function putChange(tree: TreeWriter, row: Buffer, record: Buffer): void {
   const copy = start + OVERHEAD_BYTES_MAX;
   bytes.set(record, copy);
   const key = copy + (isPut ? recordLayout.put_head : recordLayout.tombstone_head);
-  const value = key + record.readUInt32BE(recordLayout.key_length_at);
+  const value = key + readUint32(record, recordLayout.key_length_at);
 
   for (let i = 0; i < 8; i++) {
     bytes[start + i] = row[1 + i] as number;
@@ -64,7 +64,7 @@ function moveField(bytes: Buffer, at: number, tag: number, from: number, to: num
 }
 
 /** `row` is `l <id:8>`, and `times` is `ttl:8 | remaining:8` in milliseconds. */
-export function putLease(tree: TreeWriter, row: Buffer, times: Buffer): void {
+export function putLease(tree: TreeWriter, row: Uint8Array, times: Uint8Array): void {
   if (row.length !== 9 || times.length !== 16) refuseRow(row, 'a lease');
   const start = tree.reserve(OVERHEAD_BYTES_MAX);
   const { bytes } = tree;

@@ -10,12 +10,12 @@ import { holdLaterSweeps } from '../state/compaction.js';
 import type { Mark } from '../state/index-journal.js';
 import { countFrom, isAliveAt, isNewestAt } from '../state/key-history.js';
 import { FIRST_KEY, PAST_LAST_KEY } from '../state/key-index.js';
-import { asBuffer, leasePrefix, prefixRange, revisionPrefix } from '../state/keys.js';
+import { leasePrefix, prefixRange, revisionPrefix } from '../state/keys.js';
 import { keyOfRecord } from '../state/revision-record.js';
 import type { StoreState } from '../state/store-state.js';
 import { ExportFile } from './export-file.js';
 import { checkChange, putChange, putLease } from './export-rows.js';
-import { compactionMarks, encodeRevisionKey, readNumber } from './layout.js';
+import { compactionMarks, encodeRevisionKey, readNumber, readUint32 } from './layout.js';
 
 /** The rows of one slice. */
 const SLICE_BYTES = 256 * 1024;
@@ -50,7 +50,7 @@ export async function exportState(state: StoreState, clock: Clock, target: Expor
     checkCount('leases', await copyLeases(view, file), leases);
   } finally {
     view.releaseIndex();
-    // An engine that was closed has ended them already.
+    // A failure here must not hide the one that ended the export.
     await Promise.allSettled([view.changeRows, view.leaseRows].map(async (rows) => rows.return?.()));
   }
   // [safety] Without the marks, etcd answers reads of compacted revisions, and forgets a jump of the revision.
@@ -85,12 +85,17 @@ function checkCount(rows: string, found: number, expected: number): void {
   if (found !== expected) throw new DamagedStateError(`store: it holds ${found} ${rows}, and should hold ${expected}`);
 }
 
-/** Null after the last slice. */
-async function nextSlice(state: StoreState, rows: Rows): Promise<readonly EnginePair[] | null> {
+/**
+ * False after the last slice. The rows do not outlive the call: held through a pause, they would reach the old
+ * generation and stay until a full garbage collection.
+ */
+async function visitSlice(state: StoreState, rows: Rows, visit: (...pair: EnginePair) => void): Promise<boolean> {
   checkOpen(state);
   // Closing may end the rows early, which is not damage.
   const slice = await rows.next().finally(() => checkOpen(state));
-  return slice.done === true ? null : slice.value;
+  if (slice.done === true) return false;
+  for (const pair of slice.value) visit(pair[0], pair[1]);
+  return true;
 }
 
 /** How many changes the file must have, according to the key index. */
@@ -115,20 +120,15 @@ async function copyChanges(view: View, file: ExportFile): Promise<number> {
   const unswept_to = view.isSwept ? -1 : mark.compact_revision;
   let copied = 0;
   let main = 0;
-  const copy = (pair: EnginePair): void => {
-    const row = asBuffer(pair[0]);
-    const record = asBuffer(pair[1]);
+  const copy = (row: Uint8Array, record: Uint8Array): void => {
     checkChange(row, record);
     main = readNumber(row, 1);
-    if (main <= unswept_to && !isKept(view, main, row.readUInt32BE(9), record)) return;
+    if (main <= unswept_to && !isKept(view, main, readUint32(row, 9), record)) return;
     putChange(tree, row, record);
     copied++;
   };
-  for (;;) {
+  while (await visitSlice(state, view.changeRows, copy)) {
     if (main > unswept_to) view.releaseIndex();
-    const slice = await nextSlice(state, view.changeRows);
-    if (slice === null) break;
-    slice.forEach(copy);
     await file.step('writing');
   }
   view.releaseIndex();
@@ -139,7 +139,7 @@ async function copyChanges(view: View, file: ExportFile): Promise<number> {
 }
 
 /** A compaction keeps each key's newest change, unless that is a deletion before the compaction's revision (B-24). */
-function isKept({ state, mark }: View, main: number, sub: number, record: Buffer): boolean {
+function isKept({ state, mark }: View, main: number, sub: number, record: Uint8Array): boolean {
   const { key, tombstone } = keyOfRecord(record);
   if (tombstone && main < mark.compact_revision) return false;
   const history = state.index.get(key);
@@ -148,11 +148,11 @@ function isKept({ state, mark }: View, main: number, sub: number, record: Buffer
 
 async function copyLeases({ state, leaseRows }: View, file: ExportFile): Promise<number> {
   const tree = file.database.bucket('lease');
-  for (let copied = 0; ;) {
-    const slice = await nextSlice(state, leaseRows);
-    if (slice === null) return copied;
-    for (const pair of slice) putLease(tree, asBuffer(pair[0]), asBuffer(pair[1]));
-    copied += slice.length;
-    await file.step('writing');
-  }
+  let copied = 0;
+  const copy = (row: Uint8Array, times: Uint8Array): void => {
+    putLease(tree, row, times);
+    copied++;
+  };
+  while (await visitSlice(state, leaseRows, copy)) await file.step('writing');
+  return copied;
 }

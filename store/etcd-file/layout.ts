@@ -25,9 +25,14 @@ export const leaseTags = { id: 0x08, ttl: 0x10, remaining: 0x18 } as const;
 
 const UINT32 = 2 ** 32;
 
+/** Without the argument checks of Buffer's method, which cost more than the read. */
+export const readUint32 = (bytes: Uint8Array, at: number): number =>
+  (bytes[at] as number) * 2 ** 24 +
+  (((bytes[at + 1] as number) << 16) | ((bytes[at + 2] as number) << 8) | (bytes[at + 3] as number));
+
 /** Inexact above 2^53. */
-export const readNumber = (bytes: Buffer, at: number): number =>
-  bytes.readUInt32BE(at) * UINT32 + bytes.readUInt32BE(at + 4);
+export const readNumber = (bytes: Uint8Array, at: number): number =>
+  readUint32(bytes, at) * UINT32 + readUint32(bytes, at + 4);
 
 /** The key of a revision's first change. */
 export function encodeRevisionKey(revision: number): Buffer {

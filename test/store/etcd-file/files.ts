@@ -66,3 +66,15 @@ export const readBolt = (bytes: Buffer): BoltReader =>
   new BoltReader({ size: bytes.length, read: (at, length) => bytes.subarray(at, at + length), refuse });
 
 export const readContents = (bytes: Buffer): EtcdContents => contentsOf(readBolt(bytes), refuse);
+
+/** Each change as a line: `main.sub key=value cCREATE vVERSION lLEASE`, or `main.sub key deleted`. */
+export function changesOf(file: EtcdContents): string[] {
+  const lines = [];
+  for (const cursor = file.history(); cursor.next();) {
+    const { main, sub, bytes, create_revision, version, lease } = cursor;
+    const change = `${main}.${sub} ${bytes.toString('latin1', cursor.key_start, cursor.key_end)}`;
+    const value = bytes.toString('latin1', cursor.value_start, cursor.value_end);
+    lines.push(cursor.tombstone ? `${change} deleted` : `${change}=${value} c${create_revision} v${version} l${lease}`);
+  }
+  return lines;
+}
