@@ -43,6 +43,7 @@ async function writeFile(ports: CopyPorts, path: string, signal: AbortSignal): P
   const file = await ports.copyFiles.part(path);
   try {
     const result = await copyState(ports, file, signal);
+    signal.throwIfAborted();
     await file.publish();
     return result;
   } finally {

@@ -17,28 +17,49 @@ export async function copyState(
   await checkSpace(file, 0);
   signal.throwIfAborted();
   const pace = createPace(ports);
+  const writer = backgroundWriter(file);
+  try {
+    return await ports.kv.exportEtcdFile({
+      write: (bytes, at) => writer.write(bytes, at).then(() => pace(bytes.length)),
+      read: (into, at) => writer.written().then(() => file.read(into, at)),
+      step: async (progress) => {
+        signal.throwIfAborted();
+        report?.(progress);
+      },
+    });
+  } finally {
+    // [safety] The last write can still fail.
+    await writer.written();
+  }
+}
+
+/**
+ * Writes one part while the next is made: on a busy member, each wait for the disk costs a long turn of the event loop.
+ * The error of a write is thrown by the next call.
+ */
+function backgroundWriter(file: CopyFile) {
+  let buffer = new Uint8Array(0);
+  let writing = Promise.resolve();
   let unsynced_bytes = 0;
-  let unpaced_bytes = 0;
-  return ports.kv.exportEtcdFile({
-    write: async (bytes, at) => {
-      await checkSpace(file, bytes.length);
-      await file.write(bytes, at);
-      unpaced_bytes += bytes.length;
-      unsynced_bytes += bytes.length;
-      if (unsynced_bytes < limits.backup_sync_bytes) return;
-      // Otherwise a sync of the log may have to wait for all of the copy's dirty pages.
-      unsynced_bytes = 0;
-      await file.sync();
+  const writeNow = async (bytes: Uint8Array, at: number): Promise<void> => {
+    await checkSpace(file, bytes.length);
+    await file.write(bytes, at);
+    unsynced_bytes += bytes.length;
+    if (unsynced_bytes < limits.backup_sync_bytes) return;
+    // Otherwise a sync of the log may have to wait for all of the copy's dirty pages.
+    unsynced_bytes = 0;
+    await file.sync();
+  };
+  return {
+    written: (): Promise<void> => writing,
+    write: async (bytes: Uint8Array, at: number): Promise<void> => {
+      await writing;
+      if (buffer.length < bytes.length) buffer = new Uint8Array(2 * bytes.length);
+      buffer.set(bytes);
+      writing = writeNow(buffer.subarray(0, bytes.length), at);
+      writing.catch(() => undefined);
     },
-    read: (into, at) => file.read(into, at),
-    step: async (progress) => {
-      report?.(progress);
-      const bytes = unpaced_bytes;
-      unpaced_bytes = 0;
-      await pace(bytes);
-      signal.throwIfAborted();
-    },
-  });
+  };
 }
 
 const inMiB = (bytes: number): string => `${Math.floor(bytes / 2 ** 20)} MiB`;

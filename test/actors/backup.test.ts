@@ -100,24 +100,24 @@ test('downloads that begin during a copy share the next one, which has the write
 });
 
 test('writes and a compaction during a copy do not change its file', async (t) => {
-  const { begin, ready, stalled, driver, kv } = await start(t, 2);
+  const { begin, ready, stalled, driver, kv } = await start(t, 4);
   const before = await ready(await begin());
   const { id, release } = await stalled();
-  await driver.run(put('k7', 'new'), compact(before.revision + 1));
+  await driver.run(put('k15', 'new'), compact(before.revision + 1));
   await kv.compacted(before.revision + 1);
   release();
   assert.equal((await ready(id)).sha256, before.sha256);
 });
 
 test('an installed snapshot fails the copy under way, but neither a finished nor a later one', async (t) => {
-  const { begin, ready, stalled, kv } = await start(t, 2);
+  const { begin, ready, stalled, kv } = await start(t, 4);
   const finished = await begin();
   await ready(finished);
   const { id, release } = await stalled();
   await kv.switchTo('store/1');
   release();
   await assert.rejects(ready(id), { code: 'Aborted', message: /replaced/ });
-  assert.deepEqual([(await ready(finished)).keys, (await ready(await begin())).keys], [9, 0]);
+  assert.deepEqual([(await ready(finished)).keys, (await ready(await begin())).keys], [17, 0]);
 });
 
 test('a slow reader keeps its file, and a vanished one loses it', async (t) => {
@@ -140,7 +140,7 @@ test('a copy ends with its last reader, and with the actor', async (t) => {
   files.before = () => operations++;
   first.release();
   while (files.open > 0) await clock.pass(5);
-  assert.equal(operations, 0);
+  assert.ok(operations <= 1, 'only a part that was made already is written');
   const second = await stalled();
   const queued = write('f');
   actor.stop();
@@ -204,7 +204,7 @@ test('a copy is synced as it grows', async (t) => {
   assert.equal(syncs, 1);
 });
 
-test('the pace keeps to the rate, and pauses for clients only while they write', async () => {
+test('the pace keeps to the rate, and to a lower one while clients write', async () => {
   const clock = manualClock();
   const log = { last: 0 };
   const pace = createPace({ clock, log: log as LogStore });
@@ -218,7 +218,7 @@ test('the pace keeps to the rate, and pauses for clients only while they write',
     return clock.now_ms() - began_ms;
   };
   assert.equal(await pauseAfter(0, 8 * MiB), 125);
-  assert.equal(await pauseAfter(8, 0), 0);
+  assert.equal(await pauseAfter(100, 8 * MiB), 25);
   log.last++;
-  assert.ok((await pauseAfter(8, 0)) + (await pauseAfter(8, 0)) > 0);
+  assert.ok((await pauseAfter(0, 8 * MiB)) > 125);
 });
