@@ -8,6 +8,13 @@ import { readDuration_ms } from './spellings.js';
 const INTERVAL_HOURS = 6;
 const KEEP = 8;
 
+/** As a path, `s3://bucket` would silently become a local directory named `s3:`. */
+const localPath: Kind<string> = {
+  takes: 'a path, not a URL: mount the storage, or copy the files there',
+  secret: (text) => /:\/\/.*@/.test(text),
+  read: (text) => (text.includes('://') ? undefined : path.read(text)),
+};
+
 /** File names have whole seconds. */
 const interval: Kind<number> = {
   takes: 'a duration of at least 1s, such as 30m, 6h or 1d',
@@ -18,7 +25,10 @@ const interval: Kind<number> = {
 };
 
 export const backupOptions = {
-  'backup-dir': { help: 'directory for scheduled backups (docs/backup.md); default: none are written', kind: path },
+  'backup-dir': {
+    help: 'directory for scheduled backups (docs/backup.md); default: none are written',
+    kind: localPath,
+  },
   'backup-interval': {
     help: `age of the cluster's newest backup at which a member writes another (default: ${INTERVAL_HOURS}h)`,
     kind: interval,
