@@ -15,8 +15,14 @@ export class FileBackupDirectory implements BackupDirectory {
   ) {}
 
   async prepare(cluster: ClusterId): Promise<string> {
-    await mkdir(this.root, { recursive: true, mode: 0o700 });
-    await access(this.root, constants.W_OK);
+    try {
+      await mkdir(this.root, { recursive: true, mode: 0o700 });
+      await access(this.root, constants.W_OK);
+    } catch (cause) {
+      const { code, message } = cause as NodeJS.ErrnoException;
+      const reason = code === 'EEXIST' ? 'it is a file' : message;
+      throw new Error(`--backup-dir ${this.root} is not a directory to write in: ${reason}`, { cause });
+    }
     const path = this.#newPath(cluster);
     // A backup is written under its path with `.part` added.
     for (const unfinished of [path, `${path}.part`]) await rm(unfinished, { force: true });

@@ -38,11 +38,13 @@ test('the member that can write a backup does', async () => {
 
 test('a failure shows in the log, the metrics and the status, but not in health', async () => {
   await cluster.logged('n2', /scheduled backup failed/);
-  assert.match(await quoratectl('endpoint', 'status'), /^n2, .*quorate: scheduled backup failed: .*n2/m);
+  assert.match(
+    await quoratectl('endpoint', 'status'),
+    /^n2, .*quorate: scheduled backup failed: .*n2 .* it is a file/m,
+  );
   assert.deepEqual((await client.maintenance.status('n2')).errors, []);
   assert.equal((await fetch(`${origin('n2')}/health`)).status, 200);
-  const text = await metrics('n2');
-  assert.match(text, /^quorate_backup_failing 1$/m);
+  assert.match(await metrics('n2'), /^quorate_backup_failing 1$/m);
 });
 
 test('a member learns the age of another’s backup', { timeout: 60_000 }, async ({ signal }) => {
