@@ -28,7 +28,7 @@ export async function openSnapshot(connection: Connection, options: SnapshotOpti
   return { member, ...rest, sizeBytes: size_bytes, close: end, [Symbol.asyncIterator]: chunks };
 }
 
-/** Undefined if no member reports its status. */
+/** Of the members that can save a snapshot; undefined if none answers. */
 async function mostAdvancedMember(connection: Connection, options: SnapshotOptions): Promise<string | undefined> {
   const { signal, timeoutMs, avoid = [] } = options;
   const list = (member?: string) =>
@@ -39,12 +39,13 @@ async function mostAdvancedMember(connection: Connection, options: SnapshotOptio
     if (leaderless === null) throw error;
     return list(leaderless.name);
   });
-  const statuses = await Promise.all(
-    members
-      .filter(({ name, state }) => name !== '' && state !== 'joining' && !avoid.includes(name))
-      .map(({ name }) =>
-        call(connection, 'maintenance.status', {}, { signal, timeoutMs: OPTIONAL_MS, member: name }).catch(() => []),
-      ),
-  );
+  const statusOf = async (member: string) => {
+    const how = { signal, timeoutMs: OPTIONAL_MS, member };
+    // This ends nothing. A member of a version without snapshots does not answer it.
+    await call(connection, 'snapshot.end', { id: '' }, how);
+    return call(connection, 'maintenance.status', {}, how);
+  };
+  const candidates = members.filter(({ name, state }) => name !== '' && state !== 'joining' && !avoid.includes(name));
+  const statuses = await Promise.all(candidates.map(({ name }) => statusOf(name).catch(() => [])));
   return statuses.flat().sort((a, b) => b.raftAppliedIndex - a.raftAppliedIndex)[0]?.name;
 }

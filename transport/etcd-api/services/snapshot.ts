@@ -40,7 +40,7 @@ export const snapshotMethod =
       started = true;
       // As in etcd, a learner gives its own state. It serves no linearizable reads.
       openDownload(senderOf(context, closed.signal), { member: member ?? undefined, serializable: isLearner() })
-        .then((download) => sendFile(download, streaming, drained))
+        .then((download) => sendFile(download, streaming, drained), explainUnavailable)
         .then(
           () => streaming.end(),
           (error: unknown) => streaming.end(asQuorateError(error)),
@@ -79,6 +79,16 @@ async function sendFile({ file, chunks }: Download, streaming: Streaming, draine
       if (!streaming.send({ ...(remaining_bytes > 0 && { remaining_bytes }), blob, version: VERSION })) await drained();
     }
   }
+}
+
+/** The request was retried already. After `Unavailable`, etcdctl would go on retrying for minutes. */
+function explainUnavailable(error: unknown): never {
+  if (!(error instanceof QuorateError) || error.code !== 'Unavailable') throw error;
+  throw new QuorateError(
+    'FailedPrecondition',
+    `quorate: the snapshot failed (${error.message}); if the cluster has lost its quorum, use ` +
+      'quoratectl snapshot save --serializable',
+  );
 }
 
 const stalledError = (): QuorateError =>

@@ -55,9 +55,13 @@ test('a member that is killed leaves no file behind, and its download fails', as
   await assert.rejects(buffer(snapshot), { code: 'NotFound', message: /before a restart/ });
 });
 
-test('without a quorum, only a serializable snapshot is given', async () => {
+test('without a quorum, only a serializable snapshot is given', async (t) => {
+  const api = await startTestEtcdApi(cluster);
+  t.after(() => api.close());
   await Promise.all(['n2', 'n3'].map((name) => cluster.kill(name, 'SIGKILL')));
   await assert.rejects(maintenance.snapshot(), /no leader/);
+  const refusal = await fetch(`${api.url}/v3/maintenance/snapshot`, { method: 'POST' });
+  assert.match(await refusal.text(), /--serializable","code":9/);
   const snapshot = await maintenance.snapshot({ serializable: true });
   assert.deepEqual([snapshot.member, snapshot.keys, (await buffer(snapshot)).length], ['n1', 5, snapshot.sizeBytes]);
 });
