@@ -1,0 +1,39 @@
+/** The command-line programs that save and restore: Quorate's, and those of the etcd release on PATH. */
+import { execFile, spawnSync } from 'node:child_process';
+import { promisify } from 'node:util';
+import { program } from '../../../deploy/up/node-process.js';
+import type { TestCluster } from '../../process/support/cluster.js';
+
+/** Node 20 parses the extra certificates at every start. etcd's variables could name another cluster. */
+export const toolEnvironment = Object.fromEntries(
+  Object.entries(process.env).filter(([name]) => !/^(ETCD|QUORATE_|NODE_EXTRA_CA_CERTS)/.test(name)),
+);
+
+/** Resolves with the standard output. A failure has `code` and `stderr`. */
+const run = async (file: string, args: readonly string[]): Promise<string> =>
+  (await promisify(execFile)(file, args, { env: toolEnvironment })).stdout;
+
+function minorVersion(file: string, argument: string): number {
+  const { error, stdout } = spawnSync(file, [argument], { encoding: 'utf8' });
+  return error === undefined ? Number(/version: 3\.(\d+)/i.exec(stdout)?.[1] ?? 0) : 0;
+}
+
+/** 4 for etcd 3.4; 0 if none is installed. */
+export const etcdMinor = minorVersion('etcd', '--version');
+const fileTool = etcdMinor >= 5 ? 'etcdutl' : 'etcdctl';
+
+export const missingTools = (): string | false =>
+  etcdMinor >= 4 && ['etcdctl', fileTool].every((tool) => minorVersion(tool, 'version') === etcdMinor)
+    ? false
+    : 'needs etcd 3.4 or later on PATH, with etcdctl and (from 3.5 on) etcdutl of the same release';
+
+export const etcdctl = (url: string, ...args: readonly string[]): Promise<string> =>
+  run('etcdctl', [`--endpoints=${url}`, ...args]);
+
+/** In etcd 3.4 these commands are part of etcdctl. */
+export const etcdutl = (...args: readonly string[]): Promise<string> => run(fileTool, args);
+
+export const quorate = (...args: readonly string[]): Promise<string> => run(process.execPath, [program, ...args]);
+
+export const quoratectl = ({ servers, clusterName }: TestCluster, ...args: readonly string[]): Promise<string> =>
+  run(process.execPath, [`${program}ctl`, `--servers=${servers.join(',')}`, `--cluster-name=${clusterName}`, ...args]);
