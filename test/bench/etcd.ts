@@ -51,7 +51,14 @@ export async function buildGoLoad(): Promise<string | undefined> {
   return undefined;
 }
 
-export async function startEtcd(): Promise<Cluster> {
+interface StartOptions {
+  readonly flags?: readonly string[];
+  readonly start_max_ms?: number;
+  /** Fills a member's directory before any member starts. It gets the flags that `snapshot restore` takes. */
+  readonly prepare?: (memberFlags: readonly string[]) => Promise<void>;
+}
+
+export async function startEtcd({ flags = [], start_max_ms, prepare }: StartOptions = {}): Promise<Cluster> {
   const directory = makeRealDirectory('quorate-bench-etcd-');
   const ports = await freePorts(6);
   const members = [0, 1, 2].map((index) => ({
@@ -62,15 +69,17 @@ export async function startEtcd(): Promise<Cluster> {
   const children = new Map<string, ChildProcess>();
   process.once('exit', () => children.forEach((child) => child.kill('SIGKILL')));
   const memberNamed = (name: string) => members.find((member) => member.name === name) as Member;
-  const launch = (member: Member) => children.set(member.name, spawnMember(directory, members, member));
+  const launch = (member: Member) =>
+    children.set(member.name, spawnMember(member, [...memberFlags(directory, members, member), ...flags]));
   const childOf = (name: string) => children.get(name) as ChildProcess;
   const stop = async (): Promise<void> => {
     await Promise.all([...children.values()].map((child) => endChild(child, timeout_ms)));
     rmSync(directory, { recursive: true, force: true });
   };
-  for (const member of members) launch(member);
   try {
-    await Promise.all(members.map((member) => untilServing(member)));
+    if (prepare) await Promise.all(members.map((member) => prepare(memberFlags(directory, members, member))));
+    for (const member of members) launch(member);
+    await Promise.all(members.map((member) => untilServing(member, start_max_ms)));
   } catch (error) {
     await stop();
     throw error;
@@ -98,20 +107,27 @@ export async function startEtcd(): Promise<Cluster> {
   };
 }
 
-function spawnMember(directory: string, members: readonly Member[], { name, client, peer }: Member): ChildProcess {
+function memberFlags(directory: string, members: readonly Member[], { name, peer }: Member): readonly string[] {
   const initial = members.map((member) => `${member.name}=${member.peer}`).join(',');
-  const args = [
+  return [
     ...['--name', name, '--data-dir', join(directory, name), '--initial-cluster', initial],
+    ...['--initial-advertise-peer-urls', peer],
+  ];
+}
+
+function spawnMember({ client, peer }: Member, flags: readonly string[]): ChildProcess {
+  const args = [
+    ...flags,
     ...['--listen-client-urls', client, '--advertise-client-urls', client],
-    ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer],
+    ...['--listen-peer-urls', peer],
     ...['--heartbeat-interval', '100', '--election-timeout', '1000', '--log-level', 'error'],
   ];
   return spawn('etcd', args, { stdio: 'ignore' });
 }
 
 /** Whichever comes first: it says that it is healthy, or it answers a read from its own state. */
-async function untilServing({ client }: Member): Promise<void> {
-  const deadline_ms = performance.now() + timeout_ms;
+async function untilServing({ client }: Member, max_ms = timeout_ms): Promise<void> {
+  const deadline_ms = performance.now() + max_ms;
   const body = { key: Buffer.from('bench/00000000').toString('base64'), serializable: true };
   while (performance.now() < deadline_ms) {
     const pending = [fetch(`${client}/health`), post(`${client}/v3/kv/range`, body)];
@@ -119,7 +135,7 @@ async function untilServing({ client }: Member): Promise<void> {
     if (answer !== undefined) return;
     await pause(POLL_MS);
   }
-  throw new Error(`etcd at ${client} does not serve after ${timeout_ms} ms`);
+  throw new Error(`etcd at ${client} does not serve after ${max_ms} ms`);
 }
 
 async function leaderOf(members: readonly Member[]): Promise<string> {

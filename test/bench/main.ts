@@ -2,15 +2,17 @@
  * `npm run bench`: Quorate beside etcd and JetStream's key-value store, where they are installed, in one run. Flags:
  *
  *   --only put,get,… --skip big    parts: put, get, get-serializable, mixed, txn, range, watch, stalled,
- *                                  leases, election, big; join (Quorate alone, and only if --only names it)
+ *                                  leases, election, big; only if --only names them: join (Quorate alone), backup
  *   --systems quorate,etcd-api,etcd,jetstream   --callers 1,100,1000   --seconds 5   --rounds 1   --connections N
  *   --leases 100000 (with `--only leases`: so many, and what they cost the puts beside them)
- *   --elections 7   --keys 1000000 (of `big` and `join`)   --restarts 3 (of `big`)
+ *   --elections 7   --keys 1000000 (of `big`, `join` and `backup`, which takes a list too)   --restarts 3 (of `big`)
  *   --write (the results into docs/performance.md)
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { type Backup, benchBackup } from './backup/backup.js';
+import { backupAsMarkdown } from './backup/report.js';
 import { benchBig } from './big.js';
 import type { Big } from './big.js';
 import { writeIntoDocument } from './document.js';
@@ -63,7 +65,7 @@ async function benchSmall(systems: readonly System[], options: BenchOptions) {
   }
 }
 
-async function bench(options: BenchOptions): Promise<Report> {
+async function bench(options: BenchOptions): Promise<Report & { readonly backup: readonly Backup[] }> {
   const began_ms = performance.now();
   const machine = describeMachine();
   const systems = await findSystems(options.systems);
@@ -72,6 +74,7 @@ async function bench(options: BenchOptions): Promise<Report> {
   if (options.big_keys > 0) {
     for (const system of systems) if (system.hasMembers) big.push(await benchBig(system, options, log));
   }
+  const backup = await benchBackup(systems, options, log);
   const { plan, rounds } = options;
   const everywhere =
     `values of ${plan.value_bytes} B, ${plan.keys.toLocaleString('en')} keys, every write synced; clusters and load ` +
@@ -83,18 +86,23 @@ async function bench(options: BenchOptions): Promise<Report> {
     taken: new Date().toISOString(),
     took_minutes: (performance.now() - began_ms) / 60_000,
     machine,
-    notes: [everywhere, ...systems.flatMap((system) => system.notes)],
+    notes: [
+      ...(backup.length > 0 && rows.length === 0 ? [] : [everywhere]),
+      ...systems.flatMap((system) => system.notes),
+    ],
     rows,
     watching,
     elections,
     big,
+    backup,
   };
 }
 
 const options = readOptions();
 const report = await bench(options);
 const joined = options.join_keys > 0 ? await benchJoin(options, log) : undefined;
-const markdown = asMarkdown(report) + (joined === undefined ? '' : `\n${joinAsMarkdown(joined)}`);
+const markdown =
+  backupAsMarkdown(report.backup) + asMarkdown(report) + (joined === undefined ? '' : `\n${joinAsMarkdown(joined)}`);
 const directory = join(projectRoot, 'bench-results');
 mkdirSync(directory, { recursive: true });
 const name = join(directory, report.taken.replaceAll(':', '-').slice(0, 19));

@@ -18,6 +18,8 @@ export interface BenchOptions {
   readonly big_keys: number;
   /** 0 unless `--only` names `join`. */
   readonly join_keys: number;
+  /** One run for each; empty unless `--only` names `backup`. */
+  readonly backup_keys: readonly number[];
   readonly restarts: number;
   /** In place of what each system takes by itself. */
   readonly connections: number | undefined;
@@ -43,9 +45,11 @@ export function readOptions(): BenchOptions {
     },
   });
   const names = [...operations, ...parts];
-  const [only, skip] = [listed('only', values.only, [...names, 'join']), listed('skip', values.skip, names)];
+  const only = listed('only', values.only, [...names, 'join', 'backup']);
+  const skip = listed('skip', values.skip, names);
   const chosen = names.filter((name) => (only === undefined || only.includes(name)) && !skip?.includes(name));
   const callers = values.callers.split(',').map((text) => whole('callers', text));
+  const systems = values.systems ?? (values.only === 'backup' ? 'quorate,etcd' : undefined);
   if (values.write && chosen.length < names.length) refuse('--write takes a whole run: leave out --only and --skip');
   return {
     plan: { warm_seconds: 2, seconds: whole('seconds', values.seconds), keys: 10_000, value_bytes: 256 },
@@ -58,15 +62,11 @@ export function readOptions(): BenchOptions {
     elections: chosen.includes('election') ? whole('elections', values.elections) : 0,
     big_keys: chosen.includes('big') ? whole('keys', values.keys) : 0,
     join_keys: only?.includes('join') ? whole('keys', values.keys) : 0,
+    backup_keys: only?.includes('backup') ? values.keys.split(',').map((text) => whole('keys', text)) : [],
     restarts: whole('restarts', values.restarts),
     connections: values.connections === undefined ? undefined : whole('connections', values.connections),
     // `door` is another name for `etcd-api`.
-    systems: listed('systems', values.systems?.replace('door', 'etcd-api'), [
-      'quorate',
-      'etcd-api',
-      'etcd',
-      'jetstream',
-    ]),
+    systems: listed('systems', systems?.replace('door', 'etcd-api'), ['quorate', 'etcd-api', 'etcd', 'jetstream']),
     write: values.write,
   };
 }

@@ -182,12 +182,12 @@ function bigTable(big: readonly Big[]): string {
 }
 
 /** The first `words` columns hold words, the others figures. */
-function table(head: readonly string[], words: number, rows: readonly (readonly string[])[]): string {
+export function table(head: readonly string[], words: number, rows: readonly (readonly string[])[]): string {
   const rule = head.map((_, column) => (column < words ? '---' : '---:'));
   return [head, rule, ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n');
 }
 
 /** As many digits as mean something. */
-function inShort(figure: number): string {
+export function inShort(figure: number): string {
   return figure < 10 ? figure.toFixed(2) : Math.round(figure).toLocaleString('en');
 }

@@ -1,5 +1,6 @@
 /** A system under the benchmark: three nodes on this machine, every write synced, and a load program of its own. */
 import { execFile, spawnSync } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import type { Operation } from './cases.js';
 import type { Results, Task, Target } from './tasks.js';
@@ -50,6 +51,8 @@ export async function perform<T extends Task>(
 
 /** Memory that a process has in use, pages of mapped files included. */
 export function resident_MiB(pid: number): number {
+  const status = `/proc/${pid}/status`;
+  if (existsSync(status)) return Number(/^VmRSS:\s*(\d+)/m.exec(readFileSync(status, 'utf8'))?.[1] ?? 0) / 1024;
   const output = spawnSync('ps', ['-o', 'rss=', '-p', String(pid)], { encoding: 'utf8' });
   return Number(output.stdout) / 1024;
 }

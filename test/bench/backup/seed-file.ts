@@ -1,0 +1,51 @@
+/** Writes a snapshot file of many keys directly, in a small part of the time that putting them would take. */
+import { randomFillSync } from 'node:crypto';
+import { open } from 'node:fs/promises';
+import type { TreeWriter } from '../../../store/bolt/tree-writer.js';
+import { ExportFile } from '../../../store/etcd-file/export-file.js';
+import { encodeRevisionKey, kvTags, REVISION_KEY_BYTES } from '../../../store/etcd-file/layout.js';
+import { writeField } from '../../../store/etcd-file/protobuf.js';
+import type { ExportTarget } from '../../../store/ports.js';
+import { keyAt } from '../tasks.js';
+
+const KEYS_PER_STEP = 4_096;
+const OVERHEAD_BYTES_MAX = 80;
+
+export async function writeSeedFile(path: string, keys: number, value_bytes: number): Promise<void> {
+  const handle = await open(path, 'w+');
+  try {
+    const target: ExportTarget = {
+      write: async (bytes, at) => void (await handle.write(bytes, 0, bytes.length, at)),
+      read: async (into, at) => void (await handle.read(into, 0, into.length, at)),
+      step: () => Promise.resolve(),
+    };
+    const file = new ExportFile(target, 0);
+    const tree = file.database.bucket('key');
+    const values = Buffer.alloc(KEYS_PER_STEP * value_bytes);
+    for (let index = 0; index < keys; await file.step('writing')) {
+      randomFillSync(values);
+      for (let at = 0; at < values.length && index < keys; at += value_bytes, index++) {
+        putKey(tree, index + 2, keyAt(index), values.subarray(at, at + value_bytes));
+      }
+    }
+    await file.finish();
+    // Otherwise the first restore would share the disk with these writes.
+    await handle.sync();
+  } finally {
+    await handle.close();
+  }
+}
+
+function putKey(tree: TreeWriter, revision: number, key: string, value: Buffer): void {
+  const start = tree.reserve(OVERHEAD_BYTES_MAX + key.length + value.length);
+  const { bytes } = tree;
+  bytes.set(encodeRevisionKey(revision), start);
+  let at = writeField(bytes, start + REVISION_KEY_BYTES, kvTags.key, 0, key.length);
+  at += bytes.write(key, at, 'latin1');
+  at = writeField(bytes, at, kvTags.create, 0, revision);
+  at = writeField(bytes, at, kvTags.mod, 0, revision);
+  at = writeField(bytes, at, kvTags.version, 0, 1);
+  at = writeField(bytes, at, kvTags.value, 0, value.length);
+  bytes.set(value, at);
+  tree.commit(REVISION_KEY_BYTES, at + value.length - start - REVISION_KEY_BYTES);
+}
