@@ -1,0 +1,58 @@
+/** What the HTTP/2 server offers to the protocols above it. */
+
+/** Names are in lower case. Each character of a name or value is one byte (Latin-1), as in Node.js. */
+export interface HeaderField {
+  readonly name: string;
+  readonly value: string;
+}
+
+export interface RequestHead {
+  readonly method: string;
+  readonly path: string;
+  /** Whatever the client sent, or empty. */
+  readonly authority: string;
+  /** All fields in their order, pseudo-headers too. */
+  readonly fields: readonly HeaderField[];
+}
+
+/** One request and its response. Once the stream is closed, all methods but `release` do nothing. */
+export interface Http2Stream {
+  readonly head: RequestHead;
+  /** Begins the response with a block of `encodeHeaders`. */
+  respond(headers: Uint8Array): void;
+  /** The bytes must not change afterwards. After false, wait for `drained`. */
+  write(bytes: Uint8Array): boolean;
+  /** Ends the response. Without `respond` before it, `trailers` is the whole response. */
+  end(trailers?: Uint8Array): void;
+  /** Gives the response up: the client gets INTERNAL_ERROR. */
+  abort(): void;
+  /** Reports to the client that nothing was done, so that it may repeat the request. That must be true. */
+  refuse(): void;
+  /** Nothing more is received until `resume`. */
+  pause(): void;
+  resume(): void;
+  /** Pauses, and puts back the rest of the chunk being received: it comes first after `resume`. */
+  unread(rest: Buffer): void;
+  /** States how many received bytes the handler holds now. False: too many, and it must end the stream. */
+  hold(bytes: number): boolean;
+  /** Lets the client send so many further bytes without waiting for the window. */
+  expect(bytes: number): void;
+  /** The request counts as under way until `release`, even if the client cancels it. */
+  retain(): void;
+  release(): void;
+}
+
+/** An exception from any of these ends the connection. None is called from within a method of the stream. */
+export interface StreamHandler {
+  /** A piece of the body. It is a view of a read buffer, which is never reused. */
+  received(chunk: Buffer): void;
+  /** The body is complete. */
+  finished(): void;
+  /** The client takes bytes again. */
+  drained(): void;
+  /** The stream is gone before the handler ended it: by a reset, a limit, or with its connection. Called last. */
+  aborted(): void;
+}
+
+/** Called for each request of a connection. It may answer at once. */
+export type Router = (stream: Http2Stream) => StreamHandler;
