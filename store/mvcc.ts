@@ -134,14 +134,14 @@ export class MvccStore implements KvStore {
   }
 
   get status(): KvStatus {
-    const { written, keys } = this.#open();
+    const { written, index } = this.#open();
     const { size_bytes, grown_bytes } = this.#backgroundWork;
     return {
       revision: written.revision as Revision,
       compact_revision: written.compact_revision,
       db_size: size_bytes + grown_bytes,
       db_size_in_use: written.record_bytes,
-      keys,
+      keys: index.alive,
     };
   }
 

@@ -4,7 +4,7 @@
  */
 import type { Decision, RequestId } from '../../machines/common/commands.js';
 import { limits } from '../../machines/common/limits.js';
-import { makeReader, makeWriter } from '../state/varint.js';
+import { BytesReader, makeWriter } from '../state/varint.js';
 import { decisionOf, type Outcome } from './recorded-result.js';
 import { toLatin1 } from '../state/keys.js';
 
@@ -122,14 +122,15 @@ export function encodeRecords(records: Iterable<RequestRecord>): Buffer {
   return writer.take();
 }
 
+/** The outcomes are views of `row`: its records are forgotten at about the same time. */
 export function* decodeRecords(row: Uint8Array): Iterable<RequestRecord> {
-  const reader = makeReader(row);
+  const reader = new BytesReader(row);
   while (!reader.done) {
     const index = reader.number();
     const client = reader.latin1();
     const number = reader.number();
     const digest = reader.number();
-    const outcome = reader.number() === 0 ? reader.number() : reader.bytes().slice();
+    const outcome = reader.number() === 0 ? reader.number() : reader.bytes();
     yield { index, client, number, digest, outcome };
   }
 }

@@ -19,8 +19,9 @@ import {
 import { type KeyIndex, type KeyRange, keyRange } from '../state/key-index.js';
 import type { LeaseTable } from '../state/lease-table.js';
 import type { LeaseChange } from '../ports.js';
-import { type Found, type Located, rowsWanted } from '../read/range.js';
+import { type Found, rowsWanted } from '../read/range.js';
 import type { Change } from '../state/revision-record.js';
+import { locateApplied } from './overlay-range.js';
 
 /** A key's create revision, its version, and the location of its newest record. */
 export interface KeyMetadata {
@@ -55,6 +56,8 @@ export interface StateOverlay {
   visibleRevision(): number;
   /** Undefined if the key is absent or deleted. */
   metadataOf(key: string): KeyMetadata | undefined;
+  /** Whether the key has a change that is not flushed. */
+  hasChanged(key: string): boolean;
   locate(range: KeyRange, revision: number, rows_max: number): Found;
   /** A key's record at a location. If it is not in memory, returns an empty one and adds the location to `missing`. */
   recordOf(key: string, location: RevisionLocation): KeyValue;
@@ -74,7 +77,7 @@ export interface StateOverlay {
 }
 
 export function makeOverlay(
-  index: Pick<KeyIndex, 'get' | 'visit'>,
+  index: KeyIndex,
   leases: LeaseTable,
   cachedRecord: (key: string, location: RevisionLocation) => KeyValue | undefined,
   { revision, compact_revision }: { readonly revision: number; readonly compact_revision: number },
@@ -97,7 +100,8 @@ export function makeOverlay(
       return changes.length > 0 ? this.revision + 1 : this.revision;
     },
     metadataOf: (key) => metadataOf(overlay.get(key), index.get(key)),
-    locate: (range, revision, rows_max) => locate(index, overlay, range, revision, rows_max),
+    hasChanged: (key) => overlay.size > 0 && overlay.has(key),
+    locate: (range, revision, rows_max) => locateApplied(index, overlay, range, revision, rows_max),
     recordOf(key, location) {
       const change = overlay.get(key)?.find(({ main, sub }) => main === location.main && sub === location.sub);
       const kv = change?.kv ?? cachedRecord(key, location);
@@ -183,51 +187,6 @@ function metadataOf(
   const location = locationAt(history, Infinity);
   invariant(location !== undefined, 'a living key has a place', { history });
   return { create: createOf(history), version: versionOf(history), location };
-}
-
-/** The location of the key's value at `revision`. Unflushed changes take precedence over the index. */
-function locationOf(
-  unflushed: readonly Change[] | undefined,
-  history: KeyHistory | undefined,
-  revision: number,
-): RevisionLocation | undefined {
-  const change = unflushed?.findLast(({ main }) => main <= revision);
-  if (change !== undefined) return change.tombstone ? undefined : change;
-  return history === undefined ? undefined : locationAt(history, revision);
-}
-
-function locate(
-  index: Pick<KeyIndex, 'get' | 'visit'>,
-  overlay: ReadonlyMap<string, readonly Change[]>,
-  range: KeyRange,
-  revision: number,
-  rows_max: number,
-): Found {
-  const located: Located[] = [];
-  let count = 0;
-  const visitKey = (key: string, history: KeyHistory | undefined): void => {
-    const location = locationOf(overlay.get(key), history, revision);
-    if (location === undefined) return;
-    count++;
-    if (located.length < rows_max) located.push({ key, location });
-  };
-  if (range.single) {
-    visitKey(range.from, index.get(range.from));
-    return { count, located };
-  }
-  const unflushed = [...overlay.keys()].filter((key) => key >= range.from && key < range.to).sort();
-  let next = 0;
-  const visitUnflushedBelow = (bound: string): void => {
-    for (; next < unflushed.length && (unflushed[next] as string) < bound; next++)
-      visitKey(unflushed[next] as string, undefined);
-  };
-  index.visit(range.from, range.to, Infinity, (key, history) => {
-    visitUnflushedBelow(key);
-    if (unflushed[next] === key) next++;
-    visitKey(key, history);
-  });
-  visitUnflushedBelow(range.to);
-  return { count, located };
 }
 
 const MISSING_RECORD: KeyValue = {

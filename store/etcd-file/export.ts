@@ -67,7 +67,7 @@ function takeView(state: StoreState): View {
   return {
     state,
     mark: written,
-    keys: state.keys,
+    keys: state.index.alive,
     leases: state.flushed_leases,
     isSwept: state.finished_compaction >= written.compact_revision,
     changeRows: engine.iterate(...prefixRange(revisionPrefix), SLICE_BYTES)[Symbol.asyncIterator](),

@@ -9,6 +9,8 @@ import type { RevisionLocation } from '../state/key-history.js';
 export interface Located {
   readonly key: string;
   readonly location: RevisionLocation;
+  /** Set if the read needs no value and memory has the rest of the record. */
+  readonly metadata?: Pick<KeyValue, 'create_revision' | 'version' | 'lease'> | undefined;
 }
 
 /** All keys of the range counted, and those among them whose records are wanted, in key order. */
@@ -23,10 +25,15 @@ export function rowsWanted(request: RangeRequest): number {
   return request.limit > 0 && isInKeyOrder(request) && !isFiltered(request) ? request.limit : Infinity;
 }
 
+/** Whether the last `limit` rows are enough. */
+export const needsLastRows = (request: RangeRequest): boolean =>
+  !request.count_only && request.limit > 0 && isByKeyDescending(request) && !isFiltered(request);
+
+export const needsValues = (request: RangeRequest): boolean => !request.keys_only || request.sort_target === 'value';
+
 /** Of what was located, the rows to read: a descending order by key needs only the last ones. */
 export function rowsToRead(request: RangeRequest, located: readonly Located[]): readonly Located[] {
-  const last = request.limit > 0 && isByKeyDescending(request) && !isFiltered(request);
-  return last ? located.slice(-request.limit) : located;
+  return needsLastRows(request) ? located.slice(-request.limit) : located;
 }
 
 /**

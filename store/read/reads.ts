@@ -3,16 +3,16 @@ import { EMPTY } from '../../machines/common/bytes.js';
 import type { KeyValue, RangeRequest, RangeResult, TxnRequest, TxnResult } from '../../machines/common/commands.js';
 import { errorOf } from '../../machines/common/errors.js';
 import { invariant } from '../../machines/common/invariant.js';
-import { limits } from '../../machines/common/limits.js';
 import type { Clock } from '../../machines/common/clock.js';
 import type { Revision } from '../../machines/common/raft-types.js';
 import { applyOperation } from '../apply/apply-command.js';
 import { makeOverlay } from '../apply/state-overlay.js';
-import { isAliveAt, type RevisionLocation, locationAt } from '../state/key-history.js';
-import { type KeyRange, keyRange } from '../state/key-index.js';
+import type { RevisionLocation } from '../state/key-history.js';
+import { keyRange } from '../state/key-index.js';
 import { DamagedStateError } from '../ports.js';
+import { locate, locateOne, rowsOfMetadata } from './locate.js';
 import type { Share } from './read-budget.js';
-import { finishLongRange, finishRange, type Found, type Located, rowsToRead, rowsWanted } from './range.js';
+import { finishLongRange, finishRange, type Located, needsValues, rowsWanted } from './range.js';
 import { decodeRecord, revisionKey } from '../state/revision-record.js';
 import type { StoreState } from '../state/store-state.js';
 
@@ -23,17 +23,16 @@ const BYTES_PER_FETCH = 2 * 1024 * 1024;
 /** Rows looked at, sorted or filtered before the event loop gets its turn. */
 const ROWS_PER_TURN = 2_000;
 /** Only reads of up to this many rows fill the cache; a large scan would just evict other rows. */
-const ROWS_CACHED_MAX = 16;
-const NOTHING_FOUND: Found = { count: 0, located: [] };
+const ROWS_CACHED_MAX = 256;
+/** Reads of up to this many rows are not counted against the budget. */
+const ROWS_UNCOUNTED_MAX = 16;
 
 export async function readRange(state: StoreState, clock: Clock, request: RangeRequest): Promise<RangeResult> {
-  const range = keyRange(request.key, request.range_end);
   for (;;) {
     const { revision } = state.written;
     const at = resolveRevision(state, request.revision);
-    const found = await locate(state, clock, range, at, rowsWanted(request));
-    const withValues = !request.keys_only || request.sort_target === 'value';
-    const rows = await fetchRecords(state, rowsToRead(request, found.located), withValues);
+    const found = await locate(state, clock, request, at);
+    const rows = await fetchRecords(state, found.located, needsValues(request));
     // A concurrent compaction may have removed the records: retry on the current state.
     if (state.written.compact_revision > at) continue;
     if (rows === null) throw new DamagedStateError(`store: records of revision ${at} are missing`);
@@ -71,40 +70,6 @@ export function resolveRevision(state: StoreState, requested: number): number {
   return requested;
 }
 
-function locateOne(state: StoreState, key: string, revision: number, rows_max: number): Found {
-  const history = state.index.get(key);
-  const location = history === undefined ? undefined : locationAt(history, revision);
-  if (location === undefined) return NOTHING_FOUND;
-  return { count: 1, located: rows_max > 0 ? [{ key, location }] : [] };
-}
-
-async function locate(
-  state: StoreState,
-  clock: Clock,
-  range: KeyRange,
-  revision: number,
-  rows_max: number,
-): Promise<Found> {
-  if (range.single) return locateOne(state, range.from, revision, rows_max);
-  const located: Located[] = [];
-  let count = 0;
-  let next: string | undefined = range.from;
-  while (next !== undefined) {
-    next = state.index.visit(next, range.to, limits.keys_per_turn_max, (key, history) => {
-      if (located.length >= rows_max) {
-        if (isAliveAt(history, revision)) count++;
-        return;
-      }
-      const location = locationAt(history, revision);
-      if (location === undefined) return;
-      count++;
-      located.push({ key, location });
-    });
-    if (next !== undefined) await new Promise<void>((resolve) => clock.soon(resolve));
-  }
-  return { count, located };
-}
-
 /** The records in the order asked, or null when one is not there. */
 async function fetchRecords(
   state: StoreState,
@@ -132,7 +97,11 @@ async function fetchSome(
   wanted: readonly Located[],
   withValues: boolean,
 ): Promise<readonly KeyValue[] | null> {
-  const rows: (KeyValue | undefined)[] = wanted.map(({ key, location }) => state.cache.get(key, location));
+  if (!withValues) {
+    await fetching.share?.take(wanted.reduce((sum, { key, metadata }) => sum + (metadata ? key.length : 0), 0));
+  }
+  const rows = withValues ? wanted.map(({ key, location }) => state.cache.get(key, location)) : rowsOfMetadata(wanted);
+  if (!rows.includes(undefined)) return rows as readonly KeyValue[];
   const absent = [...rows.keys()].filter((i) => rows[i] === undefined);
   let complete = true;
   await fetchInPages(
@@ -144,7 +113,7 @@ async function fetchSome(
       const i = absent[n] as number;
       // A key is a view of its record, which would be kept with it.
       rows[i] = withValues ? kv : { ...kv, key: kv.key.slice(), value: EMPTY };
-      if (fetching.share === null) state.cache.set((wanted[i] as Located).key, kv);
+      if (fetching.fillsCache) state.cache.set((wanted[i] as Located).key, kv);
       return true;
     },
     withValues,
@@ -156,12 +125,14 @@ async function fetchSome(
 interface Fetching {
   /** Null for small reads, the common case, which are not counted against the budget. */
   readonly share: Share | null;
+  readonly fillsCache: boolean;
   /** Records that the next call fetches. */
   page: number;
 }
 
 const beginFetching = (state: StoreState, count: number): Fetching => ({
-  share: count > ROWS_CACHED_MAX ? state.budget.enter() : null,
+  share: count > ROWS_UNCOUNTED_MAX ? state.budget.enter() : null,
+  fillsCache: count <= ROWS_CACHED_MAX,
   page: RECORDS_AT_FIRST,
 });
 

@@ -61,10 +61,7 @@ async function sweepSome(state: StoreState, revision: number, from: string): Pro
     // The engine first: a later index checkpoint must not omit a record that still exists.
     await state.engine.write(deletes, false);
     for (const key of keys) {
-      const history = state.index.get(key);
-      const rest = history === undefined ? undefined : compactHistory(history, revision, []);
-      if (rest === undefined) state.index.delete(key);
-      else state.index.set(key, rest);
+      state.index.update(key, (history) => (history === undefined ? undefined : compactHistory(history, revision, [])));
     }
     countTaken(state, taken.length);
   });

@@ -4,7 +4,7 @@
  * checkpoint replaces older rows with pages of the index.
  */
 import { invariant } from '../../machines/common/invariant.js';
-import { makeReader, makeWriter } from './varint.js';
+import { BytesReader, makeWriter } from './varint.js';
 import type { KeyHistory } from './key-history.js';
 import type { KeyIndex } from './key-index.js';
 import type { Change } from './revision-record.js';
@@ -54,7 +54,7 @@ export function encodeLink(from: number, mark: Mark, changes: readonly Change[])
 
 /** Reads a link; its changes go into the index, those it knows already count once. */
 export function replayLink(row: Uint8Array, index: KeyIndex): { readonly from: number; readonly mark: Mark } {
-  const reader = makeReader(row);
+  const reader = new BytesReader(row);
   const from = reader.number();
   const mark: Mark = {
     index: reader.number(),
@@ -99,18 +99,18 @@ export const page = {
   take: (): Buffer => pageWriter.take(),
 };
 
-/** Adds what a page holds to the keys and histories read so far. */
-export function readPage(row: Uint8Array, keys: string[], histories: KeyHistory[]): void {
-  const reader = makeReader(row);
+/** Passes each key of a page to `add`, in order. */
+export function readPage(row: Uint8Array, add: (key: string, history: KeyHistory) => void): void {
+  const reader = new BytesReader(row);
   while (!reader.done) {
-    keys.push(reader.latin1());
+    const key = reader.latin1();
     const length = reader.number();
     if (length === 1) {
-      histories.push(reader.number());
+      add(key, reader.number());
       continue;
     }
     const history: number[] = [];
     for (let i = 0; i < length; i++) history.push(reader.number());
-    histories.push(history);
+    add(key, history);
   }
 }

@@ -24,11 +24,9 @@ export interface RevisionLocation {
 }
 
 const HEAD = 2;
-/** Longer histories are pushed to in place; shorter ones are copied to their exact size. */
-const PUSHED_LENGTH = 32;
 
 const newestMain = (history: KeyHistory): number =>
-  typeof history === 'number' ? history : (history.at(-2) as number);
+  typeof history === 'number' ? history : (history[history.length - 2] as number);
 
 export const isDeleted = (history: KeyHistory): boolean => typeof history !== 'number' && history[0] === 0;
 
@@ -36,6 +34,10 @@ export const versionOf = (history: KeyHistory): number => (typeof history === 'n
 
 export const createOf = (history: KeyHistory): number =>
   typeof history === 'number' ? history : (history[1] as number);
+
+/** The revision at which the key was last created or deleted. */
+export const stableFrom = (history: KeyHistory): number =>
+  isDeleted(history) ? newestMain(history) : createOf(history);
 
 /** The history with one more change; the given one may have been changed in place. */
 export function append(
@@ -48,12 +50,6 @@ export function append(
     return flags === 0 && create === main && version === 1 ? main : [version, create, main, flags];
   }
   if (typeof history === 'number') return [version, create, history, 0, main, flags];
-  if (history.length < PUSHED_LENGTH) {
-    const longer = [...history, main, flags];
-    longer[0] = version;
-    longer[1] = create;
-    return longer;
-  }
   history[0] = version;
   history[1] = create;
   history.push(main, flags);

@@ -1,16 +1,18 @@
-/** The ordered index of all keys in memory: each key as latin-1 with its packed history. Holds only what is written. */
-import SortedBTree from 'sorted-btree';
-import { bulkLoad } from 'sorted-btree/extended/bulkLoad.js';
+/**
+ * The ordered index of all flushed keys, in memory: each key as latin-1 with its history. It is a B+ tree whose nodes
+ * know how many of their keys exist, so counting a range reads only the leaves at its two ends. At an earlier revision
+ * it also reads, once, the leaves in which a key was created or deleted since.
+ */
 import { isNul } from '../../machines/common/bytes.js';
+import { Branch, CHILDREN_MAX, type IndexNode } from './index-branch.js';
+import { Leaf, type Update } from './index-leaf.js';
 import { append, isNewer, type KeyHistory } from './key-history.js';
 import { toLatin1 } from './keys.js';
 import type { Change } from './revision-record.js';
 
-// The package is CommonJS: its class is the `default` of what Node gives as default.
-const BTree = SortedBTree.default;
-
+export const FIRST_KEY = '';
 /** After every key of bytes. */
-const AFTER_ALL = '\u{ffff}';
+export const PAST_LAST_KEY = '\u{ffff}';
 
 /** Keys from ≤ key < to, as latin-1. */
 export interface KeyRange {
@@ -24,66 +26,147 @@ export interface KeyRange {
 export function keyRange(key: Uint8Array, range_end: Uint8Array): KeyRange {
   const from = toLatin1(key);
   if (range_end.length === 0) return { from, to: `${from}\0`, single: true };
-  return { from, to: isNul(range_end) ? AFTER_ALL : toLatin1(range_end), single: false };
+  return { from, to: isNul(range_end) ? PAST_LAST_KEY : toLatin1(range_end), single: false };
 }
 
-export interface KeyIndex {
-  readonly size: number;
-  get(key: string): KeyHistory | undefined;
-  set(key: string, history: KeyHistory): void;
-  delete(key: string): void;
+/** Must not change the index. */
+type Visitor = (key: string, history: KeyHistory) => void;
+
+/** One slice of a pass over a range. */
+interface Slice {
+  /** Keys that it may still read. */
+  left: number;
+  /** Where the next slice begins; set when this one stops before the end of the range. */
+  next: string | undefined;
+}
+
+export class KeyIndex {
+  #root: IndexNode;
+
+  constructor(root: IndexNode) {
+    this.#root = root;
+  }
+
+  /** Keys that exist now. */
+  get alive(): number {
+    return this.#root.alive;
+  }
+
+  get(key: string): KeyHistory | undefined {
+    return this.#root.get(key);
+  }
+
+  /** [safety] Counts at earlier revisions are remembered: of the past, `update` may alter only what is compacted. */
+  update(key: string, update: Update): void {
+    const root = this.#root;
+    root.update(key, update);
+    if (root.isFull) {
+      const { bound, right } = root.split(key);
+      this.#root = new Branch([root, right], [bound]);
+    }
+    while (this.#root instanceof Branch && this.#root.length === 1) this.#root = this.#root.child(0);
+  }
+
   /** Adds a change unless the index has it already, so replaying is idempotent. */
-  add(change: Pick<Change, 'key' | 'main' | 'sub' | 'tombstone'>, create: number, version: number): void;
+  add(change: Pick<Change, 'key' | 'main' | 'sub' | 'tombstone'>, create: number, version: number): void {
+    const { key, main, sub, tombstone } = change;
+    this.update(key, (history) =>
+      isNewer(history, main, sub) ? append(history, { main, sub, tombstone, create, version }) : history,
+    );
+  }
+
+  /** Visits at most `keys_max` keys from ≤ key < to, in order. Returns the next `from`, or undefined at the end. */
+  visit(from: string, to: string, keys_max: number, visitor: Visitor): string | undefined {
+    const slice: Slice = { left: keys_max, next: undefined };
+    if (from < to) visitNode(this.#root, from, to, slice, visitor, false);
+    return slice.next;
+  }
+
+  /** The same from the last key to the first. Returns the next `to`. */
+  visitBackward(from: string, to: string, keys_max: number, visitor: Visitor): string | undefined {
+    const slice: Slice = { left: keys_max, next: undefined };
+    if (from < to) visitNode(this.#root, from, to, slice, visitor, true);
+    return slice.next === undefined ? undefined : `${slice.next}\0`;
+  }
+
   /**
-   * Visits keys from ≤ key < to in order, at most `keys_max` of them. Returns where to go on, or undefined at the
-   * end. The index must not be changed by the visitor.
+   * Counts the keys from ≤ key < to that exist at `revision`, which must not be compacted. After reading about
+   * `keys_max` keys it stops: the count then covers only the keys below `next`.
    */
-  visit(
-    from: string,
-    to: string,
-    keys_max: number,
-    visitor: (key: string, history: KeyHistory) => void,
-  ): string | undefined;
+  count(from: string, to: string, revision: number, keys_max: number): { count: number; next: string | undefined } {
+    const slice: Slice = { left: keys_max, next: undefined };
+    const count = from < to ? countNode(this.#root, from, to, slice, revision) : 0;
+    return { count, next: slice.next };
+  }
 }
 
-export const FIRST_KEY = '';
-export const PAST_LAST_KEY = AFTER_ALL;
+/** An end of a range, or null if it lies beyond the node and need not be searched for. */
+type End = string | null;
 
-const NODE_SIZE = 64;
-/** How full a bulk-loaded tree's nodes are, leaving space for later inserts. */
-const LOAD_FACTOR = 0.75;
-const order = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
+/** The node's slots first ≤ slot < end that the range touches. */
+function slotsOf(node: IndexNode, from: End, to: End): { readonly first: number; readonly end: number } {
+  return node instanceof Leaf
+    ? { first: from === null ? 0 : node.slotFrom(from), end: to === null ? node.length : node.slotFrom(to) }
+    : { first: from === null ? 0 : node.slotOf(from), end: to === null ? node.length : node.slotOf(to) + 1 };
+}
 
-/** `keys` in order, each with its history: building from them costs a fraction of adding one by one. */
-export function makeKeyIndex(keys: string[] = [], histories: KeyHistory[] = []): KeyIndex {
-  const tree =
-    keys.length === 0
-      ? new BTree<string, KeyHistory>(undefined, order, NODE_SIZE)
-      : bulkLoad(keys, histories, NODE_SIZE, order, LOAD_FACTOR);
+function visitNode(node: IndexNode, from: End, to: End, slice: Slice, visitor: Visitor, backward: boolean): void {
+  const { first, end } = slotsOf(node, from, to);
+  for (let n = 0; n < end - first && slice.next === undefined; n++) {
+    const slot = backward ? end - 1 - n : first + n;
+    if (node instanceof Branch) {
+      visitNode(node.child(slot), slot === first ? from : null, slot === end - 1 ? to : null, slice, visitor, backward);
+    } else if (slice.left-- > 0) visitor(node.keyAt(slot), node.historyAt(slot));
+    else slice.next = node.keyAt(slot);
+  }
+}
+
+function countNode(node: IndexNode, from: End, to: End, slice: Slice, revision: number): number {
+  const isWhole = from === null && to === null;
+  if (isWhole && revision >= node.stable_from) return node.alive;
+  if (isWhole && revision === node.counted?.revision) return node.counted.alive;
+  const { first, end } = slotsOf(node, from, to);
+  let alive = 0;
+  if (node instanceof Branch) {
+    for (let slot = first; slot < end && slice.next === undefined; slot++) {
+      alive += countNode(node.child(slot), slot === first ? from : null, slot === end - 1 ? to : null, slice, revision);
+    }
+  } else if (isWhole && slice.left <= 0) {
+    slice.next = node.keyAt(0);
+  } else {
+    alive = node.countSlots(first, end, revision);
+    slice.left -= end - first;
+  }
+  if (isWhole && slice.next === undefined) node.counted = { revision, alive };
+  return alive;
+}
+
+/** How full the nodes of a loaded index are, leaving space for later changes. */
+const LOAD_FACTOR = 0.875;
+
+/** Builds an index from keys that are added in order, without searching or splitting. */
+export function makeIndexLoader(): { readonly add: Visitor; finish(): KeyIndex } {
+  let leaf = new Leaf();
+  const leaves = [leaf];
   return {
-    get size() {
-      return tree.size;
+    add(key, history) {
+      if (leaf.fill > LOAD_FACTOR) leaves.push((leaf = new Leaf()));
+      leaf.insert(leaf.length, key, history);
     },
-    get: (key) => tree.get(key),
-    set: (key, history) => void tree.set(key, history),
-    delete: (key) => void tree.delete(key),
-    add({ key, main, sub, tombstone }, create, version) {
-      const history = tree.get(key);
-      if (isNewer(history, main, sub)) tree.set(key, append(history, { main, sub, tombstone, create, version }));
-    },
-    visit(from, to, keys_max, visitor) {
-      if (from >= to) return undefined;
-      let left = keys_max;
-      let next: string | undefined;
-      tree.editRange(from, to, false, (key, history) => {
-        if (left-- === 0) {
-          next = key;
-          return { break: 0 };
-        }
-        visitor(key, history);
-        return undefined;
-      });
-      return next;
+    finish() {
+      const bounds = leaves.slice(1).map((next, n) => (leaves[n] as Leaf).boundTo(next));
+      return new KeyIndex(rootOf(leaves, bounds));
     },
   };
+}
+
+function rootOf(nodes: readonly IndexNode[], bounds: readonly string[]): IndexNode {
+  if (nodes.length === 1) return nodes[0] as IndexNode;
+  const width = CHILDREN_MAX * LOAD_FACTOR;
+  const branches: Branch[] = [];
+  for (let at = 0; at < nodes.length; at += width) {
+    branches.push(new Branch(nodes.slice(at, at + width), bounds.slice(at, at + width - 1)));
+  }
+  const between = bounds.filter((_, n) => (n + 1) % width === 0);
+  return rootOf(branches, between);
 }

@@ -87,6 +87,18 @@ const { latin1Slice } = Buffer.prototype as unknown as {
 /** One character a byte, in the bytes' order. */
 export const toLatin1 = (bytes: Uint8Array): string => latin1Slice.call(bytes, 0, bytes.length);
 
+export const readLatin1 = (bytes: Uint8Array, from: number, to: number): string => latin1Slice.call(bytes, from, to);
+
+/** Up to this length, a loop is faster than a native call. */
+const LOOPED_LENGTH_MAX = 48;
+
+/** Returns where the text ends. */
+export function writeLatin1(bytes: Buffer, at: number, text: string): number {
+  if (text.length > LOOPED_LENGTH_MAX) bytes.write(text, at, 'latin1');
+  else for (let n = 0; n < text.length; n++) bytes[at + n] = text.charCodeAt(n);
+  return at + text.length;
+}
+
 /** Returns a plain Uint8Array: a Buffer prints differently and must not reach watchers. */
 export const fromLatin1 = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'latin1'));
 

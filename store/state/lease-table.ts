@@ -41,7 +41,7 @@ function makeLeaseTable(): LeaseTable {
   const byLease = new Map<bigint, Tree<string, undefined>>();
   return {
     get: (id) => leases.get(id),
-    leaseOf: (key) => byKey.get(key) ?? 0n,
+    leaseOf: (key) => (byKey.size === 0 ? 0n : (byKey.get(key) ?? 0n)),
     keysOf: (id) => byLease.get(id)?.keysArray() ?? [],
     all: () => leases.values(),
     get size() {

@@ -7,8 +7,8 @@ import type { Clock } from '../../machines/common/clock.js';
 import type { KeyValue } from '../../machines/common/commands.js';
 import { makeOverlay } from '../apply/state-overlay.js';
 import { type Mark, readPage, replayLink } from './index-journal.js';
-import { isDeleted, type KeyHistory, type RevisionLocation } from './key-history.js';
-import { FIRST_KEY, type KeyIndex, makeKeyIndex, PAST_LAST_KEY } from './key-index.js';
+import type { RevisionLocation } from './key-history.js';
+import { type KeyIndex, makeIndexLoader } from './key-index.js';
 import {
   journalPrefix,
   numberKey,
@@ -67,7 +67,6 @@ export async function recoverState(
     base,
     journal_bytes,
     request_rows,
-    keys: countLiving(index),
     flushed_leases: leases.size,
     sweepHolds: new Set(),
     finished_compaction:
@@ -88,14 +87,13 @@ function readBase(row: Uint8Array): Base {
 async function loadPages(engine: Engine, base: Base): Promise<KeyIndex> {
   const from = numberPartKey(pagePrefix, base.generation, 0);
   const to = numberPartKey(pagePrefix, base.generation + 1, 0);
-  const keys: string[] = [];
-  const histories: KeyHistory[] = [];
+  const loader = makeIndexLoader();
   let pages = 0;
   for await (const rows of engine.iterate(from, to, PAGE_BYTES)) {
-    for (const [, row] of rows) readPage(row, keys, histories);
+    for (const [, row] of rows) readPage(row, loader.add);
     pages += rows.length;
   }
-  if (pages === base.pages) return makeKeyIndex(keys, histories);
+  if (pages === base.pages) return loader.finish();
   throw new DamagedStateError(
     `store: the key index has ${pages} pages of generation ${base.generation}, not ${base.pages}`,
   );
@@ -136,10 +134,4 @@ async function loadRequests(engine: Engine, applied: number, requests: RequestTa
     }
   }
   return kept;
-}
-
-function countLiving(index: KeyIndex): number {
-  let keys = 0;
-  index.visit(FIRST_KEY, PAST_LAST_KEY, Infinity, (_key, history) => void (keys += isDeleted(history) ? 0 : 1));
-  return keys;
 }

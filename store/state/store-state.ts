@@ -49,8 +49,6 @@ export interface StoreState {
   journal_bytes: number;
   /** Rows of request records in the engine, oldest first, by the applied index each ends at. */
   request_rows: number[];
-  /** Keys that are alive. */
-  keys: number;
   /** Leases in the engine. */
   flushed_leases: number;
   /** While one is here, no sweep begins for a compaction after its revision. */

@@ -1,6 +1,37 @@
 /** Small numbers and byte strings one after another: a growing writer, and its reader. Numbers are LEB128 varints. */
-import { invariant } from '../../machines/common/invariant.js';
-import { asBuffer } from './keys.js';
+import { invariant, InvariantError } from '../../machines/common/invariant.js';
+import { readLatin1, writeLatin1 } from './keys.js';
+
+export function varintBytes(value: number): number {
+  if (value < 2 ** 14) return value < 2 ** 7 ? 1 : 2;
+  if (value < 2 ** 28) return value < 2 ** 21 ? 3 : 4;
+  return 4 + varintBytes(Math.floor(value / 2 ** 28));
+}
+
+/** Returns where the number ends. */
+export function writeVarint(bytes: Uint8Array, from: number, value: number): number {
+  let at = from;
+  let rest = value;
+  while (rest >= 0x80) {
+    bytes[at++] = (rest & 0x7f) | 0x80;
+    rest = rest < 0x8000_0000 ? rest >>> 7 : Math.floor(rest / 0x80);
+  }
+  bytes[at] = rest;
+  return at + 1;
+}
+
+/** Does not check bounds: stored rows are read with a `BytesReader`. */
+export function readVarint(bytes: Uint8Array, from: number): number {
+  let at = from;
+  let byte = bytes[at] as number;
+  let value = byte & 0x7f;
+  for (let scale = 1; byte >= 0x80;) {
+    byte = bytes[++at] as number;
+    scale *= 0x80;
+    value += (byte & 0x7f) * scale;
+  }
+  return value;
+}
 
 export interface BytesWriter {
   readonly length: number;
@@ -23,12 +54,7 @@ export function makeWriter(size = 1024): BytesWriter {
   const number = (value: number): void => {
     invariant(Number.isSafeInteger(value) && value >= 0, 'a written number is below 2^53', { value });
     reserve(8);
-    let rest = value;
-    while (rest >= 0x80) {
-      buffer[at++] = (rest % 0x80) | 0x80;
-      rest = rest < 0x8000_0000 ? rest >>> 7 : Math.floor(rest / 0x80);
-    }
-    buffer[at++] = rest;
+    at = writeVarint(buffer, at, value);
   };
   return {
     get length() {
@@ -38,7 +64,7 @@ export function makeWriter(size = 1024): BytesWriter {
     latin1(text) {
       number(text.length);
       reserve(text.length);
-      at += buffer.write(text, at, 'latin1');
+      at = writeLatin1(buffer, at, text);
     },
     bytes(value) {
       number(value.length);
@@ -54,44 +80,40 @@ export function makeWriter(size = 1024): BytesWriter {
   };
 }
 
-export interface BytesReader {
-  readonly done: boolean;
-  number(): number;
-  latin1(): string;
-  /** A view of the bytes read. */
-  bytes(): Uint8Array;
-}
+export class BytesReader {
+  #at = 0;
 
-export function makeReader(source: Uint8Array): BytesReader {
-  const buffer = asBuffer(source);
-  let at = 0;
-  const number = (): number => {
+  constructor(private readonly source: Uint8Array) {}
+
+  get done(): boolean {
+    return this.#at >= this.source.length;
+  }
+
+  number(): number {
     let value = 0;
-    let scale = 1;
-    for (;;) {
-      invariant(at < buffer.length, 'a stored row is as long as it says', { length: buffer.length });
-      const byte = buffer[at++] as number;
+    for (let scale = 1; ; scale *= 0x80) {
+      const byte = this.source[this.#take(1)] as number;
       value += (byte & 0x7f) * scale;
       if (byte < 0x80) return value;
-      scale *= 0x80;
     }
-  };
-  const span = (): readonly [number, number] => {
-    const length = number();
-    const from = at;
-    at += length;
-    invariant(at <= buffer.length, 'a stored row is as long as it says', { length: buffer.length });
-    return [from, at];
-  };
-  return {
-    get done() {
-      return at >= buffer.length;
-    },
-    number,
-    latin1: () => buffer.toString('latin1', ...span()),
-    bytes() {
-      const [from, to] = span();
-      return new Uint8Array(buffer.buffer, buffer.byteOffset + from, to - from);
-    },
-  };
+  }
+
+  latin1(): string {
+    const from = this.#take(this.number());
+    return readLatin1(this.source, from, this.#at);
+  }
+
+  /** A view of the bytes read. */
+  bytes(): Uint8Array {
+    const length = this.number();
+    return new Uint8Array(this.source.buffer, this.source.byteOffset + this.#take(length), length);
+  }
+
+  /** Returns where the bytes begin. */
+  #take(count: number): number {
+    const { length } = this.source;
+    this.#at += count;
+    if (this.#at > length) throw new InvariantError('a stored row is as long as it says', { length });
+    return this.#at - count;
+  }
 }

@@ -76,8 +76,6 @@ export function encodeBatch(
 export function makeVisible(state: StoreState, pending: Pending, mark: Mark, journal_bytes: number): FlushResult {
   for (const change of pending.changes) {
     const { create_revision, version } = change.kv;
-    if (change.tombstone) state.keys--;
-    else if (version === 1) state.keys++;
     state.index.add(change, create_revision, version);
     if (!change.tombstone) state.cache.set(change.key, change.kv);
   }

@@ -1,0 +1,212 @@
+/**
+ * A leaf of the key index: neighbouring keys and their histories, packed into one buffer. The garbage collector thus
+ * sees a few objects for a hundred keys. The entries lie in key order, and their numbers are varints:
+ *
+ *     key length | key | n | the n numbers of its history      n is 0 for a long history, which stays an array
+ */
+import { isAliveAt, isDeleted, type KeyHistory, stableFrom } from './key-history.js';
+import { readLatin1, writeLatin1 } from './keys.js';
+import { readVarint, varintBytes, writeVarint } from './varint.js';
+
+const BUFFER_BYTES = 4096;
+/** Less than the buffer, so that the entry which fills a leaf seldom needs a larger one. */
+const FULL_BYTES = BUFFER_BYTES - 384;
+/** A packed history is decoded at each lookup and rewritten at each change. */
+const PACKED_NUMBERS_MAX = 16;
+
+/** Gives a key's new history; undefined stands for a key that is not in the index. */
+export type Update = (history: KeyHistory | undefined) => KeyHistory | undefined;
+
+export class Leaf {
+  /** Keys that exist now. */
+  alive = 0;
+  /** No key was created or deleted after this revision, so `alive` is also the count at any revision from it on. */
+  stable_from = 0;
+  /** The last count at an earlier revision. Writes cannot change it, and the next page of a list asks for it again. */
+  counted: { readonly revision: number; readonly alive: number } | null = null;
+
+  #bytes = Buffer.allocUnsafeSlow(BUFFER_BYTES);
+  /** Where each entry begins, and where the last one ends. */
+  #starts = [0];
+  /** The long histories, by slot. */
+  #long: (KeyHistory | undefined)[] = [];
+
+  get length(): number {
+    return this.#starts.length - 1;
+  }
+
+  get isFull(): boolean {
+    return this.fill > 1 && this.length > 1;
+  }
+
+  /** 1 at the size at which a leaf is split. */
+  get fill(): number {
+    return this.#start(this.length) / FULL_BYTES;
+  }
+
+  /** The slot of the first key that is not below `key`. */
+  slotFrom(key: string): number {
+    const slot = this.#search(key);
+    return slot < 0 ? ~slot : slot;
+  }
+
+  get(key: string): KeyHistory | undefined {
+    const slot = this.#search(key);
+    return slot < 0 ? undefined : this.historyAt(slot);
+  }
+
+  keyAt(slot: number): string {
+    const end = this.#keyEnd(slot);
+    return readLatin1(this.#bytes, end - readVarint(this.#bytes, this.#start(slot)), end);
+  }
+
+  historyAt(slot: number): KeyHistory {
+    const bytes = this.#bytes;
+    let at = this.#keyEnd(slot);
+    const length = bytes[at++] as number;
+    if (length === 0) return this.#long[slot] as KeyHistory;
+    if (length === 1) return readVarint(bytes, at);
+    const history = new Array<number>(length);
+    for (let n = 0; n < length; n++) at += varintBytes((history[n] = readVarint(bytes, at)));
+    return history;
+  }
+
+  /** Counts the keys in slots from ≤ slot < to that exist at `revision`. */
+  countSlots(from: number, to: number, revision: number): number {
+    if (revision >= this.stable_from && this.alive === this.length) return to - from;
+    let count = 0;
+    for (let slot = from; slot < to; slot++) if (isAliveAt(this.historyAt(slot), revision)) count++;
+    return count;
+  }
+
+  update(key: string, update: Update): void {
+    const slot = this.#search(key);
+    const before = slot < 0 ? undefined : this.historyAt(slot);
+    // Before the update, which may change a long history in place.
+    if (before !== undefined && !isDeleted(before)) this.alive--;
+    const after = update(before);
+    if (after === undefined) {
+      if (slot >= 0) this.#remove(slot);
+    } else if (slot < 0) this.insert(~slot, key, after);
+    else this.#write(slot, key, after);
+  }
+
+  /** `key` must belong between the keys at `slot - 1` and `slot`. */
+  insert(slot: number, key: string, history: KeyHistory): void {
+    const starts = this.#starts;
+    for (let n = starts.push(0) - 1; n > slot; n--) starts[n] = starts[n - 1] as number;
+    if (slot < this.#long.length) this.#long.splice(slot, 0, undefined);
+    this.#write(slot, key, history);
+  }
+
+  /** Moves the later keys to a new leaf: half of them, or few if `added` suggests that keys arrive in order. */
+  split(added: string): { readonly bound: string; readonly right: Leaf } {
+    const slot = Math.floor(this.length * (this.slotFrom(added) === this.length - 1 ? 0.875 : 0.5));
+    const [from, to] = [this.#start(slot), this.#start(this.length)];
+    const right = new Leaf();
+    if (to - from > BUFFER_BYTES) right.#reallocate(to - from);
+    this.#bytes.copy(right.#bytes, 0, from, to);
+    for (let n = slot + 1; n <= this.length; n++) right.#starts.push(this.#start(n) - from);
+    right.#long = this.#long.splice(slot);
+    for (let n = 0; n < right.length; n++) right.#count(right.historyAt(n));
+    this.#starts = this.#starts.slice(0, slot + 1);
+    this.alive -= right.alive;
+    this.counted = null;
+    if (this.#bytes.length > BUFFER_BYTES) this.#reallocate(Math.max(BUFFER_BYTES, from));
+    return { bound: this.boundTo(right), right };
+  }
+
+  /** The shortest key that is above all keys here and not above any of the next leaf. */
+  boundTo(next: Leaf): string {
+    const [last, first] = [this.keyAt(this.length - 1), next.keyAt(0)];
+    let shared = 0;
+    while (shared < last.length && last.charCodeAt(shared) === first.charCodeAt(shared)) shared++;
+    // Not `first.slice`, whose result would keep the whole key in memory.
+    const at = varintBytes(first.length);
+    return readLatin1(next.#bytes, at, at + shared + 1);
+  }
+
+  /** The key's slot, or the complement (~) of the slot where it would be inserted. */
+  #search(key: string): number {
+    const bytes = this.#bytes;
+    let low = 0;
+    let high = this.length;
+    // The prefix that `key` shares with the keys on both sides is shared by all between them, and is skipped.
+    let shared_low = 0;
+    let shared_high = 0;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      const length = readVarint(bytes, this.#start(middle));
+      const at = this.#start(middle) + varintBytes(length);
+      const end = Math.min(length, key.length);
+      let shared = Math.min(shared_low, shared_high);
+      while (shared < end && bytes[at + shared] === key.charCodeAt(shared)) shared++;
+      const order = shared < end ? (bytes[at + shared] as number) - key.charCodeAt(shared) : length - key.length;
+      if (order === 0) return middle;
+      if (order < 0) {
+        low = middle + 1;
+        shared_low = shared;
+      } else {
+        high = middle;
+        shared_high = shared;
+      }
+    }
+    return ~low;
+  }
+
+  #write(slot: number, key: string, history: KeyHistory): void {
+    const numbers = typeof history === 'number' ? [history] : history;
+    const length = numbers.length > PACKED_NUMBERS_MAX ? 0 : numbers.length;
+    let size = varintBytes(key.length) + key.length + 1;
+    for (let n = 0; n < length; n++) size += varintBytes(numbers[n] as number);
+    this.#resize(slot, size);
+    const bytes = this.#bytes;
+    let at = writeLatin1(bytes, writeVarint(bytes, this.#start(slot), key.length), key);
+    bytes[at++] = length;
+    for (let n = 0; n < length; n++) at = writeVarint(bytes, at, numbers[n] as number);
+    if (length === 0) this.#long[slot] = history;
+    else if (slot < this.#long.length) this.#long[slot] = undefined;
+    this.#count(history);
+  }
+
+  #count(history: KeyHistory): void {
+    if (!isDeleted(history)) this.alive++;
+    this.stable_from = Math.max(this.stable_from, stableFrom(history));
+  }
+
+  /** Leaves are never merged: one that has become sparse gives up most of its buffer instead. */
+  #remove(slot: number): void {
+    this.#resize(slot, 0);
+    this.#starts.splice(slot, 1);
+    this.#long.splice(slot, 1);
+    const used = this.#start(this.length);
+    if (used < this.#bytes.length / 4) this.#reallocate(used);
+  }
+
+  /** Moves the later entries, so that the one at `slot` has `size` bytes. */
+  #resize(slot: number, size: number): void {
+    const starts = this.#starts;
+    const end = this.#start(slot + 1);
+    const used = this.#start(this.length);
+    const growth = this.#start(slot) + size - end;
+    if (growth === 0) return;
+    if (used + growth > this.#bytes.length) this.#reallocate(Math.max(used + growth, Math.min(2 * used, BUFFER_BYTES)));
+    if (end < used) this.#bytes.copyWithin(end + growth, end, used);
+    for (let n = slot + 1; n < starts.length; n++) starts[n] = (starts[n] as number) + growth;
+  }
+
+  #reallocate(size: number): void {
+    const bytes = Buffer.allocUnsafeSlow(size);
+    this.#bytes.copy(bytes, 0, 0, this.#start(this.length));
+    this.#bytes = bytes;
+  }
+
+  #start(slot: number): number {
+    return this.#starts[slot] as number;
+  }
+
+  #keyEnd(slot: number): number {
+    const length = readVarint(this.#bytes, this.#start(slot));
+    return this.#start(slot) + varintBytes(length) + length;
+  }
+}
