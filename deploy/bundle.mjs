@@ -1,34 +1,63 @@
 /**
  * Joins the compiled modules of `quorate` and `quoratectl` into a few files in dist/bundle/, which deploy/bin/ starts.
- * Finding and linking some hundred modules would take a large part of each start. Packages are not bundled.
+ * Finding and linking some hundred modules would take a large part of each start.
  */
 import { isAbsolute, join, relative } from 'node:path';
 import { fileURLToPath, URL } from 'node:url';
 import { build } from 'vite';
 
 const dist = fileURLToPath(new URL('../dist', import.meta.url));
-const outDir = join(dist, 'bundle');
 
 /** Modules find files relative to their own URL, so each keeps the one it was compiled to. */
-const keepModuleUrls = {
+const keepModuleUrls = (outDir) => ({
   name: 'keep-module-urls',
   transform: (code, path) =>
     code.replaceAll('import.meta.url', `new URL(${JSON.stringify(relative(outDir, path))}, import.meta.url).href`),
+});
+
+/** A bundler does not follow `createRequire`. It follows `require`, and still runs the package at its first use. */
+const plainRequire = {
+  name: 'plain-require',
+  transform: (code) => code.replaceAll('createRequire(import.meta.url)(', 'require('),
 };
 
-await build({
-  configFile: false,
-  logLevel: 'warn',
-  plugins: [keepModuleUrls],
-  build: {
-    ssr: true,
-    outDir,
-    emptyOutDir: true,
-    target: 'node20',
-    rolldownOptions: {
-      input: { quorate: join(dist, 'deploy', 'main.js'), quoratectl: join(dist, 'deploy', 'ctl', 'main.js') },
-      external: (name) => !name.startsWith('.') && !isAbsolute(name),
-      output: { chunkFileNames: '[name].js' },
+/** Of the packages, only those in `packages` are bundled. */
+const bundle = (outDir, { input, output, packages = [], plugins = [] }) =>
+  build({
+    configFile: false,
+    logLevel: 'warn',
+    plugins: [...plugins, keepModuleUrls(outDir)],
+    ssr: { noExternal: packages },
+    build: {
+      ssr: true,
+      outDir,
+      emptyOutDir: true,
+      target: 'node20',
+      license: packages.length > 0 && { fileName: 'LICENSES.md' },
+      rolldownOptions: {
+        input,
+        external: (name) => !name.startsWith('.') && !isAbsolute(name) && !packages.includes(name),
+        output,
+      },
     },
+  });
+
+await bundle(join(dist, 'bundle'), {
+  input: { quorate: join(dist, 'deploy', 'main.js') },
+  output: { chunkFileNames: '[name].js' },
+});
+
+// CommonJS, because Node 20 cannot cache the compiled code of ES modules. It has the packages that a put needs.
+await bundle(join(dist, 'bundle', 'ctl'), {
+  input: { main: join(dist, 'deploy', 'ctl', 'main.js'), launch: join(dist, 'deploy', 'ctl', 'launch', 'launch.js') },
+  packages: ['@msgpack/msgpack', 'commander', 'nats', 'nkeys.js', 'tweetnacl', 'xstate', 'yaml'],
+  plugins: [plainRequire],
+  output: {
+    format: 'cjs',
+    strict: true,
+    comments: false,
+    dynamicImportInCjs: false,
+    entryFileNames: '[name].cjs',
+    chunkFileNames: '[name].cjs',
   },
 });

@@ -8,12 +8,18 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) =>
   process.exit(error.code === 'EPIPE' ? exitCodes.success : exitCodes.io),
 );
 
+/* A command that is left with nothing to wait for, and so never finishes, must not report success. */
+process.exitCode = exitCodes.error;
+
 const terminal = processTerminal();
-process.exitCode = await runCommandLine(process.argv.slice(2), {
+// No top-level await: the bundle is CommonJS.
+void runCommandLine(process.argv.slice(2), {
   terminal,
   environment: process.env,
   connect: async (globals) => (await import('./support/connect.js')).connectCluster(globals),
+}).then((exitCode) => {
+  process.exitCode = exitCode;
+  terminal.close();
+  /* A server that is slow to answer must not hold up the shell. */
+  if (process.argv[2] === COMPLETING) process.exit();
 });
-terminal.close();
-/* A server that is slow to answer must not hold up the shell. */
-if (process.argv[2] === COMPLETING) process.exit();

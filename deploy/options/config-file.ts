@@ -7,6 +7,9 @@ import { readPath } from './spellings.js';
 
 type Refusal = (text: string) => Error;
 
+/** Loaded on demand: most processes have no such file, and start sooner without the parser. */
+export const loadYaml = () => createRequire(import.meta.url)('yaml') as typeof import('yaml');
+
 /**
  * Returns the file's values as text, by flag. A key that is not in `flags` is refused. `what` names the file in errors.
  */
@@ -53,8 +56,7 @@ function parseConfigFile(what: string, fileName: string, refusal: Refusal): Reco
   } catch (error) {
     throw refusal(`${what}: ${JSON.stringify(fileName)} cannot be read: ${(error as Error).message}`);
   }
-  // Loaded on demand: most processes have no such file, and start sooner without the parser.
-  const { LineCounter, parseDocument } = createRequire(import.meta.url)('yaml') as typeof import('yaml');
+  const { LineCounter, parseDocument } = loadYaml();
   const lineCounter = new LineCounter();
   // Every value stays text (a password 0123 is not the number 123), and null means unset.
   const document = parseDocument(text, {

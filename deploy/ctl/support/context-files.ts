@@ -4,9 +4,8 @@
  */
 import { mkdirSync, readdirSync, readFileSync, realpathSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, isAbsolute, join } from 'node:path';
-import { stringify } from 'yaml';
 import { textOfFile } from '../../../machines/common/file-text.js';
-import { readConfigFile } from '../../options/config-file.js';
+import { loadYaml, readConfigFile } from '../../options/config-file.js';
 import { bare } from '../../options/spellings.js';
 import { badArguments } from './command-error.js';
 import type { CommandFailure } from './command-error.js';
@@ -54,7 +53,7 @@ export function savedContexts(environment: Environment): Contexts {
       if (!names().includes(name)) throw noContext('context', name, file, names());
       return readConfigFile(file, [...contextFlags(), 'description'], badArguments, `context ${JSON.stringify(name)}`);
     },
-    save: (name, settings) => writePrivately(fileOf(name), stringify(Object.fromEntries(settings))),
+    save: (name, settings) => writePrivately(fileOf(name), loadYaml().stringify(Object.fromEntries(settings))),
     remove: (name) => rmSync(fileOf(name)),
     select: (name) => {
       if (name === undefined) rmSync(pathTo('context.txt'), { force: true });
