@@ -35,17 +35,17 @@ export interface Http2Stream {
   unread(rest: Buffer): void;
   /** States how many received bytes the handler holds now. False: too many, and it must end the stream. */
   hold(bytes: number): boolean;
-  /** Lets the client send so many further bytes without waiting for the window. */
+  /** A message needs so many further bytes: the window opens that far, once earlier large messages have arrived. */
   expect(bytes: number): void;
-  /** The request counts as under way until `release`, even if the client cancels it. */
-  retain(): void;
+  /** The request counts as under way until `release`, even if it is cancelled. False: too many are; `refuse` it. */
+  retain(): boolean;
   release(): void;
 }
 
-/** An exception from any of these ends the connection. None is called from within a method of the stream. */
+/** None is called from within a method of the stream. An exception, but from `aborted`, ends the connection. */
 export interface StreamHandler {
-  /** A piece of the body. It is a view of a read buffer, which is never reused. */
-  received(chunk: Buffer): void;
+  /** A piece of the body. It is a view of a read buffer, which is never reused. `finished` follows the last. */
+  received(chunk: Buffer, isLast: boolean): void;
   /** The body is complete. */
   finished(): void;
   /** The client takes bytes again. */

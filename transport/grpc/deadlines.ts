@@ -1,0 +1,71 @@
+/** The deadlines of all calls, in a binary heap with one timer: most calls have one, and few reach it. */
+import type { Clock } from '../../machines/common/clock.js';
+
+export interface Expiring {
+  readonly deadline_ms: number;
+  /** Its place in the heap, or -1. */
+  heapIndex: number;
+  expire(): void;
+}
+
+/** The timer is not cleared when calls end, so it must not keep a stopping process alive for long. */
+const TIMER_MS_MAX = 1_000;
+
+export class Deadlines {
+  private readonly heap: Expiring[] = [];
+  private timer: unknown;
+  private timerDue_ms = Infinity;
+
+  constructor(private readonly clock: Clock) {}
+
+  add(call: Expiring): void {
+    this.heap.push(call);
+    this.sift(call, this.heap.length - 1);
+    if (call.deadline_ms < this.timerDue_ms) this.arm(call.deadline_ms);
+  }
+
+  remove(call: Expiring): void {
+    if (call.heapIndex < 0) return;
+    const last = this.heap.pop()!;
+    if (last !== call) this.sift(last, call.heapIndex);
+    call.heapIndex = -1;
+  }
+
+  private arm(deadline_ms: number): void {
+    const now_ms = this.clock.now_ms();
+    this.timerDue_ms = Math.min(deadline_ms, now_ms + TIMER_MS_MAX);
+    this.clock.clearTimeout(this.timer);
+    this.timer = this.clock.setTimeout(() => this.expireDue(), Math.max(1, Math.ceil(this.timerDue_ms - now_ms)));
+  }
+
+  private expireDue(): void {
+    this.timerDue_ms = Infinity;
+    const now_ms = this.clock.now_ms();
+    for (let first = this.heap[0]; first !== undefined; first = this.heap[0]) {
+      if (first.deadline_ms > now_ms) return this.arm(first.deadline_ms);
+      this.remove(first);
+      first.expire();
+    }
+  }
+
+  /** Moves the call up or down from the free place `at` to where it belongs. */
+  private sift(call: Expiring, at: number): void {
+    const { heap } = this;
+    for (let parent = (at - 1) >> 1; at > 0 && heap[parent]!.deadline_ms > call.deadline_ms; parent = (at - 1) >> 1) {
+      this.place(heap[parent]!, at);
+      at = parent;
+    }
+    for (let child = 2 * at + 1; child < heap.length; child = 2 * at + 1) {
+      if (child + 1 < heap.length && heap[child + 1]!.deadline_ms < heap[child]!.deadline_ms) child++;
+      if (heap[child]!.deadline_ms >= call.deadline_ms) break;
+      this.place(heap[child]!, at);
+      at = child;
+    }
+    this.place(call, at);
+  }
+
+  private place(call: Expiring, at: number): void {
+    this.heap[at] = call;
+    call.heapIndex = at;
+  }
+}

@@ -1,0 +1,124 @@
+/** Accepts connections within bounds, so that clients take neither all file descriptors nor the event loop. */
+import { readFileSync } from 'node:fs';
+import { createServer, type Server, type Socket } from 'node:net';
+import { createServer as createTlsServer, type TlsOptions } from 'node:tls';
+import type { Clock } from '../../machines/common/clock.js';
+import { type Http2Limits, http2Limits } from './limits.js';
+
+/** TCP keepalive detects a vanished client, even before its first request. */
+const SOCKETS = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 30_000 };
+/** In order of preference. */
+const PROTOCOLS = ['h2', 'http/1.1'];
+/** Assumed where there is no /proc: macOS's OPEN_MAX. */
+const USUAL_DESCRIPTORS = 10_240;
+
+export interface AcceptorOptions {
+  readonly clock: Clock;
+  readonly limits?: Partial<Http2Limits>;
+}
+
+type Accept = (socket: Socket) => void;
+
+export interface Acceptor {
+  /** Creates a server that is not listening yet. With `tls`, `accept` gets each socket after its handshake. */
+  listener(tls: TlsOptions | null, accept: Accept): Server;
+  /** Closes the listeners. No further socket is passed to `accept`. */
+  close(): void;
+}
+
+export const createAcceptor = ({ clock, limits }: AcceptorOptions): Acceptor =>
+  new BoundedAcceptor(clock, { ...http2Limits, ...limits });
+
+function descriptorsMax(): number {
+  try {
+    return Number(/^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'latin1'))?.[1] ?? Infinity);
+  } catch {
+    return USUAL_DESCRIPTORS;
+  }
+}
+
+class BoundedAcceptor implements Acceptor {
+  private readonly servers: Server[] = [];
+  private readonly connections_max: number;
+  private connections = 0;
+  private isClosed = false;
+  /** Sockets whose handshake has not begun, each with the timer that ends its wait. */
+  private readonly waiting = new Map<Socket, unknown>();
+  /** Those of them that have sent their first bytes, each with its TLS server. */
+  private readonly ready = new Map<Socket, Server>();
+  private isTurnDue = false;
+
+  constructor(
+    private readonly clock: Clock,
+    private readonly limits: Http2Limits,
+  ) {
+    this.connections_max = Math.min(limits.connections_max, Math.floor(descriptorsMax() / 2));
+  }
+
+  listener(tls: TlsOptions | null, accept: Accept): Server {
+    const secure = tls === null ? null : this.tlsServer(tls, accept);
+    const server = createServer(SOCKETS, (socket) => {
+      if (this.connections >= this.connections_max) return void socket.destroy();
+      this.connections++;
+      socket.on('error', () => socket.destroy());
+      socket.once('close', () => {
+        this.connections--;
+        this.endWait(socket);
+      });
+      if (secure === null) accept(socket);
+      else this.awaitHandshake(socket, secure);
+    });
+    this.servers.push(server);
+    return server;
+  }
+
+  close(): void {
+    this.isClosed = true;
+    for (const server of this.servers) server.close();
+    for (const socket of this.waiting.keys()) socket.destroy();
+  }
+
+  private tlsServer(tls: TlsOptions, accept: Accept): Server {
+    const options = { ...tls, ALPNProtocols: PROTOCOLS, handshakeTimeout: this.limits.handshake_ms };
+    const server = createTlsServer(options, (socket) => {
+      socket.on('error', () => socket.destroy());
+      // HTTP/2 forbids it, and it would be a handshake out of turn.
+      socket.disableRenegotiation();
+      if (this.isClosed) socket.destroy();
+      else accept(socket);
+    });
+    return server.on('tlsClientError', (_error, socket) => socket.destroy());
+  }
+
+  /** The work of a handshake begins with the client's first bytes, so those are what is paced. */
+  private awaitHandshake(socket: Socket, secure: Server): void {
+    const timer = this.clock.setTimeout(() => socket.destroy(), this.limits.handshake_ms);
+    this.waiting.set(socket, timer);
+    socket.once('readable', () => {
+      if (socket.readableLength === 0) return void socket.destroy();
+      this.ready.set(socket, secure);
+      this.beginHandshakesSoon();
+    });
+  }
+
+  private beginHandshakesSoon(): void {
+    if (!this.isTurnDue) this.clock.soon(() => this.beginHandshakes());
+    this.isTurnDue = true;
+  }
+
+  private beginHandshakes(): void {
+    this.isTurnDue = false;
+    let begun = 0;
+    for (const [socket, secure] of this.ready) {
+      if (begun++ === this.limits.handshakes_per_turn) return this.beginHandshakesSoon();
+      this.endWait(socket);
+      if (!socket.destroyed) secure.emit('connection', socket);
+    }
+  }
+
+  private endWait(socket: Socket): void {
+    this.clock.clearTimeout(this.waiting.get(socket));
+    this.waiting.delete(socket);
+    this.ready.delete(socket);
+  }
+}

@@ -1,0 +1,19 @@
+/** What the connections of one server share. */
+import type { Clock } from '../../machines/common/clock.js';
+import type { Budget } from './budget.js';
+import type { FrameWriter } from './frame-writer.js';
+import type { Http2Limits } from './limits.js';
+
+export interface ServerContext {
+  readonly clock: Clock;
+  readonly limits: Http2Limits;
+  readonly writer: FrameWriter;
+  readonly heads: Budget;
+  readonly unfinished: Budget;
+  readonly unsent: Budget;
+  /** Coarse time, advanced by each sweep. It stops while the process stalls, so no client is blamed for that. */
+  swept_ms: number;
+  /** Gives up responses until `unsent` is within its bound, after the running code has returned. */
+  shed(): void;
+  report(error: unknown): void;
+}

@@ -1,0 +1,131 @@
+/** Cuts a socket's bytes into frames, for a slice of each turn of the event loop: Raft's heartbeats need the rest. */
+import type { Duplex } from 'node:stream';
+import type { ServerContext } from './context.js';
+import {
+  Code,
+  ConnectionError,
+  EMPTY,
+  type Frame,
+  FRAME_BYTES_MAX,
+  FRAME_HEADER_BYTES,
+  PREFACE,
+  protocolError,
+  Type,
+  UINT31_MAX,
+} from './frames.js';
+
+export interface FrameSink {
+  receive(frame: Frame): void;
+  /** While true, nothing is read. Call `read` once it has changed. */
+  readonly isCongested: boolean;
+  fail(error: unknown): void;
+}
+
+export class FrameReader {
+  private bytes = EMPTY;
+  private at = 0;
+  private hasPreface = false;
+  private isStopped = false;
+  private spent_ms = 0;
+  private awaitsTurn = false;
+  private readonly deferred = new Set<() => void>();
+
+  constructor(
+    private readonly socket: Duplex,
+    private readonly context: ServerContext,
+    private readonly sink: FrameSink,
+  ) {}
+
+  get isWithinHeaders(): boolean {
+    return this.bytes[this.at + 3] === Type.HEADERS;
+  }
+
+  add(chunk: Buffer): void {
+    if (this.isStopped) return;
+    // Never into a buffer that was used before: messages are views of those.
+    this.bytes = this.at === this.bytes.length ? chunk : Buffer.concat([this.bytes.subarray(this.at), chunk]);
+    this.at = 0;
+    this.read();
+  }
+
+  /** Runs work on bytes that arrived earlier, within the connection's slice and before further frames. */
+  defer(work: () => void): void {
+    this.deferred.add(work);
+    this.awaitTurn();
+  }
+
+  /** Further bytes are discarded. Left unread, they would make TCP reset the connection and lose the last frames. */
+  stop(): void {
+    this.isStopped = true;
+    this.deferred.clear();
+    this.socket.resume();
+  }
+
+  read(): void {
+    const { clock, limits } = this.context;
+    const start_ms = clock.now_ms() - this.spent_ms;
+    try {
+      while (!this.isStopped) {
+        if (this.spent_ms >= limits.read_slice_ms || this.sink.isCongested) return void this.socket.pause();
+        if (!this.runDeferred() && !this.readFrame()) return void this.socket.resume();
+        this.spent_ms = clock.now_ms() - start_ms;
+        this.awaitTurn();
+      }
+    } catch (error) {
+      this.sink.fail(error);
+    }
+  }
+
+  private awaitTurn(): void {
+    if (this.awaitsTurn) return;
+    this.awaitsTurn = true;
+    this.context.clock.soon(this.beginTurn);
+  }
+
+  private readonly beginTurn = (): void => {
+    this.awaitsTurn = false;
+    this.spent_ms = 0;
+    if (this.deferred.size > 0 || this.socket.isPaused()) this.read();
+  };
+
+  private runDeferred(): boolean {
+    if (this.deferred.size === 0) return false;
+    const [work] = this.deferred;
+    this.deferred.delete(work!);
+    work!();
+    return true;
+  }
+
+  /** False if no whole frame is there. */
+  private readFrame(): boolean {
+    if (!this.hasPreface) return this.readPreface();
+    const { bytes, at } = this;
+    const from = at + FRAME_HEADER_BYTES;
+    if (from > bytes.length) return false;
+    const length = bytes.readUIntBE(at, 3);
+    if (length > FRAME_BYTES_MAX) {
+      throw new ConnectionError(Code.FRAME_SIZE_ERROR, `a frame has ${length} bytes; it may have ${FRAME_BYTES_MAX}`);
+    }
+    const to = from + length;
+    if (to > bytes.length) return false;
+    this.advance(to);
+    const id = bytes.readInt32BE(at + 5) & UINT31_MAX;
+    this.sink.receive({ type: bytes[at + 3]!, flags: bytes[at + 4]!, id, bytes, from, to });
+    return true;
+  }
+
+  private readPreface(): boolean {
+    const start = this.bytes.subarray(0, PREFACE.length);
+    if (!start.equals(PREFACE.subarray(0, start.length))) throw protocolError("HTTP/2's preface must come first");
+    this.hasPreface = start.length === PREFACE.length;
+    if (this.hasPreface) this.advance(PREFACE.length);
+    return this.hasPreface;
+  }
+
+  /** An idle connection holds no read buffer. */
+  private advance(to: number): void {
+    const isUsedUp = to === this.bytes.length;
+    this.at = isUsedUp ? 0 : to;
+    if (isUsedUp) this.bytes = EMPTY;
+  }
+}

@@ -1,0 +1,119 @@
+/** An HTTP/2 server for sockets that are already accepted. It keeps the bounds that hold across connections. */
+import type { Duplex } from 'node:stream';
+import type { Clock } from '../../machines/common/clock.js';
+import { Budget } from './budget.js';
+import { Connection } from './connection.js';
+import type { ServerContext } from './context.js';
+import { FrameWriter } from './frame-writer.js';
+import { Code } from './frames.js';
+import { type Http2Limits, http2Limits } from './limits.js';
+import type { Router } from './types.js';
+
+export interface Http2ServerOptions {
+  readonly clock: Clock;
+  readonly limits?: Partial<Http2Limits>;
+  /** Receives the exceptions of handlers and of the server itself, but not the faults of clients. */
+  readonly onError?: ((error: unknown) => void) | undefined;
+}
+
+export interface Http2Server {
+  /** The socket's next bytes must be the client's preface. */
+  serve(socket: Duplex, router: Router): void;
+  /** Sends clients away, serves their open requests for up to `grace_ms`, and cuts the connections that are left. */
+  close(grace_ms: number): void;
+  /** What counts against the bounds across connections. */
+  usage(): Usage;
+}
+
+type Usage = Readonly<Record<'connections' | 'head_bytes' | 'unfinished_bytes' | 'unsent_bytes', number>>;
+
+export const createHttp2Server = (options: Http2ServerOptions): Http2Server => new Server(options);
+
+/** Shedding goes down to this share of the bound, since it looks at every stream. */
+const SHED_TO = 7 / 8;
+
+class Server implements Http2Server, ServerContext {
+  readonly clock: Clock;
+  readonly limits: Http2Limits;
+  readonly writer: FrameWriter;
+  readonly heads: Budget;
+  readonly unfinished: Budget;
+  readonly unsent: Budget;
+  swept_ms = 0;
+  private readonly connections = new Set<Connection>();
+  private isClosing = false;
+  private isShedding = false;
+  private sweepTimer: unknown;
+  private graceTimer: unknown;
+
+  constructor(private readonly options: Http2ServerOptions) {
+    this.clock = options.clock;
+    this.limits = { ...http2Limits, ...options.limits };
+    this.writer = new FrameWriter(this.limits.write_bytes_max);
+    this.heads = new Budget(this.limits.head_total_bytes_max);
+    this.unfinished = new Budget(this.limits.unfinished_total_bytes_max);
+    this.unsent = new Budget(this.limits.unsent_total_bytes_max);
+  }
+
+  serve(socket: Duplex, router: Router): void {
+    if (this.isClosing || socket.destroyed) return void socket.destroy();
+    const connection = new Connection(socket, this, router);
+    if (this.connections.size === 0) this.sweepLater();
+    this.connections.add(connection);
+    socket.once('close', () => {
+      this.connections.delete(connection);
+      if (this.connections.size > 0) return;
+      this.clock.clearTimeout(this.sweepTimer);
+      this.clock.clearTimeout(this.graceTimer);
+    });
+  }
+
+  close(grace_ms: number): void {
+    if (this.isClosing) return;
+    this.isClosing = true;
+    if (this.connections.size === 0) return;
+    for (const connection of this.connections) connection.shutDown();
+    this.graceTimer = this.clock.setTimeout(() => this.connections.forEach((each) => each.destroy()), grace_ms);
+  }
+
+  usage(): Usage {
+    return {
+      connections: this.connections.size,
+      head_bytes: this.heads.used,
+      unfinished_bytes: this.unfinished.used,
+      unsent_bytes: this.unsent.used,
+    };
+  }
+
+  report(error: unknown): void {
+    this.options.onError?.(error);
+  }
+
+  shed(): void {
+    if (!this.isShedding) queueMicrotask(() => this.shedNow());
+    this.isShedding = true;
+  }
+
+  /** Those that have stood still the longest go first, and among them the largest. */
+  private shedNow(): void {
+    this.isShedding = false;
+    const streams = [...this.connections]
+      .flatMap((connection) => [...connection.streams.open.values()])
+      .filter(({ response }) => response.body_bytes > 0)
+      .sort(({ response: a }, { response: b }) => a.moved_ms - b.moved_ms || b.held_bytes - a.held_bytes);
+    for (const stream of streams) {
+      if (this.unsent.used <= SHED_TO * this.limits.unsent_total_bytes_max) return;
+      // After this code gRPC clients open a stream again, but do not repeat a call that may have had its effect.
+      stream.fail(Code.INTERNAL_ERROR);
+    }
+  }
+
+  /** One timer serves the time limits of all connections and streams. */
+  private sweepLater(): void {
+    this.sweepTimer = this.clock.setTimeout(() => {
+      this.swept_ms += this.limits.sweep_ms;
+      this.sweepLater();
+      for (const connection of this.connections) connection.sweep();
+    }, this.limits.sweep_ms);
+  }
+}
