@@ -5,6 +5,7 @@
 import { crc32c } from '@node-rs/crc32';
 import type { Compare, Operation, RangeRequest, TxnOperation, TxnRequest } from '../../machines/common/commands.js';
 import { unreachable } from '../../machines/common/invariant.js';
+import { shortCrc } from '../engine/short-crc.js';
 
 const UINT32 = 2 ** 32;
 
@@ -118,7 +119,7 @@ const mixBigint = (lanes: Lanes, value: bigint): void => {
 
 function mixBytes(lanes: Lanes, bytes: Uint8Array): void {
   mix(lanes, bytes.length);
-  if (bytes.length > 0) mix(lanes, crc32c(bytes) | 0);
+  if (bytes.length > 0) mix(lanes, shortCrc(bytes) | 0);
 }
 
 function mixText(lanes: Lanes, text: string): void {

@@ -8,9 +8,9 @@
  *     any other key     value | crc32c of key and value:4
  */
 import 'reflect-metadata';
-import { crc32c } from '@node-rs/crc32';
 import { inject, Lifecycle, scoped } from 'tsyringe';
 import { ChecksumBatch } from './checksum-batch.js';
+import { shortCrc } from './short-crc.js';
 import { asBuffer, nameKey } from '../state/keys.js';
 import {
   BARE_ENGINE_FACTORY,
@@ -116,7 +116,7 @@ const storedKeyOf = (key: Uint8Array): Uint8Array => (isFormatKey(key) ? movedKe
 const keyAt = (storedKey: Uint8Array): Uint8Array =>
   storedKey.length === movedKey.length && movedKey.equals(storedKey) ? formatKey : storedKey;
 
-const checksumOf = (key: Uint8Array, value: Uint8Array): number => crc32c(value, crc32c(key));
+const checksumOf = (key: Uint8Array, value: Uint8Array): number => shortCrc(value, shortCrc(key));
 
 function checkedWrite(write: EngineWrite): EngineWrite {
   const key = storedKeyOf(write.key);

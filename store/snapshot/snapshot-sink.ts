@@ -101,6 +101,8 @@ export class StreamReader {
   #takePairs(pairs: EnginePair[]): void {
     if (this.#contentBytes < this.#wanted) return;
     const content = Buffer.concat(this.#content);
+    const { buffer, byteOffset } = content;
+    const view = (from: number, length: number): Uint8Array => new Uint8Array(buffer, byteOffset + from, length);
     let at = 0;
     this.#wanted = PAIR_HEAD;
     while (at + PAIR_HEAD <= content.length) {
@@ -109,7 +111,7 @@ export class StreamReader {
       this.#wanted = end - at;
       if (end > content.length) break;
       const keyEnd = at + PAIR_HEAD + key;
-      pairs.push([plain(content.subarray(at + PAIR_HEAD, keyEnd)), plain(content.subarray(keyEnd, end))]);
+      pairs.push([view(at + PAIR_HEAD, key), view(keyEnd, value)]);
       this.#wanted = PAIR_HEAD;
       at = end;
     }
@@ -131,8 +133,6 @@ export class StreamReader {
     this.#received = this.#received.subarray(length);
   }
 }
-
-const plain = (bytes: Buffer): Uint8Array => new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
 
 function readHead(bytes: Uint8Array): SnapshotHead {
   try {

@@ -98,10 +98,9 @@ async function* contentsOf(pairs: AsyncIterable<readonly EnginePair[]>): AsyncGe
   let parts: Uint8Array[] = [];
   let bytes = 0;
   for await (const page of pairs) {
-    for (const [key, value] of page) {
-      parts.push(uint32(key.length), uint32(value.length), key, value);
-      bytes += PAIR_HEAD + key.length + value.length;
-    }
+    const packed = packPairs(page);
+    parts.push(packed);
+    bytes += packed.length;
     while (bytes >= full) {
       const whole = Buffer.concat(parts);
       yield whole.subarray(0, full);
@@ -110,6 +109,20 @@ async function* contentsOf(pairs: AsyncIterable<readonly EnginePair[]>): AsyncGe
     }
   }
   if (bytes > 0) yield Buffer.concat(parts);
+}
+
+function packPairs(pairs: readonly EnginePair[]): Buffer {
+  const packed = Buffer.allocUnsafe(
+    pairs.reduce((sum, [key, value]) => sum + PAIR_HEAD + key.length + value.length, 0),
+  );
+  let at = 0;
+  for (const [key, value] of pairs) {
+    at = packed.writeUInt32BE(value.length, packed.writeUInt32BE(key.length, at));
+    packed.set(key, at);
+    packed.set(value, at + key.length);
+    at += key.length + value.length;
+  }
+  return packed;
 }
 
 function uint32(value: number): Buffer {

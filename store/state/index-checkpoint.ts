@@ -11,7 +11,9 @@ import { journalPrefix, numberKey, numberPartKey, pagePrefix, prefixRange } from
 import type { EngineWrite } from '../ports.js';
 import { type Base, baseKey, encodeJson, type StoreState } from './store-state.js';
 
-const KEYS_PER_PAGE = 2_000;
+/** Pages take turns with flushes: smaller ones would fall behind heavy writes, and leave a long journal to replay. */
+const PAGE_BYTES = 256 * 1024;
+const KEYS_PER_STEP = 100;
 
 /** Whether the journal is long enough to be worth a checkpoint, which rewrites every page. */
 export const isCheckpointDue = (state: StoreState, journal_bytes_min: number): boolean =>
@@ -29,9 +31,12 @@ export async function checkpointIndex(state: StoreState, clock: Clock): Promise<
   while (next !== undefined) {
     if (state.closed) return;
     next = await state.inTurn(async () => {
-      const following = state.index.visit(next as string, PAST_LAST_KEY, KEYS_PER_PAGE, (key, history) =>
-        page.add(key, history),
-      );
+      let following = next;
+      while (following !== undefined && page.bytes < PAGE_BYTES) {
+        following = state.index.visit(following, PAST_LAST_KEY, KEYS_PER_STEP, (key, history) =>
+          page.add(key, history),
+        );
+      }
       const value = page.take();
       page_bytes += value.length;
       const key = numberPartKey(pagePrefix, generation, pages++);

@@ -9,7 +9,10 @@ const OVERHEAD = 128;
 
 export interface ValueCache {
   get(key: string, location: RevisionLocation): KeyValue | undefined;
+  /** Keeps a record that was read, unless a newer one is kept. */
   set(key: string, kv: KeyValue): void;
+  /** Keeps a record that was just written. */
+  setNewest(key: string, kv: KeyValue): void;
 }
 
 /**
@@ -46,6 +49,7 @@ export function makeValueCache(bytes_max: number): ValueCache {
       // A key has one record a revision; one of another revision is of no use here.
       return kv?.mod_revision === location.main ? kv : undefined;
     },
+    setNewest: keep,
     set(key, kv) {
       const known = young.get(key) ?? old.get(key);
       if (known === undefined || known.mod_revision <= kv.mod_revision) keep(key, kv);

@@ -77,7 +77,7 @@ export function makeVisible(state: StoreState, pending: Pending, mark: Mark, jou
   for (const change of pending.changes) {
     const { create_revision, version } = change.kv;
     state.index.add(change, create_revision, version);
-    if (!change.tombstone) state.cache.set(change.key, change.kv);
+    if (!change.tombstone) state.cache.setNewest(change.key, change.kv);
   }
   for (const { before, after } of pending.leases) state.flushed_leases += Number(!before) - Number(!after);
   state.overlay.settle(pending.changes);
