@@ -45,11 +45,18 @@ function errorInOperation(operation: TxnOperation, ops_max: number, depth: numbe
 
 /* ---- duplicate keys (B-12) --------------------------------------------------------------------------------------- */
 
-/** The keys that a list of operations puts (by their hex form), and the ranges that it deletes. */
+/** The keys that a list of operations puts (by `nameOf`), and the ranges that it deletes. */
 interface Touched {
   readonly puts: Map<string, Uint8Array>;
   readonly deletes: DeleteRequest[];
 }
+
+/** Each byte becomes an argument of one call, and the stack limits their number. */
+const NAMED_BYTES_MAX = 4096;
+
+/** A string that differs for different keys. The hex form is far slower, and longer than any name of a short key. */
+const nameOf = (key: Uint8Array): string =>
+  key.length > NAMED_BYTES_MAX ? toHex(key) : (Reflect.apply(String.fromCharCode, null, key) as string);
 
 const duplicateIn = (txn: TxnRequest): ErrorName | null =>
   touchedBy(txn.success) === null || touchedBy(txn.failure) === null ? 'DuplicateKey' : null;
@@ -64,7 +71,7 @@ function touchedBy(operations: readonly TxnOperation[]): Touched | null {
   for (const operation of operations) if ('delete' in operation) all.deletes.push(operation.delete);
   for (const operation of operations) if ('txn' in operation && !addNested(all, operation.txn)) return null;
   for (const operation of operations) {
-    if ('put' in operation && !addPut(all, toHex(operation.put.key), operation.put.key)) return null;
+    if ('put' in operation && !addPut(all, nameOf(operation.put.key), operation.put.key)) return null;
   }
   return all;
 }
