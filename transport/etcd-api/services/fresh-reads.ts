@@ -1,0 +1,39 @@
+/** Sends ranges and transactions, and repeats serializable ones that a member answered from too old a state. */
+import type { TxnOperation } from '../../../machines/common/commands.js';
+import { errors, QuorateError } from '../../../machines/common/errors.js';
+import { isSerializable } from '../../../machines/common/transactions.js';
+import type { Request } from '../../ports.js';
+import type { Answered } from '../cluster-port.js';
+import type { ServiceContext } from '../service-context.js';
+import type { Caller } from '../service-types.js';
+
+type Read = Extract<Request, { readonly op: 'kv.range' | 'kv.txn' }>;
+
+export function readFresh(context: ServiceContext, request: Read, caller: Caller): Promise<Answered> {
+  const serializable = request.op === 'kv.range' ? request.body.serializable : isSerializable(request.body);
+  return serializable ? readSerializably(context, request, caller) : context.request(request, caller);
+}
+
+/**
+ * [safety] A serializable read is never older than what the client's connection has seen: if the member is behind, the
+ * read is repeated linearizably. The same goes for a "future revision" error, because clients read the latest revision
+ * once and then read serializably at that revision from any member.
+ */
+async function readSerializably(context: ServiceContext, request: Read, caller: Caller): Promise<Answered> {
+  const { seen_index } = caller.connection;
+  try {
+    const answered = await context.request(request, caller);
+    if (answered.header.raft_index >= seen_index) return answered;
+  } catch (error) {
+    if (!(error instanceof QuorateError) || error.message !== errors.FutureRev.message) throw error;
+  }
+  return context.request(linearizable(request), caller);
+}
+
+function linearizable({ op, body }: Read): Read {
+  if (op === 'kv.range') return { op, body: { ...body, serializable: false } };
+  return { op, body: { ...body, success: body.success.map(withoutStale), failure: body.failure.map(withoutStale) } };
+}
+
+const withoutStale = (operation: TxnOperation): TxnOperation =>
+  'range' in operation ? { range: { ...operation.range, serializable: false } } : operation;
