@@ -3,7 +3,7 @@ import type { Header } from '../../../machines/common/commands.js';
 import type { Streaming } from '../service-types.js';
 import type { ClusterWatch } from '../cluster-port.js';
 import type { ServiceContext } from '../service-context.js';
-import type { Turn, Turns } from './ordered-responses.js';
+import { createTurns, type Turn, type Turns } from './ordered-responses.js';
 
 export interface WatcherRecord {
   readonly id: number;
@@ -39,6 +39,10 @@ export interface Stream {
   full: boolean;
   readonly paused: Set<WatcherRecord>;
   progress: Progress | null;
+  /** Progress requests on a stream without watchers, which wait for the store's revision. */
+  revisionsAwaited: number;
+  /** The client has closed its sending side. */
+  finished: boolean;
 }
 
 /** A progress request: the watchers that have not reported yet, and the lowest revision reported. */
@@ -46,6 +50,22 @@ export interface Progress {
   readonly awaited: Set<WatcherRecord>;
   revision: number;
 }
+
+export const newStream = (context: ServiceContext, streaming: Streaming): Stream => ({
+  context,
+  streaming,
+  watchers: new Map(),
+  leaving: new Set(),
+  turns: createTurns(),
+  nextId: 0,
+  sent_revision: 0,
+  unsent_bytes: 0,
+  full: false,
+  paused: new Set(),
+  progress: null,
+  revisionsAwaited: 0,
+  finished: false,
+});
 
 type ResponseFields = Readonly<Record<string, unknown>>;
 
@@ -64,6 +84,11 @@ export function sendResponse(stream: Stream, header: Header, revision: number, f
 export function send(stream: Stream, bytes: Uint8Array): void {
   if (!stream.streaming.send(bytes)) stream.full = true;
   if (stream.full) stream.unsent_bytes += bytes.length;
+}
+
+/** A client that has closed its sending side still receives events. Once nothing more can come, the stream ends. */
+export function endIfDone({ finished, watchers, leaving, revisionsAwaited, streaming }: Stream): void {
+  if (finished && watchers.size + leaving.size + revisionsAwaited === 0) streaming.end();
 }
 
 /** Counts up, skipping ids that the client chose. */

@@ -4,15 +4,17 @@ import { errors } from '../../../machines/common/errors.js';
 import { limits } from '../../../machines/common/limits.js';
 import { NO_WATCH_ID, type WatchEvent } from '../../../machines/common/watch-types.js';
 import { isEmptyRange } from '../../../machines/common/bytes.js';
-import { type Service, type Streaming, type StreamListener, noopListener } from '../service-types.js';
+import type { Service, Streaming, StreamListener } from '../service-types.js';
 import type { WatchEnd, WatchListener } from '../cluster-port.js';
 import { type ServiceContext, resultOf } from '../service-context.js';
 import { type Int64, toNumber } from '../int64.js';
 import { asQuorateError } from '../status-codes.js';
 import { writeEvents } from './watch-responses.js';
 import { type CreateMessage, readCreate } from './watch-requests.js';
-import { createTurns, type Turn } from './ordered-responses.js';
+import type { Turn } from './ordered-responses.js';
 import {
+  endIfDone,
+  newStream,
   NO_WATCH,
   resume,
   unusedId,
@@ -40,22 +42,8 @@ export const watchService = (context: ServiceContext): Service => ({
 });
 
 function openStream(context: ServiceContext, streaming: Streaming): StreamListener {
-  const stream: Stream = {
-    context,
-    streaming,
-    watchers: new Map(),
-    leaving: new Set(),
-    turns: createTurns(),
-    nextId: 0,
-    sent_revision: 0,
-    unsent_bytes: 0,
-    full: false,
-    paused: new Set(),
-    progress: null,
-  };
+  const stream = newStream(context, streaming);
   return {
-    // A client that has closed its sending side still receives events.
-    ...noopListener,
     // A message of a kind that is not known is passed over, as etcd does.
     received: (message: WatchMessage) => {
       try {
@@ -65,6 +53,10 @@ function openStream(context: ServiceContext, streaming: Streaming): StreamListen
       } catch (error) {
         streaming.end(asQuorateError(error));
       }
+    },
+    finished: () => {
+      stream.finished = true;
+      endIfDone(stream);
     },
     drained: () => {
       stream.full = false;
@@ -137,6 +129,7 @@ function endCancelled(stream: Stream, watcher: WatcherRecord, turn: Turn): void 
   stream.leaving.delete(watcher);
   turn.run(() => sendLatest(stream, { watch_id: watcher.id, canceled: true }));
   turn.end();
+  endIfDone(stream);
 }
 
 /** One response for all watchers of the stream, once each has delivered everything up to its revision. */
@@ -155,6 +148,7 @@ function awaitProgress({ sent_revision }: Stream, { awaited }: Progress, watcher
 
 async function sendRevision(stream: Stream): Promise<void> {
   const { context, streaming } = stream;
+  stream.revisionsAwaited++;
   try {
     const answered = await context.request({ op: 'maintenance.status', body: {} }, streaming);
     const { revision } = resultOf(answered, 'maintenance.status');
@@ -163,6 +157,9 @@ async function sendRevision(stream: Stream): Promise<void> {
     sendResponse(stream, answered.header, revision, { watch_id: NO_WATCH_ID });
   } catch {
     // As with etcd, a client that gets no response requests progress again.
+  } finally {
+    stream.revisionsAwaited--;
+    endIfDone(stream);
   }
 }
 
@@ -214,6 +211,7 @@ function ended(stream: Stream, watcher: WatcherRecord, end: WatchEnd): void {
   sendEnd(stream, watcher, end);
   // If it was also cancelled, that needs no second response.
   watcher.cancelled?.end();
+  endIfDone(stream);
 }
 
 function sendEnd(stream: Stream, watcher: WatcherRecord, { compact_revision, error }: WatchEnd): void {
