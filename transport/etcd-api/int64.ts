@@ -28,7 +28,7 @@ export function toCount({ low, high }: Int64): number {
 }
 
 export const toId = ({ low, high, unsigned }: Int64): bigint =>
-  (BigInt(unsigned ? high >>> 0 : high) << 32n) | BigInt(low >>> 0);
+  low === 0 && high === 0 ? 0n : (BigInt(unsigned ? high >>> 0 : high) << 32n) | BigInt(low >>> 0);
 
 export const fromId = (id: bigint): Int64 => ({
   low: Number(BigInt.asIntN(32, id)),

@@ -4,6 +4,7 @@ import protobuf from 'protobufjs';
 import type { TakeTurn } from '../../machines/common/time-slices.js';
 import { LongList } from '../wire/long-lists.js';
 import { encodeInSlices, type LateFields } from '../wire/sliced-encoding.js';
+import { encodeMessage } from './protobuf-writer.js';
 import type { Message } from './schema.js';
 
 const { Writer } = protobuf;
@@ -11,11 +12,10 @@ const { Writer } = protobuf;
 const ITEMS = 500;
 const BYTES = 256 * 1024;
 const PART_BYTES = 1024 * 1024;
-/** The fields that may be long, by etcd's names. */
-const LISTS = ['kvs', 'prev_kvs', 'responses'] as const;
 
-export const isLong = (message: Message | Uint8Array): message is Message =>
-  !(message instanceof Uint8Array) && LISTS.some((name) => message[name] instanceof LongList);
+/** No message has more than one of the fields that may be long. */
+export const isLong = ({ kvs, prev_kvs, responses }: Message): boolean =>
+  (kvs ?? prev_kvs ?? responses) instanceof LongList;
 
 /* ---- protobuf -------------------------------------------------------------------------------------------------- */
 
@@ -48,7 +48,7 @@ function* encodeFields(type: protobuf.Type, message: Message): Encoding {
     if (value === undefined) continue;
     if (value instanceof LongList) for (const part of yield* encodeList(type, field, value)) parts.push(part);
     else if (isMessage(value) && isLong(value)) parts.push(...(yield* encodeInner(field, value)));
-    else parts.push(type.encode({ [field.name]: value }).finish());
+    else parts.push(encodeMessage(type, { [field.name]: value }));
   }
   return parts;
 }
@@ -77,7 +77,7 @@ function* encodeList(type: protobuf.Type, field: protobuf.Field, list: LongList)
       items.push(item);
       bytes += (item['value'] as Uint8Array | undefined)?.length ?? 0;
     }
-    parts.push(type.encode({ [field.name]: items }).finish());
+    parts.push(encodeMessage(type, { [field.name]: items }));
     yield;
   }
   return parts;

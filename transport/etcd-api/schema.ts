@@ -20,7 +20,13 @@ function root(): protobuf.Root {
   return (loaded = made);
 }
 
-export const messageType = (name: string): protobuf.Type => root().lookupType(name);
+const types = new Map<string, protobuf.Type>();
+
+export function messageType(name: string): protobuf.Type {
+  let type = types.get(name);
+  if (type === undefined) types.set(name, (type = root().lookupType(name)));
+  return type;
+}
 
 /** The names of the messages that a method takes and answers. */
 export function methodTypes(service: string, name: string): { readonly request: string; readonly response: string } {

@@ -6,7 +6,7 @@ import type { Request, Result } from '../ports.js';
 import type { Caller } from './service-types.js';
 import type { Answered, ClusterPort } from './cluster-port.js';
 import { noteSeen } from './connections.js';
-import { fromId } from './int64.js';
+import { fromId, type Int64 } from './int64.js';
 import type { Message } from './schema.js';
 
 export interface ServiceContext {
@@ -51,8 +51,10 @@ export function createServiceContext({ cluster, member, started, ...rest }: Serv
   let own: bigint | null = null;
   const name = member ?? undefined;
   const latest = { header: NONE };
-  const send = async (request: Request, timeout_ms: number): Promise<Answered> => {
+  const [clusterId, memberId] = [cachedFromId(), cachedFromId()];
+  const send = async (request: Request, timeout_ms: number, caller?: Caller): Promise<Answered> => {
     const answered = await cluster.request(request, { timeout_ms, member: name });
+    if (caller !== undefined) noteSeen(caller.connection, answered.header);
     const { revision, cluster_id } = answered.header;
     // A cluster that was replaced by a new one counts anew.
     if (revision >= latest.header.revision || cluster_id !== latest.header.cluster_id) latest.header = answered.header;
@@ -94,23 +96,25 @@ export function createServiceContext({ cluster, member, started, ...rest }: Serv
     latest,
     checkLeader,
     knowsLeader,
-    request: async (request, caller, budget_ms = limits.request_timeout_ms) => {
+    request: (request, caller, budget_ms = limits.request_timeout_ms) => {
       const timeout_ms = Math.max(1, Math.min(budget_ms, caller.remaining_ms));
-      if (caller.requireLeader) await checkLeader(timeout_ms);
       if (member !== null && own === null && !learning) void learnMember();
-      const answered = await send(request, timeout_ms);
-      noteSeen(caller.connection, answered.header);
-      return answered;
+      if (caller.requireLeader) return checkLeader(timeout_ms).then(() => send(request, timeout_ms, caller));
+      return send(request, timeout_ms, caller);
     },
-    header: (header, revision = header.revision) => writeHeader(header, own, revision),
+    header: (header, revision = header.revision) => ({
+      cluster_id: clusterId(header.cluster_id),
+      member_id: memberId(own ?? header.member_id),
+      revision: revision === 0 ? undefined : revision,
+      raft_term: header.raft_term,
+    }),
   };
 }
 
-function writeHeader(header: Header, member: bigint | null, revision: number): Message {
-  const cluster_id = fromId(header.cluster_id);
-  const member_id = fromId(member ?? header.member_id);
-  const { raft_term } = header;
-  return revision === 0 ? { cluster_id, member_id, raft_term } : { cluster_id, member_id, revision, raft_term };
+/** Converts an id only when it differs from the last one: arithmetic on bigints is slow. */
+function cachedFromId(): (id: bigint) => Int64 {
+  let last = { id: 0n, converted: fromId(0n) };
+  return (id) => (id === last.id ? last : (last = { id, converted: fromId(id) })).converted;
 }
 
 type ResultOf<Op extends Result['op']> = Extract<Result, { readonly op: Op }>['body'];

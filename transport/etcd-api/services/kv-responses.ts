@@ -13,14 +13,18 @@ import { writeLater } from '../../wire/long-lists.js';
 import { fromId } from '../int64.js';
 import type { Message } from '../schema.js';
 
-export function writePair(kv: KeyValue): Message {
-  const { key, value, version } = kv;
-  // A deleted pair has only its key and the revision of the deletion.
-  if (version === 0) return { key, mod_revision: kv.mod_revision };
-  const pair = { key, create_revision: kv.create_revision, mod_revision: kv.mod_revision, version };
-  if (kv.lease === 0n) return value.length === 0 ? pair : { ...pair, value };
-  return { ...pair, value, lease: fromId(kv.lease) };
-}
+/** Encoders skip undefined fields. Messages that always have the same shape keep them fast. */
+const unlessZero = <T extends number | boolean>(value: T): T | undefined => (value ? value : undefined);
+
+/** A deleted pair has only its key and the revision of the deletion. */
+export const writePair = (kv: KeyValue): Message => ({
+  key: kv.key,
+  create_revision: unlessZero(kv.create_revision),
+  mod_revision: kv.mod_revision,
+  version: unlessZero(kv.version),
+  value: kv.value.length === 0 ? undefined : kv.value,
+  lease: kv.lease === 0n ? undefined : fromId(kv.lease),
+});
 
 /** A long list is converted only while it is being encoded (transport/etcd-api/long-responses.ts). */
 const writePairs = (kvs: readonly KeyValue[]): unknown =>
@@ -29,8 +33,8 @@ const writePairs = (kvs: readonly KeyValue[]): unknown =>
 export const writeRange = (header: Message, range: RangeResult): Message => ({
   header,
   kvs: writePairs(range.kvs),
-  ...(range.more ? { more: true } : {}),
-  ...(range.count === 0 ? {} : { count: range.count }),
+  more: unlessZero(range.more),
+  count: unlessZero(range.count),
 });
 
 export const writePut = (header: Message, { prev_kv }: PutResult): Message =>
@@ -38,13 +42,13 @@ export const writePut = (header: Message, { prev_kv }: PutResult): Message =>
 
 export const writeDelete = (header: Message, result: DeleteResult): Message => ({
   header,
-  ...(result.deleted === 0 ? {} : { deleted: result.deleted }),
+  deleted: unlessZero(result.deleted),
   prev_kvs: writePairs(result.prev_kvs),
 });
 
 export const writeTxn = (header: Message, txn: TxnResult): Message => ({
   header,
-  ...(txn.succeeded ? { succeeded: true } : {}),
+  succeeded: unlessZero(txn.succeeded),
   responses: txn.responses.some(isMuch)
     ? writeLater(txn.responses, (each) => writeOperation(each) as Fields, 'holds lists')
     : txn.responses.map(writeOperation),

@@ -2,7 +2,7 @@
 import { NUL } from '../../../machines/common/bytes.js';
 import { defaultWatch } from '../../../machines/common/default-requests.js';
 import type { WatchCreate } from '../../../machines/common/watch-types.js';
-import { type FieldBytes, type Int64, toBytes, toCount } from '../int64.js';
+import { type FieldBytes, type Int64, toCount } from '../int64.js';
 
 export interface CreateMessage {
   readonly key: FieldBytes;
@@ -18,9 +18,10 @@ export interface CreateMessage {
 const FILTERS = ['noput', 'nodelete'] as const;
 
 export function readCreate(message: CreateMessage): WatchCreate {
-  const key = toBytes(message.key);
+  // Copies: a view would keep all that was read with it in memory for as long as the watcher lives.
+  const [key, range_end] = [Uint8Array.from(message.key), Uint8Array.from(message.range_end)];
   return {
-    ...defaultWatch({ key: key.length === 0 ? NUL : key, range_end: toBytes(message.range_end) }),
+    ...defaultWatch({ key: key.length === 0 ? NUL : key, range_end }),
     start_revision: toCount(message.start_revision),
     prev_kv: message.prev_kv,
     filters: message.filters.flatMap((filter) => FILTERS[filter] ?? []),

@@ -1,6 +1,7 @@
 /** Encodes events for etcd's Watch service, once for all watchers of a server that receive them. */
 import type { WatchEvent } from '../../../machines/common/watch-types.js';
 import { writePair } from './kv-responses.js';
+import { encodeMessage } from '../protobuf-writer.js';
 import { type Message, messageType } from '../schema.js';
 
 const DELETE = 1;
@@ -20,7 +21,7 @@ export function writeEvents(
   bytes_max: number,
 ): readonly Uint8Array[] {
   const all = writeAll(events);
-  if (all.length <= bytes_max) return [withHead({ header, watch_id }, [all])];
+  if (all.length <= bytes_max) return [encode({ header, watch_id }, all)];
   const parts: Uint8Array[][] = [[]];
   let bytes = 0;
   for (const event of events) {
@@ -33,15 +34,15 @@ export function writeEvents(
     bytes += one.length;
   }
   return parts.map((part, at) =>
-    withHead(at === parts.length - 1 ? { header, watch_id } : { header, watch_id, fragment: true }, part),
+    encode(at === parts.length - 1 ? { header, watch_id } : { header, watch_id, fragment: true }, Buffer.concat(part)),
   );
 }
 
-/** Protobuf merges the concatenated parts of a message. */
-const withHead = (head: Message, parts: readonly Uint8Array[]): Uint8Array =>
-  Buffer.concat([messageType('etcdserverpb.WatchResponse').encode(head).finish(), ...parts]);
+const encode = (fields: Message, events?: Uint8Array): Uint8Array =>
+  encodeMessage(messageType('etcdserverpb.WatchResponse'), fields, events);
 
 function writeAll(events: readonly WatchEvent[]): Uint8Array {
+  if (events.length === 1) return writeOne(events[0] as WatchEvent);
   const known = together.get(events);
   if (known !== undefined) return known;
   const made = Buffer.concat(events.map(writeOne));
@@ -52,15 +53,13 @@ function writeAll(events: readonly WatchEvent[]): Uint8Array {
 function writeOne(event: WatchEvent): Uint8Array {
   const known = written.get(event);
   if (known !== undefined) return known;
-  const made = messageType('etcdserverpb.WatchResponse')
-    .encode({ events: [eventMessage(event)] })
-    .finish();
+  const made = encode({ events: [eventMessage(event)] });
   written.set(event, made);
   return made;
 }
 
-function eventMessage({ event, prev_kv }: WatchEvent): Message {
-  const kv = writePair(event.kv);
-  const message = event.type === 'delete' ? { type: DELETE, kv } : { kv };
-  return prev_kv === null ? message : { ...message, prev_kv: writePair(prev_kv) };
-}
+const eventMessage = ({ event, prev_kv }: WatchEvent): Message => ({
+  type: event.type === 'delete' ? DELETE : undefined,
+  kv: writePair(event.kv),
+  prev_kv: prev_kv === null ? undefined : writePair(prev_kv),
+});
