@@ -1,8 +1,8 @@
 /** `quorate gateway`: the etcd API in its own process, which reaches the cluster over NATS like any client. */
-import type { RequestListener } from 'node:http';
 import { STORAGE_VERSION } from '../../actors/requests/responses.js';
 import { limits } from '../../machines/common/limits.js';
 import type { ClusterPort } from '../../transport/etcd-api/cluster-port.js';
+import type { HttpListener } from '../../transport/etcd-api/json/http-types.js';
 import { required, resolveOptions } from '../options/config.js';
 import type { Given, Options } from '../options/config.js';
 import { exitCodes } from '../exit-codes.js';
@@ -69,7 +69,7 @@ export async function gateway(given: Given): Promise<number> {
 
 /** etcd's HTTP pages beside its services: health and version. */
 const pagesOf =
-  (cluster: ClusterPort): RequestListener =>
+  (cluster: ClusterPort): HttpListener =>
   (request, response) =>
     void sendPage(request, response, pageOf(cluster, request.method ?? '', request.url ?? ''));
 

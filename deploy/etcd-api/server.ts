@@ -1,6 +1,5 @@
 /** A process's etcd API server: it binds its ports first, connects as a client of the cluster, and closes cleanly. */
 import { once } from 'node:events';
-import type { RequestListener } from 'node:http';
 import type { TlsOptions } from 'node:tls';
 import type { Logger } from '../../actors/ports.js';
 import { openClusterClient } from '../../client/etcd-api/cluster-client.js';
@@ -8,14 +7,16 @@ import type { ClusterClient } from '../../client/etcd-api/cluster-client.js';
 import { openEtcdServer } from '../../transport/etcd-api/server.js';
 import type { ConnectionOptions } from '../../transport/nats/credentials.js';
 import { connectLink } from '../../transport/nats/link.js';
+import type { HttpListener } from '../../transport/etcd-api/json/http-types.js';
 import { realClock, within } from '../clock.js';
+import { errorText } from '../error-text.js';
 import { listenAt } from '../listen.js';
 import { etcdVersion } from '../version.js';
 import { linkNowOrLater } from './late-link.js';
 import type { EtcdApiListener, ListenerTls } from './listeners.js';
 
 /** The time that open calls get when the server closes; streams never end by themselves. */
-const GRACE_MS = 1_000;
+const GRACE_MS = 5_000;
 
 export interface EtcdApiSettings {
   readonly listeners: readonly EtcdApiListener[];
@@ -31,7 +32,7 @@ export interface EtcdApiSettings {
   readonly started?: Promise<void>;
   readonly request_bytes_max: number;
   /** Answers HTTP requests that are no part of etcd's gateway. */
-  readonly otherwise: (cluster: ClusterClient) => RequestListener;
+  readonly otherwise: (cluster: ClusterClient) => HttpListener;
   readonly logger: Logger;
 }
 
@@ -61,6 +62,7 @@ export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi> {
     clock: realClock,
     ...(settings.started === undefined ? {} : { started: settings.started }),
     otherwise: settings.otherwise(cluster),
+    onError: (error) => logger.error('serving an etcd client failed', { reason: errorText(error) }),
   });
   const servers = listeners.map(({ tls }) => api.listener(tls === null ? null : tlsOptions(tls)));
   const end = async (): Promise<void> => {

@@ -1,6 +1,7 @@
 /** A node's HTTP servers for metrics and health probes, one for each configured URL. */
 import { createServer } from 'node:http';
-import type { RequestListener, Server } from 'node:http';
+import type { Server } from 'node:http';
+import type { HttpListener } from '../../transport/etcd-api/json/http-types.js';
 import { closeServer, listenAt, listenAddressOf } from '../listen.js';
 
 /** Ample for a request without a body. */
@@ -8,13 +9,13 @@ const REQUEST_MAX_MS = 10_000;
 
 export interface Listener {
   /** Sets the request handler. Until then, responses say that the node is starting. */
-  answer(by: RequestListener): void;
+  answer(by: HttpListener): void;
   close(): Promise<void>;
 }
 
 /** Answers that the node is starting, until a handler is set. */
-export function startingPages(): { readonly listener: RequestListener; answer(by: RequestListener): void } {
-  let answer: RequestListener = (_, response) => void response.writeHead(503).end('starting\n');
+export function startingPages(): { readonly listener: HttpListener; answer(by: HttpListener): void } {
+  let answer: HttpListener = (_, response) => void response.writeHead(503).end('starting\n');
   return { listener: (request, response) => answer(request, response), answer: (by) => void (answer = by) };
 }
 

@@ -1,10 +1,10 @@
 /** Connects a node to its metrics and health pages, from before it joins its cluster until it has closed. */
 import { readdirSync, readFileSync } from 'node:fs';
-import type { RequestListener } from 'node:http';
 import type { RunningNode } from '../../actors/node.js';
 import type { NodePorts, NodeSettings } from '../../actors/ports.js';
 import { STORAGE_VERSION } from '../../actors/requests/responses.js';
 import { LinkError, type ClientApiMeters, type LinkMeters, type PeerMeters } from '../../transport/ports.js';
+import type { HttpListener } from '../../transport/etcd-api/json/http-types.js';
 import { createExposition } from './exposition.js';
 import { createHealth } from './health.js';
 import type { HealthCounts } from './health.js';
@@ -13,7 +13,7 @@ import { answerPage } from './pages.js';
 import type { View } from './metric.js';
 
 /** Creates the pages' handler; `version` is the one that they report. */
-export type NodePages = (version: string) => RequestListener;
+export type NodePages = (version: string) => HttpListener;
 
 /** `own`: requests passed directly to the node, if they are counted separately. */
 export function nodePages(

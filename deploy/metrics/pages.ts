@@ -1,5 +1,5 @@
 /** A node's HTTP pages: /metrics, /health, /livez, /readyz and /version. */
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { HttpRequest, HttpResponse } from '../../transport/etcd-api/json/http-types.js';
 import { minorVersion } from '../version.js';
 import type { Exposition } from './exposition.js';
 import type { CheckedNode, Health, HealthKind, Overall } from './health.js';
@@ -30,10 +30,10 @@ export interface Pages extends Versions {
 }
 
 /** Answers one request, whatever it is. */
-export const answerPage = (pages: Pages, request: IncomingMessage, response: ServerResponse): Promise<void> =>
+export const answerPage = (pages: Pages, request: HttpRequest, response: HttpResponse): Promise<void> =>
   sendPage(request, response, pageOf(pages, request.method ?? '', request.url ?? ''));
 
-export async function sendPage(request: IncomingMessage, response: ServerResponse, made: Promise<Page>): Promise<void> {
+export async function sendPage(request: HttpRequest, response: HttpResponse, made: Promise<Page>): Promise<void> {
   // A body means nothing here.
   request.resume();
   const { status, type, body, headers } = await made.catch((error: unknown) =>

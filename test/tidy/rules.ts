@@ -40,7 +40,6 @@ export const layers: readonly Layer[] = [
       '@msgpack/msgpack': all,
       '@node-rs/crc32': all,
       tsyringe: all,
-      '@grpc/grpc-js': /^transport\/etcd-api\//,
       protobufjs: /^transport\/etcd-api\//,
     },
   },

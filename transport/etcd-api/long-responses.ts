@@ -1,7 +1,7 @@
 /** Encodes long answers of the etcd API in slices, as protobuf or JSON, so that the event loop stays responsive. */
-import type { ServerResponse } from 'node:http';
 import protobuf from 'protobufjs';
 import type { TakeTurn } from '../../machines/common/time-slices.js';
+import type { HttpResponse } from './json/http-types.js';
 import { LongList } from '../wire/long-lists.js';
 import { encodeInSlices, type LateFields } from '../wire/sliced-encoding.js';
 import { encodeMessage } from './protobuf-writer.js';
@@ -19,21 +19,12 @@ export const isLong = ({ kvs, prev_kvs, responses }: Message): boolean =>
 
 /* ---- protobuf -------------------------------------------------------------------------------------------------- */
 
-/** The same bytes as in one go. */
-export async function writeLong(type: protobuf.Type, message: Message, turn: TakeTurn): Promise<Uint8Array> {
+/** The same bytes as in one go, in parts. */
+export async function writeLong(type: protobuf.Type, message: Message, turn: TakeTurn): Promise<readonly Uint8Array[]> {
   const steps = encodeFields(type, message);
   let step = steps.next();
   for (; step.done !== true; step = steps.next()) await turn();
-  const whole = Buffer.allocUnsafeSlow(lengthOf(step.value));
-  let [at, rested] = [0, 0];
-  for (const part of step.value) {
-    whole.set(part, at);
-    at += part.length;
-    if (at - rested < PART_BYTES) continue;
-    rested = at;
-    await turn();
-  }
-  return whole;
+  return step.value;
 }
 
 const lengthOf = (parts: readonly Uint8Array[]): number => parts.reduce((sum, { length }) => sum + length, 0);
@@ -86,7 +77,7 @@ function* encodeList(type: protobuf.Type, field: protobuf.Field, list: LongList)
 /* ---- JSON ------------------------------------------------------------------------------------------------------ */
 
 /** Resolves when more can be written, or the client is gone. */
-const takesMore = (response: ServerResponse): Promise<void> =>
+const takesMore = (response: HttpResponse): Promise<void> =>
   new Promise((resolve) => {
     const done = (): void => {
       response.off('drain', done).off('close', done);
@@ -96,7 +87,7 @@ const takesMore = (response: ServerResponse): Promise<void> =>
   });
 
 /** Sends no faster than it is read. */
-export async function sendLongJson(response: ServerResponse, json: LateFields, turn: TakeTurn): Promise<void> {
+export async function sendLongJson(response: HttpResponse, json: LateFields, turn: TakeTurn): Promise<void> {
   const steps = encodeInSlices(json, 'json', PART_BYTES, Infinity);
   let step = steps.next();
   for (; step.done !== true; step = steps.next()) await turn();

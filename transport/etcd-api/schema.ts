@@ -1,6 +1,5 @@
 /** etcd's services and messages, read from the .proto files: how each goes over gRPC, and over HTTP as JSON. */
 import { fileURLToPath } from 'node:url';
-import type { MethodDefinition, ServiceDefinition } from '@grpc/grpc-js';
 import protobuf from 'protobufjs';
 
 const folder = fileURLToPath(new URL('../../../transport/etcd-api/proto/', import.meta.url));
@@ -35,28 +34,24 @@ export function methodTypes(service: string, name: string): { readonly request: 
   return { request: nameOf(method?.resolvedRequestType), response: nameOf(method?.resolvedResponseType) };
 }
 
-/** The methods of a service, as grpc-js wants them. */
-export function serviceDefinition(name: string): ServiceDefinition {
-  const service = root().lookupService(name);
-  return Object.fromEntries(service.methodsArray.map((method) => [method.name, methodDefinition(name, method)]));
+export interface MethodSchema {
+  readonly name: string;
+  readonly path: string;
+  readonly request: protobuf.Type;
+  readonly response: protobuf.Type;
+  readonly requestStream: boolean;
 }
 
-function methodDefinition(service: string, method: protobuf.Method): MethodDefinition<Message, Message> {
-  method.resolve();
-  const { resolvedRequestType: request, resolvedResponseType: response } = method;
-  if (request === null || response === null) throw new Error(`${service}.${method.name} has no types`);
-  return {
-    path: `/${service}/${method.name}`,
-    requestStream: method.requestStream === true,
-    responseStream: method.responseStream === true,
-    requestSerialize: (message) => written(request, message),
-    requestDeserialize: (bytes) => request.decode(bytes) as unknown as Message,
-    responseSerialize: (message) => written(response, message),
-    responseDeserialize: (bytes) => response.decode(bytes) as unknown as Message,
-    originalName: method.name,
-  };
-}
-
-/** Passes through a message that was encoded once for many receivers. */
-const written = (type: protobuf.Type, message: Message | Uint8Array): Buffer =>
-  (message instanceof Uint8Array ? message : type.encode(message).finish()) as Buffer;
+export const methodsOf = (service: string): readonly MethodSchema[] =>
+  root()
+    .lookupService(service)
+    .methodsArray.map(({ name, requestStream = false }) => {
+      const { request, response } = methodTypes(service, name);
+      return {
+        name,
+        path: `/${service}/${name}`,
+        request: messageType(request),
+        response: messageType(response),
+        requestStream,
+      };
+    });

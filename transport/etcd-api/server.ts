@@ -1,33 +1,34 @@
 /** The etcd API server: gRPC and JSON over HTTP on one port, in front of a cluster that it reaches over NATS. */
-import type { RequestListener } from 'node:http';
 import type { Server as PlainServer } from 'node:net';
-import type { Duplex } from 'node:stream';
 import type { TlsOptions } from 'node:tls';
-import { ServerCredentials } from '@grpc/grpc-js';
 import { errorOf } from '../../machines/common/errors.js';
 import type { Clock } from '../../machines/common/clock.js';
 import { makeTurns } from '../../machines/common/time-slices.js';
+import type { HttpListener } from './json/http-types.js';
+import { createGrpcServer, isGrpc } from '../grpc/server.js';
+import { createAcceptor } from '../http2/acceptor.js';
+import { createHttp2Server } from '../http2/server.js';
 import { authService } from './services/auth.js';
 import type { Service } from './service-types.js';
 import type { ClusterPort } from './cluster-port.js';
 import { clusterService } from './services/cluster.js';
-import { createConnections } from './connections.js';
+import { newConnection } from './connections.js';
 import { createServiceContext, type ServiceContext } from './service-context.js';
 import { electionService } from './services/election.js';
 import { createGateway } from './json/gateway.js';
-import { createGrpcServer } from './grpc/grpc-server.js';
+import { grpcMethods } from './grpc-methods.js';
 import { healthService } from './services/health.js';
 import { kvService } from './services/kv.js';
 import { guardLeader } from './require-leader.js';
 import { guardLearner } from './learner-guard.js';
 import { leaseService } from './services/lease.js';
 import { lockService } from './services/lock.js';
-import { takeLongDeadlines } from './grpc/long-deadlines.js';
 import { maintenanceService } from './services/maintenance.js';
 import { createOpenStreams } from './open-streams.js';
 import { createProtocolDetector } from './protocol-detection.js';
 import { watchService } from './services/watch.js';
-import { createWebServer } from './json/web-server.js';
+import { createHttp1Server } from './json/http1-server.js';
+import { routeStream } from './json/http2-adapter.js';
 
 /** The allowance for a request's encoding, beyond its keys and values. */
 const OVERHEAD_BYTES = 512 * 1024;
@@ -45,7 +46,9 @@ export interface EtcdServerOptions {
   /** Resolves when this server's node first knows a leader. If omitted, the cluster counts as started. */
   readonly started?: Promise<void>;
   /** Answers HTTP requests that are no part of etcd's gateway. */
-  readonly otherwise: RequestListener;
+  readonly otherwise: HttpListener;
+  /** Receives an unforeseen exception that has ended a call or a connection. */
+  readonly onError: (error: unknown) => void;
 }
 
 export interface EtcdServer {
@@ -57,49 +60,36 @@ export interface EtcdServer {
 
 export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
   const message_bytes_max = options.request_bytes_max + OVERHEAD_BYTES;
-  const { cluster, member, version, started } = options;
+  const { cluster, member, version, started, clock, otherwise, onError } = options;
   const context = createServiceContext({ cluster, member, version, message_bytes_max, started });
-  const guard = guardLeader(context, options.clock, started ?? Promise.resolve());
+  const guard = guardLeader(context, clock, started ?? Promise.resolve());
   const streams = createOpenStreams();
   const services = servicesOf(context, options).map((service) => streams.follow(guard(service)));
-  const connections = createConnections();
-  const grpc = createGrpcServer(services, message_bytes_max, options.clock, connections);
-  const injector = grpc.createConnectionInjector(ServerCredentials.createInsecure());
-  takeLongDeadlines(grpc);
-  const web = createWebServer(
-    createGateway({
-      turn: makeTurns(options.clock),
-      services,
-      connections,
-      body_bytes_max: 2 * message_bytes_max,
-      otherwise: options.otherwise,
-    }),
-  );
-  const grpcConnections = new Set<Duplex>();
-  const handlers = {
-    grpc: (connection: Duplex) => {
-      grpcConnections.add(connection);
-      connection.once('close', () => grpcConnections.delete(connection));
-      injector.injectConnection(connection);
+  const turn = makeTurns(clock);
+  const grpc = createGrpcServer({ clock, message_bytes_max, onError, methods: grpcMethods(services, turn) });
+  const routes = createGateway({ turn, services, body_bytes_max: 2 * message_bytes_max, otherwise });
+  const http1 = createHttp1Server(routes);
+  const http2 = createHttp2Server({ clock, onError });
+  const detector = createProtocolDetector({
+    http1: (socket) => http1.serve(socket),
+    http2: (socket) => {
+      const connection = newConnection();
+      http2.serve(socket, (stream) =>
+        isGrpc(stream.head) ? grpc(stream, connection) : routeStream(routes, stream, connection),
+      );
     },
-    http: web.http,
-    http2: web.http2,
-  };
-  const detector = createProtocolDetector(handlers, connections);
+  });
+  const acceptor = createAcceptor({ clock });
   return {
-    listener: (tls) => detector.listener(tls),
+    listener: (tls) => acceptor.listener(tls, detector.accept),
     close: (grace_ms) => {
+      acceptor.close();
       detector.close();
+      http1.close();
+      http2.close(grace_ms);
       // Clients do not reconnect after a clean end or a cancelled watch, so end with an error.
       streams.end(errorOf('Stopped'));
-      injector.destroy();
-      web.close();
-      options.clock.setTimeout(() => {
-        web.destroy();
-        // Cut off with its connection, a call is Unavailable; grpc-js would report it as cancelled.
-        for (const connection of grpcConnections) connection.destroy();
-        grpc.forceShutdown();
-      }, grace_ms);
+      clock.setTimeout(() => http1.destroy(), grace_ms);
     },
   };
 }

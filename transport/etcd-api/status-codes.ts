@@ -1,27 +1,7 @@
 /** Errors as gRPC has them: the status number of each code, and etcd's text. */
-import { Metadata, type ServiceError, status } from '@grpc/grpc-js';
-import { type ErrorCode, QuorateError } from '../../machines/common/errors.js';
-
-/** gRPC's numbers, by the codes of the error table. */
-const statusOf: Readonly<Record<ErrorCode, status>> = {
-  Aborted: status.ABORTED,
-  Canceled: status.CANCELLED,
-  DataLoss: status.DATA_LOSS,
-  DeadlineExceeded: status.DEADLINE_EXCEEDED,
-  FailedPrecondition: status.FAILED_PRECONDITION,
-  Internal: status.INTERNAL,
-  InvalidArgument: status.INVALID_ARGUMENT,
-  NotFound: status.NOT_FOUND,
-  OutOfRange: status.OUT_OF_RANGE,
-  PermissionDenied: status.PERMISSION_DENIED,
-  ResourceExhausted: status.RESOURCE_EXHAUSTED,
-  Unauthenticated: status.UNAUTHENTICATED,
-  Unavailable: status.UNAVAILABLE,
-  Unimplemented: status.UNIMPLEMENTED,
-  Unknown: status.UNKNOWN,
-};
-
-export const statusNumber = (code: ErrorCode): number => statusOf[code];
+import { QuorateError } from '../../machines/common/errors.js';
+import { Status } from '../grpc/status.js';
+import type { GrpcStatus } from '../grpc/types.js';
 
 /** Converts anything that a method throws into the error for its caller. */
 export const asQuorateError = (error: unknown): QuorateError =>
@@ -31,7 +11,7 @@ export const asQuorateError = (error: unknown): QuorateError =>
         cause: error,
       });
 
-export function serviceError(error: unknown): ServiceError {
+export function statusOf(error: unknown): GrpcStatus {
   const { code, message } = asQuorateError(error);
-  return Object.assign(new Error(message), { code: statusOf[code], details: message, metadata: new Metadata() });
+  return { code: Status[code], message };
 }

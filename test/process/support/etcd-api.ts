@@ -1,4 +1,5 @@
 /** An etcd API server in the test's process, in front of a cluster, as in `quorate gateway`. */
+import assert from 'node:assert/strict';
 import type { AddressInfo } from 'node:net';
 import { openClusterClient } from '../../../client/etcd-api/cluster-client.js';
 import { realClock } from '../../../deploy/clock.js';
@@ -27,6 +28,7 @@ export async function startTestEtcdApi(
     request_bytes_max: limits.request_bytes_max,
     clock: realClock,
     otherwise: (_request, response) => void response.writeHead(404).end(),
+    onError: assert.ifError,
   });
   const server = etcdApi.listener(null);
   await listenAt(server, { host: '127.0.0.1', port: 0 }, 'a port');

@@ -53,7 +53,7 @@ test('what is wrong is refused with the status that etcd gives, and the connecti
     const [inTime] = await call('/etcdserverpb.KV/Put', put('patient'), { 'grpc-timeout': deadline });
     assert.equal(inTime, status.OK, deadline);
   }
-  assert.deepEqual(await call('/etcdserverpb.KV/Put', put('a')), [status.OK, 'OK']);
+  assert.deepEqual(await call('/etcdserverpb.KV/Put', put('a')), [status.OK, '']);
   session.close();
 });
 

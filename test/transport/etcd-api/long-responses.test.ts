@@ -56,7 +56,7 @@ test('a long answer has the bytes that it would have in one go', async () => {
     const whole = inOneGo(message) as Message;
     let turns = 0;
     const written = await writeLong(type, message, async () => void turns++);
-    assert.ok(Buffer.from(type.encode(whole).finish()).equals(written), name);
+    assert.ok(Buffer.from(type.encode(whole).finish()).equals(Buffer.concat(written)), name);
     assert.ok(turns > 2, `${name} in ${turns} turns`);
     const steps = encodeInSlices(toJson(type.fullName.slice(1), message) as LateFields, 'json', 10_000, Infinity);
     let step = steps.next();

@@ -1,15 +1,17 @@
 /** etcd's JSON gateway: its services over HTTP, with the paths of grpc-gateway. */
-import { type IncomingMessage, type RequestListener, type ServerResponse, STATUS_CODES } from 'node:http';
+import { STATUS_CODES } from 'node:http';
 import { badRequest, errorOf, httpStatus, type QuorateError } from '../../../machines/common/errors.js';
 import type { TakeTurn } from '../../../machines/common/time-slices.js';
+import { Status } from '../../grpc/status.js';
 import type { LateFields } from '../../wire/sliced-encoding.js';
+import type { HttpListener, HttpRequest, HttpResponse, HttpRoutes } from './http-types.js';
 import type { Caller, Service, Streaming, UnaryMethod } from '../service-types.js';
-import { type Connections, peerOf } from '../connections.js';
+import type { Connection } from '../connections.js';
 import { isGatewayPath, type Route, routes } from './gateway-routes.js';
 import { fromJson, toJson } from './json-codec.js';
 import { createJsonCutter, parse } from './json-stream.js';
 import { isLong, sendLongJson } from '../long-responses.js';
-import { asQuorateError, statusNumber } from '../status-codes.js';
+import { asQuorateError } from '../status-codes.js';
 
 const UNITS_MS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1_000, m: 1, u: 1e-3, n: 1e-6 };
 
@@ -19,18 +21,17 @@ export interface Gateway {
   readonly services: readonly Service[];
   /** Long answers are written in slices. */
   readonly turn: TakeTurn;
-  readonly connections: Connections;
   /** Handles paths outside /v3/. */
-  readonly otherwise: RequestListener;
+  readonly otherwise: HttpListener;
 }
 
-export function createGateway(gateway: Gateway): RequestListener {
+export function createGateway(gateway: Gateway): HttpRoutes {
   const byPath = new Map(routes().map((route) => [route.path, route]));
-  return (request, response) => {
+  return (request, response, connection) => {
     // An endpoint that ends with a slash makes paths begin with two. etcd redirects those requests.
     request.url = (request.url ?? '').replace(/^[^?]+/, (given) => given.replace(/\/{2,}/g, '/'));
     const [path = ''] = request.url.split('?');
-    if (!isGatewayPath(path)) return gateway.otherwise(request, response);
+    if (!isGatewayPath(path)) return answerPage(gateway, request, response);
     const route = byPath.get(path);
     const origin = request.headers.origin;
     if (route === undefined) return refuse(response, 404, 'Not Found');
@@ -42,7 +43,7 @@ export function createGateway(gateway: Gateway): RequestListener {
     const stream = service?.streams[route.method];
     if (unary === undefined && stream === undefined) return refuse(response, 404, 'Not Found');
     try {
-      const caller = callerOf(gateway, request, response);
+      const caller = callerOf(connection, request, response);
       if (unary !== undefined) void answerOnce(gateway, route, unary, request, response, caller);
       else if (stream !== undefined) openStream(gateway, route, stream, request, response, caller);
     } catch (error) {
@@ -51,25 +52,31 @@ export function createGateway(gateway: Gateway): RequestListener {
   };
 }
 
-function isOwn(origin: string, request: IncomingMessage): boolean {
+/** Over HTTP/2 it waits for the end of the request: an earlier response would have to reset the stream. */
+function answerPage({ otherwise }: Gateway, request: HttpRequest, response: HttpResponse): void {
+  if (request.http2 === undefined) otherwise(request, response);
+  else request.resume().once('end', () => otherwise(request, response));
+}
+
+function isOwn(origin: string, request: HttpRequest): boolean {
   return URL.canParse(origin) && new URL(origin).host === (request.headers[':authority'] ?? request.headers.host);
 }
 
-function refuse(response: ServerResponse, code: number, text: string): void {
-  // What is still to come of the request is not read. HTTP/2 needs no new connection for that, and has no such header.
-  if (response.req.httpVersionMajor === 1) response.setHeader('connection', 'close');
-  response.writeHead(code, { 'content-type': 'text/plain; charset=utf-8' }).end(text);
+function refuse(response: HttpResponse, code: number, text: string): void {
+  // What is still to come of the request is not read.
+  response.writeHead(code, { 'content-type': 'text/plain; charset=utf-8', connection: 'close' }).end(text);
 }
 
 async function answerOnce(
   { body_bytes_max, turn }: Gateway,
   route: Route,
   method: UnaryMethod,
-  request: IncomingMessage,
-  response: ServerResponse,
+  request: HttpRequest,
+  response: HttpResponse,
   caller: Caller,
 ): Promise<void> {
   try {
+    if (request.http2?.retain() === false) throw errorOf('RequestTooManyRequests');
     const text = await bodyOf(request, body_bytes_max);
     const message = fromJson(route.request, text.trim() === '' ? {} : parse(text));
     const answer = await method(message as never, caller);
@@ -78,28 +85,37 @@ async function answerOnce(
     else sendJson(response, 200, json);
   } catch (error) {
     sendError(response, asQuorateError(error));
+  } finally {
+    request.http2?.release();
   }
 }
 
-async function bodyOf(request: IncomingMessage, bytes_max: number): Promise<string> {
+async function bodyOf(request: HttpRequest, bytes_max: number): Promise<string> {
   const parts: Buffer[] = [];
   let bytes = 0;
   for await (const part of request as AsyncIterable<Buffer>) {
     bytes += part.length;
     if (bytes > bytes_max) throw errorOf('RequestTooLarge');
+    hold(request, bytes);
     parts.push(part);
   }
+  request.http2?.hold(0);
   return Buffer.concat(parts).toString();
 }
 
-function sendJson(response: ServerResponse, code: number, body: unknown): void {
+/** Throws if the unfinished requests of the connection, or of all, take too much memory. */
+function hold(request: HttpRequest, bytes: number): void {
+  if (request.http2?.hold(bytes) === false) throw errorOf('RequestTooManyRequests');
+}
+
+function sendJson(response: HttpResponse, code: number, body: unknown): void {
   const text = JSON.stringify(body);
   response.writeHead(code, { 'content-type': 'application/json', 'content-length': Buffer.byteLength(text) }).end(text);
 }
 
-function sendError(response: ServerResponse, { code, message }: QuorateError): void {
+function sendError(response: HttpResponse, { code, message }: QuorateError): void {
   if (response.destroyed) return;
-  sendJson(response, httpStatus[code], { error: message, message, code: statusNumber(code) });
+  sendJson(response, httpStatus[code], { error: message, message, code: Status[code] });
 }
 
 /* ---- streams --------------------------------------------------------------------------------------------------- */
@@ -109,8 +125,8 @@ function openStream(
   { body_bytes_max }: Gateway,
   route: Route,
   method: Service['streams'][string],
-  request: IncomingMessage,
-  response: ServerResponse,
+  request: HttpRequest,
+  response: HttpResponse,
   caller: Caller,
 ): void {
   let over = false;
@@ -151,6 +167,7 @@ function openStream(
   request.on('data', (text: string) =>
     take(() => {
       for (const json of cutter.add(text)) listener.received(fromJson(route.request, json) as never);
+      hold(request, cutter.heldLength());
     }),
   );
   request.on('end', () =>
@@ -165,9 +182,9 @@ function openStream(
 
 /** The first two fields are those of etcd 3.6, the others those of 3.4. */
 const errorLine = ({ code, message }: QuorateError) => ({
-  code: statusNumber(code),
+  code: Status[code],
   message,
-  grpc_code: statusNumber(code),
+  grpc_code: Status[code],
   http_code: httpStatus[code],
   http_status: STATUS_CODES[httpStatus[code]],
 });
@@ -175,14 +192,14 @@ const errorLine = ({ code, message }: QuorateError) => ({
 /* ---- the caller ------------------------------------------------------------------------------------------------- */
 
 /** gRPC's metadata comes in headers: `Grpc-Timeout`, and the rest behind `Grpc-Metadata-`. */
-function callerOf({ connections }: Gateway, request: IncomingMessage, response: ServerResponse): Caller {
+function callerOf(connection: Connection, request: HttpRequest, response: HttpResponse): Caller {
   const controller = new AbortController();
   response.on('close', () => controller.abort());
   return {
     remaining_ms: readTimeout(headerOf(request, 'grpc-timeout')),
     requireLeader: headerOf(request, 'grpc-metadata-hasleader') === 'true',
     signal: controller.signal,
-    connection: connections.of(peerOf(request.socket)),
+    connection,
   };
 }
 
@@ -196,4 +213,4 @@ function readTimeout(text: string): number {
   );
 }
 
-const headerOf = (request: IncomingMessage, name: string): string => String(request.headers[name] ?? '');
+const headerOf = (request: HttpRequest, name: string): string => String(request.headers[name] ?? '');

@@ -7,6 +7,8 @@ export interface JsonCutter {
   add(text: string): readonly unknown[];
   /** Throws where an object is not whole. */
   end(): void;
+  /** The characters of the object that is not whole yet. */
+  heldLength(): number;
 }
 
 export function createJsonCutter(bytes_max: number): JsonCutter {
@@ -45,6 +47,7 @@ export function createJsonCutter(bytes_max: number): JsonCutter {
       if (held.length > bytes_max) throw badRequest(`a JSON object of more than ${bytes_max} characters is too long`);
       return values;
     },
+    heldLength: () => held.length,
     end: () => {
       if (held !== '') throw badRequest(`the JSON ends early: ${JSON.stringify(held.slice(-32))}`);
     },

@@ -4,10 +4,10 @@
  */
 import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
-import { credentials, makeGenericClientConstructor } from '@grpc/grpc-js';
+import { Client, credentials } from '@grpc/grpc-js';
 import { connect as connectNats, headers, type NatsConnection, NatsError } from 'nats';
 import { createElection, createMutex, openSession } from '../../../../client/index.js';
-import { serviceDefinition } from '../../../../transport/etcd-api/schema.js';
+import { methodsOf } from '../../../../transport/etcd-api/schema.js';
 import { startTestEtcdApi, type TestEtcdApi } from '../../support/etcd-api.js';
 import { keysUnder } from '../../support/keys-under.js';
 import { withCluster } from '../../support/with-cluster.js';
@@ -31,17 +31,25 @@ cluster.beforeStop(() => Promise.all([nats.close(), etcdApi.close()]));
 
 const overGrpc: Acquire = (kind, name, lease, patience_ms) => {
   const service = kind === 'lock' ? 'v3lockpb.Lock' : 'v3electionpb.Election';
-  const Caller = makeGenericClientConstructor(serviceDefinition(service), service);
-  const caller = new Caller(`127.0.0.1:${etcdApi.port}`, credentials.createInsecure());
+  const method = methodsOf(service).find((each) => each.name === (kind === 'lock' ? 'Lock' : 'Campaign'));
+  assert.ok(method !== undefined);
+  const encode = (message: object): Buffer => Buffer.from(method.request.encode(message).finish());
+  const caller = new Client(`127.0.0.1:${etcdApi.port}`, credentials.createInsecure());
   const body = { name: Buffer.from(name), lease: String(lease), value: Buffer.from('grpc') };
   return new Promise((resolve, reject) => {
-    const method = caller[kind === 'lock' ? 'Lock' : 'Campaign'] as (...given: readonly unknown[]) => void;
     const done = (error: Error | null, answer: unknown): void => {
       caller.close();
       if (error === null) resolve(answer);
       else reject(error);
     };
-    method.call(caller, body, { deadline: Date.now() + patience_ms }, done);
+    caller.makeUnaryRequest(
+      method.path,
+      encode,
+      (bytes) => method.response.decode(bytes),
+      body,
+      { deadline: Date.now() + patience_ms },
+      done,
+    );
   });
 };
 

@@ -1,0 +1,101 @@
+/** The etcd services as methods of the gRPC server: decodes requests, encodes responses, reads etcd's metadata. */
+import { isUtf8 } from 'node:buffer';
+import type protobuf from 'protobufjs';
+import { errorOf } from '../../machines/common/errors.js';
+import { invariant } from '../../machines/common/invariant.js';
+import type { TakeTurn } from '../../machines/common/time-slices.js';
+import { Status, StatusError } from '../grpc/status.js';
+import type { CallListener, GrpcCall, GrpcMethod } from '../grpc/types.js';
+import type { Connection } from './connections.js';
+import { isLong, writeLong } from './long-responses.js';
+import { encodeMessage } from './protobuf-writer.js';
+import { type Message, type MethodSchema, methodsOf } from './schema.js';
+import { type Caller, noopListener, type Service, type StreamMethod, type UnaryMethod } from './service-types.js';
+import { statusOf } from './status-codes.js';
+
+type Call = GrpcCall<Connection>;
+type Method = GrpcMethod<Connection>;
+
+/** By path. Long responses are encoded in turns. */
+export function grpcMethods(services: readonly Service[], turn: TakeTurn): Map<string, Method> {
+  const methodOf = (service: Service, schema: MethodSchema): Method => {
+    const [unary, stream] = [service.unary[schema.name], service.streams[schema.name]];
+    if (unary !== undefined) return unaryMethod(unary, schema, turn);
+    invariant(stream !== undefined, 'every method of the schema is served', { path: schema.path });
+    const kind = schema.requestStream ? 'bidiStream' : 'serverStream';
+    return { kind, open: (call) => openStream(stream, schema, call) };
+  };
+  return new Map(
+    services.flatMap((each) => methodsOf(each.name).map((one) => [one.path, methodOf(each, one)] as const)),
+  );
+}
+
+function unaryMethod(method: UnaryMethod, { request, response }: MethodSchema, turn: TakeTurn): Method {
+  const answer = async (decoded: Message, call: Call): Promise<void> => {
+    try {
+      if (!hasValidVersion(call)) throw errorOf('InvalidClientAPIVersion');
+      const message = await method(decoded as never, new GrpcCaller(call));
+      if (isLong(message)) call.sendParts(await writeLong(response, message, turn));
+      else call.send(encodeMessage(response, message));
+      call.end();
+    } catch (error) {
+      // A failure at the deadline is DeadlineExceeded, whichever timer fired first (timers are exact to 1 ms).
+      call.end(statusOf(call.remaining_ms <= 1 ? errorOf('DeadlineExceeded') : error));
+    }
+  };
+  return { kind: 'unary', run: (bytes, call) => void answer(decode(request, bytes), call) };
+}
+
+function openStream(method: StreamMethod, { request, response }: MethodSchema, call: Call): CallListener {
+  if (!hasValidVersion(call)) {
+    call.end(statusOf(errorOf('InvalidClientAPIVersion')));
+    return { ...noopListener, received: () => undefined };
+  }
+  const { remaining_ms, requireLeader, signal, connection } = new GrpcCaller(call);
+  const listener = method({
+    remaining_ms,
+    requireLeader,
+    signal,
+    connection,
+    send: (message) => call.send(message instanceof Uint8Array ? message : encodeMessage(response, message)),
+    pause: () => call.pause(),
+    resume: () => call.resume(),
+    end: (error) => call.end(error === undefined ? undefined : statusOf(error)),
+  });
+  return { ...listener, received: (bytes) => listener.received(decode(request, bytes) as never) };
+}
+
+function decode(type: protobuf.Type, bytes: Buffer): Message {
+  try {
+    return type.decode(bytes) as unknown as Message;
+  } catch (error) {
+    throw new StatusError(Status.Internal, `grpc: error unmarshalling request: ${(error as Error).message}`);
+  }
+}
+
+/** A class, because every call makes one: a literal with getters costs a hundred times as much. */
+class GrpcCaller implements Caller {
+  readonly requireLeader: boolean;
+  readonly connection: Connection;
+
+  constructor(private readonly call: Call) {
+    this.connection = call.peer;
+    this.requireLeader = call.metadata('hasleader') === 'true';
+  }
+
+  get remaining_ms(): number {
+    return this.call.remaining_ms;
+  }
+
+  get signal(): AbortSignal {
+    return this.call.signal;
+  }
+}
+
+const NOT_ASCII = /[\x80-\xff]/;
+
+/** As in etcd, `client-api-version` must be valid UTF-8. */
+function hasValidVersion(call: Call): boolean {
+  const version = call.metadata('client-api-version') ?? '';
+  return !NOT_ASCII.test(version) || isUtf8(Buffer.from(version, 'latin1'));
+}
