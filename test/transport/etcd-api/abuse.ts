@@ -2,7 +2,7 @@
 import type { ClientHttp2Stream } from 'node:http2';
 import type { Chance } from '../../simulation/engine/random.js';
 import { messageType, type Message } from '../../../transport/etcd-api/schema.js';
-import { answerOf, cut, framed, openSession, type RawSession, sendBytes } from './raw-client.js';
+import { answerOf, bodiesOf, cut, framed, openSession, type RawSession, sendBytes } from './raw-client.js';
 
 const unary = {
   '/etcdserverpb.KV/Range': 'etcdserverpb.RangeRequest',
@@ -155,13 +155,14 @@ const putHot = (session: RawSession, { chance }: Abuse) => {
   return session.say('/etcdserverpb.KV/Put', framed(encode('etcdserverpb.PutRequest', message)));
 };
 
-/** Resolves after so many pieces of an answer, or its end. */
-function received(stream: ClientHttp2Stream, pieces: number): Promise<void> {
-  if (pieces === 0) return Promise.resolve();
+/** Resolves once so many messages have begun to arrive, or at the stream's end. */
+function received(stream: ClientHttp2Stream, messages: number): Promise<void> {
+  if (messages === 0) return Promise.resolve();
   return new Promise((resolve) => {
-    let count = 0;
-    stream.on('data', () => {
-      if (++count >= pieces) resolve();
+    const parts: Buffer[] = [];
+    stream.on('data', (part: Buffer) => {
+      parts.push(part);
+      if (bodiesOf(Buffer.concat(parts)).length >= messages) resolve();
     });
     stream.on('close', () => resolve());
   });

@@ -81,7 +81,7 @@ export function answerOf(stream: ClientHttp2Stream): Promise<GrpcAnswer> {
   });
 }
 
-function bodiesOf(bytes: Buffer): readonly Buffer[] {
+export function bodiesOf(bytes: Buffer): readonly Buffer[] {
   const bodies: Buffer[] = [];
   for (let at = 0; at + 5 <= bytes.length;) {
     const end = at + 5 + bytes.readUInt32BE(at + 1);
