@@ -26,7 +26,7 @@ export class Deadlines {
 
   remove(call: Expiring): void {
     if (call.heapIndex < 0) return;
-    const last = this.heap.pop()!;
+    const last = this.heap.pop() ?? call;
     if (last !== call) this.sift(last, call.heapIndex);
     call.heapIndex = -1;
   }
@@ -50,18 +50,24 @@ export class Deadlines {
 
   /** Moves the call up or down from the free place `at` to where it belongs. */
   private sift(call: Expiring, at: number): void {
-    const { heap } = this;
-    for (let parent = (at - 1) >> 1; at > 0 && heap[parent]!.deadline_ms > call.deadline_ms; parent = (at - 1) >> 1) {
-      this.place(heap[parent]!, at);
-      at = parent;
-    }
-    for (let child = 2 * at + 1; child < heap.length; child = 2 * at + 1) {
-      if (child + 1 < heap.length && heap[child + 1]!.deadline_ms < heap[child]!.deadline_ms) child++;
-      if (heap[child]!.deadline_ms >= call.deadline_ms) break;
-      this.place(heap[child]!, at);
-      at = child;
+    while (at > 0 && this.deadlineAt((at - 1) >> 1) > call.deadline_ms) at = this.move((at - 1) >> 1, at);
+    for (let child = 2 * at + 1; child < this.heap.length; child = 2 * at + 1) {
+      if (this.deadlineAt(child + 1) < this.deadlineAt(child)) child++;
+      if (this.deadlineAt(child) >= call.deadline_ms) break;
+      at = this.move(child, at);
     }
     this.place(call, at);
+  }
+
+  private deadlineAt(at: number): number {
+    return this.heap[at]?.deadline_ms ?? Infinity;
+  }
+
+  /** Returns the place that has become free. */
+  private move(from: number, to: number): number {
+    const call = this.heap[from];
+    if (call !== undefined) this.place(call, to);
+    return from;
   }
 
   private place(call: Expiring, at: number): void {

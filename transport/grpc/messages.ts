@@ -56,7 +56,7 @@ export class MessageReader {
   private readPrefix(chunk: Buffer): boolean {
     for (; this.prefix_bytes < PREFIX_BYTES; this.prefix_bytes++) {
       if (this.at === chunk.length) return false;
-      const byte = chunk[this.at++]!;
+      const byte = chunk[this.at++] ?? 0;
       if (this.prefix_bytes === 0) this.format = byte;
       else this.length = 256 * this.length + byte;
     }

@@ -42,7 +42,7 @@ export class FrameReader {
 
   add(chunk: Buffer): void {
     if (this.isStopped) return;
-    // Never into a buffer that was used before: messages are views of those.
+    // [safety] Never into a buffer that was used before: messages are views of those.
     this.bytes = this.at === this.bytes.length ? chunk : Buffer.concat([this.bytes.subarray(this.at), chunk]);
     this.at = 0;
     this.read();
@@ -89,11 +89,12 @@ export class FrameReader {
   };
 
   private runDeferred(): boolean {
-    if (this.deferred.size === 0) return false;
-    const [work] = this.deferred;
-    this.deferred.delete(work!);
-    work!();
-    return true;
+    for (const work of this.deferred) {
+      this.deferred.delete(work);
+      work();
+      return true;
+    }
+    return false;
   }
 
   /** False if no whole frame is there. */
@@ -110,7 +111,7 @@ export class FrameReader {
     if (to > bytes.length) return false;
     this.advance(to);
     const id = bytes.readInt32BE(at + 5) & UINT31_MAX;
-    this.sink.receive({ type: bytes[at + 3]!, flags: bytes[at + 4]!, id, bytes, from, to });
+    this.sink.receive({ type: bytes[at + 3] ?? 0, flags: bytes[at + 4] ?? 0, id, bytes, from, to });
     return true;
   }
 

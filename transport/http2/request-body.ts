@@ -116,7 +116,7 @@ export class RequestBody {
   private countBacklog(): void {
     const bytes = (this.putBack?.buffer.byteLength ?? 0) + (this.backlog?.capacity ?? 0);
     if (this.host.unfinished.take(bytes - this.backlog_bytes)) this.backlog_bytes = bytes;
-    // Not REFUSED_STREAM: the handler may have acted on earlier messages.
+    // [safety] Not REFUSED_STREAM: the handler may have acted on earlier messages.
     else this.owner.fail(Code.ENHANCE_YOUR_CALM);
   }
 }

@@ -36,8 +36,8 @@ export class PendingResponse {
   /** Moves the next `bytes` of the body into the writer. */
   moveTo(writer: FrameWriter, bytes: number): void {
     const before = this.held_bytes;
-    for (let left = bytes; left > 0;) {
-      const chunk = this.chunks[this.first]!;
+    for (let left = bytes; left > 0 && this.first < this.chunks.length;) {
+      const chunk = this.chunks[this.first] ?? EMPTY;
       if (chunk.length <= left) {
         writer.append(chunk);
         this.chunks[this.first++] = EMPTY;

@@ -2,7 +2,7 @@
 import type { Duplex } from 'node:stream';
 import type { ServerContext } from './context.js';
 import { checkWindow } from './frame-checks.js';
-import { Code, DEFAULT_WINDOW, Flag, FRAME_BYTES_MAX, resetFrame, Type } from './frames.js';
+import { Code, DEFAULT_WINDOW, EMPTY, Flag, FRAME_BYTES_MAX, resetFrame, Type } from './frames.js';
 import type { PendingResponse } from './response.js';
 
 export interface SendingStream {
@@ -113,7 +113,7 @@ export class Sender {
     const { writer } = this.context;
     writer.begin();
     let taken = 0;
-    while (taken < this.control.length && !writer.isFull) writer.append(this.control[taken++]!);
+    while (taken < this.control.length && !writer.isFull) writer.append(this.control[taken++] ?? EMPTY);
     if (taken > 0) this.control = this.control.slice(taken);
     for (const stream of this.starved) {
       if (writer.isFull || this.window === 0) break;

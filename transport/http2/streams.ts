@@ -29,7 +29,7 @@ export class Streams implements StreamHost {
   readonly heads: Budget;
   readonly unfinished: Budget;
   readonly unsent: Budget;
-  /** No stream above this id has reached a handler. GOAWAY names it, and clients repeat the calls above it. */
+  /** [safety] No stream above this id has reached a handler. After GOAWAY, clients repeat those calls. */
   lastAcceptedId = 0;
   private isAccepting = true;
   private lastSeenId = 0;

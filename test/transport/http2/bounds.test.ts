@@ -98,7 +98,7 @@ test('cancelled and expired calls count until their work ends', async () => {
   await clock.pass(1);
   await client.send(call(5, 'Echo'));
   assert.deepEqual([client.reset(5), begun.length], [Code.REFUSED_STREAM, 2]);
-  begun[0]!.call.end();
+  begun[0]?.call.end();
   await client.send(call(7, 'Echo'));
   assert.equal(client.status(7), Status.OK);
 });
@@ -176,7 +176,7 @@ test('streams send 16 KiB in turn, after control frames, and 256 KiB into the so
   const before = client.frames.length;
   await client.send(PING);
   await client.readAgain();
-  assert.equal(client.frames[before]!.type, Type.PING);
+  assert.equal(client.frames[before]?.type, Type.PING);
   const sent = client.frames.filter(({ type }) => type === Type.DATA).map(({ id, payload }) => [id, payload.length]);
   assert.deepEqual(
     sent.slice(0, 60),
@@ -203,7 +203,7 @@ test('senders pause at the unsent bytes of their stream or connection, until the
   const { connect, begun } = fixture({ unsent_bytes_max: 400_000 });
   const client = connect();
   await client.send(WIDE, SHUT, open(1, 'Chat'), open(3, 'Chat'));
-  const taken = [0, 0, 0, 1, 1].map((index) => begun[index]!.call.send(Buffer.alloc(90_000)));
+  const taken = [0, 0, 0, 1, 1].map((index) => begun[index]?.call.send(Buffer.alloc(90_000)));
   assert.deepEqual(taken, [true, true, false, true, false]);
   await client.send(windowFrame(3, 200_000));
   assert.deepEqual(
@@ -282,7 +282,7 @@ test('a preface or header block may take 10 s', async () => {
   const clients = [PREFACE, ...begins.map((bytes) => Buffer.concat([GREETING, bytes]))].map((bytes) => connect(bytes));
   await clock.pass(10_000);
   assert.ok(clients.every(({ socket }) => socket.writable));
-  await clients[1]!.send(encodeFrame(Type.CONTINUATION, 0, 1, NEWEST_ENTRY));
+  await clients[1]?.send(encodeFrame(Type.CONTINUATION, 0, 1, NEWEST_ENTRY));
   await clock.pass(3_000);
   assert.deepEqual(server.usage(), NOTHING_HELD);
 });

@@ -165,7 +165,7 @@ test('shutdown serves the calls that were on their way, and runs none above the 
   await client.send(call(3, 'Echo'), answer, call(5, 'Echo'));
   assert.deepEqual(client.goAways()[1], [3, Code.NO_ERROR]);
   assert.deepEqual([begun.length, client.status(3), client.socket.writableEnded], [2, Status.OK, false]);
-  begun[0]!.call.end();
+  begun[0]?.call.end();
   await client.send();
   assert.deepEqual([client.status(1), client.socket.writableEnded], [Status.OK, true]);
   assert.ok(connect().socket.destroyed);
@@ -183,6 +183,6 @@ test('shutdown waits 1 s for the PING, and cuts calls after the grace without a 
   await clock.pass(3_999);
   assert.ok(!client.socket.destroyed);
   await clock.pass(1);
-  assert.deepEqual([client.status(1), client.reset(1), begun[0]!.events], [undefined, undefined, ['closed']]);
+  assert.deepEqual([client.status(1), client.reset(1), begun[0]?.events], [undefined, undefined, ['closed']]);
   assert.deepEqual(server.usage(), NOTHING_HELD);
 });

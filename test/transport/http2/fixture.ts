@@ -20,7 +20,7 @@ export interface SentFrame {
   readonly payload: Buffer;
 }
 
-export class Client {
+class Client {
   readonly frames: SentFrame[] = [];
   /** The size of each of the server's writes. */
   readonly writes: number[] = [];
@@ -34,7 +34,12 @@ export class Client {
       for (let at = 0, to; at < bytes.length; at = to) {
         to = at + 9 + bytes.readUIntBE(at, 3);
         const payload = bytes.subarray(at + 9, to);
-        this.frames.push({ type: bytes[at + 3]!, flags: bytes[at + 4]!, id: bytes.readUInt32BE(at + 5), payload });
+        this.frames.push({
+          type: bytes[at + 3] ?? 0,
+          flags: bytes[at + 4] ?? 0,
+          id: bytes.readUInt32BE(at + 5),
+          payload,
+        });
       }
       if (this.isReading) done();
       else this.takeWrite = done;

@@ -52,16 +52,16 @@ test('a status follows the messages; its text is escaped, and cut to fit 4 KiB',
   const { connect, begun } = fixture();
   const client = connect();
   await client.send(call(1, 'Feed', 'go', { 'x-bin': 'AP8' }), call(3, 'Wait'));
-  const { call: feed, events } = begun[0]!;
+  const { call: feed, events } = begun[0] ?? assert.fail();
   assert.equal(feed.metadata('x-bin'), '\x00\xff');
   feed.sendParts([Buffer.from('a'), EMPTY, Buffer.from('b')]);
   feed.end({ code: Status.Aborted, message: `5%\n${'€'.repeat(5_000)}` });
   feed.send(Buffer.from('too late'));
-  begun[1]!.call.end({ code: Status.Unimplemented, message: ' '.repeat(5_000) });
+  begun[1]?.call.end({ code: Status.Unimplemented, message: ' '.repeat(5_000) });
   await client.send();
   assert.deepEqual([client.body(1), events, feed.signal.aborted], [message('ab'), ['closed'], false]);
-  assert.match(decodeURIComponent(client.field(1, 'grpc-message')!), /^5%\n€{400,450}$/);
-  assert.match(client.field(3, 'grpc-message')!, /^%20 +%20$/);
+  assert.match(decodeURIComponent(client.field(1, 'grpc-message') ?? ''), /^5%\n€{400,450}$/);
+  assert.match(client.field(3, 'grpc-message') ?? '', /^%20 +%20$/);
 });
 
 test('each call ends at its own deadline', async () => {
@@ -70,7 +70,7 @@ test('each call ends at its own deadline', async () => {
   const seconds = times(150, () => 1 + random(20));
   const client = connect();
   await client.send(seconds.map((each, at) => call(2 * at + 1, 'Wait', '', { 'grpc-timeout': `${each}S` })));
-  for (let at = 0; at < seconds.length; at += 3) begun[at]!.call.end();
+  for (let at = 0; at < seconds.length; at += 3) begun[at]?.call.end();
   for (let now = 1; now <= 20; now++) {
     await clock.pass(1_000);
     assert.deepEqual(
@@ -99,7 +99,7 @@ test('a paused stream goes on in order, and may send after the client has finish
   const client = connect();
   const bytes = Buffer.concat(['a', 'b', 'c', 'd'].map((each) => message(each)));
   await client.send(open(1, 'Pause'), data(1, bytes.subarray(0, 15)), last(1, bytes.subarray(15)));
-  const { call: paused, messages, events } = begun[0]!;
+  const { call: paused, messages, events } = begun[0] ?? assert.fail();
   for (const expected of ['a', 'ab', 'abc', 'abcd']) {
     assert.deepEqual([messages.join(''), events], [expected, []]);
     paused.resume();

@@ -11,7 +11,7 @@ const LARGE = message(Buffer.alloc(90_000));
 /** Each request has its stream's id in `x-id`. One in `damageEvery` results is damaged; with 0 none is. */
 export function randomFrames(random: Random, paths: readonly string[], damageEvery: number): () => Buffer {
   let newest = -1;
-  const pick = <T>(choices: readonly T[]): T => choices[random(choices.length)]!;
+  const pick = <T>(choices: readonly T[]): T => choices[random(choices.length)] as T;
   const recent = (): number => Math.max(1, newest - 2 * random(4));
   const noise = (length: number): Buffer => Buffer.from(times(length, () => random(256)));
   const block = (): Uint8Array =>

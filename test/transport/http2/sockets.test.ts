@@ -43,11 +43,11 @@ test('a connection beyond the bound is closed; TLS connections count, and give t
 test('connections take at most half of the file descriptors', { skip: process.platform !== 'linux' }, async (t) => {
   const script = fileURLToPath(new URL('acceptor-main.js', import.meta.url));
   const run = promisify(execFile)('sh', ['-c', 'ulimit -n 100 && exec "$0" "$1"', process.execPath, script]);
-  const port = Number((await once(run.child.stdout!, 'data'))[0]);
+  const port = Number((await once(run.child.stdout ?? assert.fail(), 'data'))[0]);
   const sockets = times(60, () => connect(port, host));
   t.after(async () => {
     for (const socket of sockets) socket.destroy();
-    run.child.stdin!.end();
+    run.child.stdin?.end();
     await run;
   });
   await Promise.all(sockets.map((socket) => once(socket, 'readable')));
@@ -79,7 +79,7 @@ test('8 TLS handshakes begin in a turn, and they choose h2', async (t) => {
     assert.equal(begun, expected);
   }
   await connected;
-  assert.equal(sockets[0]!.alpnProtocol, 'h2');
+  assert.equal(sockets[0]?.alpnProtocol, 'h2');
 });
 
 test('a client has 20 s to begin its handshake', async (t) => {
@@ -117,7 +117,7 @@ for (const [encoding, algorithm] of Object.entries({ identity: 0, gzip: 2 })) {
     const requests = [0, 1, 16_379, 65_530, 65_531, ...times(10, () => 400_000)].map((bytes) => randomBytes(bytes));
     for (const [at, answer] of (await Promise.all(requests.map(echo))).entries()) {
       assert.ok(
-        answer instanceof Buffer && answer.equals(requests[at]!),
+        answer instanceof Buffer && requests[at]?.equals(answer),
         answer instanceof Error ? answer : `call ${at}`,
       );
     }

@@ -51,7 +51,7 @@ export class HpackDecoder {
     this.end = to;
     const fields: DecodedField[] = [];
     let bytes = 0;
-    while (this.at < to && block[this.at]! >> 5 === 1) this.resize(this.readInteger(5));
+    while (this.at < to && (block[this.at] ?? 0) >> 5 === 1) this.resize(this.readInteger(5));
     while (this.at < to) {
       const field = this.readField();
       bytes += field.bytes;
@@ -62,7 +62,7 @@ export class HpackDecoder {
   }
 
   private readField(): DecodedField {
-    const first = this.block[this.at]!;
+    const first = this.block[this.at] ?? 0;
     if (first & 0x80) return this.lookUp(this.readInteger(7));
     if (first & 0x40) return this.insert(this.readLiteral(6));
     if (first & 0x20) throw invalid('a table size update must come before the first field');
@@ -80,7 +80,7 @@ export class HpackDecoder {
     const { block, at, end } = this;
     if (length > end - at) throw invalid(`a string has ${length} bytes, but its block only ${end - at} more`);
     this.at += length;
-    return block[start]! & 0x80 ? decodeHuffman(block, at, this.at) : block.toString('latin1', at, this.at);
+    return (block[start] ?? 0) & 0x80 ? decodeHuffman(block, at, this.at) : block.toString('latin1', at, this.at);
   }
 
   private readInteger(prefixBits: number): number {
@@ -97,14 +97,15 @@ export class HpackDecoder {
 
   private readByte(): number {
     if (this.at === this.end) throw invalid('the header block ends within a field');
-    return this.block[this.at++]!;
+    return this.block[this.at++] ?? 0;
   }
 
   private lookUp(index: number): DecodedField {
     const last = staticFields.length + this.count;
-    if (index === 0 || index > last) throw invalid(`a field has index ${index}; it must be from 1 to ${last}`);
-    if (index <= staticFields.length) return staticFields[index - 1]!;
-    return this.entries[(this.oldest + last - index) % ENTRIES_MAX]!;
+    const isDynamic = index > staticFields.length && index <= last;
+    const field = isDynamic ? this.entries[(this.oldest + last - index) % ENTRIES_MAX] : staticFields[index - 1];
+    if (field === undefined) throw invalid(`a field has index ${index}; it must be from 1 to ${last}`);
+    return field;
   }
 
   /** A field larger than the table empties it. */
@@ -124,7 +125,7 @@ export class HpackDecoder {
 
   private evictTo(bytes: number): void {
     for (; this.count > 0 && this.table_bytes > bytes; this.count--) {
-      this.table_bytes -= this.entries[this.oldest]!.bytes;
+      this.table_bytes -= this.entries[this.oldest]?.bytes ?? 0;
       this.entries[this.oldest] = undefined;
       this.oldest = (this.oldest + 1) % ENTRIES_MAX;
     }

@@ -29,7 +29,7 @@ const steps = Int32Array.from({ length: 16 * STATES }, (_, index) => {
   let state = index >> 4;
   let symbol = NO_SYMBOL;
   for (let bit = 3; bit >= 0; bit--) {
-    const next = tree[2 * state + ((index >> bit) & 1)]!;
+    const next = tree[2 * state + ((index >> bit) & 1)] ?? 0;
     if (next < 0) symbol = ~next;
     state = Math.max(next, 0);
   }
@@ -38,7 +38,7 @@ const steps = Int32Array.from({ length: 16 * STATES }, (_, index) => {
 
 /** A string may end with up to seven bits of padding, all ones. */
 const mayEnd = new Uint8Array(STATES);
-for (let bits = 0, state = 0; bits < 8; bits++, state = tree[2 * state + 1]!) mayEnd[state] = 1;
+for (let bits = 0, state = 0; bits < 8; bits++, state = tree[2 * state + 1] ?? 0) mayEnd[state] = 1;
 
 const scratch = Buffer.allocUnsafeSlow(4_096);
 
@@ -49,7 +49,7 @@ export function decodeHuffman(bytes: Buffer, from: number, to: number): string {
   let state = 0;
   for (let at = from; at < to; at++) {
     for (let shift = 4; shift >= 0; shift -= 4) {
-      const step = steps[16 * state + ((bytes[at]! >> shift) & 15)]!;
+      const step = steps[16 * state + (((bytes[at] ?? 0) >> shift) & 15)] ?? 0;
       const symbol = step >> 8;
       state = step & 255;
       if (symbol < EOS) text[length++] = symbol;
