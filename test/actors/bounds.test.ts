@@ -96,6 +96,7 @@ test('a put that just fits is not too large because there is no space for it', (
   const ports = {
     clock: { now_ms: () => 0, soon: nothing },
     kv: { status: { revision: 1, db_size: 0 }, unwritten_bytes: 0 },
+    log: { last: 0 },
     clientApi: { lead: nothing },
     vitals: stillVitals,
   } as unknown as NodePorts;

@@ -92,7 +92,10 @@ const keeping: Scene = async (endpoints) => {
   const kept = beginEtcdctl(endpoints, 'lease', 'keep-alive', lease);
   const reported = [...(await kept.first(3))];
   run(endpoints, 'lease', 'revoke', lease);
-  reported.push(...(await kept.first(4)).slice(3));
+  // More renewals may be printed before the revocation arrives.
+  let last = reported[0];
+  for (let count = 4; last === reported[0] && count < 30; count++) last = (await kept.first(count)).at(-1);
+  reported.push(last ?? '');
   await kept.interrupt();
   return reported;
 };

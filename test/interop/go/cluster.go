@@ -2,8 +2,10 @@
 package main
 
 import (
+	"context"
 	"net"
 	"os"
+	"strings"
 	"time"
 
 	"go.etcd.io/etcd/clientv3"
@@ -12,6 +14,20 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
 )
+
+// etcd drops a change, without an answer, if its leader has not yet applied the one before.
+func repeatDroppedChange(ctx context.Context, method string, request, reply interface{}, connection *grpc.ClientConn,
+	invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
+	if strings.HasPrefix(method, "/etcdserverpb.Cluster/") {
+		limited, cancel := context.WithTimeout(ctx, 15*time.Second)
+		defer cancel()
+		deadline, _ := limited.Deadline()
+		if err := invoke(limited, method, request, reply, connection, options...); err == nil || time.Until(deadline) > time.Second {
+			return err
+		}
+	}
+	return invoke(ctx, method, request, reply, connection, options...)
+}
 
 // etcd dials peer URLs, so they lead to a port that this program holds.
 func (t *teller) peerURLs() []string {

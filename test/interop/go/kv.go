@@ -354,7 +354,7 @@ func tellDeadlines(t *teller) {
 	}
 	t.say("a watch ends with its context")
 
-	silent, err := clientv3.New(clientv3.Config{Endpoints: []string{"127.0.0.1:1"}, DialTimeout: 2 * time.Second})
+	silent, err := clientv3.New(clientv3.Config{Endpoints: t.peerURLs(), DialTimeout: 2 * time.Second})
 	if err == nil {
 		limited, end := context.WithTimeout(t.ctx, time.Second)
 		_, err = silent.Get(limited, "a")
@@ -363,7 +363,7 @@ func tellDeadlines(t *teller) {
 	}
 	t.sayError("where nobody listens", err)
 
-	half := connect(append([]string{"127.0.0.1:1"}, t.endpoints...))
+	half := connect(append(t.peerURLs(), t.endpoints...))
 	_, err = half.Put(t.ctx, t.key("a"), "by those that listen")
 	t.sayError("with an endpoint where nobody listens", err)
 	half.Close()

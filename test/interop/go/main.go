@@ -65,7 +65,7 @@ func connect(endpoints []string) *clientv3.Client {
 	client, err := clientv3.New(clientv3.Config{
 		Endpoints:   endpoints,
 		DialTimeout: 20 * time.Second,
-		DialOptions: []grpc.DialOption{grpc.WithBlock()},
+		DialOptions: []grpc.DialOption{grpc.WithBlock(), grpc.WithChainUnaryInterceptor(repeatDroppedChange)},
 	})
 	if err != nil {
 		fmt.Printf("FAILED: connecting: %v\n", err)
