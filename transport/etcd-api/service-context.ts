@@ -70,13 +70,13 @@ export function createServiceContext({ cluster, member, started, ...rest }: Serv
       return (await cluster.hasLostLeader()) ? false : null;
     }
   };
-  const checkLeader = async (timeout_ms: number): Promise<void> => {
-    const hasLeader = await knowsLeader(Math.min(timeout_ms, LEADER_CHECK_MS)).catch((error: unknown) => {
+  const checkLeader = sharedCheck(async (timeout_ms: number): Promise<void> => {
+    const hasLeader = await knowsLeader(timeout_ms).catch((error: unknown) => {
       if (error instanceof QuorateError && error.code === 'Unavailable') return false;
       throw error;
     });
     if (!hasLeader) throw errorOf('NoLeader');
-  };
+  });
   let learning = false;
   /**
    * Learns the own member id, which may take until the member has joined. Meanwhile headers name the member that
@@ -108,6 +108,16 @@ export function createServiceContext({ cluster, member, started, ...rest }: Serv
       revision: revision === 0 ? undefined : revision,
       raft_term: header.raft_term,
     }),
+  };
+}
+
+/** Calls that arrive together share one leader check, which costs more than a read, unless they have less time. */
+function sharedCheck(check: ServiceContext['checkLeader']): ServiceContext['checkLeader'] {
+  let shared: Promise<void> | null = null;
+  return (timeout_ms) => {
+    if (timeout_ms < LEADER_CHECK_MS) return check(timeout_ms);
+    if (shared === null) queueMicrotask(() => (shared = null));
+    return (shared ??= check(LEADER_CHECK_MS));
   };
 }
 

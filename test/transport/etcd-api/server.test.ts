@@ -56,9 +56,12 @@ function merged(bodies: readonly Uint8Array[]): Message {
   return { ...parts.at(-1), ...(kvs.length > 0 && { kvs }) };
 }
 
+const contextOn = (through: ClusterPort) =>
+  createServiceContext({ cluster: through, member: null, version: '', message_bytes_max: 0 });
+
 /** Streams the small keys to a client that does `meanwhile` before it takes each further message. */
 function streamSlowly(meanwhile: () => Promise<unknown>, through: ClusterPort = port): Promise<Uint8Array[]> {
-  const context = createServiceContext({ cluster: through, member: null, version: '', message_bytes_max: 0 });
+  const context = contextOn(through);
   const bodies: Uint8Array[] = [];
   let full = false;
   return new Promise((resolve, reject) => {
@@ -197,6 +200,18 @@ test('a half-closed watch stream is answered, and ends once it has no watcher', 
   await once(stream, 'data');
   const [event] = await Promise.all([once(stream, 'data'), put('half')]);
   assert.match(String(event), /half/);
+});
+
+test('calls that arrive together share a leader check, and a later one has its own', async (t) => {
+  const request = t.mock.fn<ClusterPort['request']>((...given) => port.request(...given));
+  const context = contextOn({ ...port, request });
+  request.mock.resetCalls();
+  await Promise.allSettled([context.checkLeader(5_000), context.checkLeader(7_000), context.checkLeader(900)]);
+  await Promise.allSettled([context.checkLeader(5_000)]);
+  assert.deepEqual(
+    request.mock.calls.map((each) => each.arguments[1].timeout_ms),
+    [1_000, 900, 1_000],
+  );
 });
 
 test('a server that closes ends its idle connections of HTTP/1.1', async () => {
