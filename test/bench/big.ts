@@ -1,5 +1,7 @@
-/** A cluster with many keys: the memory of its nodes, and how long one of them takes to come back. */
+/** A cluster with many keys: the memory of its nodes, a first page of the keys, and how long a node takes to restart. */
 import { pause } from '../../deploy/clock.js';
+import { attempt, log } from './attempts.js';
+import { median } from './measure.js';
 import type { BenchOptions } from './options.js';
 import { perform, resident_MiB } from './system.js';
 import type { Cluster, System, SystemName } from './system.js';
@@ -10,6 +12,8 @@ export interface Big {
   readonly filled_seconds: number;
   /** Of each node, after the keys were put. */
   readonly loaded_MiB: readonly number[];
+  /** The first 100 keys with the count of all: the median. Undefined if that failed. */
+  readonly page_ms: number | undefined;
   /** A node that was stopped in good order, from its start to where it serves. */
   readonly restart_ms: readonly number[];
   /** Of that node. */
@@ -19,11 +23,7 @@ export interface Big {
 /** For what is written in the background. */
 const SETTLE_MS = 5_000;
 
-export async function benchBig(
-  system: System,
-  { big_keys, plan, restarts }: BenchOptions,
-  log: (text: string) => void,
-): Promise<Big> {
+export async function benchBig(system: System, { big_keys, plan, restarts }: BenchOptions): Promise<Big> {
   const cluster = await system.start();
   try {
     const task = { mode: 'fill', keys: big_keys, value_bytes: plan.value_bytes } as const;
@@ -43,7 +43,19 @@ export async function benchBig(
       await pause(SETTLE_MS / 2);
     }
     const restarted_MiB = resident_MiB(cluster.pid(member));
-    return { system: system.name, keys: big_keys, filled_seconds: seconds, loaded_MiB, restart_ms, restarted_MiB };
+    const page = { mode: 'page', keys: big_keys, seconds: plan.seconds, rounds: 5 } as const;
+    const page_ms = await attempt(`${system.name}: first page`, async () =>
+      median((await perform(system, cluster, page)).taken_ms),
+    );
+    return {
+      system: system.name,
+      keys: big_keys,
+      filled_seconds: seconds,
+      loaded_MiB,
+      page_ms,
+      restart_ms,
+      restarted_MiB,
+    };
   } finally {
     await cluster.stop();
   }

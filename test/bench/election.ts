@@ -1,7 +1,8 @@
 /** How long writes stop when the leader's process is killed: to the first acknowledged one that was sent after that. */
 import { pause } from '../../deploy/clock.js';
+import { log } from './attempts.js';
 import { perform } from './system.js';
-import { letRunOnly } from './throughput.js';
+import { hasMembers, inTurns } from './turns.js';
 import type { Cluster, System, SystemName } from './system.js';
 
 export interface Elections {
@@ -18,13 +19,10 @@ const HEARTBEAT_MS = 100;
 export async function benchElection(
   running: ReadonlyMap<System, Cluster>,
   elections: number,
-  log: (text: string) => void,
 ): Promise<readonly Elections[]> {
   const taken = new Map<SystemName, number[]>();
   for (let turn = 0; turn < elections; turn++) {
-    for (const [system, cluster] of running) {
-      if (!system.hasMembers) continue;
-      await letRunOnly(system, running);
+    await inTurns('election', running, hasMembers, async (system, cluster) => {
       const leader = await cluster.leader();
       const calm_ms = CALM_MS + Math.random() * HEARTBEAT_MS;
       const pid = cluster.pid(leader);
@@ -34,7 +32,7 @@ export async function benchElection(
       await cluster.kill(leader, 'SIGKILL');
       await cluster.start(leader);
       await pause(CALM_MS);
-    }
+    });
   }
   return [...taken].map(([system, took_ms]) => ({ system, took_ms }));
 }

@@ -20,12 +20,12 @@ export async function findEtcdApi(): Promise<System | undefined> {
     hasMembers: false,
     load: [goLoad],
     connections: (callers) => [1, 10, 100, 1000].filter((count) => count <= callers),
-    start: async () => {
-      const ports = await freePorts(names.length);
-      const clientUrls = names.map((_, index) => `http://127.0.0.1:${ports[index]}`);
+    start: async (nodes = names.length) => {
+      const ports = await freePorts(nodes);
+      const clientUrls = ports.map((port) => `http://127.0.0.1:${port}`);
       const flags = (name: string) => ({ 'listen-client-urls': clientUrls[names.indexOf(name)] ?? '' });
       return {
-        ...(await startQuorate({ clusterName: 'bench-etcd-api', flags })),
+        ...(await startQuorate({ nodes, clusterName: 'bench-etcd-api', flags })),
         target: { servers: clientUrls, cluster_name: '' },
       };
     },

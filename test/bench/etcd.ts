@@ -38,7 +38,7 @@ export async function findEtcd(): Promise<System | undefined> {
     hasMembers: true,
     load: goLoad ? [goLoad] : [process.execPath, join(import.meta.dirname, 'gateway-load', 'main.js')],
     connections: (callers) => [1, 10, 100, 1000].filter((count) => count <= callers),
-    start: startEtcd,
+    start: (nodes = 3) => startEtcd({ nodes }),
   };
 }
 
@@ -52,19 +52,20 @@ export async function buildGoLoad(): Promise<string | undefined> {
 }
 
 interface StartOptions {
+  readonly nodes?: number;
   readonly flags?: readonly string[];
   readonly start_max_ms?: number;
   /** Fills a member's directory before any member starts. It gets the flags that `snapshot restore` takes. */
   readonly prepare?: (memberFlags: readonly string[]) => Promise<void>;
 }
 
-export async function startEtcd({ flags = [], start_max_ms, prepare }: StartOptions = {}): Promise<Cluster> {
+export async function startEtcd({ nodes = 3, flags = [], start_max_ms, prepare }: StartOptions = {}): Promise<Cluster> {
   const directory = makeRealDirectory('quorate-bench-etcd-');
-  const ports = await freePorts(6);
-  const members = [0, 1, 2].map((index) => ({
+  const ports = await freePorts(2 * nodes);
+  const members = Array.from({ length: nodes }, (_, index) => ({
     name: `n${index + 1}`,
     client: `http://127.0.0.1:${ports[index]}`,
-    peer: `http://127.0.0.1:${ports[index + 3]}`,
+    peer: `http://127.0.0.1:${ports[index + nodes]}`,
   }));
   const children = new Map<string, ChildProcess>();
   process.once('exit', () => children.forEach((child) => child.kill('SIGKILL')));
@@ -101,7 +102,7 @@ export async function startEtcd({ flags = [], start_max_ms, prepare }: StartOpti
     },
     start: async (name) => {
       launch(memberNamed(name));
-      await untilServing(memberNamed(name));
+      await untilServing(memberNamed(name), start_max_ms);
     },
     stop,
   };

@@ -2,6 +2,7 @@
 import { type Client, connect } from '../../client/index.js';
 import { pause, within } from '../../deploy/clock.js';
 import { startTestCluster, type TestCluster } from '../process/support/cluster.js';
+import { log } from './attempts.js';
 import type { Plan } from './cases.js';
 import type { BenchOptions } from './options.js';
 import { findQuorate } from './quorate.js';
@@ -33,7 +34,7 @@ export interface Join {
   readonly errors: number;
 }
 
-export async function benchJoin({ join_keys: keys, plan }: BenchOptions, log: (text: string) => void): Promise<Join> {
+export async function benchJoin({ join_keys: keys, plan }: BenchOptions): Promise<Join> {
   const cluster = await startTestCluster({ clusterName: 'bench', flags: { join: 'true' } });
   const { servers, clusterName } = cluster;
   let client: Client | undefined;

@@ -1,38 +1,45 @@
 /**
  * `npm run bench`: Quorate beside etcd and JetStream's key-value store, where they are installed, in one run. Flags:
  *
- *   --only put,get,… --skip big    parts: put, get, get-serializable, mixed, txn, range, watch, stalled,
- *                                  leases, election, big; only if --only names them: join (Quorate alone), backup
- *   --systems quorate,etcd-api,etcd,jetstream   --callers 1,100,1000   --seconds 5   --rounds 1   --connections N
+ *   --only put,get,… --skip big    parts: put, get, get-serializable, mixed, txn, range, delay, idle, watch, stalled,
+ *                                  leases, election, bulk, big; only if --only names them: start, join, backup
+ *   --systems quorate,etcd-api,etcd,jetstream   --callers 1,10,100,1000   --rounds 1   --connections N
+ *   --seconds 5 (of a case; warm-ups and the other timed parts go by it)
  *   --leases 100000 (with `--only leases`: so many, and what they cost the puts beside them)
- *   --elections 7   --keys 1000000 (of `big`, `join` and `backup`, which takes a list too)   --restarts 3 (of `big`)
+ *   --keys 1000000 (of `big`, `start`, `join` and `backup`, which takes a list too; `bulk` puts a quarter of them)
+ *   --elections 7   --restarts 3 (of `big` and `start`)
+ *   --quick (every goal in less time: --seconds 2 --elections 5 --connections 1; 100 callers except for put and get)
  *   --write (the results into docs/performance.md)
+ *
+ * Results are saved after each part. A measurement that fails is named in them, and makes the exit code 1.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { attempt, failures, log } from './attempts.js';
 import { type Backup, benchBackup } from './backup/backup.js';
 import { backupAsMarkdown } from './backup/report.js';
 import { benchBig } from './big.js';
-import type { Big } from './big.js';
 import { writeIntoDocument } from './document.js';
 import { benchElection } from './election.js';
 import { findEtcd } from './etcd.js';
 import { findEtcdApi } from './etcd-api.js';
+import { measureIdle } from './idle.js';
 import { findJetStream } from './jetstream.js';
-import { benchJoin, joinAsMarkdown } from './join.js';
+import { benchJoin, type Join, joinAsMarkdown } from './join.js';
 import { describeMachine } from './machine.js';
+import { benchBulk, benchStart } from './one-node.js';
 import { readOptions } from './options.js';
 import type { BenchOptions } from './options.js';
 import { findQuorate } from './quorate.js';
 import { asMarkdown } from './report.js';
 import type { Report } from './report.js';
 import type { Cluster, System } from './system.js';
-import { benchWatching } from './watching.js';
-import { benchThroughput, signalAll, WARM_UP } from './throughput.js';
+import { benchWatching, measureDelay } from './watching.js';
+import { benchThroughput, warmUp } from './throughput.js';
+import { hasMembers, inTurns, signalAll } from './turns.js';
 
 const projectRoot = fileURLToPath(new URL('../../../', import.meta.url));
-const log = (text: string): void => void process.stderr.write(`bench: ${text}\n`);
 
 async function findSystems(wanted: BenchOptions['systems']): Promise<readonly System[]> {
   const finders = { quorate: findQuorate, 'etcd-api': findEtcdApi, etcd: findEtcd, jetstream: findJetStream };
@@ -46,67 +53,105 @@ async function findSystems(wanted: BenchOptions['systems']): Promise<readonly Sy
   return found;
 }
 
-async function benchSmall(systems: readonly System[], options: BenchOptions) {
-  const running = new Map<System, Cluster>();
-  try {
-    if (options.cases.length + options.watching.length + options.elections === 0)
-      return { rows: [], watching: [], elections: [] };
-    for (const system of systems) running.set(system, await system.start());
-    return {
-      rows: options.cases.length === 0 ? [] : await benchThroughput(running, options, log),
-      watching: await benchWatching(running, options.watching, options.manyLeases, log),
-      elections: await benchElection(running, options.elections, log),
-    };
-  } finally {
-    for (const cluster of running.values()) {
-      signalAll(cluster, 'SIGCONT');
-      await cluster.stop();
-    }
-  }
-}
+type Results = Omit<Report, 'took_minutes' | 'notes'> & { readonly backup: readonly Backup[]; readonly join?: Join };
 
-async function bench(options: BenchOptions): Promise<Report & { readonly backup: readonly Backup[] }> {
-  const began_ms = performance.now();
-  const machine = describeMachine();
-  const systems = await findSystems(options.systems);
-  const { rows, watching, elections } = await benchSmall(systems, options);
-  const big: Big[] = [];
-  if (options.big_keys > 0) {
-    for (const system of systems) if (system.hasMembers) big.push(await benchBig(system, options, log));
-  }
-  const backup = await benchBackup(systems, options, log);
-  const { plan, rounds } = options;
-  const everywhere =
-    `values of ${plan.value_bytes} B, ${plan.keys.toLocaleString('en')} keys, every write synced; clusters and load ` +
-    `on one machine, the other clusters paused; each warmed up by ${WARM_UP.callers} callers for ` +
-    `${2 * WARM_UP.seconds} s, then ${plan.seconds} s a case after ${plan.warm_seconds} s` +
-    (rounds > 1 ? `, medians of ${rounds} rounds` : '') +
-    (options.connections === undefined ? '; as many connections as were the fastest in a trial' : '');
-  return {
-    taken: new Date().toISOString(),
-    took_minutes: (performance.now() - began_ms) / 60_000,
-    machine,
-    notes: [
-      ...(backup.length > 0 && rows.length === 0 ? [] : [everywhere]),
-      ...systems.flatMap((system) => system.notes),
-    ],
-    rows,
-    watching,
-    elections,
-    big,
-    backup,
-  };
-}
-
+const began_ms = performance.now();
 const options = readOptions();
-const report = await bench(options);
-const joined = options.join_keys > 0 ? await benchJoin(options, log) : undefined;
-const markdown =
-  backupAsMarkdown(report.backup) + asMarkdown(report) + (joined === undefined ? '' : `\n${joinAsMarkdown(joined)}`);
+let results: Results = {
+  taken: new Date().toISOString(),
+  machine: describeMachine(),
+  keys: options.big_keys || options.start_keys,
+  rows: [],
+  delay: [],
+  idle: [],
+  watching: [],
+  elections: [],
+  bulk: [],
+  big: [],
+  start: [],
+  backup: [],
+};
+const systems = await findSystems(options.systems);
 const directory = join(projectRoot, 'bench-results');
-mkdirSync(directory, { recursive: true });
-const name = join(directory, report.taken.replaceAll(':', '-').slice(0, 19));
-writeFileSync(`${name}.json`, `${JSON.stringify({ ...report, join: joined }, undefined, 2)}\n`);
-writeFileSync(`${name}.md`, markdown);
-if (options.write) writeIntoDocument(join(projectRoot, 'docs', 'performance.md'), asMarkdown(report));
-process.stdout.write(`${markdown}\n${name}.json\n`);
+const file = join(directory, results.taken.replaceAll(':', '-').slice(0, 19));
+
+const hasEtcdSemantics = (system: System): boolean => system.name !== 'JetStream KV';
+
+function method({ plan, rounds, connections }: BenchOptions): string {
+  const warm = warmUp(plan);
+  return (
+    `values of ${plan.value_bytes} B, ${plan.keys.toLocaleString('en')} keys, every write synced; clusters and load ` +
+    `on one machine, the other clusters paused; each warmed up by ${warm.callers} callers for ` +
+    `${2 * warm.seconds} s, then ${plan.seconds} s a case after ${plan.warm_seconds} s` +
+    (rounds > 1 ? `, medians of ${rounds} rounds` : '') +
+    (connections === undefined ? '; as many connections as were the fastest in a trial' : '')
+  );
+}
+
+/** Writes the results so far, and returns them as Markdown. */
+function save(...remarks: readonly string[]): string {
+  const notes = [
+    ...remarks,
+    ...(failures.size > 0 ? [`failed, and left out: ${[...failures].join('; ')}`] : []),
+    ...(results.rows.length > 0 ? [method(options)] : []),
+    ...systems.flatMap((system) => system.notes),
+  ];
+  const report = { ...results, notes, took_minutes: (performance.now() - began_ms) / 60_000 };
+  const markdown =
+    backupAsMarkdown(report.backup) + asMarkdown(report) + (report.join ? `\n${joinAsMarkdown(report.join)}` : '');
+  mkdirSync(directory, { recursive: true });
+  writeFileSync(`${file}.json`, `${JSON.stringify(report, undefined, 2)}\n`);
+  writeFileSync(`${file}.md`, markdown);
+  if (options.write) writeIntoDocument(join(projectRoot, 'docs', 'performance.md'), asMarkdown(report));
+  return markdown;
+}
+
+async function part(name: string, work: () => Promise<Partial<Results>>): Promise<void> {
+  const found = await attempt(name, work);
+  results = { ...results, ...found };
+  save(`unfinished: the run has come as far as "${name}"`);
+  log(`${name} is over, ${Math.round((performance.now() - began_ms) / 1_000)} s into the run`);
+}
+
+/** The parts for which all systems run side by side. */
+async function benchSideBySide(): Promise<void> {
+  const { cases, delay, idle, watching, elections, plan } = options;
+  if (cases.length + watching.length + elections === 0 && !delay && !idle) return;
+  const running = new Map<System, Cluster>();
+  const figures = (name: 'delay' | 'idle', isChosen: typeof hasMembers, measure: typeof measureDelay) =>
+    part(name, async () => ({
+      [name]: await inTurns(name, running, isChosen, async (system, cluster) => ({
+        system: system.name,
+        value: await measure(system, cluster),
+      })),
+    }));
+  for (const system of systems) {
+    await attempt(`${system.name}: starting`, async () => running.set(system, await system.start()));
+  }
+  try {
+    if (cases.length > 0) await part('operations', async () => ({ rows: await benchThroughput(running, options) }));
+    if (delay) await figures('delay', hasEtcdSemantics, measureDelay);
+    if (idle) await figures('idle', hasMembers, (_, { pids }) => measureIdle(pids, 3 * plan.seconds));
+    if (watching.length > 0)
+      await part('watches and leases', async () => ({ watching: await benchWatching(running, options) }));
+    if (elections > 0) await part('election', async () => ({ elections: await benchElection(running, elections) }));
+  } finally {
+    for (const cluster of running.values()) signalAll(cluster, 'SIGCONT');
+    await Promise.all([...running].map(([{ name }, cluster]) => attempt(`${name}: stopping`, () => cluster.stop())));
+  }
+}
+
+await benchSideBySide();
+for (const system of options.big_keys > 0 ? systems.filter(hasMembers) : []) {
+  await part(`${system.name}: big`, async () => ({ big: [...results.big, await benchBig(system, options)] }));
+}
+for (const system of options.bulk_keys > 0 ? systems.filter(hasEtcdSemantics) : []) {
+  await part(`${system.name}: bulk`, async () => ({
+    bulk: [...results.bulk, await benchBulk(system, options.bulk_keys)],
+  }));
+}
+if (options.start_keys > 0)
+  await part('start', async () => ({ start: await benchStart(systems.filter(hasMembers), options) }));
+if (options.backup_keys.length > 0) await part('backup', async () => ({ backup: await benchBackup(systems, options) }));
+if (options.join_keys > 0) await part('join', async () => ({ join: await benchJoin(options) }));
+process.stdout.write(`${save()}\n${file}.json\n`);

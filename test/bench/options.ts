@@ -4,7 +4,10 @@ import { operations, watchingParts } from './cases.js';
 import type { Case, Plan, WatchingPart } from './cases.js';
 
 /** Beside the operations: the parts of a run that have their own kind of result. */
-const parts = [...watchingParts, 'election', 'big'] as const;
+const parts = [...watchingParts, 'delay', 'idle', 'election', 'bulk', 'big'] as const;
+
+const wholeRun = { seconds: '5', elections: '7', connections: undefined };
+const quickRun = { seconds: '2', elections: '5', connections: '1' };
 
 export interface BenchOptions {
   readonly plan: Plan;
@@ -13,9 +16,14 @@ export interface BenchOptions {
   readonly watching: readonly WatchingPart[];
   /** In place of as many as the table has; 0: not given. */
   readonly manyLeases: number;
+  readonly delay: boolean;
+  readonly idle: boolean;
   readonly elections: number;
   /** 0: not this part. */
   readonly big_keys: number;
+  readonly bulk_keys: number;
+  /** 0 unless `--only` names `start`. */
+  readonly start_keys: number;
   /** 0 unless `--only` names `join`. */
   readonly join_keys: number;
   /** One run for each; empty unless `--only` names `backup`. */
@@ -28,12 +36,12 @@ export interface BenchOptions {
 }
 
 export function readOptions(): BenchOptions {
-  const { values } = parseArgs({
+  const { values: given } = parseArgs({
     options: {
-      seconds: { type: 'string', default: '5' },
+      seconds: { type: 'string' },
       rounds: { type: 'string', default: '1' },
-      callers: { type: 'string', default: '1,100,1000' },
-      elections: { type: 'string', default: '7' },
+      callers: { type: 'string' },
+      elections: { type: 'string' },
       keys: { type: 'string', default: '1000000' },
       restarts: { type: 'string', default: '3' },
       connections: { type: 'string' },
@@ -41,26 +49,36 @@ export function readOptions(): BenchOptions {
       only: { type: 'string' },
       skip: { type: 'string' },
       systems: { type: 'string' },
+      quick: { type: 'boolean', default: false },
       write: { type: 'boolean', default: false },
     },
   });
+  const values = { ...(given.quick ? quickRun : wholeRun), ...given };
+  const seconds = whole('seconds', values.seconds);
   const names = [...operations, ...parts];
-  const only = listed('only', values.only, [...names, 'join', 'backup']);
+  const only = listed('only', values.only, [...names, 'start', 'join', 'backup']);
   const skip = listed('skip', values.skip, names);
   const chosen = names.filter((name) => (only === undefined || only.includes(name)) && !skip?.includes(name));
-  const callers = values.callers.split(',').map((text) => whole('callers', text));
-  const systems = values.systems ?? (values.only === 'backup' ? 'quorate,etcd' : undefined);
+  const callersOf = (operation: string): number[] => {
+    const preset = values.quick && operation !== 'put' && operation !== 'get' ? '100' : '1,10,100,1000';
+    return (values.callers ?? preset).split(',').map((text) => whole('callers', text));
+  };
+  const systems = values.systems ?? (values.only === 'backup' || values.only === 'start' ? 'quorate,etcd' : undefined);
   if (values.write && chosen.length < names.length) refuse('--write takes a whole run: leave out --only and --skip');
   return {
-    plan: { warm_seconds: 2, seconds: whole('seconds', values.seconds), keys: 10_000, value_bytes: 256 },
+    plan: { warm_seconds: Math.min(2, seconds / 2), seconds, keys: 10_000, value_bytes: 256 },
     cases: operations
       .filter((operation) => chosen.includes(operation))
-      .flatMap((operation) => callers.map((count) => ({ operation, callers: count }))),
+      .flatMap((operation) => callersOf(operation).map((count) => ({ operation, callers: count }))),
     rounds: whole('rounds', values.rounds),
     watching: watchingParts.filter((part) => chosen.includes(part)),
     manyLeases: values.leases === undefined ? 0 : whole('leases', values.leases),
+    delay: chosen.includes('delay'),
+    idle: chosen.includes('idle'),
     elections: chosen.includes('election') ? whole('elections', values.elections) : 0,
     big_keys: chosen.includes('big') ? whole('keys', values.keys) : 0,
+    bulk_keys: chosen.includes('bulk') ? Math.ceil(whole('keys', values.keys) / 4) : 0,
+    start_keys: only?.includes('start') ? whole('keys', values.keys) : 0,
     join_keys: only?.includes('join') ? whole('keys', values.keys) : 0,
     backup_keys: only?.includes('backup') ? values.keys.split(',').map((text) => whole('keys', text)) : [],
     restarts: whole('restarts', values.restarts),

@@ -18,7 +18,7 @@ export async function findQuorate(): Promise<System> {
     load: [process.execPath, join(import.meta.dirname, 'quorate-load', 'main.js')],
     // A process has one client: what its callers ask at one time travels together.
     connections: () => [1],
-    start: () => startQuorate({ clusterName: 'bench' }),
+    start: (nodes = 3) => startQuorate({ nodes, clusterName: 'bench' }),
   };
 }
 

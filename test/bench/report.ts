@@ -5,9 +5,9 @@ import type { Elections } from './election.js';
 import { goals } from './goals.js';
 import type { Goal } from './goals.js';
 import type { Machine } from './machine.js';
-import type { SystemName } from './system.js';
+import type { Figure, SystemName } from './system.js';
 import { watchingMeanings, type Watching } from './watching.js';
-import { median } from './throughput.js';
+import { median } from './measure.js';
 import type { Row } from './throughput.js';
 
 export interface Report {
@@ -19,6 +19,12 @@ export interface Report {
   readonly watching: readonly Watching[];
   readonly elections: readonly Elections[];
   readonly big: readonly Big[];
+  /** Of `big` and `start`. */
+  readonly keys: number;
+  readonly delay: readonly Figure[];
+  readonly idle: readonly Figure[];
+  readonly bulk: readonly Figure[];
+  readonly start: readonly Figure[];
 }
 
 export function asMarkdown(report: Report): string {
@@ -45,14 +51,30 @@ export function asMarkdown(report: Report): string {
 function goalTable(report: Report): string {
   const rows = goals.flatMap((goal) => {
     const [own, etcd] = [figureOf(goal, report, goal.system ?? 'Quorate'), besideOf(goal, report)];
-    if (own === undefined || etcd === undefined) return [];
-    const ratio = own / etcd;
-    const met = ratio >= (goal.least ?? 0) && ratio <= (goal.most ?? Infinity);
-    const bound = goal.least === undefined ? `≤ ${goal.most}` : `≥ ${goal.least}`;
-    return [[goal.work, inShort(own), inShort(etcd), ratio.toFixed(2), bound, met ? 'yes' : 'no']];
+    if (own === undefined) return [];
+    const ratio = etcd === undefined || etcd === 0 ? undefined : own / etcd;
+    const [bound = '', met = ''] = verdict(goal, own, ratio);
+    const figures = [inShort(own), etcd === undefined ? '' : inShort(etcd), ratio?.toFixed(2) ?? ''];
+    return [
+      [
+        goal.work.replace('KEYS', inShort(report.keys)),
+        ...figures,
+        bound,
+        report.keys < (goal.keys ?? 0) ? 'too few keys' : met,
+      ],
+    ];
   });
   if (rows.length === 0) return '';
   return table(['work', 'Quorate', 'etcd', 'ratio', 'goal', 'met'], 1, rows);
+}
+
+/** The cells "goal" and "met". */
+function verdict({ least, most, most_ms }: Goal, own: number, ratio: number | undefined): readonly string[] {
+  const met = (is: boolean): string => (is ? 'yes' : 'no');
+  if (most_ms !== undefined) return [`≤ ${most_ms} ms`, met(own <= most_ms)];
+  if (least !== undefined) return [`≥ ${least}`, ratio === undefined ? '' : met(ratio >= least)];
+  if (most !== undefined) return [`≤ ${most}`, ratio === undefined ? '' : met(ratio <= most)];
+  return ['', ''];
 }
 
 function besideOf(goal: Goal, report: Report): number | undefined {
@@ -60,7 +82,8 @@ function besideOf(goal: Goal, report: Report): number | undefined {
   return report.watching.find((each) => each.system === 'Quorate')?.stalled?.without;
 }
 
-function figureOf(goal: Goal, { rows, watching, elections, big }: Report, system: SystemName): number | undefined {
+function figureOf(goal: Goal, report: Report, system: SystemName): number | undefined {
+  const { rows, watching, elections, big } = report;
   const own = <T extends { readonly system: SystemName }>(all: readonly T[]) =>
     all.filter((each) => each.system === system);
   switch (goal.of) {
@@ -87,19 +110,23 @@ function figureOf(goal: Goal, { rows, watching, elections, big }: Report, system
       const [found] = own(elections);
       return found && median(found.took_ms);
     }
+    case 'delay':
+    case 'idle':
+    case 'bulk':
+    case 'start':
+      return own(report[goal.of])[0]?.value;
+    case 'page':
+      return own(big)[0]?.page_ms;
     case 'restart': {
-      const [found] = own(big).filter(isFull);
+      const [found] = own(big);
       return found && median(found.restart_ms);
     }
     case 'memory': {
-      const [found] = own(big).filter(isFull);
+      const [found] = own(big);
       return found && Math.max(...found.loaded_MiB);
     }
   }
 }
-
-/** The goals are about this many keys; a run with fewer says nothing of them. */
-const isFull = (each: Big): boolean => each.keys >= 1_000_000;
 
 /* ---- all figures ----------------------------------------------------------------------------------------------- */
 

@@ -34,7 +34,14 @@ export interface System {
   readonly load: readonly string[];
   /** How many connections the load of so many callers may take: the fastest is found out. */
   connections(callers: number): readonly number[];
-  start(): Promise<Cluster>;
+  /** Three nodes unless given; JetStream always has three. */
+  start(nodes?: number): Promise<Cluster>;
+}
+
+/** The result of a part that measures one number. */
+export interface Figure {
+  readonly system: SystemName;
+  readonly value: number;
 }
 
 const run = promisify(execFile);
@@ -45,8 +52,16 @@ export async function perform<T extends Task>(
   task: T,
 ): Promise<Results[T['mode']]> {
   const [program = '', ...args] = system.load;
-  const { stdout } = await run(program, [...args, JSON.stringify({ target: cluster.target, task })]);
+  const limits = { timeout: Math.ceil(secondsAllowed(task)) * 1_000, maxBuffer: Infinity };
+  const { stdout } = await run(program, [...args, JSON.stringify({ target: cluster.target, task })], limits);
   return JSON.parse(stdout) as Results[T['mode']];
+}
+
+/** A load program that hangs must not hold up the rest of the run. */
+function secondsAllowed(task: Task): number {
+  if (task.mode === 'fill') return 15 + task.keys / 2_000;
+  if (task.mode === 'leases') return 30 + task.ttl_seconds + task.seconds + task.leases / 500;
+  return 40 + ('seconds' in task ? task.seconds : 0) + ('warm_seconds' in task ? task.warm_seconds : 0);
 }
 
 /** Memory that a process has in use, pages of mapped files included. */

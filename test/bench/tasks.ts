@@ -19,6 +19,8 @@ export interface LoadTask extends Case, Plan {
 /** Puts all keys, many in a transaction. */
 export interface FillTask {
   readonly mode: 'fill';
+  /** In place of `FILL_CALLERS`. */
+  readonly callers?: number;
   readonly keys: number;
   readonly value_bytes: number;
 }
@@ -67,12 +69,31 @@ export interface LeasesTask {
   readonly pids: readonly number[];
 }
 
-export type Task = LoadTask | FillTask | ElectionTask | WatchTask | StalledTask | LeasesTask;
+/** The time from each put's answer to its event, or 0 if the event came first. Each round has a new watcher. */
+export interface DelayTask {
+  readonly mode: 'delay';
+  readonly rounds: number;
+  readonly puts: number;
+  readonly interval_ms: number;
+  readonly value_bytes: number;
+}
+
+/** One caller reads the first `RANGE_KEYS` of all keys with their count, for `seconds` and at least `rounds` times. */
+export interface PageTask {
+  readonly mode: 'page';
+  readonly keys: number;
+  readonly seconds: number;
+  readonly rounds: number;
+}
+
+export type Task = LoadTask | FillTask | ElectionTask | WatchTask | StalledTask | LeasesTask | DelayTask | PageTask;
 
 export interface Results {
   readonly load: Measured;
   readonly fill: { readonly seconds: number };
   readonly election: { readonly took_ms: number };
+  readonly delay: { readonly taken_ms: readonly number[] };
+  readonly page: { readonly taken_ms: readonly number[] };
   readonly watch: {
     readonly events: number;
     readonly seconds: number;
@@ -85,9 +106,10 @@ export interface Results {
 }
 
 export const WATCHED_KEY = 'watched';
+export const KEY_PREFIX = 'bench/';
 
 /** Keys in order of their numbers. */
-export const keyAt = (index: number): string => `bench/${String(index).padStart(8, '0')}`;
+export const keyAt = (index: number): string => `${KEY_PREFIX}${String(index).padStart(8, '0')}`;
 
 export const RANGE_KEYS = 100;
 /** As many as a transaction may hold by default, in round numbers. */

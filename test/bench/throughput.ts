@@ -1,60 +1,53 @@
-/** Operations at 1, 100 and 1,000 callers: the systems one after the other in each case, round after round. */
-import { pause } from '../../deploy/clock.js';
+/** Operations at each number of callers: the systems one after the other in each case, round after round. */
+import { log } from './attempts.js';
 import type { Case, Measured, Plan } from './cases.js';
+import { median } from './measure.js';
 import type { BenchOptions } from './options.js';
 import { perform } from './system.js';
 import type { Cluster, System, SystemName } from './system.js';
+import { inTurns, type Running } from './turns.js';
 
 export interface Row extends Case, Measured {
   readonly system: SystemName;
   readonly connections: number;
 }
 
-const AWAKE_MAX_MS = 60_000;
-const PROBE_KEYS = 10;
 const TRIAL = { warm_seconds: 1, seconds: 1 };
-/** Servers that run for months are not measured in their first seconds: each is asked so long first. */
-export const WARM_UP = { callers: 100, connections: 1, warm_seconds: 0, seconds: 20 } as const;
+/** Servers that run for months are not measured in their first seconds: each serves gets, then puts, so long first. */
+export const warmUp = ({ seconds }: Plan) => ({ callers: 100, connections: 1, warm_seconds: 0, seconds: 4 * seconds });
 
-/**
- * The medians of all rounds. The clusters stand beside one another and take turns, so that a noisy minute falls on all
- * of them; while one is asked, the processes of the others are paused: idle ones would cost it some of the processor.
- */
+/** The medians of all rounds. The clusters take turns in each case, so that a noisy minute falls on all of them. */
 export async function benchThroughput(
-  running: ReadonlyMap<System, Cluster>,
+  running: Running,
   { cases, plan, rounds, connections }: BenchOptions,
-  log: (text: string) => void,
 ): Promise<readonly Row[]> {
-  for (const [system, cluster] of running) {
-    await letRunOnly(system, running);
+  const fastest = new Map<string, number>();
+  const prepare = async (system: System, cluster: Cluster): Promise<System> => {
     await perform(system, cluster, { mode: 'fill', keys: plan.keys, value_bytes: plan.value_bytes });
     for (const operation of ['get', 'put'] as const) {
-      await perform(system, cluster, { mode: 'load', ...plan, ...WARM_UP, operation });
+      await perform(system, cluster, { mode: 'load', ...plan, ...warmUp(plan), operation });
     }
-  }
-  const fastest = new Map<string, number>();
-  for (const [system, cluster] of running) {
-    if (connections !== undefined) break;
-    await letRunOnly(system, running);
-    await findFastest(system, cluster, cases, plan, fastest);
-  }
+    if (connections === undefined) await findFastest(system, cluster, cases, plan, fastest);
+    return system;
+  };
+  const prepared = await inTurns('warm-up', running, () => true, prepare);
   const taken = new Map<string, Row[]>();
   for (let round = 0; round < rounds; round++) {
+    // The system that goes first in one round goes last in the next.
+    const order = round % 2 === 0 ? running : new Map([...running].reverse());
     for (const each of cases) {
-      // The system that goes first in one round goes last in the next.
-      const order = round % 2 === 0 ? [...running] : [...running].reverse();
-      for (const [system, cluster] of order) {
-        if (!system.operations.includes(each.operation)) continue;
-        await letRunOnly(system, running);
+      const takesPart = (system: System): boolean =>
+        prepared.includes(system) && system.operations.includes(each.operation);
+      await inTurns(`${each.operation} by ${each.callers}`, order, takesPart, async (system, cluster) => {
         const used = connections ?? fastest.get(trialName(system, each)) ?? 1;
         const measured = await perform(system, cluster, { mode: 'load', ...each, ...plan, connections: used });
+        if (measured.count === 0) throw new Error(`no call was answered in time, and ${measured.errors} failed`);
         const name = `${system.name} ${each.operation} ${each.callers}`;
         taken.set(name, [...(taken.get(name) ?? []), { system: system.name, connections: used, ...each, ...measured }]);
         log(`${name} callers: ${Math.round(measured.count / measured.seconds)}/s, p50 ${measured.p50_us / 1_000} ms`);
-      }
+      });
     }
   }
-  for (const cluster of running.values()) signalAll(cluster, 'SIGCONT');
   return [...taken.values()].map(medianRow);
 }
 
@@ -91,26 +84,6 @@ async function findFastest(
   }
 }
 
-/** Resolves when the chosen one answers: a pause may have cost it its leader. */
-export async function letRunOnly(chosen: System, running: ReadonlyMap<System, Cluster>): Promise<void> {
-  for (const [system, cluster] of running) signalAll(cluster, system === chosen ? 'SIGCONT' : 'SIGSTOP');
-  const cluster = running.get(chosen) as Cluster;
-  const deadline_ms = performance.now() + AWAKE_MAX_MS;
-  for (;;) {
-    try {
-      await perform(chosen, cluster, { mode: 'fill', keys: PROBE_KEYS, value_bytes: 1 });
-      return;
-    } catch (error) {
-      if (performance.now() > deadline_ms) throw error;
-      await pause(200);
-    }
-  }
-}
-
-export function signalAll(cluster: Cluster, signal: 'SIGSTOP' | 'SIGCONT'): void {
-  for (const pid of cluster.pids) process.kill(pid, signal);
-}
-
 function medianRow(rows: readonly Row[]): Row {
   const [first] = rows as readonly [Row];
   const of = (figure: (row: Row) => number) => median(rows.map(figure));
@@ -124,11 +97,4 @@ function medianRow(rows: readonly Row[]): Row {
     max_us: of((row) => row.max_us),
     load_cores: of((row) => row.load_cores),
   };
-}
-
-/** Of an even number of figures, the mean of the two in the middle. */
-export function median(figures: readonly number[]): number {
-  const sorted = [...figures].sort((a, b) => a - b);
-  const [low, high] = [sorted[Math.floor((sorted.length - 1) / 2)], sorted[Math.ceil((sorted.length - 1) / 2)]];
-  return ((low ?? 0) + (high ?? 0)) / 2;
 }

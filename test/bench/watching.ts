@@ -1,8 +1,11 @@
 /** Watches and leases: many watchers of one key, one that never reads, and what keeping leases alive costs a node. */
-import type { WatchingPart } from './cases.js';
+import { log } from './attempts.js';
+import type { Plan } from './cases.js';
+import { median } from './measure.js';
+import type { BenchOptions } from './options.js';
 import { perform, type Cluster, type System, type SystemName } from './system.js';
 import type { LeasesTask, Results } from './tasks.js';
-import { letRunOnly, median, WARM_UP } from './throughput.js';
+import { hasMembers, inTurns, type Running } from './turns.js';
 
 export interface Watching {
   readonly system: SystemName;
@@ -21,13 +24,12 @@ const WATCH = {
   puts: 300,
   writers: 10,
   value_bytes: 256,
-  warm_seconds: WARM_UP.seconds / 2,
   rounds: 10,
 } as const;
 /** The systems take turns, so that a noisy minute falls on all of them. */
 const WATCH_TURNS = 3;
-const STALLED = { mode: 'stalled', seconds: 4, callers: 100, value_bytes: 256 } as const;
-const LEASES = { mode: 'leases', leases: 10_000, ttl_seconds: 15, seconds: 15 } as const;
+const STALLED = { mode: 'stalled', callers: 100, value_bytes: 256 } as const;
+const LEASES = { mode: 'leases', leases: 10_000, ttl_seconds: 15 } as const;
 /** Puts beside more leases than a table is made of, which take their time to be granted: each lives for a minute. */
 const BESIDE = { callers: 100, connections: 1, keys: 10_000, value_bytes: 256, warm_seconds: 1, seconds: 10 } as const;
 const MANY_TTL_SECONDS = 60;
@@ -37,47 +39,43 @@ const STALLED_ROUNDS = 4;
 export const watchingMeanings =
   `watch: ${WATCH.puts} puts of ${WATCH.value_bytes} B to one key, ${WATCH.writers} at a time, ` +
   `to ${WATCH.watchers} watchers on ${WATCH.connections} connections, ${WATCH.rounds} rounds after ` +
-  `${WATCH.warm_seconds} s of them that are not counted, the medians of ${WATCH_TURNS} turns; ` +
+  `a warm-up, the medians of ${WATCH_TURNS} turns; ` +
   `stalled: ${STALLED.callers} callers put one key that one watcher watches and never reads; ` +
   `leases: ${LEASES.leases} leases of ${LEASES.ttl_seconds} s kept alive by one client, the nodes' processor time`;
 
-export async function benchWatching(
-  running: ReadonlyMap<System, Cluster>,
-  parts: readonly WatchingPart[],
-  manyLeases: number,
-  log: (text: string) => void,
-): Promise<readonly Watching[]> {
-  const taken: Watching[] = [];
-  const watched = parts.includes('watch') ? await benchWatchers(running) : undefined;
-  for (const [system, cluster] of running) {
-    if (!system.hasMembers || parts.length === 0) continue;
-    await letRunOnly(system, running);
-    const watch = watched?.get(system);
-    const row = {
-      system: system.name,
-      ...(watch ? { watch } : {}),
-      ...(parts.includes('stalled') ? { stalled: await benchStalled(system, cluster) } : {}),
-      ...(parts.includes('leases') ? await benchLeases(system, cluster, manyLeases) : {}),
-    };
-    log(JSON.stringify(row));
-    taken.push(row);
+export async function benchWatching(running: Running, options: BenchOptions): Promise<readonly Watching[]> {
+  const { watching: parts, plan } = options;
+  const rows = new Map<System, Watching>();
+  const record = (system: System, figures: Omit<Watching, 'system'>): void => {
+    rows.set(system, { system: system.name, ...rows.get(system), ...figures });
+    log(`${system.name} ${JSON.stringify(figures)}`);
+  };
+  const turns = new Map<System, Results['watch'][]>();
+  for (let turn = 0; parts.includes('watch') && turn < WATCH_TURNS; turn++) {
+    await inTurns('watch', running, hasMembers, async (system, cluster) => {
+      const result = await perform(system, cluster, { ...WATCH, warm_seconds: 2 * plan.seconds });
+      turns.set(system, [...(turns.get(system) ?? []), result]);
+    });
   }
-  return taken;
+  for (const [system, results] of turns) record(system, { watch: middle(results) });
+  if (parts.includes('stalled')) {
+    await inTurns('stalled', running, hasMembers, async (system, cluster) =>
+      record(system, { stalled: await benchStalled(system, cluster, plan) }),
+    );
+  }
+  if (parts.includes('leases')) {
+    await inTurns('leases', running, hasMembers, async (system, cluster) =>
+      record(system, await benchLeases(system, cluster, options)),
+    );
+  }
+  return [...rows.values()];
 }
 
-async function benchWatchers(
-  running: ReadonlyMap<System, Cluster>,
-): Promise<ReadonlyMap<System, NonNullable<Watching['watch']>>> {
-  const turns = new Map<System, Results['watch'][]>();
-  for (let turn = 0; turn < WATCH_TURNS; turn++) {
-    for (const [system, cluster] of running) {
-      if (!system.hasMembers) continue;
-      await letRunOnly(system, running);
-      turns.set(system, [...(turns.get(system) ?? []), await perform(system, cluster, WATCH)]);
-    }
-  }
-  return new Map([...turns].map(([system, results]) => [system, middle(results)]));
-}
+const DELAY = { mode: 'delay', rounds: 12, puts: 15, interval_ms: 10, value_bytes: 256 } as const;
+
+/** Median milliseconds from a put's answer to its event. */
+export const measureDelay = async (system: System, cluster: Cluster): Promise<number> =>
+  median((await perform(system, cluster, DELAY)).taken_ms);
 
 /** Each figure's median: the turn that was fast in one need not be so in the other. */
 const middle = (turns: readonly Results['watch'][]): Results['watch'] => ({
@@ -90,14 +88,17 @@ const middle = (turns: readonly Results['watch'][]): Results['watch'] => ({
 async function benchLeases(
   system: System,
   cluster: Cluster,
-  many: number,
+  { manyLeases: many, plan }: BenchOptions,
 ): Promise<Pick<Watching, 'leases' | 'besideLeases'>> {
-  if (many === 0) return { leases: await keepAlive(system, cluster, LEASES) };
+  // Whole rounds of renewals, which come at every third of the TTL.
+  const round_seconds = LEASES.ttl_seconds / 3;
+  const task = { ...LEASES, seconds: Math.ceil(plan.seconds / 2) * round_seconds };
+  if (many === 0) return { leases: await keepAlive(system, cluster, task) };
   const puts = () => perform(system, cluster, { mode: 'load', operation: 'put', ...BESIDE });
   await puts();
   const without = await puts();
   let over = false;
-  const keeping = keepAlive(system, cluster, { ...LEASES, leases: many, ttl_seconds: MANY_TTL_SECONDS });
+  const keeping = keepAlive(system, cluster, { ...task, leases: many, ttl_seconds: MANY_TTL_SECONDS });
   void keeping.then(
     () => (over = true),
     () => (over = true),
@@ -115,13 +116,17 @@ async function keepAlive(system: System, cluster: Cluster, task: Omit<LeasesTask
   throw new Error(`${system.name}: of ${task.leases} leases that were kept alive ${found.alive} are left`);
 }
 
-async function benchStalled(system: System, cluster: Cluster): Promise<NonNullable<Watching['stalled']>> {
+async function benchStalled(
+  system: System,
+  cluster: Cluster,
+  { seconds }: Plan,
+): Promise<NonNullable<Watching['stalled']>> {
   const rates = { without: [] as number[], with: [] as number[] };
-  await perform(system, cluster, { ...STALLED, watched: false });
+  await perform(system, cluster, { ...STALLED, seconds, watched: false });
   for (let round = 0; round < STALLED_ROUNDS; round++) {
     for (const how of ['without', 'with'] as const) {
-      const { count } = await perform(system, cluster, { ...STALLED, watched: how === 'with' });
-      rates[how].push(count / STALLED.seconds);
+      const { count } = await perform(system, cluster, { ...STALLED, seconds, watched: how === 'with' });
+      rates[how].push(count / seconds);
     }
   }
   return { without: median(rates.without), with: median(rates.with) };

@@ -7,6 +7,7 @@ import { pause } from '../../../deploy/clock.js';
 import { endChild, hasEnded } from '../../../deploy/process-control.js';
 import { missingTools } from '../../interop/backup/tools.js';
 import { makeRealDirectory } from '../../process/support/real-directory.js';
+import { attempt, log } from '../attempts.js';
 import type { Plan } from '../cases.js';
 import type { BenchOptions } from '../options.js';
 import { resident_MiB, type System, type SystemName } from '../system.js';
@@ -41,7 +42,6 @@ export interface Backup {
 export async function benchBackup(
   systems: readonly System[],
   { backup_keys, plan }: BenchOptions,
-  log: (text: string) => void,
 ): Promise<readonly Backup[]> {
   if (backup_keys.length === 0) return [];
   const missing = missingTools();
@@ -56,13 +56,10 @@ export async function benchBackup(
     await writeSeedFile(seed, keys, plan.value_bytes);
     log(`backup: a file of ${keys} keys in ${secondsSince(began_ms).toFixed(1)} s`);
     for (const system of measured) {
-      // A large run takes minutes: one failure must not cost the other results.
-      try {
-        results.push(await measure(system, seed, keys, plan, (text) => log(`backup: ${system.name} ${text}`)));
-      } catch (error) {
-        log(`backup: ${system.name} failed with ${keys} keys: ${String(error)}`);
-        process.exitCode = 1;
-      }
+      const logOwn = (text: string): void => log(`backup: ${system.name} ${text}`);
+      await attempt(`${system.name}: backup of ${keys} keys`, async () =>
+        results.push(await measure(system, seed, keys, plan, logOwn)),
+      );
     }
   }
   return results;

@@ -11,7 +11,7 @@ import { keyAt } from '../tasks.js';
 const KEYS_PER_STEP = 4_096;
 const OVERHEAD_BYTES_MAX = 80;
 
-export async function writeSeedFile(path: string, keys: number, value_bytes: number): Promise<void> {
+export async function writeSeedFile(path: string, keys: number, value_bytes: number, keyOf = keyAt): Promise<void> {
   const handle = await open(path, 'w+');
   try {
     const target: ExportTarget = {
@@ -25,7 +25,7 @@ export async function writeSeedFile(path: string, keys: number, value_bytes: num
     for (let index = 0; index < keys; await file.step('writing')) {
       randomFillSync(values);
       for (let at = 0; at < values.length && index < keys; at += value_bytes, index++) {
-        putKey(tree, index + 2, keyAt(index), values.subarray(at, at + value_bytes));
+        putKey(tree, index + 2, keyOf(index), values.subarray(at, at + value_bytes));
       }
     }
     await file.finish();

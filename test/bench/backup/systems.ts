@@ -1,4 +1,4 @@
-/** How three members of each system are restored and saved: with that system's own command-line programs. */
+/** How the members of each system are restored and saved: with that system's own command-line programs. */
 import { connect } from '../../../client/index.js';
 import { base64, call } from '../../interop/backup/json-api.js';
 import { etcdctl, etcdutl, quorate, quoratectl } from '../../interop/backup/tools.js';
@@ -16,6 +16,9 @@ export interface Restored {
   read(key: string): Promise<{ readonly found: boolean; readonly revision: number; readonly term: number }>;
   /** From a follower. */
   save(file: string): Promise<unknown>;
+  stopMember(name: string): Promise<void>;
+  /** Resolves when it serves. */
+  startMember(name: string): Promise<void>;
   stop(): Promise<void>;
 }
 
@@ -23,14 +26,16 @@ export interface Restored {
 const QUOTA_BYTES = 16 * 1024 ** 3;
 const START_MAX_MS = 20 * 60_000;
 
-export async function restoreQuorate(file: string): Promise<Restored> {
-  const [names, clusterName] = [['n1', 'n2', 'n3'], 'bench'];
+export async function restoreQuorate(file: string, nodes = 3): Promise<Restored> {
+  const [names, clusterName] = [Array.from({ length: nodes }, (_, index) => `n${index + 1}`), 'bench'];
   const flags = { 'initial-members': names.join(','), 'quota-backend-bytes': String(QUOTA_BYTES) };
   const cluster = await startTestCluster({ nodes: 0, clusterName, flags });
   const shared = [file, `--initial-members=${names.join(',')}`, `--cluster-name=${clusterName}`, '--bump-revision=0'];
   const start = async (name: string): Promise<void> => {
+    const earlier = cluster.output(name).length;
     cluster.launch(name);
-    const ending = await Promise.race([cluster.logged(name, /^ready: /m), cluster.ended(name)]);
+    const ready = cluster.untilOutput(() => /^ready: /m.test(cluster.output(name).slice(earlier)));
+    const ending = await Promise.race([ready, cluster.ended(name)]);
     if (ending !== undefined) throw new Error(`${name} ended:\n${cluster.output(name).slice(-4_000)}`);
   };
   try {
@@ -49,6 +54,8 @@ export async function restoreQuorate(file: string): Promise<Restored> {
         return { found: count > 0, revision: header.revision, term: header.raftTerm };
       },
       save: (path) => quoratectl(cluster, 'snapshot', 'save', path),
+      stopMember: (name) => cluster.kill(name, 'SIGTERM'),
+      startMember: start,
       stop: () => client.close().finally(() => cluster.stop()),
     };
   } catch (error) {
@@ -57,9 +64,10 @@ export async function restoreQuorate(file: string): Promise<Restored> {
   }
 }
 
-export async function restoreEtcd(file: string): Promise<Restored> {
+export async function restoreEtcd(file: string, nodes = 3): Promise<Restored> {
   let restored_ms = 0;
   const cluster = await startEtcd({
+    nodes,
     flags: [`--quota-backend-bytes=${QUOTA_BYTES}`],
     start_max_ms: START_MAX_MS,
     prepare: async (memberFlags) => {
@@ -80,6 +88,8 @@ export async function restoreEtcd(file: string): Promise<Restored> {
       return { found: count === '1', revision: Number(header.revision), term: Number(header.raft_term) };
     },
     save: (path) => etcdctl(urlAt(leader + 1), 'snapshot', 'save', path),
+    stopMember: (name) => cluster.kill(name, 'SIGTERM'),
+    startMember: (name) => cluster.start(name),
     stop: () => cluster.stop(),
   };
 }

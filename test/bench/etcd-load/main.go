@@ -65,6 +65,10 @@ func main() {
 		result = fill(spec.Target.Servers, spec.Task)
 	case "election":
 		result = election(spec.Target.Servers, spec.Task)
+	case "delay":
+		result = delay(spec.Target.Servers, spec.Task)
+	case "page":
+		result = page(spec.Target.Servers, spec.Task)
 	case "watch":
 		result = watch(spec.Target.Servers, spec.Task)
 	case "stalled":
@@ -133,7 +137,10 @@ func fill(servers []string, spec task) any {
 	began := time.Now()
 	var next int64
 	var all sync.WaitGroup
-	for caller := 0; caller < fillCallers; caller++ {
+	if spec.Callers == 0 {
+		spec.Callers = fillCallers
+	}
+	for caller := 0; caller < spec.Callers; caller++ {
 		all.Add(1)
 		go func() {
 			defer all.Done()

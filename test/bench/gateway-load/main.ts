@@ -53,7 +53,7 @@ function callOf(operation: Operation, keys: number, value: string): () => Promis
 const load = (wanted: LoadTask): Promise<Results['load']> =>
   measure(wanted, wanted.callers, callOf(wanted.operation, wanted.keys, base64('v'.repeat(wanted.value_bytes))));
 
-async function fill({ keys, value_bytes }: FillTask): Promise<Results['fill']> {
+async function fill({ keys, value_bytes, callers = FILL_CALLERS }: FillTask): Promise<Results['fill']> {
   const value = base64('v'.repeat(value_bytes));
   const began_ms = performance.now();
   let next = 0;
@@ -64,7 +64,7 @@ async function fill({ keys, value_bytes }: FillTask): Promise<Results['fill']> {
       await post('txn', { success: indexes.map((index) => ({ requestPut: { key: base64(keyAt(index)), value } })) });
     }
   };
-  await Promise.all(Array.from({ length: FILL_CALLERS }, put));
+  await Promise.all(Array.from({ length: callers }, put));
   return { seconds: (performance.now() - began_ms) / 1_000 };
 }
 

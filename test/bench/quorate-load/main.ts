@@ -5,6 +5,7 @@ import type { Operation } from '../cases.js';
 import { measure, timeToFirstAnswer } from '../measure.js';
 import { ELECTION_PUT_MAX_MS, FILL_CALLERS, FILL_KEYS_PER_TXN, keyAt, RANGE_KEYS } from '../tasks.js';
 import type { FillTask, LoadTask, Results, Task, Target } from '../tasks.js';
+import { delay, page } from './latency.js';
 import { leases, stalled, watch } from './watching.js';
 
 const { target, task } = JSON.parse(process.argv[2] ?? '{}') as { readonly target: Target; readonly task: Task };
@@ -45,7 +46,7 @@ function callOf(operation: Operation, keys: number, value: string): (client: Cli
   }
 }
 
-async function fill({ keys, value_bytes }: FillTask): Promise<Results['fill']> {
+async function fill({ keys, value_bytes, callers = FILL_CALLERS }: FillTask): Promise<Results['fill']> {
   const client = await open();
   const value = 'v'.repeat(value_bytes);
   const began_ms = performance.now();
@@ -60,7 +61,7 @@ async function fill({ keys, value_bytes }: FillTask): Promise<Results['fill']> {
         .commit();
     }
   };
-  await Promise.all(Array.from({ length: FILL_CALLERS }, put));
+  await Promise.all(Array.from({ length: callers }, put));
   const seconds = (performance.now() - began_ms) / 1_000;
   await client.close();
   return { seconds };
@@ -72,6 +73,10 @@ async function perform(): Promise<Results[Task['mode']]> {
       return load(task);
     case 'fill':
       return fill(task);
+    case 'delay':
+      return delay(open, task);
+    case 'page':
+      return page(await open(), task);
     case 'watch':
       return watch(open, task);
     case 'stalled':
