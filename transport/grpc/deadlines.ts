@@ -1,5 +1,6 @@
 /** The deadlines of all calls, in a binary heap with one timer: most calls have one, and few reach it. */
 import type { Clock } from '../../machines/common/clock.js';
+import { http2Limits } from '../http2/limits.js';
 
 export interface Expiring {
   readonly deadline_ms: number;
@@ -41,8 +42,9 @@ export class Deadlines {
   private expireDue(): void {
     this.timerDue_ms = Infinity;
     const now_ms = this.clock.now_ms();
+    let count = 0;
     for (let first = this.heap[0]; first !== undefined; first = this.heap[0]) {
-      if (first.deadline_ms > now_ms) return this.arm(first.deadline_ms);
+      if (first.deadline_ms > now_ms || count++ === http2Limits.aborts_per_turn) return this.arm(first.deadline_ms);
       this.remove(first);
       first.expire();
     }

@@ -41,6 +41,7 @@ class Server implements Http2Server, ServerContext {
   readonly unsent: Budget;
   swept_ms = 0;
   private readonly connections = new Set<Connection>();
+  private readonly aborts = new Set<() => void>();
   private isClosing = false;
   private isShedding = false;
   private sweepTimer: unknown;
@@ -87,6 +88,20 @@ class Server implements Http2Server, ServerContext {
 
   report(error: unknown): void {
     this.options.onError?.(error);
+  }
+
+  abortLater(abort: () => void): void {
+    if (this.aborts.size === 0) this.clock.soon(() => this.abortSome());
+    this.aborts.add(abort);
+  }
+
+  private abortSome(): void {
+    let count = 0;
+    for (const abort of this.aborts) {
+      if (count++ === this.limits.aborts_per_turn) return this.clock.soon(() => this.abortSome());
+      abort();
+      this.aborts.delete(abort);
+    }
   }
 
   shed(): void {

@@ -23,6 +23,8 @@ export class Stream implements Http2Stream, SendingStream {
   readonly response: PendingResponse;
   private readonly body: RequestBody;
   private isClosed = false;
+  /** It is closed, and its handler does not know yet. */
+  private isAbortDue = false;
   private isRetained = false;
   private received_ms = 0;
 
@@ -31,7 +33,7 @@ export class Stream implements Http2Stream, SendingStream {
     private readonly host: StreamHost,
     readonly id: number,
     readonly head: CheckedHead,
-    private readonly head_bytes: number,
+    private head_bytes: number,
   ) {
     this.response = new PendingResponse(host.unsent);
     this.body = new RequestBody(host, this, head.contentLength);
@@ -46,7 +48,7 @@ export class Stream implements Http2Stream, SendingStream {
   }
 
   write(bytes: Uint8Array): boolean {
-    if (this.isOver) return true;
+    if (this.isOver) return !this.isAbortDue;
     const { response } = this;
     const { context, unsent } = this.host;
     if (response.body_bytes === 0) this.beginSending();
@@ -103,7 +105,7 @@ export class Stream implements Http2Stream, SendingStream {
     if (!this.isRetained) return;
     this.isRetained = false;
     this.host.calls.add(-1);
-    if (this.isClosed) this.host.heads.add(-this.head_bytes);
+    this.freeHead();
   }
 
   /* ---- for the connection -------------------------------------------------------------------------------------- */
@@ -153,15 +155,28 @@ export class Stream implements Http2Stream, SendingStream {
     this.handler = null;
     this.body.discard();
     this.response.discard();
-    if (!this.isRetained) host.heads.add(-this.head_bytes);
     host.sender.forget(this);
     host.remove(this, byClient);
+    // A client's reset is handled within its connection's time slice.
+    if (handler === null || byClient) return this.finishClosing(handler);
+    this.isAbortDue = true;
+    host.context.abortLater(() => this.finishClosing(handler));
+  }
+
+  private finishClosing(handler: StreamHandler | null): void {
+    this.isAbortDue = false;
+    this.freeHead();
     try {
       handler?.aborted();
     } catch (error) {
-      // The other streams of a closing connection must still be closed.
-      host.context.report(error);
+      this.host.context.report(error);
     }
+  }
+
+  private freeHead(): void {
+    if (!this.isClosed || this.isRetained || this.isAbortDue) return;
+    this.host.heads.add(-this.head_bytes);
+    this.head_bytes = 0;
   }
 
   private get isOver(): boolean {

@@ -50,7 +50,7 @@ export interface StreamHandler {
   finished(): void;
   /** The client takes bytes again. */
   drained(): void;
-  /** The stream is gone before the handler ended it: by a reset, a limit, or with its connection. Called last. */
+  /** The stream went before the handler ended it, maybe some turns ago: by a reset, a limit or its connection. */
   aborted(): void;
 }
 

@@ -1,6 +1,7 @@
 /** Each bound of an HTTP/2 connection. The large ones are lowered, so that reaching them is cheap. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 import { http2Limits } from '../../../transport/http2/limits.js';
@@ -70,6 +71,29 @@ for (const [kind, frames] of Object.entries(floods)) {
     assert.equal(served(), 40);
   });
 }
+
+test('the calls of a lost connection end 64 in a turn, and count until then', async () => {
+  const { connect, begun, server } = fixture();
+  const client = connect();
+  await client.send(times(150, (at) => open(2 * at + 1, 'Chat')));
+  await once(client.socket.destroy(), 'close');
+  for (const expected of [64, 128, 150]) {
+    assert.ok(server.usage().head_bytes > 0);
+    assert.equal(begun.at(-1)?.call.send(PING), false);
+    await new Promise(setImmediate);
+    assert.equal(begun.filter(({ events }) => events.includes('closed')).length, expected);
+  }
+  assert.deepEqual(server.usage(), NOTHING_HELD);
+});
+
+test('calls with the same deadline end 64 in a turn', async () => {
+  const { connect, begun, clock } = fixture();
+  await connect().send(times(150, (at) => open(2 * at + 1, 'Chat', { 'grpc-timeout': '1m' })));
+  for (const expected of [64, 128, 150]) {
+    await clock.pass(1);
+    assert.equal(begun.filter(({ events }) => events.includes('closed')).length, expected);
+  }
+});
 
 test('resets and PINGs are not counted', async () => {
   const client = fixture().connect();
