@@ -1,4 +1,4 @@
-/** A cluster with many keys: the memory of its nodes, a first page of the keys, and how long a node takes to restart. */
+/** A cluster with many keys: its memory, a first page of the keys, and how long a node takes to restart. */
 import { pause } from '../../deploy/clock.js';
 import { attempt, log } from './attempts.js';
 import { median } from './measure.js';
