@@ -22,8 +22,6 @@ const RECORDS_PER_FETCH = 1_000;
 const BYTES_PER_FETCH = 2 * 1024 * 1024;
 /** Rows looked at, sorted or filtered before the event loop gets its turn. */
 const ROWS_PER_TURN = 2_000;
-/** Only reads of up to this many rows fill the cache; a large scan would just evict other rows. */
-const ROWS_CACHED_MAX = 256;
 /** Reads of up to this many rows are not counted against the budget. */
 const ROWS_UNCOUNTED_MAX = 16;
 
@@ -103,6 +101,7 @@ async function fetchSome(
   const rows = withValues ? wanted.map(({ key, location }) => state.cache.get(key, location)) : rowsOfMetadata(wanted);
   if (!rows.includes(undefined)) return rows as readonly KeyValue[];
   const absent = [...rows.keys()].filter((i) => rows[i] === undefined);
+  const fillsCache = state.cache.admits(fetching.count);
   let complete = true;
   await fetchInPages(
     state,
@@ -113,7 +112,7 @@ async function fetchSome(
       const i = absent[n] as number;
       // A key is a view of its record, which would be kept with it.
       rows[i] = withValues ? kv : { ...kv, key: kv.key.slice(), value: EMPTY };
-      if (fetching.fillsCache) state.cache.set((wanted[i] as Located).key, kv);
+      if (fillsCache) state.cache.set((wanted[i] as Located).key, kv);
       return true;
     },
     withValues,
@@ -125,14 +124,15 @@ async function fetchSome(
 interface Fetching {
   /** Null for small reads, the common case, which are not counted against the budget. */
   readonly share: Share | null;
-  readonly fillsCache: boolean;
+  /** Rows of the whole read. */
+  readonly count: number;
   /** Records that the next call fetches. */
   page: number;
 }
 
 const beginFetching = (state: StoreState, count: number): Fetching => ({
   share: count > ROWS_UNCOUNTED_MAX ? state.budget.enter() : null,
-  fillsCache: count <= ROWS_CACHED_MAX,
+  count,
   page: RECORDS_AT_FIRST,
 });
 

@@ -6,9 +6,16 @@ import type { RevisionLocation } from './key-history.js';
 /** A record larger than this share of the bound is not kept. */
 const SHARE_MAX = 64;
 const OVERHEAD = 128;
+/** Reads of up to this many rows always fill the cache. */
+const FEW_ROWS = 16;
+/** Of reads up to this size, one in `ADMITTED_EVERY` does: a repeated range soon gets in, and a scan evicts little. */
+const ROWS_MAX = 256;
+const ADMITTED_EVERY = 7;
 
 export interface ValueCache {
   get(key: string, location: RevisionLocation): KeyValue | undefined;
+  /** Whether a read of so many rows should keep those that it missed. */
+  admits(rows: number): boolean;
   /** Keeps a record that was read, unless a newer one is kept. */
   set(key: string, kv: KeyValue): void;
   /** Keeps a record that was just written. */
@@ -23,6 +30,7 @@ export function makeValueCache(bytes_max: number): ValueCache {
   let young = new Map<string, KeyValue>();
   let old = new Map<string, KeyValue>();
   let bytes = 0;
+  let missed_ranges = 0;
 
   const keep = (key: string, kv: KeyValue): void => {
     const size = pairBytes(kv) + OVERHEAD;
@@ -49,6 +57,7 @@ export function makeValueCache(bytes_max: number): ValueCache {
       // A key has one record a revision; one of another revision is of no use here.
       return kv?.mod_revision === location.main ? kv : undefined;
     },
+    admits: (rows) => rows <= FEW_ROWS || (rows <= ROWS_MAX && ++missed_ranges % ADMITTED_EVERY === 0),
     setNewest: keep,
     set(key, kv) {
       const known = young.get(key) ?? old.get(key);
