@@ -19,7 +19,7 @@ export const restoreOptions = {
   },
   'mark-compacted': { help: "etcdutl's flag; implied unless --bump-revision is 0", kind: yesOrNo },
   'skip-hash-check': {
-    help: 'do not check the SHA-256; needed for the member/snap/db of a stopped etcd',
+    help: 'accept a wrong or missing SHA-256; needed for the member/snap/db of a stopped etcd',
     kind: yesOrNo,
     preset: false,
   },

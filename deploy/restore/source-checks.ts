@@ -9,6 +9,7 @@ import type { RestoreValues } from './options.js';
 /** Half of the exact integers stay free for the new cluster's writes. */
 const REVISION_MAX = 2 ** 52;
 const USERS_SHOWN = 10;
+const CORRUPT = 'etcd had raised the alarm CORRUPT: its members differed, and this file may hold the wrong state';
 
 /** Throws a ConfigError, or returns warnings. */
 export async function checkSource(path: string, file: EtcdFile, values: RestoreValues): Promise<string[]> {
@@ -19,8 +20,14 @@ export async function checkSource(path: string, file: EtcdFile, values: RestoreV
   return [
     ...checkAuth(path, file, values['discard-auth']),
     ...(file.kind === 'database' ? await checkLog(path, file, values['wal-dir']) : []),
-    ...(values['skip-hash-check'] ? ['no SHA-256 was checked: a damaged value would go unnoticed'] : []),
+    ...checkHash(path, file),
+    ...(file.hasCorruptAlarm() ? [CORRUPT] : []),
   ];
+}
+
+function checkHash(path: string, { kind, hash_matches }: EtcdFile): string[] {
+  if (kind === 'database') return ['no SHA-256 was checked: a damaged value would go unnoticed'];
+  return hash_matches ? [] : [`${path} does not match its SHA-256: it is damaged, and keys or values may be wrong`];
 }
 
 /** [safety] Data that was behind passwords is opened to all clients only on request. */

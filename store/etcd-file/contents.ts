@@ -4,7 +4,7 @@ import { limits } from '../../machines/common/limits.js';
 import type { Refuse } from '../bolt/format.js';
 import type { BoltReader } from '../bolt/reader.js';
 import { HistoryCursor } from './history-cursor.js';
-import { compactionMarks, isRevisionKey, leaseTags, readNumber } from './layout.js';
+import { ALARM_CORRUPT, alarmTags, compactionMarks, isRevisionKey, leaseTags, readNumber } from './layout.js';
 import { FieldReader } from './protobuf.js';
 
 /** The methods read the file, and throw BadFileError where it is damaged. */
@@ -19,6 +19,8 @@ export interface EtcdContents {
   /** Empty before etcd 3.6, and in Quorate's files. */
   readonly storage_version: string;
   readonly auth_enabled: boolean;
+  /** Whether etcd had found that its members' states differ. */
+  hasCorruptAlarm(): boolean;
   users(): string[];
   leases(): Iterable<Lease>;
   history(): HistoryCursor;
@@ -46,12 +48,20 @@ export function contentsOf(database: BoltReader, refuse: Refuse): EtcdContents {
     term: counter('term'),
     storage_version: database.get('meta', 'storageVersion')?.toString() ?? '',
     auth_enabled: database.get('auth', 'authEnabled')?.[0] === 1,
+    hasCorruptAlarm: () => [...database.entries('alarm')].some(([alarm]) => kindOfAlarm(alarm) === ALARM_CORRUPT),
     users: () => Array.from(database.entries('authUsers'), ([name]) => name.toString()),
     leases: () => leasesOf(database, refuse),
     history: () => new HistoryCursor(database.bucket('key')?.leaves ?? [], refuse),
     database,
     refuse,
   };
+}
+
+function kindOfAlarm(alarm: Buffer): number {
+  const fields = new FieldReader();
+  fields.begin(alarm, 0, alarm.length);
+  fields.int64(alarmTags.member);
+  return fields.number(alarmTags.kind);
 }
 
 function* leasesOf(database: BoltReader, refuse: Refuse): Generator<Lease, void> {

@@ -20,6 +20,8 @@ export interface EtcdFile extends EtcdContents {
   readonly size_bytes: number;
   /** In hex. Computed over all bytes before the hash, also where the file has none. */
   readonly sha256: string;
+  /** Whether the file ends with that hash. */
+  readonly hash_matches: boolean;
   close(): Promise<void>;
 }
 
@@ -67,13 +69,14 @@ async function verify(handle: FileHandle, rule: HashRule, refuse: Refuse): Promi
     refuse("has no SHA-256 at its end: it is cut short, or it is etcd's member/snap/db, which needs --skip-hash-check");
   }
   const sha256 = await hashOf(handle, size, refuse);
-  if (hasHash && rule !== 'ignored') {
-    // [safety] Pages have no checksums: only this finds a changed key or value.
-    const stored = read(size, HASH_BYTES).toString('hex');
-    if (stored !== sha256) refuse(`is damaged: it ends with the SHA-256 ${stored}, but its content has ${sha256}`);
+  const stored = hasHash ? read(size, HASH_BYTES).toString('hex') : null;
+  const hash_matches = stored === sha256;
+  // [safety] Pages have no checksums: only this finds a changed key or value.
+  if (hasHash && !hash_matches && rule !== 'ignored') {
+    refuse(`is damaged: it ends with the SHA-256 ${stored}, but its content has ${sha256}`);
   }
   const kind = hasHash ? 'snapshot' : 'database';
-  return { ...contentsOf(database, refuse), kind, size_bytes, sha256, close: () => handle.close() };
+  return { ...contentsOf(database, refuse), kind, size_bytes, sha256, hash_matches, close: () => handle.close() };
 }
 
 const SHRUNK = 'became shorter while it was read';

@@ -4,6 +4,7 @@
  *
  *     key     revision:8 | "_" | position in it:8 | "t" for a deletion   →  KeyValue, in protobuf
  *     lease   id:8                                                       →  Lease, in protobuf
+ *     alarm   AlarmMember, in protobuf                                   →  nothing
  *     meta    finishedCompactRev, scheduledCompactRev                    →  a revision key
  */
 
@@ -22,6 +23,9 @@ export const compactionMarks = ['finishedCompactRev', 'scheduledCompactRev'] as 
 /** The byte before each protobuf field: its number and wire type. */
 export const kvTags = { key: 0x0a, create: 0x10, mod: 0x18, version: 0x20, value: 0x2a, lease: 0x30 } as const;
 export const leaseTags = { id: 0x08, ttl: 0x10, remaining: 0x18 } as const;
+export const alarmTags = { member: 0x08, kind: 0x10 } as const;
+
+export const ALARM_CORRUPT = 2;
 
 const UINT32 = 2 ** 32;
 

@@ -6,11 +6,11 @@ import type { Snapshot } from '../../../../client/snapshot-types.js';
 import { QuorateError } from '../../../../machines/common/errors.js';
 import { limits } from '../../../../machines/common/limits.js';
 import { createPartFile } from '../../../../store/backup/copy-file.js';
+import { HASH_BYTES } from '../../../../store/etcd-file/layout.js';
 import type { PartFile } from '../../../../store/ports.js';
 import { formatSize } from '../../output/format-bytes.js';
 import { badArguments, CommandFailure, exitCodes } from '../../support/command-error.js';
 
-const HASH_BYTES = 32;
 const READ_BYTES = 1024 * 1024;
 
 export async function openDestination(path: string): Promise<PartFile> {

@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { program } from '../../../../deploy/up/node-process.js';
-import { boltBytes, withHash, workedExample } from '../../../store/etcd-file/files.js';
+import { boltBytes, hex, withHash, workedExample } from '../../../store/etcd-file/files.js';
 import { PUT, walBytes, walName } from '../../../store/restore/wal-bytes.js';
 import { withCluster } from '../../support/with-cluster.js';
 
@@ -64,6 +64,17 @@ test('a file with authentication becomes an open cluster only on request', () =>
   const { status, stderr } = restore(bytes, 'open', '--discard-auth');
   assert.match(stderr, /warning: users and roles were not restored/);
   assert.equal(status, 0);
+});
+
+test('a restore warns of a wrong hash that it skips, and of a corruption alarm', () => {
+  const withAlarm = (kind: string) =>
+    withHash(boltBytes({ alarm: [[hex(`08 ffffffffffffffffff01 10 ${kind}`), '']], key: [] }));
+  const corrupt = restore(withAlarm('02'), 'corrupt', '--skip-hash-check');
+  assert.match(corrupt.stderr, /^warning: etcd had raised the alarm CORRUPT.*\n$/);
+  const full = withAlarm('01');
+  const damaged = restore(full.fill(0, full.length - 32), 'damaged', '--skip-hash-check');
+  assert.match(damaged.stderr, /^warning: .* does not match its SHA-256.*\n$/);
+  assert.deepEqual([corrupt.status, damaged.status], [0, 0]);
 });
 
 test("a database that is behind etcd's log is refused", () => {
