@@ -164,7 +164,10 @@ export type HashCheckMessage =
   { readonly type: 'hashed'; readonly from: MemberId; readonly told: StateHash } | EffectOf<'announce'> | Tick;
 
 export type BackupScheduleMessage =
-  { readonly type: 'reported'; readonly from: MemberId; readonly report: BackupReport } | EffectOf<'announce'> | Tick;
+  | { readonly type: 'compared'; readonly corrupt: boolean }
+  | { readonly type: 'reported'; readonly from: MemberId; readonly report: BackupReport }
+  | EffectOf<'announce'>
+  | Tick;
 
 /** The result of a proposal. */
 export type Outcome =

@@ -10,6 +10,7 @@ export interface ScheduleFiles {
   readonly cluster: ClusterId;
   readonly directory: BackupDirectory;
   readonly keep: number;
+  readonly isCorrupt: () => boolean;
   /** Writes a whole, synced backup to that path, or leaves nothing there. */
   readonly write: (path: string) => Promise<{ readonly revision: number; readonly size_bytes: number }>;
 }
@@ -27,6 +28,8 @@ export async function findNewest({ ports: { clock }, cluster, directory }: Sched
 export async function writeScheduled(files: ScheduleFiles): Promise<Newest> {
   const { cluster, directory } = files;
   const { clock, logger, vitals } = files.ports;
+  // [safety] Backups of a doubtful state would displace the good ones.
+  if (files.isCorrupt()) throw new Error('the alarm CORRUPT is raised, so the earlier backups are kept');
   const newest = { begun_ms: clock.now_ms(), stamp_ms: Math.floor(clock.wall_ms()) };
   const path = await directory.prepare(cluster);
   // Also beforehand, so that lowering --backup-keep frees a full disk.

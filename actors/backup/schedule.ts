@@ -23,6 +23,7 @@ export const backupScheduleActor = fromCallback<BackupScheduleMessage, BackupSch
   if (settings.backup_schedule === undefined || ports.backupDirectory === undefined) return undefined;
   const stopped = new AbortController();
   let role: Schedule['role'] = 'unfit';
+  let corrupt = false;
   let others: readonly MemberId[] = [];
 
   ports.logger.info('backups are scheduled', { ...settings.backup_schedule });
@@ -34,6 +35,7 @@ export const backupScheduleActor = fromCallback<BackupScheduleMessage, BackupSch
     period_ms: settings.election_ticks * settings.tick_ms,
     directory: ports.backupDirectory,
     signal: stopped.signal,
+    isCorrupt: () => corrupt,
     write: (path) => writeBackup(system, path),
     publish: (report, backup) => {
       ports.peers.sendBackupReport(others, report);
@@ -45,6 +47,9 @@ export const backupScheduleActor = fromCallback<BackupScheduleMessage, BackupSch
     switch (message.type) {
       case 'reported':
         return runner.receive(message.from, message.report);
+      case 'compared':
+        corrupt = message.corrupt;
+        return;
       case 'tick':
         return runner.tick(role, others);
       case 'announce': {

@@ -41,6 +41,7 @@ export const hashCheckActor = fromCallback<HashCheckMessage, HashCheckInput>(({ 
     const { revision } = comparison;
     if (found === 'split') logger.error('the members’ states differ, and no majority agrees', { revision });
     post(system, 'requests', { type: 'noted', facts: { corrupt: found === 'split' } });
+    post(system, 'backupSchedule', { type: 'compared', corrupt: found === 'split' });
     if (found !== 'wrong') return;
     const why = `at revision ${revision} it is not what a majority of the members has`;
     failIn(system, 'requests')(new DamagedStateError(`store: ${why}`));

@@ -33,6 +33,7 @@ function setUp(t: TestContext, names: readonly string[] = []) {
     self: memberId(1n),
     directory: new FileBackupDirectory(root, 'n1'),
     keep: 1,
+    isCorrupt: () => false,
     interval_ms: 6 * HOUR_MS,
     period_ms: 1_000,
     signal: new AbortController().signal,
@@ -69,6 +70,12 @@ test('a member counts and removes only its own files', async (t) => {
   assert.equal((await findNewest(input))?.begun_ms, -3 * HOUR_MS);
   await writeScheduled(input);
   assert.deepEqual(files(), [...foreign, own('10', 1), own('12', 9)].sort());
+});
+
+test('[safety] a corrupt cluster displaces no backup', async (t) => {
+  const { input, files } = setUp(t, [own('08', 2)]);
+  await assert.rejects(writeScheduled({ ...input, isCorrupt: () => true }), /CORRUPT/);
+  assert.deepEqual(files(), [own('08', 2)]);
 });
 
 test('a file from the future neither delays the next backup nor displaces it', async (t) => {
