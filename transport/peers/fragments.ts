@@ -3,10 +3,9 @@
  * the receiver. [safety] With a cluster key each piece is signed and names its frame, in an order that only rises, so
  * that neither forged nor repeated ones disturb what is being put together.
  */
-import type { KeyObject } from 'node:crypto';
-import { concatBytes } from '../../machines/common/bytes.js';
 import type { Epoch, MemberId } from '../../machines/common/raft-types.js';
-import { keyOf, SIGNATURE_BYTES, signedContent, signInPlace } from './signature.js';
+import { allocateFrame } from './frame-bytes.js';
+import { keyOf, SIGNATURE_BYTES, signedContent, type SigningKey, signInPlace } from './signature.js';
 import { addPiece, type Assembly, cutIntoPieces, type Piece } from '../wire/fragments.js';
 
 /** First byte of what peers publish: a whole frame follows, or a piece of one. */
@@ -23,7 +22,7 @@ export function createFramePacker(stream: MemberId, epoch: Epoch, secret: Uint8A
   const signature_bytes = key === null ? 0 : SIGNATURE_BYTES;
   let frames = 0;
   return (frame, max_payload) => {
-    if (frame.length + 1 <= max_payload) return [concatBytes([Uint8Array.of(WHOLE), frame])];
+    if (frame.length + 1 <= max_payload) return [wholeMessage(frame)];
     frames++;
     return cutIntoPieces(frame, max_payload - HEAD_BYTES - signature_bytes).map((piece) => {
       const message = new Uint8Array(HEAD_BYTES + piece.bytes.length + signature_bytes);
@@ -40,6 +39,13 @@ export function createFramePacker(stream: MemberId, epoch: Epoch, secret: Uint8A
       return message;
     });
   };
+}
+
+function wholeMessage(frame: Uint8Array): Uint8Array {
+  const message = allocateFrame(1 + frame.length);
+  message[0] = WHOLE;
+  message.set(frame, 1);
+  return message;
 }
 
 export interface FrameAssembler {
@@ -109,7 +115,7 @@ export function createFrameAssembler(
 }
 
 /** [safety] Nothing in a piece is parsed before its signature is verified. */
-function readPiece(key: KeyObject | null, message: Uint8Array): SentPiece | 'damaged' | 'signature' {
+function readPiece(key: SigningKey | null, message: Uint8Array): SentPiece | 'damaged' | 'signature' {
   if (message[0] !== PIECE) return 'damaged';
   const content = key === null ? message : signedContent(key, message);
   if (content === undefined) return 'signature';

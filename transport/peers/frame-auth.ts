@@ -3,12 +3,11 @@
  * epochs), a body and, with a cluster key, an HMAC-SHA256 over both.
  */
 import type { BackupReport, StateHash } from '../../machines/common/status.js';
-import type { KeyObject } from 'node:crypto';
 import { decodePeerMessages, DecodeError, UnknownVersionError } from '../../machines/common/codec/codec.js';
 import type { ClusterId, Configuration, Epoch, MemberId, PeerMessage } from '../../machines/common/raft-types.js';
 import type { BootstrapMessage, ClientAddresses, Self } from '../ports.js';
 import { isName } from '../subjects.js';
-import { keyOf, SIGNATURE_BYTES, signedContent } from './signature.js';
+import { keyOf, SIGNATURE_BYTES, signedContent, type SigningKey } from './signature.js';
 import {
   type PullResponse,
   type PullRequest,
@@ -52,7 +51,7 @@ export type DropReason =
 
 export interface FrameAuth {
   readonly self: Self;
-  readonly key: KeyObject | null;
+  readonly key: SigningKey | null;
   cluster: ClusterId;
   members: ReadonlySet<MemberId>;
   /** The highest epoch seen of each identity. */
@@ -124,7 +123,7 @@ export function openFrame(auth: FrameAuth, frame: Uint8Array): Opened {
 }
 
 /** The frame without its signature, if that is valid. */
-function verified(key: KeyObject | null, frame: Uint8Array): Uint8Array | 'damaged' | 'signature' {
+function verified(key: SigningKey | null, frame: Uint8Array): Uint8Array | 'damaged' | 'signature' {
   if (frame.length < PREFIX_BYTES) return 'damaged';
   const signed = (frame[0] as number) & SIGNED;
   if (((frame[0] as number) & ~SIGNED) !== VERSION) return 'damaged';

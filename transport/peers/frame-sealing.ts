@@ -6,6 +6,7 @@ import type { MemberId, PeerMessage } from '../../machines/common/raft-types.js'
 import { pack } from '../wire/msgpack-encode.js';
 import { addressesBody, hashBody, type PullResponse, type PullRequest } from './payloads.js';
 import { type FrameKind, type FrameAuth, PREFIX_BYTES, SIGNED, UNKNOWN, VERSION } from './frame-auth.js';
+import { allocateFrame } from './frame-bytes.js';
 import { SIGNATURE_BYTES, signInPlace } from './signature.js';
 import type { BootstrapMessage, ClientAddresses } from '../ports.js';
 import type { MembershipMessage } from '../../machines/common/members.js';
@@ -42,7 +43,7 @@ function seal(auth: FrameAuth, kind: FrameKind, to: MemberId | string, body: Uin
   const cluster = bootstrap ? 0n : auth.cluster;
   const head = pack([kind, cluster, self.cluster_name, self.member.id, self.member.name, to, self.epoch, toEpoch]);
   const signed = auth.key === null ? 0 : SIGNATURE_BYTES;
-  const frame = new Uint8Array(PREFIX_BYTES + head.length + body.length + signed);
+  const frame = allocateFrame(PREFIX_BYTES + head.length + body.length + signed);
   frame[0] = VERSION | (signed > 0 ? SIGNED : 0);
   frame[1] = head.length >> 8;
   frame[2] = head.length & 0xff;

@@ -51,7 +51,7 @@ function readValue(): Value {
   if (type < 0x80) return type;
   if (type < 0x90) return readMap(type & 0x0f);
   if (type < 0xa0) return readList(type & 0x0f);
-  if (type < 0xc0) return readText(type & 0x1f);
+  if (type < 0xc0) return readShortText(type & 0x1f);
   if (type >= 0xe0) return type - 0x100;
   switch (type) {
     case 0xc0:
@@ -158,30 +158,23 @@ function enter(values: number): void {
   if (++depth > DEPTH_MAX) throw new MalformedError(`nested deeper than ${DEPTH_MAX}`);
 }
 
-/** Field names repeat in every message: the last name seen in each slot is kept, with its bytes. */
+/** Names of fields, operations and members repeat: the last one seen in each slot is kept, with its bytes. */
 const knownNames: { readonly bytes: Uint8Array; readonly text: string }[] = [];
 
-function readName(): string {
-  const type = bytes[at] as number;
-  if (type < 0xa0 || type > 0xbf) return readLongName();
-  const length = type & 0x1f;
-  const start = take(1 + length) + 1;
+function readShortText(length: number): string {
+  const start = take(length);
   const slot = (length * 37 + (bytes[start] ?? 0) * 11 + (bytes[start + length - 1] ?? 0) * 3) & 0xff;
   const known = knownNames[slot];
   if (known !== undefined && sameBytes(known.bytes, start, length)) return known.text;
   at = start;
-  const text = checkedName(readText(length));
-  knownNames[slot] = { bytes: bytes.slice(start, start + length), text };
+  const text = readText(length);
+  knownNames[slot] = { bytes: new Uint8Array(bytes.subarray(start, start + length)), text };
   return text;
 }
 
-function readLongName(): string {
+function readName(): string {
   const name = readValue();
   if (typeof name !== 'string') throw new MalformedError('a field name is not a string');
-  return checkedName(name);
-}
-
-function checkedName(name: string): string {
   if (name === '__proto__') throw new MalformedError('a field is named __proto__');
   return name;
 }

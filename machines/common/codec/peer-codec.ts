@@ -96,59 +96,60 @@ export function messageFromTuple(value: unknown, decodeEntry: (bytes: Uint8Array
   const values = list(value, 'peer message');
   const type = types.get(values[0]);
   if (type === undefined) return refuse('peer message', `a kind from 1 to ${types.size}`, values[0]);
-  const sender = { from: id64(values[1], `${type}.from`) as MemberId, term: termOf(values[2], `${type}.term`) };
-  const [a, b, c] = values.slice(3);
+  const from = id64(values[1], `${type}.from`) as MemberId;
+  const term = termOf(values[2], `${type}.term`);
+  const [, , , a, b, c] = values;
   const body = (length: number): Tuple => tuple(values, length + 3, type);
   switch (type) {
     case 'preVote.asked':
       body(2);
-      return { type, ...sender, last: markFromTuple(a, `${type}.last`), campaign: count(b, `${type}.campaign`) };
+      return { type, from, term, last: markFromTuple(a, `${type}.last`), campaign: count(b, `${type}.campaign`) };
     case 'vote.asked': {
       body(3);
       const last = markFromTuple(a, `${type}.last`);
-      return { type, ...sender, last, campaign: count(b, `${type}.campaign`), transfer: flag(c, `${type}.transfer`) };
+      return { type, from, term, last, campaign: count(b, `${type}.campaign`), transfer: flag(c, `${type}.transfer`) };
     }
     case 'preVote.answered':
     case 'vote.answered':
       body(2);
-      return { type, ...sender, campaign: count(a, `${type}.campaign`), granted: flag(b, `${type}.granted`) };
+      return { type, from, term, campaign: count(a, `${type}.campaign`), granted: flag(b, `${type}.granted`) };
     case 'append.sent': {
       body(3);
       const previous = markFromTuple(a, `${type}.previous`);
       const entries = list(c, `${type}.entries`).map((entry) => decodeEntry(bytes(entry, `${type}.entry`)));
-      return { type, ...sender, previous, commit: indexOf(b, `${type}.commit`), entries };
+      return { type, from, term, previous, commit: indexOf(b, `${type}.commit`), entries };
     }
     case 'append.accepted':
       body(1);
-      return { type, ...sender, upTo: indexOf(a, `${type}.upTo`) };
+      return { type, from, term, upTo: indexOf(a, `${type}.upTo`) };
     case 'append.refused': {
       body(3);
       const [previous, hint] = [indexOf(a, `${type}.previous`), markFromTuple(b, `${type}.hint`)];
-      return { type, ...sender, previous, hint, needsSnapshot: flag(c, `${type}.needsSnapshot`) };
+      return { type, from, term, previous, hint, needsSnapshot: flag(c, `${type}.needsSnapshot`) };
     }
     case 'heartbeat.sent':
       body(2);
-      return { type, ...sender, commit: indexOf(a, `${type}.commit`), round: count(b, `${type}.round`) as Round };
+      return { type, from, term, commit: indexOf(a, `${type}.commit`), round: count(b, `${type}.round`) as Round };
     case 'heartbeat.answered':
       body(1);
-      return { type, ...sender, round: count(a, `${type}.round`) as Round };
+      return { type, from, term, round: count(a, `${type}.round`) as Round };
     case 'snapshot.offered':
       body(1);
-      return { type, ...sender, snapshot: offerFromTuple(a) };
+      return { type, from, term, snapshot: offerFromTuple(a) };
     case 'snapshot.refused':
       body(2);
-      return { type, ...sender, index: indexOf(a, `${type}.index`), reason: text(b, `${type}.reason`) };
+      return { type, from, term, index: indexOf(a, `${type}.index`), reason: text(b, `${type}.reason`) };
     case 'readIndex.asked':
       body(1);
-      return { type, ...sender, id: count(a, `${type}.id`) as ReadId };
+      return { type, from, term, id: count(a, `${type}.id`) as ReadId };
     case 'readIndex.answered': {
       body(2);
       const id = count(a, `${type}.id`) as ReadId;
-      return { type, ...sender, id, index: b === null ? null : indexOf(b, `${type}.index`) };
+      return { type, from, term, id, index: b === null ? null : indexOf(b, `${type}.index`) };
     }
     case 'campaign.asked':
       body(0);
-      return { type, ...sender };
+      return { type, from, term };
     default:
       return unreachable(type);
   }
