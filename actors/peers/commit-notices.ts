@@ -1,10 +1,17 @@
 /**
  * Delays commit notices. An append without entries carries little but the commit index, which the next append carries
- * too, so it is held briefly and dropped if one follows.
+ * too, so it is held briefly and dropped if one follows. Members at which a read or a watcher waits get it at once.
  */
 import { limits } from '../../machines/common/limits.js';
 import type { Clock } from '../../machines/common/clock.js';
-import type { MemberId, PeerMessage } from '../../machines/common/raft-types.js';
+import type { MemberId, PeerMessage, ReadId } from '../../machines/common/raft-types.js';
+
+/**
+ * No read has this id. A member with watchers requests a read index with it at an interval, to get its notices at once.
+ * A leader that does not know this answers as usual, and Raft ignores the answer.
+ */
+export const WATCHING = 0 as ReadId;
+export const WATCHING_INTERVAL_MS = 1_000;
 
 /** A message to another member. */
 export interface Outgoing {
@@ -15,35 +22,55 @@ export interface Outgoing {
 export interface Notices {
   /** Returns the messages to send now. Raft tolerates the loss of any message, and so its delay. */
   sift(envelopes: readonly Outgoing[]): readonly Outgoing[];
+  /** The member has watchers. This holds for two intervals. */
+  noteWatching(member: MemberId): void;
   close(): void;
 }
 
 export function holdNotices(clock: Clock, send: (envelopes: readonly Outgoing[]) => void): Notices {
   const held = new Map<MemberId, Outgoing>();
+  const watchingUntil_ms = new Map<MemberId, number>();
   let timer: unknown = null;
 
-  const release = (): void => {
-    timer = null;
-    const envelopes = [...held.values()];
-    held.clear();
+  const take = (to: MemberId): Outgoing[] => {
+    const notice = held.get(to);
+    held.delete(to);
+    return notice === undefined ? [] : [notice];
+  };
+  const release = (members: readonly MemberId[]): void => {
+    const envelopes = members.flatMap(take);
     if (envelopes.length > 0) send(envelopes);
+  };
+  const isWatching = (member: MemberId): boolean => clock.now_ms() < (watchingUntil_ms.get(member) ?? -Infinity);
+  const hold = (notice: Outgoing): void => {
+    held.set(notice.to, notice);
+    timer ??= clock.setTimeout(() => {
+      timer = null;
+      release([...held.keys()]);
+    }, limits.commit_notice_ms);
   };
 
   return {
     sift: (envelopes) => {
-      if (!envelopes.some(({ message }) => message.type === 'append.sent')) return envelopes;
-      return envelopes.filter((envelope) => {
+      const leaving: Outgoing[] = [];
+      for (const envelope of envelopes) {
         const { to, message } = envelope;
-        if (message.type !== 'append.sent') return true;
-        held.delete(to);
-        if (message.entries.length > 0) return true;
-        held.set(to, envelope);
-        timer ??= clock.setTimeout(release, limits.commit_notice_ms);
-        return false;
-      });
+        if (message.type === 'readIndex.answered') leaving.push(...take(to));
+        if (message.type === 'append.sent') held.delete(to);
+        if (message.type === 'append.sent' && message.entries.length === 0 && !isWatching(to)) hold(envelope);
+        else leaving.push(envelope);
+      }
+      // A timer that outlived its notices would send the next ones early.
+      if (held.size === 0 && timer !== null) {
+        clock.clearTimeout(timer);
+        timer = null;
+      }
+      return leaving;
     },
-    close: () => {
-      clock.clearTimeout(timer);
+    noteWatching: (member) => {
+      watchingUntil_ms.set(member, clock.now_ms() + 2 * WATCHING_INTERVAL_MS);
+      release([member]);
     },
+    close: () => clock.clearTimeout(timer),
   };
 }

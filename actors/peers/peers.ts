@@ -19,7 +19,7 @@ import { linkChanged, type InboundHandlers } from '../inbound.js';
 import { failIn, post, type System } from '../dispatch.js';
 import type { PeersMessage } from '../messages.js';
 import { nameOf, logRoleChanges } from './role-log.js';
-import { holdNotices, type Outgoing } from './commit-notices.js';
+import { holdNotices, type Notices, type Outgoing, WATCHING } from './commit-notices.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import { findMember } from '../../machines/common/members.js';
 
@@ -57,7 +57,7 @@ export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, inp
   });
 
   ports.peers.join(cluster, known.configuration);
-  inbound.peers = handlersOf(input, system, known, clientUrls);
+  inbound.peers = handlersOf(input, system, known, clientUrls, notices);
 
   receive((message) => {
     switch (message.type) {
@@ -95,6 +95,7 @@ function handlersOf(
   system: System,
   known: KnownMembers,
   clientUrls: ClientUrls,
+  notices: Notices,
 ): Omit<PeerHandlers, 'refused'> {
   const { ports, self } = input;
   const logDropped = logDroppedFrames(ports, self.member.name);
@@ -103,7 +104,9 @@ function handlersOf(
   return {
     message: (message) => {
       // [safety] A removed member disturbs nobody, whatever its term.
-      if (!known.removed.has(message.from) && hasCapacity(message)) post(system, 'raft', message);
+      if (known.removed.has(message.from)) return;
+      if (message.type === 'readIndex.asked' && message.id === WATCHING) notices.noteWatching(message.from);
+      else if (hasCapacity(message)) post(system, 'raft', message);
     },
     bootstrap: (from, message) => {
       if (message.type !== 'birth.asked') return;
@@ -131,12 +134,7 @@ function handlersOf(
   };
 }
 
-function deliver(
-  system: System,
-  { peers }: NodePorts,
-  notices: ReturnType<typeof holdNotices>,
-  envelopes: readonly Envelope[],
-): void {
+function deliver(system: System, { peers }: NodePorts, notices: Notices, envelopes: readonly Envelope[]): void {
   const out: Outgoing[] = [];
   for (const envelope of envelopes) {
     if (envelope.to === 'self') post(system, 'raft', envelope.message);

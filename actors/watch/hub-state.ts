@@ -20,6 +20,9 @@ export interface Channel {
 
 /** The state of throttle.ts. */
 export interface WatchPace {
+  /** The leader, and when it was last notified that this member has watchers. */
+  leader: MemberId | null;
+  reported_ms: number;
   /** How many watchers were sent the last flush. */
   receivers: number;
   /** When the last flush came, or when the next one was requested. */

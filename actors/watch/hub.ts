@@ -15,7 +15,7 @@ import type { NodePorts, NodeSettings } from '../ports.js';
 import { answerWaiting, receiveRequest, sendProgress } from './requests.js';
 import { cancelCompacted, receiveHistory, startReads } from './catch-up.js';
 import { endSession, flushOrEnd, receivePrevious, receiveFlush, replaceState } from './delivery.js';
-import { beginDelivery, endPace, requestFlush, newPace } from './throttle.js';
+import { beginDelivery, endPace, requestFlush, newPace, reportWatching } from './throttle.js';
 import { newSession, type WatcherRecord, sendControl, type Session, enqueue } from './session.js';
 import { channelOf, headerNow, type Hub, newChannel, watchStats } from './hub-state.js';
 import { isJoining } from '../../machines/common/members.js';
@@ -109,6 +109,8 @@ function handle(hub: Hub, message: WatchHubMessage): void {
     case 'announce':
       hub.term = message.term;
       hub.leader = message.leader !== null;
+      hub.pace.leader = message.leader;
+      hub.pace.reported_ms = -Infinity;
       hub.learner = message.role === 'learner';
       hub.joining = isJoining(message, hub.member);
       return undefined;
@@ -150,6 +152,7 @@ function opened(hub: Hub, stream: WatchStream, { create, window_bytes }: WatchOp
 }
 
 function tick(hub: Hub, now_ms: number): void {
+  reportWatching(hub, now_ms);
   for (const session of hub.sessions.values()) {
     sendProgress(hub, session);
     for (const watcher of session.notified) notify(hub, watcher, now_ms);

@@ -4,9 +4,16 @@
  */
 import { limits } from '../../machines/common/limits.js';
 import { postIfOpen } from '../dispatch.js';
+import { WATCHING, WATCHING_INTERVAL_MS } from '../peers/commit-notices.js';
 import type { Hub, WatchPace } from './hub-state.js';
 
-export const newPace = (): WatchPace => ({ receivers: 0, since_ms: -Infinity, timer: null });
+export const newPace = (): WatchPace => ({
+  receivers: 0,
+  since_ms: -Infinity,
+  timer: null,
+  leader: null,
+  reported_ms: -Infinity,
+});
 
 /** Requests a flush, now or after a pause, for applied entries that may be watched. */
 export function requestFlush(hub: Hub): void {
@@ -24,6 +31,15 @@ export function requestFlush(hub: Hub): void {
     pace.timer = null;
     requestFlush(hub);
   }, left_ms);
+}
+
+/** Reports to the leader, once in each interval, that watchers here wait for its commit index. */
+export function reportWatching({ pace, system, member, term, sessions }: Hub, now_ms: number): void {
+  if (sessions.size === 0 || pace.leader === null || pace.leader === member) return;
+  if (now_ms - pace.reported_ms < WATCHING_INTERVAL_MS) return;
+  pace.reported_ms = now_ms;
+  const message = { type: 'readIndex.asked', from: member, term, id: WATCHING } as const;
+  postIfOpen(system, 'peers', { type: 'send', letters: [{ to: pace.leader, message }] });
 }
 
 /** Restarts the count of receivers at each flush, requested or not. */

@@ -1,9 +1,9 @@
 /** A commit notice is dropped when an append follows it, and sent otherwise. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { holdNotices, type Outgoing } from '../../actors/peers/commit-notices.js';
+import { holdNotices, type Outgoing, WATCHING_INTERVAL_MS } from '../../actors/peers/commit-notices.js';
 import type { Clock } from '../../machines/common/clock.js';
-import { type AppendSent, index, memberId, term } from '../../machines/common/raft-types.js';
+import { type AppendSent, index, memberId, type ReadId, term } from '../../machines/common/raft-types.js';
 
 const append = (to: bigint, commit: number, entries: number): Outgoing => {
   const message: AppendSent = {
@@ -21,9 +21,9 @@ const append = (to: bigint, commit: number, entries: number): Outgoing => {
 function openNotices() {
   const timers: (() => void)[] = [];
   const sent: Outgoing[] = [];
-  const clock = { setTimeout: (run: () => void) => timers.push(run), clearTimeout: () => undefined };
+  const clock = { now_ms: () => 0, setTimeout: (run: () => void) => timers.push(run), clearTimeout: () => undefined };
   const notices = holdNotices(clock as unknown as Clock, (messages) => void sent.push(...messages));
-  return { notices, sent, fire: () => timers.splice(0).forEach((run) => run()) };
+  return { notices, sent, clock, fire: () => timers.splice(0).forEach((run) => run()) };
 }
 
 test('an append with entries takes the place of the notice that waits, for its own member only', () => {
@@ -51,4 +51,26 @@ test('everything else leaves at once, in its order', () => {
   };
   const messages = [accepted, append(2n, 5, 1), accepted];
   assert.deepEqual(notices.sift(messages), messages);
+});
+
+test('a read index takes along the notice that its read would wait for', () => {
+  const { notices, sent, fire } = openNotices();
+  notices.sift([append(2n, 5, 0), append(3n, 5, 0)]);
+  const answer: Outgoing = {
+    to: memberId(2n),
+    message: { type: 'readIndex.answered', from: memberId(1n), term: term(1), id: 1 as ReadId, index: index(5) },
+  };
+  assert.deepEqual(notices.sift([answer]), [append(2n, 5, 0), answer]);
+  fire();
+  assert.deepEqual(sent, [append(3n, 5, 0)]);
+});
+
+test('a member gets its notices at once for as long as it reports watchers', () => {
+  const { notices, sent, clock } = openNotices();
+  notices.sift([append(2n, 5, 0)]);
+  notices.noteWatching(memberId(2n));
+  assert.deepEqual(sent, [append(2n, 5, 0)]);
+  assert.deepEqual(notices.sift([append(2n, 6, 0), append(3n, 6, 0)]), [append(2n, 6, 0)]);
+  clock.now_ms = () => 2 * WATCHING_INTERVAL_MS;
+  assert.deepEqual(notices.sift([append(2n, 7, 0)]), []);
 });
