@@ -36,7 +36,6 @@ export class ProbedConnection {
   private online = false;
   private dialling = false;
   private closed = false;
-  private last_probe_ms = 0;
   private silent = false;
   private denied = false;
   private redial: unknown = null;
@@ -104,7 +103,8 @@ export class ProbedConnection {
 
   probe(): void {
     if (this.closed) return;
-    if (!this.overdue()) return this.sendProbe();
+    if (!this.silent && this.probes?.mayRest() === true) return;
+    if (this.probes?.isOverdue() === false) return this.sendProbe();
     // After a stall, read pending input first: the probes may be in it, and writing to a connection that the server has
     // closed discards it.
     this.probes?.resumed();
@@ -115,13 +115,9 @@ export class ProbedConnection {
     this.probes?.send((mark) => this.put(this.options.probe_subject, mark));
   }
 
-  private overdue(): boolean {
-    return this.options.clock.now_ms() - this.last_probe_ms > this.options.silence_ms;
-  }
-
   private checkSilence(): void {
     if (this.closed) return;
-    if (this.overdue()) {
+    if (this.probes?.isOverdue() !== false) {
       this.noteSlowness();
       this.fallSilent();
       if (!this.dialling) void this.dial();
@@ -155,10 +151,9 @@ export class ProbedConnection {
     const before = this.connection;
     this.noteSlowness();
     this.connection = connection;
-    this.probes = new Probes(connection);
+    this.probes = new Probes(connection, this.options.clock, this.options.silence_ms);
     this.online = true;
     this.denied = false;
-    this.last_probe_ms = this.options.clock.now_ms();
     if (before !== null) this.breaks++;
     if (before !== null) void before.close();
     if (this.breaks > 0) this.reconnects++;
@@ -174,7 +169,6 @@ export class ProbedConnection {
 
   private receive(mark: Uint8Array): void {
     this.probes?.returned(mark);
-    this.last_probe_ms = this.options.clock.now_ms();
     // Deferred, so that refusals that arrived before this probe are handled first.
     if (this.silent) this.options.clock.soon(() => this.endSilence());
   }

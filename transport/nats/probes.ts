@@ -4,6 +4,7 @@
  */
 import type { Socket } from 'node:net';
 import type { NatsConnection } from 'nats';
+import type { Clock } from '../../machines/common/clock.js';
 
 /** An extra probe follows after this many published bytes. */
 const BYTES_BEFORE_PROBE = 4 * 1024 * 1024;
@@ -12,6 +13,9 @@ const BYTES_BEFORE_PROBE = 4 * 1024 * 1024;
  * has closed may yield no more, because writing to it discards the rest.
  */
 const BEHIND_BYTES = 64 * 1024;
+
+/** The pause after a probe has returned, as a share of the silence allowed. Each probe costs a wake-up. */
+const REST_SHARE = 0.3;
 
 /** Still readable after the socket has closed. */
 type ReadSocket = Pick<Socket, 'bytesRead'>;
@@ -27,8 +31,30 @@ export class Probes {
   private resumed_at = Infinity;
   private socket: ReadSocket | undefined;
   private was_behind = false;
+  private returned_ms: number;
+  /** Silence counts from here: the last return of a probe, or the end of the pause after it. */
+  private awaited_ms: number;
 
-  constructor(private readonly connection: NatsConnection) {}
+  constructor(
+    private readonly connection: NatsConnection,
+    private readonly clock: Clock,
+    private readonly silence_ms: number,
+  ) {
+    this.awaited_ms = this.returned_ms = clock.now_ms();
+  }
+
+  /** Whether the next probe can be left out. If so, the time until now does not count as silence. */
+  mayRest(): boolean {
+    const now_ms = this.clock.now_ms();
+    if (this.in_flight.length > 0 || this.unsent_bytes >= BEHIND_BYTES) return false;
+    if (now_ms - this.returned_ms >= REST_SHARE * this.silence_ms) return false;
+    this.awaited_ms = now_ms;
+    return true;
+  }
+
+  isOverdue(): boolean {
+    return this.clock.now_ms() - this.awaited_ms > this.silence_ms;
+  }
 
   get unsent_bytes(): number {
     return this.published - this.passed;
@@ -57,6 +83,7 @@ export class Probes {
   returned(mark: Uint8Array): void {
     if (mark.length === 8) this.passed = new DataView(mark.buffer, mark.byteOffset).getFloat64(0);
     this.in_flight.shift();
+    this.awaited_ms = this.returned_ms = this.clock.now_ms();
   }
 
   /** Bytes received, partial messages included. nats.js's socket is private, and changes at each reconnect. */
