@@ -304,6 +304,7 @@ export interface ClientApi {
   /** Drains the leader's endpoints. Requests in flight still arrive, marked with their term. */
   retire(term: Term): void;
   probe(): void;
+  readonly loopback?: Loopback;
   readonly meters: ClientApiMeters;
   /** Take no new requests; resolves when the answers are out. */
   drain(): Promise<void>;
@@ -320,6 +321,16 @@ export interface LinkMessage {
   /** The reply subject. */
   readonly reply?: string | undefined;
 }
+
+/** A request from a client in a node's own process. */
+export interface LocalRequest extends LinkMessage {
+  /** Identifies the client's connection. */
+  readonly inbox: string;
+  answer(message: LinkMessage): void;
+}
+
+/** Hands a request to the node directly. False: the node does not serve that subject now. */
+export type Loopback = (request: LocalRequest) => boolean;
 
 /** An open-ended stream of answers to one request. */
 export interface LinkStream {

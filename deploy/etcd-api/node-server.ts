@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import type { RunningNode } from '../../actors/node.js';
 import type { Logger, NodeSettings } from '../../actors/ports.js';
 import type { ConnectionOptions } from '../../transport/nats/credentials.js';
+import type { Loopback } from '../../transport/ports.js';
 import { etcdApiInbox } from '../../transport/subjects.js';
 import { realClock } from '../clock.js';
 import { startingPages } from '../metrics/listener.js';
@@ -21,6 +22,7 @@ export async function openNodeEtcdApi(
   access: ConnectionOptions,
   { name, cluster_name, request_bytes_max }: NodeSettings,
   logger: Logger,
+  loopback?: Loopback,
 ): Promise<NodeEtcdApi> {
   // gRPC is loaded only when needed: it would slow every start.
   const { openEtcdApi } = await import('./server.js');
@@ -37,6 +39,7 @@ export async function openNodeEtcdApi(
     member: name,
     isLearner: () => node?.isLearner() ?? false,
     before: (remote) => withLocalReads(remote, () => node, realClock),
+    loopback,
     started,
     request_bytes_max,
     otherwise: () => pages.listener,

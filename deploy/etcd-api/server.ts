@@ -8,6 +8,7 @@ import { openEtcdServer } from '../../transport/etcd-api/server.js';
 import type { ConnectionOptions } from '../../transport/nats/credentials.js';
 import { connectLink } from '../../transport/nats/link.js';
 import type { HttpListener } from '../../transport/etcd-api/json/http-types.js';
+import type { Loopback } from '../../transport/ports.js';
 import { realClock, within } from '../clock.js';
 import { errorText } from '../error-text.js';
 import { listenAt } from '../listen.js';
@@ -26,6 +27,8 @@ export interface EtcdApiSettings {
   readonly member: string | null;
   /** Whether that member is a learner that waits for `member promote`. */
   readonly isLearner?: (() => boolean) | undefined;
+  /** The direct way to that member. */
+  readonly loopback?: Loopback | undefined;
   /** Wraps the cluster, to answer some requests locally. */
   readonly before: (cluster: ClusterClient) => ClusterClient;
   /** Resolves once that member knows a leader. If absent, the cluster is taken to be running. */
@@ -45,7 +48,7 @@ export interface EtcdApi {
 export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi> {
   const { listeners, clusterName, member, logger } = settings;
   const owner = member ?? 'gateway';
-  const dial = () => connectLink(settings.access, realClock, `${clusterName} ${owner} etcd door`);
+  const dial = () => connectLink(settings.access, realClock, `${clusterName} ${owner} etcd door`, settings.loopback);
   const logRefusal = ({ message }: Error) => logger.warn('etcd clients are not answered', { reason: message });
   // A node waits for its NATS servers, and serves its health pages here meanwhile.
   const link = member === null ? await dial() : await linkNowOrLater(dial, realClock, logRefusal);

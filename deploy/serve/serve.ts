@@ -64,7 +64,10 @@ export async function serve(given: Given, compose: typeof composeNode = composeN
   // Loaded only if pages are served: it would slow every start.
   const monitor = urls === undefined && apiListeners === null ? null : await import('../metrics/monitor.js');
   const listener = await listen(urls ?? []);
-  const api = apiListeners === null ? null : await openNodeEtcdApi(apiListeners, access, settings, logger);
+  const api =
+    apiListeners === null
+      ? null
+      : await openNodeEtcdApi(apiListeners, access, settings, logger, ports.clientApi.loopback);
   const node = startNode(ports, settings);
   const counted = countRequests(node, ports.clock);
   api?.begin({ serving: node.serving, request: counted.request, isLearner: node.isLearner });

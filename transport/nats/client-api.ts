@@ -25,6 +25,7 @@ import { createRequestHandler, nameInUse } from '../client-api/request-handler.j
 import { findForeignCluster } from './discovery.js';
 import { guarded } from './connection.js';
 import { type Receiver, receiveRequest, subscribeToSessions } from './inbound.js';
+import { receiveLocal } from './loopback.js';
 import { ProbedConnection } from './probed-connection.js';
 import { guardReplies, type ReplyGuard } from './reply-subjects.js';
 import { NATS_SETTINGS, type NatsSettings } from './peers.js';
@@ -34,6 +35,7 @@ import {
   type ClientApiMeters,
   type EventFeed,
   LinkError,
+  type Loopback,
   type Self,
   type ServingMember,
 } from '../ports.js';
@@ -147,6 +149,9 @@ export class NatsClientApi implements ClientApi {
   retire(term: Term): void {
     this.remove(services.planKey({ service: 'quorate-leader', term }));
   }
+
+  readonly loopback: Loopback = (request) =>
+    this.opened !== null && receiveLocal(this.opened, this.plans.values(), request);
 
   probe(): void {
     this.opened?.link.probe();

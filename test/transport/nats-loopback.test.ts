@@ -1,0 +1,54 @@
+/** A client in a node's process reaches that node directly, for the subjects that the node serves. */
+import 'reflect-metadata';
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { realClock } from '../../deploy/clock.js';
+import { type ClusterId, type Epoch, memberId, revision, term } from '../../machines/common/raft-types.js';
+import { NatsClientApi } from '../../transport/nats/client-api.js';
+import { connectLink } from '../../transport/nats/link.js';
+import type { PendingRequest } from '../../transport/ports.js';
+import { encodeBatch } from '../../transport/wire/batch.js';
+import { formatClusterId, headerNames } from '../../transport/wire/codec.js';
+import { uninspected } from '../model/uninspected.js';
+import { startNatsServer } from '../process/support/nats-server.js';
+
+const member = { id: memberId(1n), name: 'alice' };
+const header = { cluster_id: 77n as ClusterId, member_id: member.id, revision: 1, raft_term: 3, raft_index: 1 };
+const id = { client: new Uint8Array(16).fill(9), number: 4, since: 1 };
+const request = { op: 'kv.compact', body: { revision: 1, physical: false } } as const;
+const batch = encodeBatch({ client: id.client, requests: [{ ...id, request }] }, 'msgpack');
+
+test('a leader takes a local batch with its request id, term and checks; a follower does not', async (t) => {
+  // Node and client are on servers that do not know each other, so only the direct way connects them.
+  const [own, other] = await Promise.all([startNatsServer(), startNatsServer()]);
+  const settings = { silence_ms: 60_000, peer_key: null, request_bytes_max: 1024, version: '0.1.0' };
+  const api = new NatsClientApi({ ...settings, connection: { servers: [own.url] } }, realClock);
+  const link = await connectLink({ servers: [other.url] }, realClock, 'local', api.loopback);
+  t.after(async () => {
+    await Promise.all([link.close(), api.close()]);
+    await Promise.all([own.stop(), other.stop()]);
+  });
+  const received: Pick<PendingRequest, 'id' | 'term'>[] = [];
+  const asked = (requests: readonly PendingRequest[]): void => {
+    for (const each of requests) {
+      received.push({ id: each.id, term: each.term });
+      each.answer({ ok: true, header, result: { op: 'kv.compact', body: { revision: revision(1) } } });
+    }
+  };
+  const unused = { watching: () => assert.fail('no watch'), link: () => undefined, refused: () => undefined };
+  await api.open(
+    { member, cluster_name: 'c', epoch: 1 as Epoch },
+    { ...uninspected, ...unused, asked, stats: () => ({}) },
+  );
+  await api.serve(77n as ClusterId);
+  const send = (cluster: bigint) =>
+    link.request('c.batch', batch, new Map([[headerNames.clusterId, formatClusterId(cluster as ClusterId)]]), 30_000);
+
+  await assert.rejects(send(77n), { reason: 'noResponders' });
+  api.lead(term(3));
+  assert.equal((await send(77n)).headers.get(headerNames.error), undefined);
+  assert.match((await send(78n)).headers.get(headerNames.error) ?? '', /cluster ID mismatch/);
+  api.retire(term(3));
+  await assert.rejects(send(77n), { reason: 'noResponders' });
+  assert.deepEqual(received, [{ id, term: 3 }]);
+});
