@@ -13,6 +13,7 @@ export interface InboundHandlers {
   clientApi: Pick<ClientApiHandlers, 'asked' | 'link'> | null;
   watching: ClientApiHandlers['watching'] | null;
   inspecting: ClientApiHandlers['inspecting'] | null;
+  isInspected: (() => boolean) | null;
   drill: ClientApiHandlers['drill'] | null;
   readonly drills: boolean;
   /** Statistics, read synchronously by service discovery and metrics. */
@@ -38,6 +39,7 @@ export const newInboundHandlers = ({ clock, logger, drill }: NodePorts, leaderKn
   clientApi: null,
   watching: null,
   inspecting: null,
+  isInspected: null,
   drill: null,
   drills: drill !== null,
   watches: null,

@@ -3,6 +3,7 @@ import { createActor, fromPromise } from 'xstate';
 import { invariant, LostDataError } from '../machines/common/invariant.js';
 import { lifecycleMachine, type Ending } from '../machines/node-lifecycle.machine.js';
 import { index, bootCount, type ClusterId } from '../machines/common/raft-types.js';
+import { withDirectSteps } from '../machines/raft/direct-steps.js';
 import { DamagedStateError } from '../store/ports.js';
 import type { PendingRequest } from '../transport/ports.js';
 import type { NodeStats } from './node-stats.js';
@@ -46,7 +47,8 @@ export function startNode(
   let leaderKnown = (): void => undefined;
   const serving = new Promise<void>((resolve) => (leaderKnown = resolve));
   const inbound = newInboundHandlers(ports, leaderKnown);
-  const lifecycle = lifecycleMachine<Recovered, NodeActorsInput>(nodeActorsMachine(ports, raft, change)).provide({
+  const consensus = withDirectSteps(raft, () => inbound.isInspected?.() ?? false);
+  const lifecycle = lifecycleMachine<Recovered, NodeActorsInput>(nodeActorsMachine(ports, consensus, change)).provide({
     guards: {
       mendable: ({ context }) => context.failure?.error instanceof DamagedStateError,
     },

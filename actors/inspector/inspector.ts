@@ -44,10 +44,12 @@ export const inspectorActor = fromCallback<InspectorMessage, InspectorInput>((ac
     postIfOpen(system, 'inspector', { type: 'opened', stream, request });
     return { gone: () => postIfOpen(system, 'inspector', { type: 'gone', stream }) };
   };
+  inbound.isInspected = () => state.open.size > 0;
   inbound.drill = drillsOf(state.ports, system);
   actor.receive((message) => handle(state, message));
   return () => {
     inbound.inspecting = null;
+    inbound.isInspected = null;
     inbound.drill = null;
     for (const end of state.open.values()) end();
   };

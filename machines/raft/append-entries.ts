@@ -3,7 +3,7 @@ import { invariant, LostDataError } from '../common/invariant.js';
 import type { Effect, Entry, EventOf, Index, Mark, MemberId } from '../common/raft-types.js';
 import { index } from '../common/raft-types.js';
 import type { Handler, Outcome, RaftContext } from './context.js';
-import { followedBy } from './context.js';
+import { followedBy, updated } from './update.js';
 import { commitTo, persist } from './commit.js';
 import { configurationsAfter } from './membership.js';
 import { appended, lastAgreement, lastIndex, lastMark, termAt } from './unstable-log.js';
@@ -44,7 +44,7 @@ export const acceptAppendBy =
     const entries = choose(c, event);
     const matched = index(Math.max(event.previous.index + event.entries.length, c.hardState.commit));
     const first = takeEntries(c, entries, noteLeaderContact(c, event.from));
-    const after = { ...c, ...first };
+    const after = updated(c, first);
     const ack = {
       to: event.from,
       message: { type: 'append.accepted', from: c.self, term: c.hardState.term, upTo: matched },

@@ -5,6 +5,7 @@ import type { Effect, Entry, EventOf, Index, Envelope, MemberId } from '../commo
 import { index } from '../common/raft-types.js';
 import type { Handler, Outcome, RaftContext } from './context.js';
 import { apply_bytes_max, nothing } from './context.js';
+import { updated } from './update.js';
 import { configurationAt, isLearner } from './membership.js';
 import type { Progress } from './progress.js';
 import { quorumMatch } from './quorum.js';
@@ -65,7 +66,7 @@ function stillUncommitted(c: RaftContext, commit: Index): Partial<RaftContext> {
  * [safety] Stops at this member's durable index: the state must not run ahead of the log.
  */
 function emitApply(c: RaftContext, next: Partial<RaftContext>): Outcome {
-  const after = { ...c, ...next };
+  const after = updated(c, next);
   // [safety] Nothing is applied to a lost state: it lacks the earlier entries.
   if (after.behind) return { next, out: [] };
   const limit = Math.min(after.hardState.commit, after.durable);

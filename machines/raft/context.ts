@@ -172,12 +172,6 @@ export type Handler<E> = (context: RaftContext, event: E) => Outcome;
 
 export const nothing: Outcome = { next: {}, out: [] };
 
-/** Chains two handlers: the second sees the context as the first left it. */
-export function followedBy(context: RaftContext, first: Outcome, second: (c: RaftContext) => Outcome): Outcome {
-  const then = second({ ...context, ...first.next });
-  return { next: { ...first.next, ...then.next }, out: [...first.out, ...then.out] };
-}
-
 export function firstContext(input: RaftInput): RaftContext {
   const { self, settings, log, hardState, configurations, applied, behind } = input;
   // An applied entry was committed, even if the hard state on disk does not record that yet.

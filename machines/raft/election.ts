@@ -4,7 +4,8 @@ import type { Effect, EventOf, Envelope, MemberId, PeerMessage, ReadId, Round } 
 import { term } from '../common/raft-types.js';
 import { drawTimeout } from './election-timeout.js';
 import type { Handler, Outcome, RaftContext } from './context.js';
-import { because, followedBy, nothing } from './context.js';
+import { because, nothing } from './context.js';
+import { followedBy, updated } from './update.js';
 import { persist } from './commit.js';
 import { activeConfiguration, isVoter, hasOtherVoters } from './membership.js';
 import { isUpToDate, lastMark } from './unstable-log.js';
@@ -77,7 +78,7 @@ export const adoptTerm = (c: RaftContext, event: object): Outcome => {
   const { term: newer, from } = event as PeerMessage;
   const cause = because('newerTerm', from);
   const next = { hardState: { ...c.hardState, term: newer, vote: null }, leader: null, cause };
-  const out: Effect[] = [persist({ ...c, ...next }, [], [])];
+  const out: Effect[] = [persist(updated(c, next), [], [])];
   if (c.installing !== null) out.push({ type: 'abandonSnapshot' });
   return { next, out };
 };
@@ -163,7 +164,7 @@ export const startCampaign = (c: RaftContext): Outcome => {
   for (const to of otherVoters(c)) {
     envelopes.push({ to, message: { type: 'vote.asked', ...own, last: lastMark(c), transfer: c.invited } });
   }
-  return { next, out: [persist({ ...c, ...next }, [], envelopes)] };
+  return { next, out: [persist(updated(c, next), [], envelopes)] };
 };
 
 export const otherVoters = (c: RaftContext): readonly MemberId[] =>
@@ -211,7 +212,7 @@ export const grantVote: Handler<EventOf<'vote.asked'>> = (c, event) => {
   const cause = because('voteGiven', event.from);
   const next = { hardState: { ...c.hardState, vote: event.from }, heard_tick: c.ticks, cause };
   const message = { type: 'vote.answered', from: c.self, term: event.term, campaign: event.campaign } as const;
-  return { next, out: [persist({ ...c, ...next }, [], [{ to: event.from, message: { ...message, granted: true } }])] };
+  return { next, out: [persist(updated(c, next), [], [{ to: event.from, message: { ...message, granted: true } }])] };
 };
 
 export const grantPreVote: Handler<EventOf<'preVote.asked'>> = (c, event) =>

@@ -3,7 +3,8 @@ import { limits } from '../common/limits.js';
 import type { Effect, Entry, EventOf, Envelope, MemberId, Round } from '../common/raft-types.js';
 import { index } from '../common/raft-types.js';
 import type { Handler, Movement, Outcome, RaftContext } from './context.js';
-import { because, entryBytes, followedBy, nothing } from './context.js';
+import { because, entryBytes, nothing } from './context.js';
+import { followedBy, updated } from './update.js';
 import { isVoter, hasOtherVoters, activeConfiguration } from './membership.js';
 import { isRecentlyActive, isQuorum, isQuorumActive } from './quorum.js';
 import { acknowledgedCommit, sendRound, voidLeaderReads } from './read-index.js';
@@ -27,7 +28,7 @@ export const becomeLeader = (c: RaftContext): Outcome => {
     progress: new Map(),
     cause: because('quorumVoted'),
   };
-  const after = { ...c, ...next };
+  const after = updated(c, next);
   const progress = progressOfMembers(after);
   const entry: Entry = { index: opened, term: c.hardState.term, kind: 'empty' };
   const movement: Movement = { durable: c.durable, durable_tick: c.ticks, sum: -1, sum_tick: c.ticks };
@@ -76,7 +77,7 @@ export const heartbeatDue = (c: RaftContext): boolean =>
 
 export const countLeaderTick = (c: RaftContext): Outcome => {
   const ticks = c.ticks + 1;
-  return { next: { ticks, movement: trackMovement({ ...c, ticks }) }, out: [] };
+  return { next: { ticks, movement: trackMovement(updated(c, { ticks })) }, out: [] };
 };
 
 /** Each heartbeat starts a new round, so it also retries a read round whose messages were lost. */

@@ -2,7 +2,8 @@
 import { invariant } from '../common/invariant.js';
 import type { Effect, EventOf, Index, Envelope, MemberId, ReadId, Round } from '../common/raft-types.js';
 import type { Handler, Outcome, PendingRead, RaftContext } from './context.js';
-import { followedBy, nothing } from './context.js';
+import { nothing } from './context.js';
+import { followedBy, updated } from './update.js';
 import { send } from './election.js';
 import { isQuorum } from './quorum.js';
 import { activeConfiguration } from './membership.js';
@@ -29,7 +30,7 @@ export const gatherRelayedRead: Handler<EventOf<'readIndex.asked'>> = (c, event)
 function gather(c: RaftContext, read: PendingRead): Outcome {
   const readsWaiting = [...c.readsWaiting, read];
   if (c.reading !== null) return { next: { readsWaiting }, out: [] };
-  return startRound({ ...c, readsWaiting });
+  return startRound(updated(c, { readsWaiting }));
 }
 
 /** [safety] A round confirms only reads that arrived before it was sent. They get the commit index of that moment. */

@@ -3,7 +3,8 @@ import { invariant } from '../common/invariant.js';
 import type { Effect, Entry, EventOf, Index, Envelope, MemberId, Proposal } from '../common/raft-types.js';
 import { index } from '../common/raft-types.js';
 import type { Handler, Outcome, RaftContext } from './context.js';
-import { entryBytes, followedBy, nothing } from './context.js';
+import { entryBytes, nothing } from './context.js';
+import { followedBy, updated } from './update.js';
 import { persist } from './commit.js';
 import { applyChange, configurationsAfter, activeConfiguration } from './membership.js';
 import type { Progress } from './progress.js';
@@ -56,21 +57,21 @@ export function appendOwn(
     uncommitted_bytes: c.uncommitted_bytes + bytes,
     ...(configurations === c.configurations
       ? {}
-      : { configurations, progress: progressOfMembers({ ...c, configurations }) }),
+      : { configurations, progress: progressOfMembers(updated(c, { configurations })) }),
   };
   const outcome = followedBy(c, { next, out: before }, sendAppends);
-  return { next: outcome.next, out: [...outcome.out, persist({ ...c, ...next }, entries, [])] };
+  return { next: outcome.next, out: [...outcome.out, persist(updated(c, next), entries, [])] };
 }
 
 /** The progress of every other member of the active configuration. Existing records are kept. */
 export function progressOfMembers(c: RaftContext): ReadonlyMap<MemberId, Progress> {
   const { voters, learners } = activeConfiguration(c);
-  const updated = new Map<MemberId, Progress>();
+  const changed = new Map<MemberId, Progress>();
   for (const { id } of [...voters, ...learners]) {
     if (id === c.self) continue;
-    updated.set(id, c.progress.get(id) ?? firstProgress(index(lastIndex(c) + 1), c.ticks));
+    changed.set(id, c.progress.get(id) ?? firstProgress(index(lastIndex(c) + 1), c.ticks));
   }
-  return updated;
+  return changed;
 }
 
 export const refuseAs =
@@ -86,17 +87,17 @@ export const refuseAs =
 export function sendAppends(c: RaftContext): Outcome {
   const envelopes: Envelope[] = [];
   const out: Effect[] = [];
-  let updated: Map<MemberId, Progress> | undefined;
+  let changed: Map<MemberId, Progress> | undefined;
   const slices = new Map<Index, readonly Entry[]>();
   for (const [id, progress] of c.progress) {
     const after = fillWindow(c, id, progress, envelopes, out, slices);
     if (after === progress) continue;
-    updated ??= new Map(c.progress);
-    updated.set(id, after);
+    changed ??= new Map(c.progress);
+    changed.set(id, after);
   }
-  if (updated === undefined) return nothing;
+  if (changed === undefined) return nothing;
   if (envelopes.length > 0) out.push({ type: 'send', letters: envelopes });
-  return { next: { progress: updated }, out };
+  return { next: { progress: changed }, out };
 }
 
 /** Fills one member's window. `slices` is shared, so entries that go to several members are encoded once. */

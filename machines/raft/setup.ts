@@ -54,16 +54,25 @@ function checkStep(before: RaftContext, next: Partial<RaftContext>): void {
   );
 }
 
+const handlers = new WeakMap<object, Handler<RaftEvent>>();
+
+/** The handler of an action that `step` made, with its checks. */
+export const handlerOf = (action: object | undefined): Handler<RaftEvent> | undefined => action && handlers.get(action);
+
 /** Turns a pure handler into an action: one `assign` and at most one `ready`. */
 export function step<T extends RaftEventType>(handler: Handler<EventOf<T>>) {
-  return base.enqueueActions(({ context, event, enqueue }) => {
-    const { next, out } = handler(context, event as EventOf<T>);
-    if (next !== nothing.next) {
-      checkStep(context, next);
-      enqueue.assign(next);
-    }
+  const checked: Handler<RaftEvent> = (context, event) => {
+    const outcome = handler(context, event as EventOf<T>);
+    checkStep(context, outcome.next);
+    return outcome;
+  };
+  const action = base.enqueueActions(({ context, event, enqueue }) => {
+    const { next, out } = checked(context, event);
+    if (next !== nothing.next) enqueue.assign(next);
     if (out.length > 0) enqueue({ type: 'ready', params: { effects: out } });
   });
+  handlers.set(action, checked);
+  return action;
 }
 
 const announceAs = (role: Role) => step((c) => announce.announceAs(c, role));

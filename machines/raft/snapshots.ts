@@ -3,7 +3,8 @@ import { invariant } from '../common/invariant.js';
 import type { Effect, EventOf, Envelope } from '../common/raft-types.js';
 import { index, term } from '../common/raft-types.js';
 import type { Handler, Outcome, RaftContext } from './context.js';
-import { followedBy, nothing } from './context.js';
+import { nothing } from './context.js';
+import { followedBy, updated } from './update.js';
 import { send } from './election.js';
 import { noteLeaderContact } from './append-entries.js';
 import { emitApplyAtStart, persist } from './commit.js';
@@ -56,7 +57,7 @@ export const takeOffer: Handler<EventOf<'snapshot.offered'>> = (c, event) => ({
 /** This member already has everything in the snapshot, so it acknowledges its committed entries instead. */
 export const acknowledgeOffer: Handler<EventOf<'snapshot.offered'>> = (c, event) => ({
   next: noteLeaderContact(c, event.from),
-  out: acknowledgeCommitted({ ...c, leader: event.from }),
+  out: acknowledgeCommitted(updated(c, { leader: event.from })),
 });
 
 /** The state is lost and the snapshot ends before the log begins, leaving a gap. [safety] Nothing is acknowledged. */
@@ -101,7 +102,7 @@ export const adoptSnapshot: Handler<EventOf<'snapshot.installed'>> = (c, event) 
     trimmed: mark.index,
     configurations: [{ index: mark.index, configuration: mark.configuration }, ...later],
   };
-  const after = { ...c, ...next };
+  const after = updated(c, next);
   const kept: Outcome = { next, out: [persist(after, [], acknowledgement(after))] };
   return followedBy(c, kept, emitApplyAtStart);
 };

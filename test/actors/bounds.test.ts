@@ -37,6 +37,7 @@ function startRequests(ports: NodePorts, more: Partial<NodeSettings> = {}) {
     clientApi: null,
     watching: null,
     inspecting: null,
+    isInspected: null,
     drill: null,
     drills: false,
     watches: null,

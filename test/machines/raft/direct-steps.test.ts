@@ -1,0 +1,50 @@
+/** The shortcut past XState's interpreter gives the same states, contexts and effects, in every story. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import type { Effect } from '../../../machines/common/raft-types.js';
+import { withDirectSteps } from '../../../machines/raft/direct-steps.js';
+import { raftMachine } from '../../../machines/raft/raft.machine.js';
+import type { RaftMachine } from './player.js';
+import { stagesOf } from './stage.js';
+import { allStories } from './stories.js';
+
+/** Plays all stories, and returns each step's result and the types of the events that XState did not see. */
+function play(isInspected: boolean) {
+  const steps: unknown[] = [];
+  const direct = new Set<string>();
+  const provide = ({ actions }: { actions: { ready(args: object, params: { effects: readonly Effect[] }): void } }) => {
+    const ready: typeof actions.ready = (args, params) => {
+      steps.push(...params.effects);
+      actions.ready(args, params);
+    };
+    const chart = raftMachine.provide({ actions: { ready } });
+    const interpret = chart.transition.bind(chart);
+    let interpreted = 0;
+    chart.transition = (...args) => {
+      interpreted++;
+      return interpret(...args);
+    };
+    const shortcut = withDirectSteps(chart, () => isInspected);
+    const transition: RaftMachine['transition'] = (snapshot, event, scope) => {
+      const before = interpreted;
+      const next = shortcut.transition(snapshot, event, scope);
+      if (interpreted === before) direct.add(event.type);
+      steps.push({ event: event.type, value: next.value, context: { ...next.context, log: null } });
+      return next;
+    };
+    return Object.create(shortcut, { transition: { value: transition } }) as RaftMachine;
+  };
+  const stages = stagesOf(Object.create(raftMachine, { provide: { value: provide } }) as RaftMachine);
+  for (const story of allStories.values()) story(stages);
+  return { steps, direct };
+}
+
+test('direct steps equal those of XState, which takes them all during an inspection', () => {
+  const [inspected, plain] = [play(true), play(false)];
+  assert.deepEqual([...inspected.direct], []);
+  for (const type of ['proposed', 'append.sent', 'append.accepted', 'log.kept', 'heartbeat.answered', 'tick']) {
+    assert.ok(plain.direct.has(type), `${type} is handled directly`);
+  }
+  assert.equal(plain.steps.length, inspected.steps.length);
+  plain.steps.forEach((step, n) => assert.deepEqual(step, inspected.steps[n]));
+});
