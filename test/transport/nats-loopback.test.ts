@@ -18,15 +18,25 @@ const id = { client: new Uint8Array(16).fill(9), number: 4, since: 1 };
 const request = { op: 'kv.compact', body: { revision: 1, physical: false } } as const;
 const batch = encodeBatch({ client: id.client, requests: [{ ...id, request }] }, 'msgpack');
 
-test('a leader takes a local batch with its request id, term and checks; a follower does not', async (t) => {
-  // Node and client are on servers that do not know each other, so only the direct way connects them.
-  const [own, other] = await Promise.all([startNatsServer(), startNatsServer()]);
+test('a leader takes a local batch with its request id, term and checks, while NATS permits it', async (t) => {
+  const server = await startNatsServer();
   const settings = { silence_ms: 60_000, peer_key: null, request_bytes_max: 1024, version: '0.1.0' };
-  const api = new NatsClientApi({ ...settings, connection: { servers: [own.url] } }, realClock);
-  const link = await connectLink({ servers: [other.url] }, realClock, 'local', api.loopback);
+  const api = new NatsClientApi({ ...settings, connection: { servers: [server.url] } }, realClock);
+  let now_ms = 0;
+  let direct = 0;
+  const link = await connectLink(
+    { servers: [server.url] },
+    { ...realClock, now_ms: () => now_ms },
+    'local',
+    (local) => {
+      const isTaken = api.loopback(local);
+      if (isTaken) direct++;
+      return isTaken;
+    },
+  );
   t.after(async () => {
     await Promise.all([link.close(), api.close()]);
-    await Promise.all([own.stop(), other.stop()]);
+    await server.stop();
   });
   const received: Pick<PendingRequest, 'id' | 'term'>[] = [];
   const asked = (requests: readonly PendingRequest[]): void => {
@@ -44,11 +54,21 @@ test('a leader takes a local batch with its request id, term and checks; a follo
   const send = (cluster: bigint) =>
     link.request('c.batch', batch, new Map([[headerNames.clusterId, formatClusterId(cluster as ClusterId)]]), 30_000);
 
-  await assert.rejects(send(77n), { reason: 'noResponders' });
   api.lead(term(3));
-  assert.equal((await send(77n)).headers.get(headerNames.error), undefined);
+  // The subscription is on its way to the server.
+  while (received.length === 0) await send(77n).catch(() => undefined);
+  assert.equal(direct, 0);
+  await send(77n);
   assert.match((await send(78n)).headers.get(headerNames.error) ?? '', /cluster ID mismatch/);
+  assert.equal(direct, 2);
+  assert.deepEqual(received.slice(1), [{ id, term: 3 }]);
+
+  now_ms += 1_000;
+  await send(77n);
+  assert.equal(direct, 2, 'the permission is checked again');
   api.retire(term(3));
-  await assert.rejects(send(77n), { reason: 'noResponders' });
-  assert.deepEqual(received, [{ id, term: 3 }]);
+  assert.equal(
+    api.loopback({ subject: 'c.batch', body: batch, headers: new Map(), inbox: '', answer: () => undefined }),
+    false,
+  );
 });

@@ -8,7 +8,7 @@ import { NatsLink } from './nats-link.js';
 
 /**
  * Connects, or rejects with a LinkError that names the servers, also if the inbox subscription is refused. Every wait
- * goes through `clock`. Requests are offered to `loopback` first.
+ * goes through `clock`. Requests that NATS is known to permit are offered to `loopback` first.
  */
 export async function connectLink(
   options: ConnectionOptions,

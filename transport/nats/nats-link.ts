@@ -21,9 +21,12 @@ import {
 import { headerNames } from '../wire/codec.js';
 
 const NOTHING = new Uint8Array(0);
+/** [safety] NATS permissions hold for the loopback too: it is used only this long after NATS let a request through. */
+const PERMITTED_MS = 1_000;
 
 export class NatsLink implements ClientLink {
   private readonly waiting = new Map<string, PendingAnswer>();
+  private readonly permittedUntil_ms = new Map<string, number>();
   private online = true;
   private last_token = 0;
   private answers: Subscription | null = null;
@@ -149,15 +152,20 @@ export class NatsLink implements ClientLink {
   ): LinkError | undefined {
     try {
       if (this.answers === null) this.listen();
-      const answer = (message: LinkMessage): void => this.onAnswer(token, message.reply, () => message);
-      if (body.length < this.max_payload && this.loopback?.({ subject, body, headers, inbox: this.inbox, answer }))
-        return undefined;
+      if (this.sendLocally(token, { subject, body, headers })) return undefined;
       const reply = `${this.inbox}.${token}`;
       this.nats.publish(subject, body, headers.size === 0 ? { reply } : { reply, headers: toNatsHeaders(headers) });
       return undefined;
     } catch (error) {
       return unsent(subject, body, this.max_payload, error);
     }
+  }
+
+  private sendLocally(token: string, { subject, body, headers }: LinkMessage): boolean {
+    if (this.loopback === undefined || body.length >= this.max_payload) return false;
+    if (this.clock.now_ms() >= (this.permittedUntil_ms.get(subject) ?? -Infinity)) return false;
+    const answer = (message: LinkMessage): void => this.onAnswer(token, message.reply, () => message);
+    return this.loopback({ subject, body, headers, inbox: this.inbox, answer });
   }
 
   async close(): Promise<void> {
@@ -174,19 +182,20 @@ export class NatsLink implements ClientLink {
       this.trouble = new LinkError('denied', `quorate: ${reason}`, { cause: error });
       return this.rejectAll(this.trouble);
     }
-    this.onAnswer(message.subject.slice(this.inbox.length + 1), message.reply, () => {
+    this.onAnswer(message.subject.slice(this.inbox.length + 1), message.reply, ({ subject }) => {
       if (isNoResponders(message)) throw new LinkError('noResponders', 'nobody serves this');
+      if (this.loopback !== undefined) this.permittedUntil_ms.set(subject, this.clock.now_ms() + PERMITTED_MS);
       return toLinkMessage(message);
     });
   }
 
   /** An error that `read` throws ends the request. */
-  private onAnswer(token: string, reply: string | undefined, read: () => LinkMessage): void {
+  private onAnswer(token: string, reply: string | undefined, read: (to: PendingAnswer) => LinkMessage): void {
     const waiting = this.waiting.get(token);
     // The member keeps a closed stream going until it receives this empty message.
     if (waiting === undefined) return void (reply && this.publish(reply, NOTHING));
     try {
-      const received = read();
+      const received = read(waiting);
       if (reply && waiting.acknowledges) this.acknowledge(reply, received);
       if (receive(waiting, received) === 'done') this.end(token)?.resolve();
     } catch (error) {
