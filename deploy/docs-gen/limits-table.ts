@@ -9,7 +9,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   tick_ms: { bounds: 'a tick, in which protocol time is counted', then: '', flag: '--heartbeat-interval' },
   heartbeat_ticks: { bounds: 'ticks between heartbeats', then: '' },
   election_ticks: {
-    bounds: 'ticks without a leader before an election; how long a connection may be silent or a write take',
+    bounds: 'ticks without a leader before an election; how long a connection’s probe or a write may take',
     then: 'election; the connection is dialled anew; a leader steps down, health is red',
     flag: '--election-timeout',
   },
@@ -27,7 +27,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
     then: 'the next one waits',
   },
   commit_notice_ms: {
-    bounds: 'how long a commit notice waits for an append that carries it',
+    bounds: 'how long a commit notice waits for an append that carries it, unless a read or a watcher needs it',
     then: 'it goes alone',
   },
   uncommitted_bytes_max: {
