@@ -5,8 +5,9 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
-import { type Authenticator, type ConnectionOptions as NatsOptions, credsAuthenticator, nkeyAuthenticator } from 'nats';
+import type { Authenticator, ConnectionOptions as NatsOptions } from 'nats';
 import { credentialsOf, pemOf, seedIn } from './access-files.js';
+import { credsAuthenticator, nkeyAuthenticator } from './nkey.js';
 import { isAddress, readAddress, secretsIn, withoutSecrets } from './server-urls.js';
 
 /** The addresses and credentials for a NATS connection. */
@@ -34,8 +35,6 @@ interface TlsFiles {
 export type AccessNames = Readonly<
   Record<Exclude<keyof ConnectionOptions, 'tls' | 'dial_timeout_ms'> | keyof TlsFiles, string>
 >;
-
-const toUtf8 = new TextEncoder();
 
 function wrongAddresses(servers: readonly string[], name: string): readonly string[] {
   const wrong = servers
@@ -104,7 +103,7 @@ function namesUser(authenticator: Authenticator): boolean {
   }
 }
 
-const seedAuthenticator = (seed: string): Authenticator => nkeyAuthenticator(toUtf8.encode(seedIn(seed)));
+const seedAuthenticator = (seed: string): Authenticator => nkeyAuthenticator(seedIn(seed));
 
 const wrongSeed = (seed: string | undefined, name: string): readonly string[] =>
   seed === undefined || namesUser(seedAuthenticator(seed))
@@ -115,7 +114,7 @@ function wrongCredentialsFile(file: string | undefined, name: string): readonly 
   if (file === undefined) return [];
   const content = contentOf(file, name);
   if ('wrong' in content) return [content.wrong];
-  if (namesUser(credsAuthenticator(credentialsOf(content.bytes)))) return [];
+  if (namesUser(credsAuthenticator(() => credentialsOf(content.bytes)))) return [];
   return [`${name}: "${file}" is no NATS credentials file: it takes one with the JWT and the seed of a user`];
 }
 
