@@ -26,3 +26,29 @@ export class Budget {
     this.parent?.add(amount);
   }
 }
+
+/** About what a chunk costs beyond its bytes. Uncounted, tiny messages would take many times the bound. */
+export const CHUNK_OVERHEAD = 128;
+const SHARED_BYTES_MIN = 64 * 1024;
+
+/** Counts the memory of chunks. A large one counts once, however many responses hold it. */
+export class ChunkBudget extends Budget {
+  private readonly holders = new Map<Uint8Array, number>();
+
+  hold(chunk: Uint8Array): void {
+    const others = this.holdersOf(chunk);
+    if (chunk.length >= SHARED_BYTES_MIN) this.holders.set(chunk, others + 1);
+    this.add(CHUNK_OVERHEAD + (others > 0 ? 0 : chunk.length));
+  }
+
+  release(chunk: Uint8Array): void {
+    const others = this.holdersOf(chunk) - 1;
+    if (others > 0) this.holders.set(chunk, others);
+    else if (others === 0) this.holders.delete(chunk);
+    this.add(-CHUNK_OVERHEAD - (others > 0 ? 0 : chunk.length));
+  }
+
+  private holdersOf(chunk: Uint8Array): number {
+    return chunk.length < SHARED_BYTES_MIN ? 0 : (this.holders.get(chunk) ?? 0);
+  }
+}

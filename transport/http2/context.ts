@@ -1,6 +1,6 @@
 /** What the connections of one server share. */
 import type { Clock } from '../../machines/common/clock.js';
-import type { Budget } from './budget.js';
+import type { Budget, ChunkBudget } from './budget.js';
 import type { FrameWriter } from './frame-writer.js';
 import type { Http2Limits } from './limits.js';
 
@@ -10,7 +10,7 @@ export interface ServerContext {
   readonly writer: FrameWriter;
   readonly heads: Budget;
   readonly unfinished: Budget;
-  readonly unsent: Budget;
+  readonly unsent: ChunkBudget;
   /** Coarse time, advanced by each sweep. It stops while the process stalls, so no client is blamed for that. */
   swept_ms: number;
   /** Gives up responses until `unsent` is within its bound, after the running code has returned. */

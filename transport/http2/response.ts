@@ -1,10 +1,7 @@
 /** The unsent part of one stream's response. */
-import type { Budget } from './budget.js';
+import { type Budget, CHUNK_OVERHEAD, type ChunkBudget } from './budget.js';
 import type { FrameWriter } from './frame-writer.js';
 import { EMPTY } from './frames.js';
-
-/** About what a chunk costs beyond its bytes. Uncounted, tiny messages would take many times the bound. */
-const CHUNK_OVERHEAD = 128;
 
 export class PendingResponse {
   headers: Uint8Array | null = null;
@@ -19,8 +16,14 @@ export class PendingResponse {
   needsDrain = false;
   private chunks: Uint8Array[] = [];
   private first = 0;
+  /** The bytes of the first chunk that are sent. */
+  private offset = 0;
 
-  constructor(private readonly unsent: Budget) {}
+  /** `unsent` is the connection's, `memory` the server's. */
+  constructor(
+    private readonly unsent: Budget,
+    private readonly memory: ChunkBudget,
+  ) {}
 
   get held_bytes(): number {
     return this.body_bytes + (this.chunks.length - this.first) * CHUNK_OVERHEAD;
@@ -29,6 +32,7 @@ export class PendingResponse {
   push(chunk: Uint8Array): void {
     if (chunk.length === 0) return;
     this.chunks.push(chunk);
+    this.memory.hold(chunk);
     this.body_bytes += chunk.length;
     this.unsent.add(chunk.length + CHUNK_OVERHEAD);
   }
@@ -38,14 +42,14 @@ export class PendingResponse {
     const before = this.held_bytes;
     for (let left = bytes; left > 0 && this.first < this.chunks.length;) {
       const chunk = this.chunks[this.first] ?? EMPTY;
-      if (chunk.length <= left) {
-        writer.append(chunk);
-        this.chunks[this.first++] = EMPTY;
-      } else {
-        writer.append(chunk.subarray(0, left));
-        this.chunks[this.first] = chunk.subarray(left);
-      }
-      left -= chunk.length;
+      const length = Math.min(left, chunk.length - this.offset);
+      writer.append(length === chunk.length ? chunk : chunk.subarray(this.offset, this.offset + length));
+      left -= length;
+      this.offset += length;
+      if (this.offset < chunk.length) break;
+      this.memory.release(chunk);
+      this.chunks[this.first++] = EMPTY;
+      this.offset = 0;
     }
     if (this.first > 16 && 2 * this.first > this.chunks.length) {
       this.chunks = this.chunks.slice(this.first);
@@ -59,7 +63,8 @@ export class PendingResponse {
   discard(): void {
     if (this.body_bytes === 0) return;
     this.unsent.add(-this.held_bytes);
+    for (const chunk of this.chunks.slice(this.first)) this.memory.release(chunk);
     this.chunks = [];
-    this.first = this.body_bytes = 0;
+    this.first = this.offset = this.body_bytes = 0;
   }
 }

@@ -1,7 +1,7 @@
 /** An HTTP/2 server for sockets that are already accepted. It keeps the bounds that hold across connections. */
 import type { Duplex } from 'node:stream';
 import type { Clock } from '../../machines/common/clock.js';
-import { Budget } from './budget.js';
+import { Budget, ChunkBudget } from './budget.js';
 import { Connection } from './connection.js';
 import type { ServerContext } from './context.js';
 import { FrameWriter } from './frame-writer.js';
@@ -38,7 +38,7 @@ class Server implements Http2Server, ServerContext {
   readonly writer: FrameWriter;
   readonly heads: Budget;
   readonly unfinished: Budget;
-  readonly unsent: Budget;
+  readonly unsent: ChunkBudget;
   swept_ms = 0;
   private readonly connections = new Set<Connection>();
   private readonly aborts = new Set<() => void>();
@@ -53,7 +53,7 @@ class Server implements Http2Server, ServerContext {
     this.writer = new FrameWriter(this.limits.write_bytes_max);
     this.heads = new Budget(this.limits.head_total_bytes_max);
     this.unfinished = new Budget(this.limits.unfinished_total_bytes_max);
-    this.unsent = new Budget(this.limits.unsent_total_bytes_max);
+    this.unsent = new ChunkBudget(this.limits.unsent_total_bytes_max);
   }
 
   serve(socket: Duplex, router: Router): void {

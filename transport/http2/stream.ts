@@ -35,7 +35,7 @@ export class Stream implements Http2Stream, SendingStream {
     readonly head: CheckedHead,
     private head_bytes: number,
   ) {
-    this.response = new PendingResponse(host.unsent);
+    this.response = new PendingResponse(host.unsent, host.context.unsent);
     this.body = new RequestBody(host, this, head.contentLength);
   }
 

@@ -47,7 +47,7 @@ export class Streams implements StreamHost {
     this.calls = new Budget(limits.calls_max);
     this.heads = new Budget(limits.head_bytes_max, context.heads);
     this.unfinished = new Budget(limits.unfinished_bytes_max, context.unfinished);
-    this.unsent = new Budget(limits.unsent_bytes_max, context.unsent);
+    this.unsent = new Budget(limits.unsent_bytes_max);
   }
 
   receiveHeaders(id: number, list: HeaderList, endsStream: boolean): void {
