@@ -4,6 +4,7 @@ import { startNode } from '../../actors/node.js';
 import type { Logger } from '../../actors/ports.js';
 import { resolveOptions } from '../options/config.js';
 import type { Given } from '../options/config.js';
+import { within } from '../clock.js';
 import { composeNode } from '../container.js';
 import { prepareDirectory } from '../options/data-directory.js';
 import { openNodeEtcdApi } from '../etcd-api/node-server.js';
@@ -23,6 +24,9 @@ import { RemovedError } from '../../store/ports.js';
 
 /** Settings that only `quorate up` takes, but whose variables its nodes inherit. */
 const upOnly = ['nodes', 'nats-port', 'nats-nodes', 'restart'];
+
+/** How long a stopping node goes on serving while the clients of its etcd API leave. */
+const API_DRAIN_MS = 2_000;
 
 /** A put runs through many small functions: V8 optimizes them after a seventh of the usual time, and keeps them. */
 function optimizeEarly(): void {
@@ -79,9 +83,9 @@ export async function serve(given: Given, compose: typeof composeNode = composeN
   endOnFault(logger);
   onStop((why) => {
     logger.info('stopping', { why });
-    void api?.close();
-    // Hands over, drains and closes.
-    void node.stop();
+    // The etcd API's open calls need the node. After them it hands over, drains and closes.
+    if (api === null) void node.stop();
+    else void within(API_DRAIN_MS, api.close()).then(() => node.stop());
   });
   void node.serving.then(() => {
     process.stdout.write(`ready: node ${settings.name}, cluster ${settings.cluster_name}\n`);

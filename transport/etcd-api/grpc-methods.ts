@@ -3,11 +3,11 @@ import { isUtf8 } from 'node:buffer';
 import type protobuf from 'protobufjs';
 import { errorOf } from '../../machines/common/errors.js';
 import { invariant } from '../../machines/common/invariant.js';
-import type { TakeTurn } from '../../machines/common/time-slices.js';
 import { Status, StatusError } from '../grpc/status.js';
 import type { CallListener, GrpcCall, GrpcMethod } from '../grpc/types.js';
 import type { Connection } from './connections.js';
 import { isLong, writeLong } from './long-responses.js';
+import type { Pacer } from './pacer.js';
 import { encodeMessage } from './protobuf-writer.js';
 import { type Message, type MethodSchema, methodsOf } from './schema.js';
 import { type Caller, noopListener, type Service, type StreamMethod, type UnaryMethod } from './service-types.js';
@@ -17,10 +17,10 @@ type Call = GrpcCall<Connection>;
 type Method = GrpcMethod<Connection>;
 
 /** By path. Long responses are encoded in turns. */
-export function grpcMethods(services: readonly Service[], turn: TakeTurn): Map<string, Method> {
+export function grpcMethods(services: readonly Service[], pacer: Pacer): Map<string, Method> {
   const methodOf = (service: Service, schema: MethodSchema): Method => {
     const [unary, stream] = [service.unary[schema.name], service.streams[schema.name]];
-    if (unary !== undefined) return unaryMethod(unary, schema, turn);
+    if (unary !== undefined) return unaryMethod(unary, schema, pacer);
     invariant(stream !== undefined, 'every method of the schema is served', { path: schema.path });
     const kind = schema.requestStream ? 'bidiStream' : 'serverStream';
     return { kind, open: (call) => openStream(stream, schema, call) };
@@ -30,13 +30,18 @@ export function grpcMethods(services: readonly Service[], turn: TakeTurn): Map<s
   );
 }
 
-function unaryMethod(method: UnaryMethod, { request, response }: MethodSchema, turn: TakeTurn): Method {
+function unaryMethod(method: UnaryMethod, { request, response }: MethodSchema, pacer: Pacer): Method {
   const answer = async (decoded: Message, call: Call): Promise<void> => {
     try {
       if (!hasValidVersion(call)) throw errorOf('InvalidClientAPIVersion');
       const message = await method(decoded as never, new GrpcCaller(call));
-      if (isLong(message)) call.sendParts(await writeLong(response, message, turn));
-      else call.send(encodeMessage(response, message));
+      if (isLong(message)) call.sendParts(await writeLong(response, message, pacer.turn));
+      else {
+        if (pacer.isSpent) await pacer.turn();
+        const bytes = encodeMessage(response, message);
+        pacer.spend(bytes.length);
+        call.send(bytes);
+      }
       call.end();
     } catch (error) {
       // A failure at the deadline is DeadlineExceeded, whichever timer fired first (timers are exact to 1 ms).

@@ -3,7 +3,6 @@ import type { Server as PlainServer } from 'node:net';
 import type { TlsOptions } from 'node:tls';
 import { errorOf } from '../../machines/common/errors.js';
 import type { Clock } from '../../machines/common/clock.js';
-import { makeTurns } from '../../machines/common/time-slices.js';
 import type { HttpListener } from './json/http-types.js';
 import { createGrpcServer, isGrpc } from '../grpc/server.js';
 import { createAcceptor } from '../http2/acceptor.js';
@@ -25,6 +24,8 @@ import { leaseService } from './services/lease.js';
 import { lockService } from './services/lock.js';
 import { maintenanceService } from './services/maintenance.js';
 import { createOpenStreams } from './open-streams.js';
+import { createLockWaiters } from './lock-waiters.js';
+import { Pacer } from './pacer.js';
 import { createProtocolDetector } from './protocol-detection.js';
 import { watchService } from './services/watch.js';
 import { createHttp1Server } from './json/http1-server.js';
@@ -60,14 +61,16 @@ export interface EtcdServer {
 
 export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
   const message_bytes_max = options.request_bytes_max + OVERHEAD_BYTES;
-  const { cluster, member, version, started, clock, otherwise, onError } = options;
+  const { member, version, started, clock, otherwise, onError } = options;
+  const waiters = createLockWaiters(options.cluster, clock);
+  const cluster = { ...options.cluster, contend: waiters.contend };
+  const pacer = new Pacer(clock);
   const context = createServiceContext({ cluster, member, version, message_bytes_max, started });
   const guard = guardLeader(context, clock, started ?? Promise.resolve());
   const streams = createOpenStreams();
-  const services = servicesOf(context, options).map((service) => streams.follow(guard(service)));
-  const turn = makeTurns(clock);
-  const grpc = createGrpcServer({ clock, message_bytes_max, onError, methods: grpcMethods(services, turn) });
-  const routes = createGateway({ turn, services, body_bytes_max: 2 * message_bytes_max, otherwise });
+  const services = servicesOf(context, options, pacer).map((service) => streams.follow(guard(service)));
+  const grpc = createGrpcServer({ clock, message_bytes_max, onError, methods: grpcMethods(services, pacer) });
+  const routes = createGateway({ pacer, services, body_bytes_max: 2 * message_bytes_max, otherwise });
   const http1 = createHttp1Server(routes);
   const http2 = createHttp2Server({ clock, onError });
   const detector = createProtocolDetector({
@@ -89,15 +92,17 @@ export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
       http2.close(grace_ms);
       // Clients do not reconnect after a clean end or a cancelled watch, so end with an error.
       streams.end(errorOf('Stopped'));
+      waiters.end();
       clock.setTimeout(() => http1.destroy(), grace_ms);
     },
   };
 }
 
-function servicesOf(context: ServiceContext, options: EtcdServerOptions): readonly Service[] {
+function servicesOf(context: ServiceContext, options: EtcdServerOptions, pacer: Pacer): readonly Service[] {
   const { clock, member, isLearner = () => false } = options;
   const maintenance = (): Service => maintenanceService(context, { clock, member, isLearner });
-  const etcd = [kvService, watchService, leaseService, clusterService, maintenance, authService];
+  const kv = (): Service => kvService(context, pacer.turn);
+  const etcd = [kv, watchService, leaseService, clusterService, maintenance, authService];
   const made = [...etcd, lockService, electionService].map((service) => guardLearner(service(context), isLearner));
   return [...made, healthService(new Set(made.map(({ name }) => name)))];
 }

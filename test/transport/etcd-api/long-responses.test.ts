@@ -4,11 +4,13 @@ import { test } from 'node:test';
 import type { KeyValue, TxnResult } from '../../../machines/common/commands.js';
 import { revision } from '../../../machines/common/raft-types.js';
 import { toJson } from '../../../transport/etcd-api/json/json-codec.js';
-import { writeDelete, writeRange, writeTxn } from '../../../transport/etcd-api/services/kv-responses.js';
+import { writeDelete, writePut, writeRange, writeTxn } from '../../../transport/etcd-api/services/kv-responses.js';
 import { isLong, writeLong } from '../../../transport/etcd-api/long-responses.js';
 import { type Message, messageType } from '../../../transport/etcd-api/schema.js';
 import { LongList } from '../../../transport/wire/long-lists.js';
-import { encodeInSlices, type LateFields } from '../../../transport/wire/sliced-encoding.js';
+import { textsOf } from '../../../transport/etcd-api/json/long-json.js';
+import { Pacer } from '../../../transport/etcd-api/pacer.js';
+import { realClock } from '../../../deploy/clock.js';
 
 const pairs = (count: number, bytes: number): readonly KeyValue[] =>
   Array.from({ length: count }, (_, n) => ({
@@ -42,11 +44,18 @@ function inOneGo(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).map(([name, each]) => [name, inOneGo(each)]));
 }
 
+const large = pairs(1, 100_001)[0] as KeyValue;
+const put = { revision: at, prev_kv: large, lease: 0n };
+const medium = { range: { ...short, kvs: pairs(2, 50_000) } };
+
 const messages: readonly (readonly [name: string, message: Message])[] = [
   ['RangeResponse', writeRange(header, long)],
   ['RangeResponse', writeRange(header, { ...long, kvs: pairs(3, 1_000_000) })],
   ['DeleteRangeResponse', writeDelete(header, { revision: at, deleted: 2_000, prev_kvs: pairs(2_000, 0) })],
   ['TxnResponse', writeTxn(header, txn)],
+  ['RangeResponse', writeRange(header, { ...short, kvs: [...short.kvs, large, ...short.kvs] })],
+  ['TxnResponse', writeTxn(header, { ...txn, responses: [{ put }, { put }] })],
+  ['TxnResponse', writeTxn(header, { ...txn, responses: [medium, medium, medium] })],
 ];
 
 test('a long answer has the bytes that it would have in one go', async () => {
@@ -58,10 +67,7 @@ test('a long answer has the bytes that it would have in one go', async () => {
     const written = await writeLong(type, message, async () => void turns++);
     assert.ok(Buffer.from(type.encode(whole).finish()).equals(Buffer.concat(written)), name);
     assert.ok(turns > 2, `${name} in ${turns} turns`);
-    const steps = encodeInSlices(toJson(type.fullName.slice(1), message) as LateFields, 'json', 10_000, Infinity);
-    let step = steps.next();
-    while (step.done !== true) step = steps.next();
-    const text = Buffer.concat(step.value?.parts ?? []).toString();
+    const text = [...textsOf(toJson(type.fullName.slice(1), message))].join('');
     assert.equal(text, JSON.stringify(toJson(type.fullName.slice(1), whole)), name);
   }
 });
@@ -69,4 +75,28 @@ test('a long answer has the bytes that it would have in one go', async () => {
 test('a short answer is no long one', () => {
   assert.ok(!isLong(writeRange(header, short)));
   assert.ok(!isLong(writeTxn(header, { ...txn, responses: [{ range: short }] })));
+});
+
+test('a large value is sent without a copy', async () => {
+  const range = { ...short, kvs: [large] };
+  for (const [name, message] of Object.entries({
+    Range: writeRange(header, range),
+    Put: writePut(header, put),
+    DeleteRange: writeDelete(header, { revision: at, deleted: 1, prev_kvs: [large] }),
+    Txn: writeTxn(header, { ...txn, responses: [{ txn: { ...txn, responses: [{ put }] } }] }),
+  })) {
+    assert.ok(isLong(message), name);
+    const parts = await writeLong(messageType(`etcdserverpb.${name}Response`), message, () => Promise.resolve());
+    assert.ok(parts.includes(large.value), name);
+  }
+});
+
+test('responses of medium size use up a turn, and small ones do not', async () => {
+  const pacer = new Pacer(realClock);
+  for (let n = 0; n < 2_000; n++) pacer.spend(1_000);
+  assert.equal(pacer.isSpent, false);
+  for (let n = 0; n < 40; n++) pacer.spend(50_000);
+  assert.equal(pacer.isSpent, true);
+  await pacer.turn();
+  assert.equal(pacer.isSpent, false);
 });

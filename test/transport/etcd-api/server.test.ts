@@ -65,7 +65,7 @@ function streamSlowly(meanwhile: () => Promise<unknown>, through: ClusterPort = 
   const bodies: Uint8Array[] = [];
   let full = false;
   return new Promise((resolve, reject) => {
-    const listener = rangeStreamMethod(context)({
+    const listener = rangeStreamMethod(context, () => Promise.resolve())({
       remaining_ms: Infinity,
       requireLeader: false,
       connection: { seen_index: 0 },

@@ -1,16 +1,16 @@
 /** etcd's JSON gateway: its services over HTTP, with the paths of grpc-gateway. */
 import { STATUS_CODES } from 'node:http';
 import { badRequest, errorOf, httpStatus, type QuorateError } from '../../../machines/common/errors.js';
-import type { TakeTurn } from '../../../machines/common/time-slices.js';
 import { Status } from '../../grpc/status.js';
-import type { LateFields } from '../../wire/sliced-encoding.js';
 import type { HttpListener, HttpRequest, HttpResponse, HttpRoutes } from './http-types.js';
 import type { Caller, Service, Streaming, UnaryMethod } from '../service-types.js';
 import type { Connection } from '../connections.js';
 import { isGatewayPath, type Route, routes } from './gateway-routes.js';
 import { fromJson, toJson } from './json-codec.js';
 import { createJsonCutter, parse } from './json-stream.js';
-import { isLong, sendLongJson } from '../long-responses.js';
+import { sendLongJson } from './long-json.js';
+import { isLong } from '../long-responses.js';
+import type { Pacer } from '../pacer.js';
 import { asQuorateError } from '../status-codes.js';
 
 const UNITS_MS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1_000, m: 1, u: 1e-3, n: 1e-6 };
@@ -19,8 +19,7 @@ export interface Gateway {
   /** A body is base64, a third longer than what it holds. */
   readonly body_bytes_max: number;
   readonly services: readonly Service[];
-  /** Long answers are written in slices. */
-  readonly turn: TakeTurn;
+  readonly pacer: Pacer;
   /** Handles paths outside /v3/. */
   readonly otherwise: HttpListener;
 }
@@ -68,7 +67,7 @@ function refuse(response: HttpResponse, code: number, text: string): void {
 }
 
 async function answerOnce(
-  { body_bytes_max, turn }: Gateway,
+  { body_bytes_max, pacer }: Gateway,
   route: Route,
   method: UnaryMethod,
   request: HttpRequest,
@@ -80,9 +79,10 @@ async function answerOnce(
     const text = await bodyOf(request, body_bytes_max);
     const message = fromJson(route.request, text.trim() === '' ? {} : parse(text));
     const answer = await method(message as never, caller);
+    if (pacer.isSpent) await pacer.turn();
     const json = toJson(route.response, answer);
-    if (isLong(answer)) await sendLongJson(response, json as LateFields, turn);
-    else sendJson(response, 200, json);
+    if (isLong(answer)) await sendLongJson(response, json, pacer.turn);
+    else pacer.spend(sendJson(response, 200, json));
   } catch (error) {
     sendError(response, asQuorateError(error));
   } finally {
@@ -108,9 +108,11 @@ function hold(request: HttpRequest, bytes: number): void {
   if (request.http2?.hold(bytes) === false) throw errorOf('RequestTooManyRequests');
 }
 
-function sendJson(response: HttpResponse, code: number, body: unknown): void {
+/** Returns the length of the body. */
+function sendJson(response: HttpResponse, code: number, body: unknown): number {
   const text = JSON.stringify(body);
   response.writeHead(code, { 'content-type': 'application/json', 'content-length': Buffer.byteLength(text) }).end(text);
+  return text.length;
 }
 
 function sendError(response: HttpResponse, { code, message }: QuorateError): void {

@@ -4,6 +4,7 @@ import { badRequest } from '../../../machines/common/errors.js';
 import type { Value } from '../../../machines/common/codec/msgpack-decode.js';
 import { LongList } from '../../wire/long-lists.js';
 import { fromId, type Int64, readWhole, toId } from '../int64.js';
+import { isLargeValue } from '../long-responses.js';
 import { type Message, messageType } from '../schema.js';
 
 const { Enum, Type } = protobuf;
@@ -116,6 +117,19 @@ const wrong = (at: string, value: unknown, takes: string) => {
 
 /* ---- writing --------------------------------------------------------------------------------------------------- */
 
+/** Bytes that become base64 only when they are written. */
+export class LargeBytes {
+  constructor(readonly bytes: Uint8Array) {}
+
+  base64(from: number, to: number): string {
+    return base64Of(this.bytes.subarray(from, to));
+  }
+
+  toJSON(): string {
+    return base64Of(this.bytes);
+  }
+}
+
 export function toJson(name: string, message: Message | Uint8Array): Record<string, unknown> {
   const type = messageType(name);
   return writeMessage(type, message instanceof Uint8Array ? (type.decode(message) as unknown as Message) : message);
@@ -144,7 +158,7 @@ function writeMessage(type: protobuf.Type, message: Message): Record<string, unk
 function writeValue({ resolvedType, type }: Field, value: unknown): unknown {
   if (resolvedType instanceof Type) return writeMessage(resolvedType, value as Message);
   if (resolvedType instanceof Enum) return resolvedType.valuesById[value as number] ?? value;
-  if (type === 'bytes') return base64Of(value as Uint8Array);
+  if (type === 'bytes') return isLargeValue(value) ? new LargeBytes(value) : base64Of(value as Uint8Array);
   if (type === 'int64' || type === 'uint64') return writeInteger(value as Int64 | number, type === 'uint64');
   return value;
 }

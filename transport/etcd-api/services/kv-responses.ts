@@ -11,6 +11,7 @@ import type { Fields } from '../../../machines/common/codec/msgpack-decode.js';
 import { areMany } from '../../wire/message-size.js';
 import { writeLater } from '../../wire/long-lists.js';
 import { fromId } from '../int64.js';
+import { isLargePair } from '../long-responses.js';
 import type { Message } from '../schema.js';
 
 /** Encoders skip undefined fields. Messages that always have the same shape keep them fast. */
@@ -26,9 +27,11 @@ export const writePair = (kv: KeyValue): Message => ({
   lease: kv.lease === 0n ? undefined : fromId(kv.lease),
 });
 
+const isLongList = (kvs: readonly KeyValue[]): boolean => areMany(kvs) || kvs.some(isLargePair);
+
 /** A long list is converted only while it is being encoded (transport/etcd-api/long-responses.ts). */
 const writePairs = (kvs: readonly KeyValue[]): unknown =>
-  areMany(kvs) ? writeLater(kvs, (kv) => writePair(kv) as Fields) : kvs.map(writePair);
+  isLongList(kvs) ? writeLater(kvs, (kv) => writePair(kv) as Fields) : kvs.map(writePair);
 
 export const writeRange = (header: Message, range: RangeResult): Message => ({
   header,
@@ -49,15 +52,25 @@ export const writeDelete = (header: Message, result: DeleteResult): Message => (
 export const writeTxn = (header: Message, txn: TxnResult): Message => ({
   header,
   succeeded: unlessZero(txn.succeeded),
-  responses: txn.responses.some(isMuch)
+  responses: isLongTxn(txn)
     ? writeLater(txn.responses, (each) => writeOperation(each) as Fields, 'holds lists')
     : txn.responses.map(writeOperation),
 });
 
-function isMuch(result: OperationResult): boolean {
-  if ('range' in result) return areMany(result.range.kvs);
-  if ('delete' in result) return areMany(result.delete.prev_kvs);
-  return 'txn' in result && result.txn.responses.some(isMuch);
+/** Many short results can make a long response too. */
+function isLongTxn(txn: TxnResult): boolean {
+  const lists = listsOf(txn);
+  return lists.some(isLongList) || (lists.length > 1 && areMany(lists.flat()));
+}
+
+function listsOf({ responses }: TxnResult, lists: (readonly KeyValue[])[] = []): (readonly KeyValue[])[] {
+  for (const result of responses) {
+    if ('range' in result) lists.push(result.range.kvs);
+    else if ('delete' in result) lists.push(result.delete.prev_kvs);
+    else if ('txn' in result) listsOf(result.txn, lists);
+    else if (result.put.prev_kv !== null) lists.push([result.put.prev_kv]);
+  }
+  return lists;
 }
 
 /** A header inside a transaction carries only the revision. That of a nested transaction is empty. */

@@ -1,4 +1,5 @@
 /** etcd's KV service. */
+import type { TakeTurn } from '../../../machines/common/time-slices.js';
 import type { Service } from '../service-types.js';
 import { type ServiceContext, resultOf } from '../service-context.js';
 import { writeDelete, writePut, writeRange, writeTxn } from './kv-responses.js';
@@ -21,7 +22,7 @@ import { rangeStreamMethod } from './range-stream.js';
 /** The timeout of a physical compaction, which waits until the old data is gone. */
 const PHYSICAL_MS = 600_000;
 
-export const kvService = (context: ServiceContext): Service => ({
+export const kvService = (context: ServiceContext, turn: TakeTurn): Service => ({
   name: 'etcdserverpb.KV',
   unary: {
     Range: async (message: RangeMessage, caller) => {
@@ -54,5 +55,5 @@ export const kvService = (context: ServiceContext): Service => ({
     },
     ...declaredMethods(context, 'KV'),
   },
-  streams: { RangeStream: rangeStreamMethod(context) },
+  streams: { RangeStream: rangeStreamMethod(context, turn) },
 });

@@ -2,6 +2,7 @@
 import { concatBytes, NUL } from '../../../machines/common/bytes.js';
 import type { Header, KeyValue, RangeRequest, RangeResult } from '../../../machines/common/commands.js';
 import { errorOf, QuorateError } from '../../../machines/common/errors.js';
+import type { TakeTurn } from '../../../machines/common/time-slices.js';
 import type { Message } from '../schema.js';
 import { resultOf, type ServiceContext } from '../service-context.js';
 import { type Caller, noopListener, type StreamMethod } from '../service-types.js';
@@ -20,12 +21,13 @@ const MESSAGE_BYTES_MAX = 1024 * 1024;
 const PAGE_BYTES = 0.75 * MESSAGE_BYTES_MAX;
 
 export const rangeStreamMethod =
-  (context: ServiceContext): StreamMethod =>
+  (context: ServiceContext, turn: TakeTurn): StreamMethod =>
   (streaming) => {
     let closed = false;
     let resume = (): void => undefined;
     const sendAll = async (message: RangeMessage): Promise<void> => {
       for await (const range_response of responses(context, checked(readRange(message)), streaming)) {
+        await turn();
         if (!streaming.send({ range_response }) && !closed) await new Promise<void>((resolve) => (resume = resolve));
         if (closed) return;
       }
