@@ -6,7 +6,7 @@ import { invariant } from '../../machines/common/invariant.js';
 import { Status, StatusError } from '../grpc/status.js';
 import type { CallListener, GrpcCall, GrpcMethod } from '../grpc/types.js';
 import type { Connection } from './connections.js';
-import { isLong, writeLong } from './long-responses.js';
+import { isLong, writeLong, writeParts } from './long-responses.js';
 import type { Pacer } from './pacer.js';
 import { encodeMessage } from './protobuf-writer.js';
 import { type Message, type MethodSchema, methodsOf } from './schema.js';
@@ -62,7 +62,12 @@ function openStream(method: StreamMethod, { request, response }: MethodSchema, c
     requireLeader,
     signal,
     connection,
-    send: (message) => call.send(message instanceof Uint8Array ? message : encodeMessage(response, message)),
+    send: (message) => {
+      if (message instanceof Uint8Array) return call.send(message);
+      return isLong(message)
+        ? call.sendParts(writeParts(response, message))
+        : call.send(encodeMessage(response, message));
+    },
     pause: () => call.pause(),
     resume: () => call.resume(),
     end: (error) => call.end(error === undefined ? undefined : statusOf(error)),

@@ -18,8 +18,10 @@ export const isLargeValue = (value: unknown): value is Uint8Array =>
 export const isLargePair = (pair: unknown): boolean => isMessage(pair) && isLargeValue(pair['value']);
 
 /** No message has more than one of the fields that may be long. */
-export const isLong = ({ kvs, prev_kvs, responses, prev_kv, kv }: Message): boolean =>
-  (kvs ?? prev_kvs ?? responses) instanceof LongList || isLargePair(prev_kv ?? kv);
+export const isLong = ({ kvs, prev_kvs, responses, prev_kv, kv, range_response }: Message): boolean =>
+  (kvs ?? prev_kvs ?? responses) instanceof LongList ||
+  isLargePair(prev_kv ?? kv) ||
+  (isMessage(range_response) && isLong(range_response));
 
 /** The same bytes as in one go, in parts. */
 export async function writeLong(type: protobuf.Type, message: Message, turn: TakeTurn): Promise<readonly Uint8Array[]> {
@@ -29,6 +31,14 @@ export async function writeLong(type: protobuf.Type, message: Message, turn: Tak
     const step = steps.next();
     if (step.done === true) return step.value;
   }
+}
+
+/** The same without turns, for the messages of a stream: its method bounds and paces them. */
+export function writeParts(type: protobuf.Type, message: Message): readonly Uint8Array[] {
+  const steps = encodeFields(type, message);
+  let step = steps.next();
+  while (step.done !== true) step = steps.next();
+  return step.value;
 }
 
 const lengthOf = (parts: readonly Uint8Array[]): number => parts.reduce((sum, { length }) => sum + length, 0);

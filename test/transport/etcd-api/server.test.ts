@@ -221,3 +221,9 @@ test('a server that closes ends its idle connections of HTTP/1.1', async () => {
   await once(socket, 'data');
   await Promise.all([once(socket, 'close'), closing.close()]);
 });
+
+test('a JSON stream over HTTP/2 that ends without a message has a status', async () => {
+  const stream = session.open('/v3/lease/keepalive', { 'content-type': 'application/json' });
+  const [headers] = (await once(stream.end().resume(), 'response')) as [IncomingHttpHeaders];
+  assert.equal(headers[':status'], 200);
+});

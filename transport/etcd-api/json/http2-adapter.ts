@@ -66,11 +66,13 @@ class StreamResponse extends Writable implements HttpResponse {
   }
 
   override _write(chunk: Buffer, _encoding: string, done: () => void): void {
+    if (!this.headersSent) this.writeHead(200);
     if (this.stream.head.method === 'HEAD' || this.stream.write(chunk)) done();
     else this.blocked = done;
   }
 
   override _final(done: () => void): void {
+    if (!this.headersSent) this.writeHead(200);
     this.stream.end();
     done();
   }

@@ -30,7 +30,7 @@ export const writePair = (kv: KeyValue): Message => ({
 const isLongList = (kvs: readonly KeyValue[]): boolean => areMany(kvs) || kvs.some(isLargePair);
 
 /** A long list is converted only while it is being encoded (transport/etcd-api/long-responses.ts). */
-const writePairs = (kvs: readonly KeyValue[]): unknown =>
+export const writePairs = (kvs: readonly KeyValue[]): unknown =>
   isLongList(kvs) ? writeLater(kvs, (kv) => writePair(kv) as Fields) : kvs.map(writePair);
 
 export const writeRange = (header: Message, range: RangeResult): Message => ({

@@ -9,7 +9,7 @@ import { type Caller, noopListener, type StreamMethod } from '../service-types.j
 import { asQuorateError } from '../status-codes.js';
 import { readFresh } from './fresh-reads.js';
 import { type RangeMessage, readRange } from './kv-requests.js';
-import { writePair, writeRange } from './kv-responses.js';
+import { writePairs, writeRange } from './kv-responses.js';
 
 /** The first page is short, because the size of the values is not known yet. */
 const FIRST_PAGE_KEYS = 10;
@@ -103,16 +103,16 @@ function nextPageKeys(kvs: readonly KeyValue[]): number {
   return Math.min(PAGE_KEYS_MAX, Math.ceil(kvs.length * Math.min(PAGE_FACTOR, PAGE_BYTES / bytes)));
 }
 
-function inMessages(kvs: readonly KeyValue[]): readonly Message[][] {
-  const messages: Message[][] = [];
+function inMessages(kvs: readonly KeyValue[]): readonly unknown[] {
+  const messages: KeyValue[][] = [];
   let space = 0;
   for (const kv of kvs) {
     if (bytesOf(kv) > space) {
       messages.push([]);
       space = MESSAGE_BYTES_MAX;
     }
-    messages.at(-1)?.push(writePair(kv));
+    messages.at(-1)?.push(kv);
     space -= bytesOf(kv);
   }
-  return messages;
+  return messages.map(writePairs);
 }
