@@ -2,6 +2,7 @@
 import 'reflect-metadata';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { ServiceStats } from 'nats';
 import { realClock } from '../../deploy/clock.js';
 import { type ClusterId, type Epoch, memberId, revision, term } from '../../machines/common/raft-types.js';
 import { NatsClientApi } from '../../transport/nats/client-api.js';
@@ -66,6 +67,10 @@ test('a leader takes a local batch with its request id, term and checks, while N
   now_ms += 1_000;
   await send(77n);
   assert.equal(direct, 2, 'the permission is checked again');
+  const stats = await link.request('$SRV.STATS.quorate-leader', new Uint8Array(0), new Map(), 30_000);
+  const { endpoints } = JSON.parse(new TextDecoder().decode(stats.body)) as ServiceStats;
+  const counted = endpoints?.find(({ name }) => name === 'batch');
+  assert.deepEqual([counted?.num_requests, counted?.num_errors], [4, 1]);
   api.retire(term(3));
   assert.equal(
     api.loopback({ subject: 'c.batch', body: batch, headers: new Map(), inbox: '', answer: () => undefined }),

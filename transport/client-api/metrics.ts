@@ -14,9 +14,11 @@ export interface EndpointTally {
   last_error: string;
   /** From a message's arrival until its last answer left. */
   took_ms: number;
+  /** Messages that bypassed NATS, and are not in its count yet. */
+  unreported_local: number;
 }
 
-export const newTally = (): EndpointTally => ({ errors: 0, last_error: '', took_ms: 0 });
+export const newTally = (): EndpointTally => ({ errors: 0, last_error: '', took_ms: 0, unreported_local: 0 });
 
 export const kindOf = (request: Request): ServedKind =>
   request.op === 'kv.txn' && isReadOnly(request.body) ? 'kv.txn.readonly' : request.op;

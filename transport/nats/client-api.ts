@@ -24,8 +24,8 @@ import { createFeed } from '../client-api/event-feed.js';
 import { createRequestHandler, nameInUse } from '../client-api/request-handler.js';
 import { findForeignCluster } from './discovery.js';
 import { guarded } from './connection.js';
-import { type Receiver, receiveRequest, subscribeToSessions } from './inbound.js';
-import { receiveLocal } from './loopback.js';
+import { receiveRequest, subscribeToSessions } from './inbound.js';
+import { type LocalReceiver, receiveLocal } from './loopback.js';
 import { ProbedConnection } from './probed-connection.js';
 import { guardReplies, type ReplyGuard } from './reply-subjects.js';
 import { NATS_SETTINGS, type NatsSettings } from './peers.js';
@@ -42,10 +42,11 @@ import {
 import { checkName, probeSubject } from '../subjects.js';
 import { formatClusterId } from '../wire/codec.js';
 import { openStats } from './service-stats.js';
+import { atMost } from './waiting.js';
 import * as services from '../client-api/services.js';
 
 /** The state that exists after open(). */
-interface Opened extends Receiver {
+interface Opened extends LocalReceiver {
   readonly handlers: ClientApiHandlers;
   readonly feed: EventFeed;
   readonly replies: ReplyGuard;
@@ -87,7 +88,15 @@ export class NatsClientApi implements ClientApi {
       unsentBytes: () => link.unsent_bytes,
     });
     const replies = guardReplies(cluster_name, (subject, reply) => handlers.misdirected?.(subject, reply));
-    this.opened = { self, handlers, handler, link, feed: createFeed(cluster_name, link), replies };
+    this.opened = {
+      self,
+      handlers,
+      handler,
+      link,
+      feed: createFeed(cluster_name, link),
+      replies,
+      stats: new WeakMap(),
+    };
     await link.open();
   }
 
@@ -199,6 +208,7 @@ export class NatsClientApi implements ClientApi {
     const opened = this.whenOpen();
     const { self, link, replies } = opened;
     const stats = openStats(plan, opened, this.clock);
+    opened.stats.set(plan, stats);
     try {
       const service = await replies.over(nats).services.add({
         name: plan.service,
@@ -237,14 +247,4 @@ export class NatsClientApi implements ClientApi {
     if (this.opened === null) throw new LinkError('closed', 'the door is not open');
     return this.opened;
   }
-}
-
-/** Resolves when `work` is done, well or not, or after `delay_ms`. */
-async function atMost(clock: Clock, delay_ms: number, work: Promise<unknown>): Promise<void> {
-  let timer: unknown;
-  const late = new Promise<void>((resolve) => {
-    timer = clock.setTimeout(resolve, delay_ms);
-  });
-  await Promise.race([work, late]);
-  clock.clearTimeout(timer);
 }

@@ -8,6 +8,7 @@ import { guarded } from './connection.js';
 import { toNatsHeaders } from './headers.js';
 import { isNoResponders, toLinkMessage, unsent } from './messages.js';
 import { notAllowed, refusalIn } from './errors.js';
+import { flushed } from './waiting.js';
 import { type PendingAnswer, receive } from '../client-api/pending-responses.js';
 import { acknowledgement } from '../wire/fragment-headers.js';
 import {
@@ -47,7 +48,7 @@ export class NatsLink implements ClientLink {
 
   /** Rejects when the server does not allow the inbox subscription. */
   async admitted(): Promise<void> {
-    await this.nats.flush();
+    await flushed(this.nats);
     if (this.answers === null && this.trouble !== undefined) throw this.trouble;
   }
 

@@ -5,6 +5,7 @@ import { connectNats } from './connection.js';
 import type { ConnectionOptions } from './credentials.js';
 import { Probes } from './probes.js';
 import { refusalIn } from './errors.js';
+import { flushed } from './waiting.js';
 import { LinkError, type LinkMeters, type Refused } from '../ports.js';
 
 const REDIAL_WAIT_MS = 100;
@@ -50,7 +51,12 @@ export class ProbedConnection {
   async open(): Promise<void> {
     const connection = await connectNats(this.options.connection, this.options.name);
     this.use(connection);
-    await connection.flush();
+    try {
+      await flushed(connection);
+    } catch (error) {
+      await this.close();
+      throw error;
+    }
   }
 
   get connected(): boolean {

@@ -11,7 +11,7 @@ import type { Endpoint } from '../subjects.js';
 
 /** The private fields of nats.js that are corrected. A version without them reports its own figures. */
 interface Figures {
-  readonly num_requests: number;
+  num_requests: number;
   num_errors: number;
   last_error?: string;
   /** Nanoseconds. */
@@ -52,7 +52,10 @@ export function openStats(
   };
 }
 
-function correct(figures: Figures, { errors, last_error, took_ms }: EndpointTally): void {
+function correct(figures: Figures, tally: EndpointTally): void {
+  const { errors, last_error, took_ms } = tally;
+  figures.num_requests += tally.unreported_local;
+  tally.unreported_local = 0;
   figures.num_errors = errors;
   if (errors > 0) figures.last_error = last_error;
   figures.processing_time = Math.round(took_ms * 1e6);

@@ -1,6 +1,7 @@
 /** The shortcut past XState's interpreter gives the same states, contexts and effects, in every story. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import type { AnyStateNode } from 'xstate';
 import type { Effect } from '../../../machines/common/raft-types.js';
 import { withDirectSteps } from '../../../machines/raft/direct-steps.js';
 import { raftMachine } from '../../../machines/raft/raft.machine.js';
@@ -47,4 +48,14 @@ test('direct steps equal those of XState, which takes them all during an inspect
   }
   assert.equal(plain.steps.length, inspected.steps.length);
   plain.steps.forEach((step, n) => assert.deepEqual(step, inspected.steps[n]));
+});
+
+test('the chart has no parallel states, children or partial wildcards, which direct steps do not handle', () => {
+  const check = (node: AnyStateNode): void => {
+    assert.ok(node.type === 'atomic' || node.type === 'compound', node.id);
+    assert.deepEqual(node.invoke, []);
+    for (const type of node.transitions.keys()) assert.doesNotMatch(type, /.\*/);
+    Object.values(node.states).forEach(check);
+  };
+  check(raftMachine.root);
 });
