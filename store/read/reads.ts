@@ -3,6 +3,7 @@ import { EMPTY } from '../../machines/common/bytes.js';
 import type { KeyValue, RangeRequest, RangeResult, TxnRequest, TxnResult } from '../../machines/common/commands.js';
 import { errorOf } from '../../machines/common/errors.js';
 import { invariant } from '../../machines/common/invariant.js';
+import { pairBytes } from '../../machines/common/sizes.js';
 import type { Clock } from '../../machines/common/clock.js';
 import type { Revision } from '../../machines/common/raft-types.js';
 import { applyOperation } from '../apply/apply-command.js';
@@ -13,7 +14,7 @@ import { DamagedStateError } from '../ports.js';
 import { locate, locateOne, rowsOfMetadata } from './locate.js';
 import type { Share } from './read-budget.js';
 import { finishLongRange, finishRange, type Located, needsValues, rowsWanted } from './range.js';
-import { decodeRecord, revisionKey } from '../state/revision-record.js';
+import { fetchPairs, fetchShared } from './shared-fetches.js';
 import type { StoreState } from '../state/store-state.js';
 
 /** Records fetched in one call: few at first, then as many as their size allows. */
@@ -146,13 +147,11 @@ async function fetchInPages(
 ): Promise<void> {
   for (let from = 0; from < locations.length;) {
     const some = locations.slice(from, from + fetching.page);
-    const records = await state.engine.getMany(some.map(({ main, sub }) => revisionKey(main, sub)));
+    const pairs = await (fetching.share === null ? fetchShared : fetchPairs)(state, some);
     let read = 1;
     let kept = 0;
-    for (const [n, location] of some.entries()) {
-      const record = records[n];
-      read += record?.length ?? 0;
-      const kv = record === undefined ? undefined : decodeRecord(record, location.main);
+    for (const [n, kv] of pairs.entries()) {
+      read += kv === undefined ? 0 : pairBytes(kv);
       kept += (kv?.key.length ?? 0) + (withValues ? (kv?.value.length ?? 0) : 0);
       if (!take(from + n, kv)) return;
     }
@@ -162,16 +161,20 @@ async function fetchInPages(
   }
 }
 
-/** Fetches records that must exist. */
+const nameOf = ({ main, sub }: RevisionLocation): string => `${main}.${sub}`;
+
+/** Fetches records that must exist, each once however often it is listed. */
 export async function fetchLocations(
   state: StoreState,
   locations: readonly RevisionLocation[],
 ): Promise<readonly KeyValue[]> {
-  const records = await state.engine.getMany(locations.map(({ main, sub }) => revisionKey(main, sub)));
-  return locations.map(({ main, sub }, n) => {
-    const record = records[n];
-    if (record === undefined) throw new DamagedStateError(`store: the record of revision ${main}.${sub} is missing`);
-    return decodeRecord(record, main);
+  const distinct = [...new Map(locations.map((location) => [nameOf(location), location])).values()];
+  const pairs = await fetchPairs(state, distinct);
+  const byName = new Map(distinct.map((location, n) => [nameOf(location), pairs[n]]));
+  return locations.map((location) => {
+    const kv = byName.get(nameOf(location));
+    if (kv === undefined) throw new DamagedStateError(`store: the record of revision ${nameOf(location)} is missing`);
+    return kv;
   });
 }
 
@@ -181,11 +184,10 @@ export async function fetchLocations(
  */
 export async function readTxn(state: StoreState, txn: TxnRequest): Promise<TxnResult> {
   const fetched = new Map<string, KeyValue>();
-  const name = (location: RevisionLocation): string => `${location.main}.${location.sub}`;
   for (;;) {
     const { revision, compact_revision } = state.written;
     const cachedRecord = (key: string, location: RevisionLocation): KeyValue | undefined =>
-      state.cache.get(key, location) ?? fetched.get(name(location));
+      state.cache.get(key, location) ?? fetched.get(nameOf(location));
     const overlay = makeOverlay(state.index, state.leases, cachedRecord, { revision, compact_revision });
     const decision = applyOperation(overlay, { type: 'txn', txn });
     invariant(overlay.changes.length === 0, 'a transaction that only reads changes nothing', { revision });
@@ -194,9 +196,9 @@ export async function readTxn(state: StoreState, txn: TxnRequest): Promise<TxnRe
       const fetching = beginFetching(state, locations.length);
       const take = (n: number, kv: KeyValue | undefined): boolean => {
         const location = locations[n] as RevisionLocation;
-        if (kv !== undefined) fetched.set(name(location), kv);
+        if (kv !== undefined) fetched.set(nameOf(location), kv);
         else if (state.written.compact_revision === compact_revision) {
-          throw new DamagedStateError(`store: the record of revision ${name(location)} is missing`);
+          throw new DamagedStateError(`store: the record of revision ${nameOf(location)} is missing`);
         }
         return true;
       };

@@ -62,6 +62,7 @@ export async function recoverState(
     requests,
     cache,
     budget,
+    fetches: new Map(),
     written,
     configuration: configurationRow === undefined ? NOT_CONFIGURED : decodeStoredConfiguration(configurationRow),
     base,

@@ -1,4 +1,5 @@
 /** The in-memory state of an open revision store, shared by recovery, writes, reads, compaction and checkpoints. */
+import type { KeyValue } from '../../machines/common/commands.js';
 import type { StoredConfiguration } from '../../machines/common/commands.js';
 import type { Configuration } from '../../machines/common/raft-types.js';
 import { encodeConfiguration, decodeConfiguration } from '../../machines/common/codec/codec.js';
@@ -42,6 +43,8 @@ export interface StoreState {
   readonly leases: LeaseTable;
   readonly cache: ValueCache;
   readonly budget: ReadBudget;
+  /** The fetches of small reads that are under way, by their locations. */
+  readonly fetches: Map<string, Promise<readonly (KeyValue | undefined)[]>>;
   /** The state as written: durable and visible. */
   written: Mark;
   configuration: StoredConfiguration;

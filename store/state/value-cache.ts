@@ -4,7 +4,7 @@ import { pairBytes } from '../../machines/common/sizes.js';
 import type { RevisionLocation } from './key-history.js';
 
 /** A record larger than this share of the bound is not kept. */
-const SHARE_MAX = 64;
+const SHARE_MAX = 16;
 const OVERHEAD = 128;
 /** Reads of up to this many rows always fill the cache. */
 const FEW_ROWS = 16;

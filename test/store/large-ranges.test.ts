@@ -47,3 +47,13 @@ test('[safety] a key-only range gives the lease and version of its revision, not
   assert.deepEqual(await read(2), [7n, 1]);
   await driver.store.close();
 });
+
+test('reads of a large value share one copy of it', async () => {
+  const driver = await open();
+  const read = async (revision: number) => (await driver.store.range(rangeRequest('a', { revision }))).kvs[0]?.value;
+  await driver.run(put('a', 'x'.repeat(1_000_000)), put('a', 'y'.repeat(1_000_000)));
+  assert.ok((await read(3)) === (await read(3)), 'from the cache');
+  const [one, other] = await Promise.all([read(2), read(2)]);
+  assert.ok(one?.length === 1_000_000 && one === other, 'from one fetch');
+  await driver.store.close();
+});
