@@ -1,19 +1,15 @@
 /** Downloads the cluster's state as an etcd snapshot file. */
-import { openDownload, type SendRequest } from '../machines/common/snapshot-download.js';
+import { isOptional, OPTIONAL_MS, openDownload, type SendRequest } from '../machines/common/snapshot-download.js';
 import type { Request } from '../transport/ports.js';
 import type { Connection } from './connection/connection.js';
 import { requestLeaderlessStatus } from './connection/leaderless.js';
 import { call, reading, rejecting, send } from './operation-call.js';
 import type { Snapshot, SnapshotOptions } from './snapshot-types.js';
 
-/** For requests that the download can do without, so that a member that is down does not hold it up. */
-const OPTIONAL_MS = 1_000;
-
 export async function openSnapshot(connection: Connection, options: SnapshotOptions = {}): Promise<Snapshot> {
   const { serializable = false, avoid, signal, timeoutMs, onProgress } = options;
   const request: SendRequest = (op, body, member) => {
-    const isOptional = op === 'snapshot.end' || op === 'maintenance.status';
-    const how = isOptional ? { member, timeoutMs: OPTIONAL_MS } : { member, timeoutMs, signal };
+    const how = isOptional(op) ? { member, timeoutMs: OPTIONAL_MS } : { member, timeoutMs, signal };
     const read = reading(op, (_, result) => result);
     return rejecting(() => send(connection, { op, body } as Request, how, read));
   };

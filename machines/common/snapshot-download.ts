@@ -123,3 +123,7 @@ async function* readChunks(
     await end();
   }
 }
+
+/** The timeout of requests that a download can do without, so that a member that is down does not hold it up. */
+export const OPTIONAL_MS = 1_000;
+export const isOptional = (op: string): boolean => op === 'snapshot.end' || op === 'maintenance.status';

@@ -3,7 +3,13 @@ import type { Clock } from '../../../machines/common/clock.js';
 import { errorOf, QuorateError } from '../../../machines/common/errors.js';
 import { limits } from '../../../machines/common/limits.js';
 import type { ResultBody } from '../../../machines/common/operations/registry.js';
-import { type Download, openDownload, type SendRequest } from '../../../machines/common/snapshot-download.js';
+import {
+  type Download,
+  isOptional,
+  OPTIONAL_MS,
+  openDownload,
+  type SendRequest,
+} from '../../../machines/common/snapshot-download.js';
 import type { Request } from '../../ports.js';
 import { resultOf, type ServiceContext } from '../service-context.js';
 import type { Streaming, StreamMethod } from '../service-types.js';
@@ -13,8 +19,6 @@ const BLOB_BYTES = 32 * 1024;
 const HASH_BYTES = 32;
 /** The storage version, as in a member's status. */
 const VERSION = '3.6.0';
-/** For requests that the download can do without. */
-const OPTIONAL_MS = 1_000;
 
 export interface SnapshotOptions {
   readonly clock: Clock;
@@ -61,9 +65,8 @@ export const snapshotMethod =
 const senderOf =
   ({ cluster }: ServiceContext, signal: AbortSignal): SendRequest =>
   async (op, body, member) => {
-    const isOptional = op === 'snapshot.end' || op === 'maintenance.status';
-    if (!isOptional) signal.throwIfAborted();
-    const timeout_ms = isOptional ? OPTIONAL_MS : limits.request_timeout_ms;
+    if (!isOptional(op)) signal.throwIfAborted();
+    const timeout_ms = isOptional(op) ? OPTIONAL_MS : limits.request_timeout_ms;
     const answered = await cluster.request({ op, body } as Request, { member, timeout_ms });
     return resultOf(answered, op) as ResultBody<typeof op>;
   };
