@@ -13,6 +13,7 @@ export interface InboundHandlers {
   clientApi: Pick<ClientApiHandlers, 'asked' | 'link'> | null;
   watching: ClientApiHandlers['watching'] | null;
   inspecting: ClientApiHandlers['inspecting'] | null;
+  isInspected: (() => boolean) | null;
   drill: ClientApiHandlers['drill'] | null;
   readonly drills: boolean;
   /** Statistics, read synchronously by service discovery and metrics. */
@@ -38,6 +39,7 @@ export const newInboundHandlers = ({ clock, logger, drill }: NodePorts, leaderKn
   clientApi: null,
   watching: null,
   inspecting: null,
+  isInspected: null,
   drill: null,
   drills: drill !== null,
   watches: null,
@@ -66,6 +68,7 @@ export const peerHandlers = (inbound: InboundHandlers): PeerHandlers => ({
   wrongKey: (of) => inbound.peers?.wrongKey?.(of),
   addresses: (from, known) => inbound.peers?.addresses(from, known),
   hash: (from, stateHash) => inbound.peers?.hash(from, stateHash),
+  backupReport: (from, report) => inbound.peers?.backupReport?.(from, report),
   piece: (from, id, number) => inbound.peers?.piece(from, id, number) ?? Promise.resolve(null),
   link: (link, state) => inbound.peers?.link(link, state),
   dropped: (reason, from) => inbound.peers?.dropped(reason, from),

@@ -1,8 +1,9 @@
 /** The messages that each of a node's actors accepts. The inspection feed shows their types and field names. */
-import type { StateHash } from '../machines/common/status.js';
+import type { BackupReport, StateHash } from '../machines/common/status.js';
 import type { Operation } from '../machines/common/commands.js';
 import type { CoordinationRequest } from '../machines/common/lock-types.js';
 import type { QuorateError } from '../machines/common/errors.js';
+import type { RequestBody, ResultBody } from '../machines/common/operations/registry.js';
 import type { InspectionRequest } from '../machines/common/inspection.js';
 import type {
   ClusterId,
@@ -15,7 +16,15 @@ import type {
   Term,
 } from '../machines/common/raft-types.js';
 import type { RevisionEvents, WatchRequest } from '../machines/common/watch-types.js';
-import type { AppliedEntry, History, LeaseChange, Page, SnapshotSource, FlushResult } from '../store/ports.js';
+import type {
+  AppliedEntry,
+  ExportResult,
+  History,
+  LeaseChange,
+  Page,
+  SnapshotSource,
+  FlushResult,
+} from '../store/ports.js';
 import type {
   ClientAddresses,
   PendingRequest,
@@ -63,7 +72,7 @@ export type RequestsMessage =
   | {
       readonly type: 'noted';
       readonly facts: Partial<
-        Pick<MemberState, 'catch_up' | 'client_urls' | 'corrupt' | 'leaderless_ticks' | 'peer_urls'>
+        Pick<MemberState, 'backup' | 'catch_up' | 'client_urls' | 'corrupt' | 'leaderless_ticks' | 'peer_urls'>
       >;
     }
   /** A read or a compaction failed through a fault of the node, which ends the node. */
@@ -104,6 +113,19 @@ export type SnapshotMessage =
   | { readonly type: 'failed'; readonly error: unknown }
   | Tick;
 
+export type Reply<T> = (outcome: Promise<T>) => void;
+
+export type BackupMessage =
+  /** The steps of a client's download. The reply to `begin` is its id. */
+  | { readonly type: 'begin'; readonly reply: Reply<string> }
+  | {
+      readonly type: 'read';
+      readonly request: RequestBody<'snapshot.read'>;
+      readonly reply: Reply<ResultBody<'snapshot.read'>>;
+    }
+  | { readonly type: 'end'; readonly id: string; readonly reply: Reply<void> }
+  | { readonly type: 'write'; readonly path: string; readonly reply: Reply<ExportResult> };
+
 export type StateWriterMessage =
   /** A batch was applied and awaits a flush. `unwritten_bytes` is the total over all such batches. */
   | { readonly type: 'decided'; readonly unwritten_bytes: number }
@@ -140,6 +162,12 @@ export type CompactorMessage = EffectOf<'announce'> | Tick;
 export type HashCheckMessage =
   /** Another member's state hash. */
   { readonly type: 'hashed'; readonly from: MemberId; readonly told: StateHash } | EffectOf<'announce'> | Tick;
+
+export type BackupScheduleMessage =
+  | { readonly type: 'compared'; readonly corrupt: boolean }
+  | { readonly type: 'reported'; readonly from: MemberId; readonly report: BackupReport }
+  | EffectOf<'announce'>
+  | Tick;
 
 /** The result of a proposal. */
 export type Outcome =
@@ -194,7 +222,9 @@ export interface MessagesByActor {
   readonly requests: RequestsMessage;
   readonly peers: PeersMessage;
   readonly members: MembersMessage;
+  readonly backup: BackupMessage;
   readonly snapshot: SnapshotMessage;
+  readonly backupSchedule: BackupScheduleMessage;
   readonly compactor: CompactorMessage;
   readonly hashCheck: HashCheckMessage;
   readonly leaseTicker: LessorMessage;

@@ -3,8 +3,10 @@ import { setup } from 'xstate';
 import type { ClusterId, Configuration } from '../machines/common/raft-types.js';
 import type { RaftInput } from '../machines/raft/context.js';
 import type { Self } from '../transport/ports.js';
+import { backupActor } from './backup/backup.js';
 import { applyActor, createFlushBarrier } from './consensus/apply.js';
 import { tickerActor } from './ticker.js';
+import { backupScheduleActor } from './backup/schedule.js';
 import { compactorActor } from './consensus/compactor.js';
 import { lockServiceActor } from './locks/service.js';
 import { eventFeedActor } from './watch/event-feed.js';
@@ -42,10 +44,12 @@ export function nodeActorsMachine(ports: NodePorts, raft: typeof raftActor, chan
       log: logWriterActor(ports.log, ports.vitals),
       apply: applyActor(ports.kv, ports.snapshots, barrier, ports.vitals),
       state: stateWriterActor(ports.kv, barrier, ports.vitals),
+      backup: backupActor,
       requests: requestsActor,
       peers: peersActor,
       members: membersActor(change),
       snapshot: snapshotActor,
+      backupSchedule: backupScheduleActor,
       compactor: compactorActor,
       hashCheck: hashCheckActor,
       leaseTicker: lessorActor,
@@ -63,6 +67,7 @@ export function nodeActorsMachine(ports: NodePorts, raft: typeof raftActor, chan
       { src: 'log', systemId: 'log' },
       { src: 'apply', systemId: 'apply' },
       { src: 'state', systemId: 'state' },
+      { src: 'backup', systemId: 'backup', input: ({ context }) => context },
       {
         src: 'requests',
         systemId: 'requests',
@@ -75,6 +80,7 @@ export function nodeActorsMachine(ports: NodePorts, raft: typeof raftActor, chan
       { src: 'watchHub', systemId: 'watchHub', input: ({ context }) => context },
       { src: 'eventFeed', systemId: 'eventFeed', input: ({ context }) => context },
       { src: 'inspector', systemId: 'inspector', input: ({ context }) => context },
+      { src: 'backupSchedule', systemId: 'backupSchedule', input: ({ context }) => context },
       { src: 'compactor', systemId: 'compactor', input: ({ context }) => context },
       { src: 'hashCheck', systemId: 'hashCheck', input: ({ context }) => context },
       { src: 'coordination', systemId: 'coordination', input: ({ context }) => context },

@@ -3,6 +3,7 @@ import { createActor, fromPromise } from 'xstate';
 import { invariant, LostDataError } from '../machines/common/invariant.js';
 import { lifecycleMachine, type Ending } from '../machines/node-lifecycle.machine.js';
 import { index, bootCount, type ClusterId } from '../machines/common/raft-types.js';
+import { withDirectSteps } from '../machines/raft/direct-steps.js';
 import { DamagedStateError } from '../store/ports.js';
 import type { PendingRequest } from '../transport/ports.js';
 import type { NodeStats } from './node-stats.js';
@@ -10,6 +11,7 @@ import { clientApiHandlers, newInboundHandlers, type InboundHandlers } from './i
 import { join, openTransports } from './bootstrap.js';
 import { clusterToReplace, forceNewCluster } from './succession/force.js';
 import { serveUnderName } from './succession/name-search.js';
+import { foundOnRestored } from './succession/restored.js';
 import { post, type System } from './dispatch.js';
 import { SupersededError } from './peers/warnings.js';
 import type { NodePorts, NodeSettings } from './ports.js';
@@ -45,7 +47,8 @@ export function startNode(
   let leaderKnown = (): void => undefined;
   const serving = new Promise<void>((resolve) => (leaderKnown = resolve));
   const inbound = newInboundHandlers(ports, leaderKnown);
-  const lifecycle = lifecycleMachine<Recovered, NodeActorsInput>(nodeActorsMachine(ports, raft, change)).provide({
+  const consensus = withDirectSteps(raft, () => inbound.isInspected?.() ?? false);
+  const lifecycle = lifecycleMachine<Recovered, NodeActorsInput>(nodeActorsMachine(ports, consensus, change)).provide({
     guards: {
       mendable: ({ context }) => context.failure?.error instanceof DamagedStateError,
     },
@@ -98,12 +101,14 @@ async function joinCluster(
   signal: AbortSignal,
 ): Promise<NodeActorsInput> {
   const input = { ports, settings, inbound, ...recovered };
-  if (recovered.state.cluster !== null) await recordCluster(ports, recovered.state.cluster);
-  const old = clusterToReplace(input);
+  const { restored } = recovered;
+  if (recovered.state.cluster !== null && !restored) await recordCluster(ports, recovered.state.cluster);
+  const old = restored ? null : clusterToReplace(input);
   await openTransports(input, signal);
-  const { state, applied } = old === null ? recovered : await forceNewCluster(input, old, signal);
+  const { state, applied: opened } = old === null ? recovered : await forceNewCluster(input, old, signal);
   const joined = await join({ ...input, state }, signal);
   const { self } = joined;
+  const applied = restored ? await foundOnRestored(ports, joined, opened, signal) : opened;
   await recordCluster(ports, joined.cluster);
   await serveUnderName(input, joined.cluster, signal);
   const behind = applied < ports.log.start.index;

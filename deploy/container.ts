@@ -7,6 +7,7 @@ import { container, type DependencyContainer } from 'tsyringe';
 import type { Logger, NodePorts, NodeSettings } from '../actors/ports.js';
 import { CLOCK, RANDOM } from '../machines/common/clock.js';
 import type { Clock, Random } from '../machines/common/clock.js';
+import { copyFilesIn } from '../store/backup/copy-file.js';
 import { DIRECTORY_LOCK, SocketLock } from '../store/engine/directory-lock.js';
 import { FileDisk } from '../store/engine/file-disk.js';
 import { CheckedEngineFactory } from '../store/engine/checked-engine.js';
@@ -26,6 +27,7 @@ import {
 import type { IdentityStore, KvStore, LogStore, SnapshotStore } from '../store/ports.js';
 import { LOG_OPTIONS, defaultLogOptions } from '../store/log/log-options.js';
 import { RaftLog } from '../store/log/raft-log.js';
+import { FileBackupDirectory } from '../store/backup/backup-directory.js';
 import { StateDirectories } from '../store/snapshot/state-directories.js';
 import type { ConnectionOptions } from '../transport/nats/credentials.js';
 import { IsolatedPeers } from '../transport/peers/isolated-peers.js';
@@ -87,6 +89,7 @@ export function composeNode(
     log: node.resolve<LogStore>(LOG_STORE),
     kv: node.resolve<KvStore>(KV_STORE),
     snapshots: node.resolve<SnapshotStore>(SNAPSHOT_STORE),
+    copyFiles: copyFilesIn(directory),
     peers: isolated ?? peers,
     clientApi: node.resolve<ClientApi>(CLIENT_API),
     clock: realClock,
@@ -94,8 +97,16 @@ export function composeNode(
     logger,
     vitals: openRuntimeStats(),
     drill: isolated === null ? null : faultsOf(isolated),
+    backupDirectory:
+      settings.backup_schedule && new FileBackupDirectory(settings.backup_schedule.directory, settings.name),
   };
 }
+
+/** The files and engines of a data directory, for a command that runs no node. */
+export const composeStorage = (directory: string, rocksdb: RocksPackage) => ({
+  disk: new FileDisk(directory),
+  engines: new CheckedEngineFactory(new RocksEngineFactory(directory, rocksdb)),
+});
 
 const natsSettings = (
   connection: ConnectionOptions,

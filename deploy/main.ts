@@ -9,8 +9,9 @@ import { version } from './version.js';
 
 interface Program {
   readonly options: Options;
+  readonly argument?: readonly [name: string, help: string];
   /** Runs the command, and returns the exit code. */
-  readonly run: (given: Given) => Promise<number>;
+  readonly run: (given: Given, words: readonly string[]) => Promise<number>;
 }
 
 /** Each command is loaded on demand: loading all of them would slow every start. */
@@ -31,7 +32,18 @@ const commands: readonly (readonly [name: string, description: string, load: () 
         import('./options/node-options.js'),
         import('./serve/serve.js'),
       ]);
-      return { options: serveOptions, run: serve };
+      return { options: serveOptions, run: (given) => serve(given) };
+    },
+  ],
+  [
+    'restore',
+    "make a node's data directory from a backup, Quorate's or etcd's",
+    async () => {
+      const [{ restoreOptions }, { restore }] = await Promise.all([
+        import('./restore/options.js'),
+        import('./restore/restore.js'),
+      ]);
+      return { options: restoreOptions, argument: ['<file>', 'the file of `snapshot save`'], run: restore };
     },
   ],
   [
@@ -52,7 +64,8 @@ const commands: readonly (readonly [name: string, description: string, load: () 
   ],
 ];
 
-async function program(words: readonly string[]): Promise<Command> {
+async function runProgram(given: readonly string[]): Promise<void> {
+  let words = given;
   const quorate = new Command('quorate')
     .description('A strongly consistent, replicated key-value store on NATS and RocksDB.')
     .version(version, '-V, --version')
@@ -60,17 +73,28 @@ async function program(words: readonly string[]): Promise<Command> {
   const isHelp = !commands.some(([name]) => words.includes(name));
   for (const [name, description, load] of commands) {
     const command = quorate.command(name).description(description).allowExcessArguments(false);
-    if (isHelp || words.includes(name)) takeOptions(command, await load());
+    if (!isHelp && !words.includes(name)) continue;
+    const program = await load();
+    takeOptions(command, program);
+    if (words[0] === name && program.argument !== undefined) words = withExplicitSwitches(words, program.options);
   }
   quorate
     .command('version')
     .description('print the version')
     .action(() => void process.stdout.write(`quorate version: ${version}\nNode.js: ${process.versions.node}\n`));
-  return quorate;
+  await quorate.parseAsync(words, { from: 'user' });
 }
 
+/** Keeps a flag that needs no value from taking the command's argument for one. */
+const withExplicitSwitches = (words: readonly string[], options: Options): readonly string[] =>
+  words.map((word, at) => {
+    const kind = word.startsWith('--') ? options[word.slice(2)]?.kind : undefined;
+    return kind?.alone === undefined || kind.read(words[at + 1] ?? '-') !== undefined ? word : `${word}=${kind.alone}`;
+  });
+
 /** Commander only collects texts; options/config.ts knows what they mean. */
-function takeOptions(command: Command, { options, run }: Program): void {
+function takeOptions(command: Command, { options, argument, run }: Program): void {
+  if (argument !== undefined) command.argument(...argument).showHelpAfterError('(--help lists the flags)');
   const attributes = new Map<string, string>();
   for (const [flag, { help, kind, preset }] of Object.entries(options)) {
     const shown = preset === undefined ? '' : ` (default: ${JSON.stringify(preset)})`;
@@ -81,18 +105,18 @@ function takeOptions(command: Command, { options, run }: Program): void {
       flag.replace(/-(.)/g, (_, character: string) => character.toUpperCase()),
     );
   }
-  command.action(async (parsed: Record<string, string | true>) => {
+  command.action(async () => {
+    const parsed = command.opts<Record<string, string | true>>();
     const textOf = (flag: string, given: string | true | undefined) =>
       given === true ? options[flag]?.kind.alone : given;
     const flags = Object.fromEntries([...attributes].map(([flag, name]) => [flag, textOf(flag, parsed[name])]));
-    process.exitCode = await run({ flags, environment: process.env });
+    process.exitCode = await run({ flags, environment: process.env }, command.args);
   });
 }
 
 async function main(): Promise<void> {
   try {
-    const quorate = await program(process.argv.slice(2));
-    await quorate.parseAsync(process.argv);
+    await runProgram(process.argv.slice(2));
   } catch (error) {
     process.exitCode = report(error);
   }

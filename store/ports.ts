@@ -14,7 +14,7 @@ import type {
   TxnResult,
 } from '../machines/common/commands.js';
 import type { Clock } from '../machines/common/clock.js';
-import type { Lineage } from '../machines/common/lineage.js';
+import type { Lineage, RestoredState } from '../machines/common/lineage.js';
 import type { Lease } from '../machines/common/leases.js';
 import type { KeyRange, RevisionEvents, WatchEvent } from '../machines/common/watch-types.js';
 import type {
@@ -68,6 +68,48 @@ export const DISK = Symbol('Disk');
 /** The path of the data directory, for the adapters that work below it. */
 export const DATA_DIRECTORY = Symbol('DataDirectory');
 
+/** A new file of mode 0600 for a copy of the state. Unlike a DiskFile's, its errors do not end the node. */
+export interface CopyFile {
+  readonly directory: string;
+  write(bytes: Uint8Array, at: number): Promise<void>;
+  /** Fills `into`, or throws. */
+  read(into: Uint8Array, at: number): Promise<void>;
+  sync(): Promise<void>;
+  /** The space left on its disk; Infinity if the file system reports no size. */
+  free_bytes(): Promise<number>;
+  /** Also removes the file, unless it was published. */
+  close(): Promise<void>;
+}
+
+export interface PartFile extends CopyFile {
+  /** Syncs the file and gives it its final name, durably. */
+  publish(): Promise<void>;
+}
+
+export interface CopyFiles {
+  /** A file without a name in the data directory. One call at a time. */
+  scratch(): Promise<CopyFile>;
+  /** `path.part`, which is to become `path`. The path is not relative to the data directory. */
+  part(path: string): Promise<PartFile>;
+}
+
+export interface ScheduledBackup {
+  readonly path: string;
+  /** When it was begun, by the wall clock. */
+  readonly stamp_ms: number;
+  readonly revision: number;
+}
+
+/** This member's files in `--backup-dir`. Those of other members, clusters and programs are out of its reach. */
+export interface BackupDirectory {
+  /** Creates the directory and removes an unfinished backup. Returns the path at which to write the next. */
+  prepare(cluster: ClusterId): Promise<string>;
+  /** Gives the file at that path its final name, durably. */
+  publish(cluster: ClusterId, stamp_ms: number, revision: number): Promise<ScheduledBackup>;
+  list(cluster: ClusterId): Promise<readonly ScheduledBackup[]>;
+  remove(backup: ScheduledBackup): Promise<void>;
+}
+
 /* ---- engine ------------------------------------------------------------------------------------------------------ */
 
 export type EngineWrite =
@@ -120,6 +162,8 @@ export interface Identity {
   readonly epoch: Epoch;
   /** Null until the member joins a cluster, and in directories of earlier builds, which did not record it. */
   readonly cluster: ClusterId | null;
+  /** Set from `quorate restore` until the member is in a cluster. */
+  readonly restored?: RestoredState;
 }
 
 export interface IdentityStore {
@@ -345,10 +389,47 @@ export interface KvStore {
   verify(): Promise<void>;
   /** A consistent stream of the state as written. */
   snapshot(cluster: ClusterId, cluster_name: string): Promise<SnapshotSource>;
+  /**
+   * Writes the state as flushed at the call as an etcd snapshot, hash included. Throws DamagedStateError for bad or
+   * missing rows, the target's own errors, and an Error if the state is closed or replaced. None of them stops the
+   * store.
+   */
+  exportEtcdFile(target: ExportTarget): Promise<ExportResult>;
   /** Waits for the write in flight, drops unflushed changes, and closes; open() may follow. */
   close(): Promise<void>;
 }
 export const KV_STORE = Symbol('KvStore');
+
+/** The empty file that an export fills, one call at a time. The caller syncs it, and removes it after a failure. */
+export interface ExportTarget {
+  /** `bytes` is reused afterwards. Positions ascend, except that the first 8 KiB are written just before the hash. */
+  write(bytes: Uint8Array, at: number): Promise<void>;
+  /** Fills `into` with what was written at `at`. */
+  read(into: Uint8Array, at: number): Promise<void>;
+  /** Called after each slice of a few milliseconds. Waiting here paces the export, and throwing cancels it. */
+  step(progress: ExportProgress): Promise<void>;
+}
+
+export interface ExportProgress {
+  readonly phase: 'counting' | 'writing' | 'hashing';
+  /** Within the phase. */
+  readonly done_bytes: number;
+  /** An estimate before `hashing`. */
+  readonly total_bytes: number;
+}
+
+export interface ExportResult {
+  readonly applied: Index;
+  readonly revision: Revision;
+  /** -1 before any compaction. */
+  readonly compact_revision: number;
+  readonly keys: number;
+  readonly leases: number;
+  /** Of the whole file. */
+  readonly size_bytes: number;
+  /** The file's last 32 bytes, in hex. */
+  readonly sha256: string;
+}
 
 /* ---- snapshots --------------------------------------------------------------------------------------------------- */
 

@@ -1,5 +1,6 @@
 /** The interfaces of the network layer. The NATS and in-memory adapters implement them and pass the same tests. */
-import type { StateHash } from '../machines/common/status.js';
+import type { BackupReport, StateHash } from '../machines/common/status.js';
+import type { RestoredState } from '../machines/common/lineage.js';
 import type { Header, RequestId, StoreEvent } from '../machines/common/commands.js';
 import type { Buckets } from '../machines/common/histogram.js';
 import type { QuorateError } from '../machines/common/errors.js';
@@ -43,6 +44,7 @@ export type BootstrapMessage =
       readonly round: number;
       readonly members: readonly string[];
       readonly cluster: ClusterId | null;
+      readonly restored?: RestoredState;
     }
   /** The cluster is bootstrapped. A listed member whose log is empty takes this as its first entry. */
   | { readonly type: 'born'; readonly members: readonly Member[] };
@@ -68,6 +70,7 @@ export interface PeerHandlers {
   addresses(from: MemberId, known: readonly ClientAddresses[]): void;
   /** Another member reports the hash of its state. */
   hash(from: MemberId, report: StateHash): void;
+  backupReport?(from: MemberId, report: BackupReport): void;
   /** A peer asks for the next piece of a stream offered as `id`; null: the stream is unknown or over. */
   piece(from: MemberId, id: string, number: number): Promise<Uint8Array | null>;
   /** A connection has been silent for an election timeout, or works again. */
@@ -129,6 +132,8 @@ export interface PeerTransport {
   sendClientUrls(to: readonly MemberId[], known: readonly ClientAddresses[]): void;
   /** Sends the hash of this member's state. Members of earlier versions do not receive it. */
   sendHash(to: readonly MemberId[], report: StateHash): void;
+  /** Sends the state of this member's backup schedule. Members of earlier versions do not receive it. */
+  sendBackupReport(to: readonly MemberId[], report: BackupReport): void;
   /**
    * Fetches one chunk of an offered snapshot. Resolves with null after the last, or if the sender does not know the
    * stream. Rejects if no answer comes.
@@ -292,11 +297,14 @@ export interface ClientApi {
   noteLeader(heard: boolean): void;
   /** Serves the `leaderless` subject while the member has had no leader for longer than an election takes. */
   missLeader(missed: boolean): void;
+  /** Refuses requests that name no cluster id, while another cluster serves under the same name. */
+  requireClusterId(required: boolean): void;
   /** Open the leader's endpoints, in a queue group of this term. */
   lead(term: Term): void;
   /** Drains the leader's endpoints. Requests in flight still arrive, marked with their term. */
   retire(term: Term): void;
   probe(): void;
+  readonly loopback?: Loopback;
   readonly meters: ClientApiMeters;
   /** Take no new requests; resolves when the answers are out. */
   drain(): Promise<void>;
@@ -313,6 +321,16 @@ export interface LinkMessage {
   /** The reply subject. */
   readonly reply?: string | undefined;
 }
+
+/** A request from a client in a node's own process. */
+export interface LocalRequest extends LinkMessage {
+  /** Identifies the client's connection. */
+  readonly inbox: string;
+  answer(message: LinkMessage): void;
+}
+
+/** Hands a request to the node directly. False: the node does not serve that subject now. */
+export type Loopback = (request: LocalRequest) => boolean;
 
 /** An open-ended stream of answers to one request. */
 export interface LinkStream {

@@ -1,6 +1,5 @@
 /** A process's etcd API server: it binds its ports first, connects as a client of the cluster, and closes cleanly. */
 import { once } from 'node:events';
-import type { RequestListener } from 'node:http';
 import type { TlsOptions } from 'node:tls';
 import type { Logger } from '../../actors/ports.js';
 import { openClusterClient } from '../../client/etcd-api/cluster-client.js';
@@ -8,14 +7,17 @@ import type { ClusterClient } from '../../client/etcd-api/cluster-client.js';
 import { openEtcdServer } from '../../transport/etcd-api/server.js';
 import type { ConnectionOptions } from '../../transport/nats/credentials.js';
 import { connectLink } from '../../transport/nats/link.js';
+import type { HttpListener } from '../../transport/etcd-api/json/http-types.js';
+import type { Loopback } from '../../transport/ports.js';
 import { realClock, within } from '../clock.js';
+import { errorText } from '../error-text.js';
 import { listenAt } from '../listen.js';
 import { etcdVersion } from '../version.js';
 import { linkNowOrLater } from './late-link.js';
 import type { EtcdApiListener, ListenerTls } from './listeners.js';
 
 /** The time that open calls get when the server closes; streams never end by themselves. */
-const GRACE_MS = 1_000;
+const GRACE_MS = 5_000;
 
 export interface EtcdApiSettings {
   readonly listeners: readonly EtcdApiListener[];
@@ -25,13 +27,15 @@ export interface EtcdApiSettings {
   readonly member: string | null;
   /** Whether that member is a learner that waits for `member promote`. */
   readonly isLearner?: (() => boolean) | undefined;
+  /** The direct way to that member. */
+  readonly loopback?: Loopback | undefined;
   /** Wraps the cluster, to answer some requests locally. */
   readonly before: (cluster: ClusterClient) => ClusterClient;
   /** Resolves once that member knows a leader. If absent, the cluster is taken to be running. */
   readonly started?: Promise<void>;
   readonly request_bytes_max: number;
   /** Answers HTTP requests that are no part of etcd's gateway. */
-  readonly otherwise: (cluster: ClusterClient) => RequestListener;
+  readonly otherwise: (cluster: ClusterClient) => HttpListener;
   readonly logger: Logger;
 }
 
@@ -44,7 +48,7 @@ export interface EtcdApi {
 export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi> {
   const { listeners, clusterName, member, logger } = settings;
   const owner = member ?? 'gateway';
-  const dial = () => connectLink(settings.access, realClock, `${clusterName} ${owner} etcd door`);
+  const dial = () => connectLink(settings.access, realClock, `${clusterName} ${owner} etcd door`, settings.loopback);
   const logRefusal = ({ message }: Error) => logger.warn('etcd clients are not answered', { reason: message });
   // A node waits for its NATS servers, and serves its health pages here meanwhile.
   const link = member === null ? await dial() : await linkNowOrLater(dial, realClock, logRefusal);
@@ -61,6 +65,7 @@ export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi> {
     clock: realClock,
     ...(settings.started === undefined ? {} : { started: settings.started }),
     otherwise: settings.otherwise(cluster),
+    onError: (error) => logger.error('serving an etcd client failed', { reason: errorText(error) }),
   });
   const servers = listeners.map(({ tls }) => api.listener(tls === null ? null : tlsOptions(tls)));
   const end = async (): Promise<void> => {

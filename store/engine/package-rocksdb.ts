@@ -78,6 +78,8 @@ async function refuseNewer(path: string): Promise<void> {
 }
 
 class Database implements RocksDatabase {
+  #isClosing = false;
+
   constructor(private readonly db: Binding) {}
 
   getMany(keys: readonly Buffer[]): Promise<readonly (Buffer | undefined)[]> {
@@ -111,7 +113,8 @@ class Database implements RocksDatabase {
         fetched.length = 0;
         return page;
       },
-      end: () => call((callback) => iterator.end(callback)),
+      // close() ends all iterators, and the binding never calls back for one that has ended.
+      end: () => (this.#isClosing ? Promise.resolve() : call((callback) => iterator.end(callback))),
     };
   }
 
@@ -119,8 +122,9 @@ class Database implements RocksDatabase {
     return call((callback) => this.db.clear({ gte: from, lt: to }, callback));
   }
 
+  /** Live files only: a long iteration, such as a backup, keeps replaced files on disk, and must not fill the quota. */
   size_bytes(): number {
-    const files = Number(this.db.getProperty('rocksdb.total-sst-files-size'));
+    const files = Number(this.db.getProperty('rocksdb.live-sst-files-size'));
     const memory = Number(this.db.getProperty('rocksdb.cur-size-all-mem-tables'));
     return (Number.isFinite(files) ? files : 0) + (Number.isFinite(memory) ? memory : 0);
   }
@@ -133,6 +137,7 @@ class Database implements RocksDatabase {
   async flush(): Promise<void> {}
 
   close(): Promise<void> {
+    this.#isClosing = true;
     return call((callback) => this.db.close(callback));
   }
 }

@@ -3,17 +3,18 @@ import { EMPTY } from '../../machines/common/bytes.js';
 import type { KeyValue, RangeRequest, RangeResult, TxnRequest, TxnResult } from '../../machines/common/commands.js';
 import { errorOf } from '../../machines/common/errors.js';
 import { invariant } from '../../machines/common/invariant.js';
-import { limits } from '../../machines/common/limits.js';
+import { pairBytes } from '../../machines/common/sizes.js';
 import type { Clock } from '../../machines/common/clock.js';
 import type { Revision } from '../../machines/common/raft-types.js';
 import { applyOperation } from '../apply/apply-command.js';
 import { makeOverlay } from '../apply/state-overlay.js';
-import { isAliveAt, type RevisionLocation, locationAt } from '../state/key-history.js';
-import { type KeyRange, keyRange } from '../state/key-index.js';
+import type { RevisionLocation } from '../state/key-history.js';
+import { keyRange } from '../state/key-index.js';
 import { DamagedStateError } from '../ports.js';
+import { locate, locateOne, rowsOfMetadata } from './locate.js';
 import type { Share } from './read-budget.js';
-import { finishLongRange, finishRange, type Found, type Located, rowsToRead, rowsWanted } from './range.js';
-import { decodeRecord, revisionKey } from '../state/revision-record.js';
+import { finishLongRange, finishRange, type Located, needsValues, rowsWanted } from './range.js';
+import { fetchPairs, fetchShared } from './shared-fetches.js';
 import type { StoreState } from '../state/store-state.js';
 
 /** Records fetched in one call: few at first, then as many as their size allows. */
@@ -22,18 +23,15 @@ const RECORDS_PER_FETCH = 1_000;
 const BYTES_PER_FETCH = 2 * 1024 * 1024;
 /** Rows looked at, sorted or filtered before the event loop gets its turn. */
 const ROWS_PER_TURN = 2_000;
-/** Only reads of up to this many rows fill the cache; a large scan would just evict other rows. */
-const ROWS_CACHED_MAX = 16;
-const NOTHING_FOUND: Found = { count: 0, located: [] };
+/** Reads of up to this many rows are not counted against the budget. */
+const ROWS_UNCOUNTED_MAX = 16;
 
 export async function readRange(state: StoreState, clock: Clock, request: RangeRequest): Promise<RangeResult> {
-  const range = keyRange(request.key, request.range_end);
   for (;;) {
     const { revision } = state.written;
     const at = resolveRevision(state, request.revision);
-    const found = await locate(state, clock, range, at, rowsWanted(request));
-    const withValues = !request.keys_only || request.sort_target === 'value';
-    const rows = await fetchRecords(state, rowsToRead(request, found.located), withValues);
+    const found = await locate(state, clock, request, at);
+    const rows = await fetchRecords(state, found.located, needsValues(request));
     // A concurrent compaction may have removed the records: retry on the current state.
     if (state.written.compact_revision > at) continue;
     if (rows === null) throw new DamagedStateError(`store: records of revision ${at} are missing`);
@@ -71,40 +69,6 @@ export function resolveRevision(state: StoreState, requested: number): number {
   return requested;
 }
 
-function locateOne(state: StoreState, key: string, revision: number, rows_max: number): Found {
-  const history = state.index.get(key);
-  const location = history === undefined ? undefined : locationAt(history, revision);
-  if (location === undefined) return NOTHING_FOUND;
-  return { count: 1, located: rows_max > 0 ? [{ key, location }] : [] };
-}
-
-async function locate(
-  state: StoreState,
-  clock: Clock,
-  range: KeyRange,
-  revision: number,
-  rows_max: number,
-): Promise<Found> {
-  if (range.single) return locateOne(state, range.from, revision, rows_max);
-  const located: Located[] = [];
-  let count = 0;
-  let next: string | undefined = range.from;
-  while (next !== undefined) {
-    next = state.index.visit(next, range.to, limits.keys_per_turn_max, (key, history) => {
-      if (located.length >= rows_max) {
-        if (isAliveAt(history, revision)) count++;
-        return;
-      }
-      const location = locationAt(history, revision);
-      if (location === undefined) return;
-      count++;
-      located.push({ key, location });
-    });
-    if (next !== undefined) await new Promise<void>((resolve) => clock.soon(resolve));
-  }
-  return { count, located };
-}
-
 /** The records in the order asked, or null when one is not there. */
 async function fetchRecords(
   state: StoreState,
@@ -132,8 +96,13 @@ async function fetchSome(
   wanted: readonly Located[],
   withValues: boolean,
 ): Promise<readonly KeyValue[] | null> {
-  const rows: (KeyValue | undefined)[] = wanted.map(({ key, location }) => state.cache.get(key, location));
+  if (!withValues) {
+    await fetching.share?.take(wanted.reduce((sum, { key, metadata }) => sum + (metadata ? key.length : 0), 0));
+  }
+  const rows = withValues ? wanted.map(({ key, location }) => state.cache.get(key, location)) : rowsOfMetadata(wanted);
+  if (!rows.includes(undefined)) return rows as readonly KeyValue[];
   const absent = [...rows.keys()].filter((i) => rows[i] === undefined);
+  const fillsCache = state.cache.admits(fetching.count);
   let complete = true;
   await fetchInPages(
     state,
@@ -144,7 +113,7 @@ async function fetchSome(
       const i = absent[n] as number;
       // A key is a view of its record, which would be kept with it.
       rows[i] = withValues ? kv : { ...kv, key: kv.key.slice(), value: EMPTY };
-      if (fetching.share === null) state.cache.set((wanted[i] as Located).key, kv);
+      if (fillsCache) state.cache.set((wanted[i] as Located).key, kv);
       return true;
     },
     withValues,
@@ -156,12 +125,15 @@ async function fetchSome(
 interface Fetching {
   /** Null for small reads, the common case, which are not counted against the budget. */
   readonly share: Share | null;
+  /** Rows of the whole read. */
+  readonly count: number;
   /** Records that the next call fetches. */
   page: number;
 }
 
 const beginFetching = (state: StoreState, count: number): Fetching => ({
-  share: count > ROWS_CACHED_MAX ? state.budget.enter() : null,
+  share: count > ROWS_UNCOUNTED_MAX ? state.budget.enter() : null,
+  count,
   page: RECORDS_AT_FIRST,
 });
 
@@ -175,13 +147,11 @@ async function fetchInPages(
 ): Promise<void> {
   for (let from = 0; from < locations.length;) {
     const some = locations.slice(from, from + fetching.page);
-    const records = await state.engine.getMany(some.map(({ main, sub }) => revisionKey(main, sub)));
+    const pairs = await (fetching.share === null ? fetchShared : fetchPairs)(state, some);
     let read = 1;
     let kept = 0;
-    for (const [n, location] of some.entries()) {
-      const record = records[n];
-      read += record?.length ?? 0;
-      const kv = record === undefined ? undefined : decodeRecord(record, location.main);
+    for (const [n, kv] of pairs.entries()) {
+      read += kv === undefined ? 0 : pairBytes(kv);
       kept += (kv?.key.length ?? 0) + (withValues ? (kv?.value.length ?? 0) : 0);
       if (!take(from + n, kv)) return;
     }
@@ -191,16 +161,20 @@ async function fetchInPages(
   }
 }
 
-/** Fetches records that must exist. */
+const nameOf = ({ main, sub }: RevisionLocation): string => `${main}.${sub}`;
+
+/** Fetches records that must exist, each once however often it is listed. */
 export async function fetchLocations(
   state: StoreState,
   locations: readonly RevisionLocation[],
 ): Promise<readonly KeyValue[]> {
-  const records = await state.engine.getMany(locations.map(({ main, sub }) => revisionKey(main, sub)));
-  return locations.map(({ main, sub }, n) => {
-    const record = records[n];
-    if (record === undefined) throw new DamagedStateError(`store: the record of revision ${main}.${sub} is missing`);
-    return decodeRecord(record, main);
+  const distinct = [...new Map(locations.map((location) => [nameOf(location), location])).values()];
+  const pairs = await fetchPairs(state, distinct);
+  const byName = new Map(distinct.map((location, n) => [nameOf(location), pairs[n]]));
+  return locations.map((location) => {
+    const kv = byName.get(nameOf(location));
+    if (kv === undefined) throw new DamagedStateError(`store: the record of revision ${nameOf(location)} is missing`);
+    return kv;
   });
 }
 
@@ -210,11 +184,10 @@ export async function fetchLocations(
  */
 export async function readTxn(state: StoreState, txn: TxnRequest): Promise<TxnResult> {
   const fetched = new Map<string, KeyValue>();
-  const name = (location: RevisionLocation): string => `${location.main}.${location.sub}`;
   for (;;) {
     const { revision, compact_revision } = state.written;
     const cachedRecord = (key: string, location: RevisionLocation): KeyValue | undefined =>
-      state.cache.get(key, location) ?? fetched.get(name(location));
+      state.cache.get(key, location) ?? fetched.get(nameOf(location));
     const overlay = makeOverlay(state.index, state.leases, cachedRecord, { revision, compact_revision });
     const decision = applyOperation(overlay, { type: 'txn', txn });
     invariant(overlay.changes.length === 0, 'a transaction that only reads changes nothing', { revision });
@@ -223,9 +196,9 @@ export async function readTxn(state: StoreState, txn: TxnRequest): Promise<TxnRe
       const fetching = beginFetching(state, locations.length);
       const take = (n: number, kv: KeyValue | undefined): boolean => {
         const location = locations[n] as RevisionLocation;
-        if (kv !== undefined) fetched.set(name(location), kv);
+        if (kv !== undefined) fetched.set(nameOf(location), kv);
         else if (state.written.compact_revision === compact_revision) {
-          throw new DamagedStateError(`store: the record of revision ${name(location)} is missing`);
+          throw new DamagedStateError(`store: the record of revision ${nameOf(location)} is missing`);
         }
         return true;
       };

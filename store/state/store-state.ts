@@ -1,4 +1,5 @@
 /** The in-memory state of an open revision store, shared by recovery, writes, reads, compaction and checkpoints. */
+import type { KeyValue } from '../../machines/common/commands.js';
 import type { StoredConfiguration } from '../../machines/common/commands.js';
 import type { Configuration } from '../../machines/common/raft-types.js';
 import { encodeConfiguration, decodeConfiguration } from '../../machines/common/codec/codec.js';
@@ -42,6 +43,8 @@ export interface StoreState {
   readonly leases: LeaseTable;
   readonly cache: ValueCache;
   readonly budget: ReadBudget;
+  /** The fetches of small reads that are under way, by their locations. */
+  readonly fetches: Map<string, Promise<readonly (KeyValue | undefined)[]>>;
   /** The state as written: durable and visible. */
   written: Mark;
   configuration: StoredConfiguration;
@@ -49,8 +52,10 @@ export interface StoreState {
   journal_bytes: number;
   /** Rows of request records in the engine, oldest first, by the applied index each ends at. */
   request_rows: number[];
-  /** Keys that are alive. */
-  keys: number;
+  /** Leases in the engine. */
+  flushed_leases: number;
+  /** While one is here, no sweep begins for a compaction after its revision. */
+  readonly sweepHolds: Set<{ readonly revision: number }>;
   /** The compaction whose physical work is done. */
   finished_compaction: number;
   /** Serializes engine writes, and any work that needs the engine and memory to agree. */

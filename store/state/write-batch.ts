@@ -76,11 +76,10 @@ export function encodeBatch(
 export function makeVisible(state: StoreState, pending: Pending, mark: Mark, journal_bytes: number): FlushResult {
   for (const change of pending.changes) {
     const { create_revision, version } = change.kv;
-    if (change.tombstone) state.keys--;
-    else if (version === 1) state.keys++;
     state.index.add(change, create_revision, version);
-    if (!change.tombstone) state.cache.set(change.key, change.kv);
+    if (!change.tombstone) state.cache.setNewest(change.key, change.kv);
   }
+  for (const { before, after } of pending.leases) state.flushed_leases += Number(!before) - Number(!after);
   state.overlay.settle(pending.changes);
   state.written = mark;
   if (pending.configuration !== null) state.configuration = pending.configuration;

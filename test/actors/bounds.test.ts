@@ -37,6 +37,7 @@ function startRequests(ports: NodePorts, more: Partial<NodeSettings> = {}) {
     clientApi: null,
     watching: null,
     inspecting: null,
+    isInspected: null,
     drill: null,
     drills: false,
     watches: null,
@@ -96,6 +97,7 @@ test('a put that just fits is not too large because there is no space for it', (
   const ports = {
     clock: { now_ms: () => 0, soon: nothing },
     kv: { status: { revision: 1, db_size: 0 }, unwritten_bytes: 0 },
+    log: { last: 0 },
     clientApi: { lead: nothing },
     vitals: stillVitals,
   } as unknown as NodePorts;

@@ -5,6 +5,7 @@ import { connectNats } from './connection.js';
 import type { ConnectionOptions } from './credentials.js';
 import { Probes } from './probes.js';
 import { refusalIn } from './errors.js';
+import { flushed } from './waiting.js';
 import { LinkError, type LinkMeters, type Refused } from '../ports.js';
 
 const REDIAL_WAIT_MS = 100;
@@ -36,7 +37,6 @@ export class ProbedConnection {
   private online = false;
   private dialling = false;
   private closed = false;
-  private last_probe_ms = 0;
   private silent = false;
   private denied = false;
   private redial: unknown = null;
@@ -51,7 +51,12 @@ export class ProbedConnection {
   async open(): Promise<void> {
     const connection = await connectNats(this.options.connection, this.options.name);
     this.use(connection);
-    await connection.flush();
+    try {
+      await flushed(connection);
+    } catch (error) {
+      await this.close();
+      throw error;
+    }
   }
 
   get connected(): boolean {
@@ -104,7 +109,8 @@ export class ProbedConnection {
 
   probe(): void {
     if (this.closed) return;
-    if (!this.overdue()) return this.sendProbe();
+    if (!this.silent && this.probes?.mayRest() === true) return;
+    if (this.probes?.isOverdue() === false) return this.sendProbe();
     // After a stall, read pending input first: the probes may be in it, and writing to a connection that the server has
     // closed discards it.
     this.probes?.resumed();
@@ -115,13 +121,9 @@ export class ProbedConnection {
     this.probes?.send((mark) => this.put(this.options.probe_subject, mark));
   }
 
-  private overdue(): boolean {
-    return this.options.clock.now_ms() - this.last_probe_ms > this.options.silence_ms;
-  }
-
   private checkSilence(): void {
     if (this.closed) return;
-    if (this.overdue()) {
+    if (this.probes?.isOverdue() !== false) {
       this.noteSlowness();
       this.fallSilent();
       if (!this.dialling) void this.dial();
@@ -155,10 +157,9 @@ export class ProbedConnection {
     const before = this.connection;
     this.noteSlowness();
     this.connection = connection;
-    this.probes = new Probes(connection);
+    this.probes = new Probes(connection, this.options.clock, this.options.silence_ms);
     this.online = true;
     this.denied = false;
-    this.last_probe_ms = this.options.clock.now_ms();
     if (before !== null) this.breaks++;
     if (before !== null) void before.close();
     if (this.breaks > 0) this.reconnects++;
@@ -174,7 +175,6 @@ export class ProbedConnection {
 
   private receive(mark: Uint8Array): void {
     this.probes?.returned(mark);
-    this.last_probe_ms = this.options.clock.now_ms();
     // Deferred, so that refusals that arrived before this probe are handled first.
     if (this.silent) this.options.clock.soon(() => this.endSilence());
   }

@@ -2,17 +2,17 @@
  * Authenticates and decodes peer frames; frame-sealing.ts encodes them. A frame is a head (sender, receiver and their
  * epochs), a body and, with a cluster key, an HMAC-SHA256 over both.
  */
-import type { StateHash } from '../../machines/common/status.js';
-import type { KeyObject } from 'node:crypto';
+import type { BackupReport, StateHash } from '../../machines/common/status.js';
 import { decodePeerMessages, DecodeError, UnknownVersionError } from '../../machines/common/codec/codec.js';
 import type { ClusterId, Configuration, Epoch, MemberId, PeerMessage } from '../../machines/common/raft-types.js';
 import type { BootstrapMessage, ClientAddresses, Self } from '../ports.js';
 import { isName } from '../subjects.js';
-import { keyOf, SIGNATURE_BYTES, signedContent } from './signature.js';
+import { keyOf, SIGNATURE_BYTES, signedContent, type SigningKey } from './signature.js';
 import {
   type PullResponse,
   type PullRequest,
   readAddresses,
+  readBackupReport,
   readHash,
   readId,
   readMembership,
@@ -31,8 +31,8 @@ export const UNKNOWN = 0 as Epoch;
 /** Beyond this many identities, the epochs of those that are not members are forgotten. */
 const EPOCHS_MAX = 1024;
 
-/** In order: Raft messages, bootstrap, a request for a snapshot piece, that piece, client URLs, a state hash, joins. */
-const FRAME_KINDS = ['messages', 'birth', 'pull', 'piece', 'addresses', 'hash', 'membership'] as const;
+/** Raft messages, bootstrap, a request for a snapshot piece, that piece, client URLs, a hash, joins, backup reports. */
+const FRAME_KINDS = ['messages', 'birth', 'pull', 'piece', 'addresses', 'hash', 'membership', 'backup'] as const;
 export type FrameKind = (typeof FRAME_KINDS)[number];
 
 /** Why a frame or an answer in it changed nothing. */
@@ -51,7 +51,7 @@ export type DropReason =
 
 export interface FrameAuth {
   readonly self: Self;
-  readonly key: KeyObject | null;
+  readonly key: SigningKey | null;
   cluster: ClusterId;
   members: ReadonlySet<MemberId>;
   /** The highest epoch seen of each identity. */
@@ -80,6 +80,7 @@ export type Opened =
   | { readonly kind: 'piece'; readonly from: MemberId; readonly piece: PullResponse }
   | { readonly kind: 'addresses'; readonly from: MemberId; readonly known: readonly ClientAddresses[] }
   | { readonly kind: 'hash'; readonly from: MemberId; readonly hash: StateHash }
+  | { readonly kind: 'backup'; readonly from: MemberId; readonly report: BackupReport }
   | { readonly kind: 'dropped'; readonly reason: DropReason; readonly from?: string };
 
 interface Head {
@@ -122,7 +123,7 @@ export function openFrame(auth: FrameAuth, frame: Uint8Array): Opened {
 }
 
 /** The frame without its signature, if that is valid. */
-function verified(key: KeyObject | null, frame: Uint8Array): Uint8Array | 'damaged' | 'signature' {
+function verified(key: SigningKey | null, frame: Uint8Array): Uint8Array | 'damaged' | 'signature' {
   if (frame.length < PREFIX_BYTES) return 'damaged';
   const signed = (frame[0] as number) & SIGNED;
   if (((frame[0] as number) & ~SIGNED) !== VERSION) return 'damaged';
@@ -223,6 +224,8 @@ function openBody(auth: FrameAuth, head: Head, body: Uint8Array): Opened {
       return { kind: 'addresses', from: head.from, known: readAddresses(unpack(body)) };
     case 'hash':
       return { kind: 'hash', from: head.from, hash: readHash(unpack(body)) };
+    case 'backup':
+      return { kind: 'backup', from: head.from, report: readBackupReport(unpack(body)) };
     case 'piece':
       return isCurrentEpoch
         ? { kind: 'piece', from: head.from, piece: readPiece(unpack(body)) }

@@ -1,11 +1,12 @@
 /** Encodes and signs outgoing peer frames. frame-auth.ts describes the layout and decodes them. */
 import { encodePeerMessages } from '../../machines/common/codec/codec.js';
-import type { StateHash } from '../../machines/common/status.js';
+import type { BackupReport, StateHash } from '../../machines/common/status.js';
 import type { Value } from '../../machines/common/codec/msgpack-decode.js';
 import type { MemberId, PeerMessage } from '../../machines/common/raft-types.js';
 import { pack } from '../wire/msgpack-encode.js';
 import { addressesBody, hashBody, type PullResponse, type PullRequest } from './payloads.js';
 import { type FrameKind, type FrameAuth, PREFIX_BYTES, SIGNED, UNKNOWN, VERSION } from './frame-auth.js';
+import { allocateFrame } from './frame-bytes.js';
 import { SIGNATURE_BYTES, signInPlace } from './signature.js';
 import type { BootstrapMessage, ClientAddresses } from '../ports.js';
 import type { MembershipMessage } from '../../machines/common/members.js';
@@ -32,6 +33,9 @@ export const sealAddresses = (auth: FrameAuth, to: MemberId, known: readonly Cli
 export const sealHash = (auth: FrameAuth, to: MemberId, hash: StateHash): Uint8Array =>
   seal(auth, 'hash', to, pack(hashBody(hash)));
 
+export const sealBackupReport = (auth: FrameAuth, to: MemberId, report: BackupReport): Uint8Array =>
+  seal(auth, 'backup', to, pack({ ...report }));
+
 function seal(auth: FrameAuth, kind: FrameKind, to: MemberId | string, body: Uint8Array): Uint8Array {
   const { self } = auth;
   const toEpoch = typeof to === 'string' ? UNKNOWN : (auth.epochs.get(to) ?? UNKNOWN);
@@ -39,7 +43,7 @@ function seal(auth: FrameAuth, kind: FrameKind, to: MemberId | string, body: Uin
   const cluster = bootstrap ? 0n : auth.cluster;
   const head = pack([kind, cluster, self.cluster_name, self.member.id, self.member.name, to, self.epoch, toEpoch]);
   const signed = auth.key === null ? 0 : SIGNATURE_BYTES;
-  const frame = new Uint8Array(PREFIX_BYTES + head.length + body.length + signed);
+  const frame = allocateFrame(PREFIX_BYTES + head.length + body.length + signed);
   frame[0] = VERSION | (signed > 0 ? SIGNED : 0);
   frame[1] = head.length >> 8;
   frame[2] = head.length & 0xff;

@@ -1,10 +1,12 @@
 /** Every broken variant, in the order of the design's list, and those that the list does not have after them. */
 import '../engine/small-limits.js';
+import { backupVariants } from './backup-variants.js';
 import { clientVariants, type ClientVariant } from './client-variants.js';
 import { clusterVariants, type ClusterVariant } from './cluster-variants.js';
 import { designList } from './design-list.js';
 import { memberVariants } from './member-variants.js';
 import { sessionVariants } from './session-variants.js';
+import { restoreVariants } from './restore-variants.js';
 import { successionVariants } from './succession-variants.js';
 import { raftVariants, type RaftVariant } from './variants.js';
 
@@ -19,7 +21,9 @@ export const allVariants: readonly Variant[] = [
   ...memberVariants,
   ...sessionVariants,
   ...clientVariants,
+  ...backupVariants,
   ...successionVariants,
+  ...restoreVariants,
 ].sort((a, b) => positionOf(a) - positionOf(b));
 
 export const isListed = (variant: Variant): boolean => positions.has(variant.name);

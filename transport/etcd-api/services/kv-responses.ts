@@ -11,26 +11,33 @@ import type { Fields } from '../../../machines/common/codec/msgpack-decode.js';
 import { areMany } from '../../wire/message-size.js';
 import { writeLater } from '../../wire/long-lists.js';
 import { fromId } from '../int64.js';
+import { isLargePair } from '../long-responses.js';
 import type { Message } from '../schema.js';
 
-export function writePair(kv: KeyValue): Message {
-  const { key, value, version } = kv;
-  // A deleted pair has only its key and the revision of the deletion.
-  if (version === 0) return { key, mod_revision: kv.mod_revision };
-  const pair = { key, create_revision: kv.create_revision, mod_revision: kv.mod_revision, version };
-  if (kv.lease === 0n) return value.length === 0 ? pair : { ...pair, value };
-  return { ...pair, value, lease: fromId(kv.lease) };
-}
+/** Encoders skip undefined fields. Messages that always have the same shape keep them fast. */
+const unlessZero = <T extends number | boolean>(value: T): T | undefined => (value ? value : undefined);
+
+/** A deleted pair has only its key and the revision of the deletion. */
+export const writePair = (kv: KeyValue): Message => ({
+  key: kv.key,
+  create_revision: unlessZero(kv.create_revision),
+  mod_revision: kv.mod_revision,
+  version: unlessZero(kv.version),
+  value: kv.value.length === 0 ? undefined : kv.value,
+  lease: kv.lease === 0n ? undefined : fromId(kv.lease),
+});
+
+const isLongList = (kvs: readonly KeyValue[]): boolean => areMany(kvs) || kvs.some(isLargePair);
 
 /** A long list is converted only while it is being encoded (transport/etcd-api/long-responses.ts). */
-const writePairs = (kvs: readonly KeyValue[]): unknown =>
-  areMany(kvs) ? writeLater(kvs, (kv) => writePair(kv) as Fields) : kvs.map(writePair);
+export const writePairs = (kvs: readonly KeyValue[]): unknown =>
+  isLongList(kvs) ? writeLater(kvs, (kv) => writePair(kv) as Fields) : kvs.map(writePair);
 
 export const writeRange = (header: Message, range: RangeResult): Message => ({
   header,
   kvs: writePairs(range.kvs),
-  ...(range.more ? { more: true } : {}),
-  ...(range.count === 0 ? {} : { count: range.count }),
+  more: unlessZero(range.more),
+  count: unlessZero(range.count),
 });
 
 export const writePut = (header: Message, { prev_kv }: PutResult): Message =>
@@ -38,22 +45,32 @@ export const writePut = (header: Message, { prev_kv }: PutResult): Message =>
 
 export const writeDelete = (header: Message, result: DeleteResult): Message => ({
   header,
-  ...(result.deleted === 0 ? {} : { deleted: result.deleted }),
+  deleted: unlessZero(result.deleted),
   prev_kvs: writePairs(result.prev_kvs),
 });
 
 export const writeTxn = (header: Message, txn: TxnResult): Message => ({
   header,
-  ...(txn.succeeded ? { succeeded: true } : {}),
-  responses: txn.responses.some(isMuch)
+  succeeded: unlessZero(txn.succeeded),
+  responses: isLongTxn(txn)
     ? writeLater(txn.responses, (each) => writeOperation(each) as Fields, 'holds lists')
     : txn.responses.map(writeOperation),
 });
 
-function isMuch(result: OperationResult): boolean {
-  if ('range' in result) return areMany(result.range.kvs);
-  if ('delete' in result) return areMany(result.delete.prev_kvs);
-  return 'txn' in result && result.txn.responses.some(isMuch);
+/** Many short results can make a long response too. */
+function isLongTxn(txn: TxnResult): boolean {
+  const lists = listsOf(txn);
+  return lists.some(isLongList) || (lists.length > 1 && areMany(lists.flat()));
+}
+
+function listsOf({ responses }: TxnResult, lists: (readonly KeyValue[])[] = []): (readonly KeyValue[])[] {
+  for (const result of responses) {
+    if ('range' in result) lists.push(result.range.kvs);
+    else if ('delete' in result) lists.push(result.delete.prev_kvs);
+    else if ('txn' in result) listsOf(result.txn, lists);
+    else if (result.put.prev_kv !== null) lists.push([result.put.prev_kv]);
+  }
+  return lists;
 }
 
 /** A header inside a transaction carries only the revision. That of a nested transaction is empty. */

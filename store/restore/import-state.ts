@@ -1,0 +1,138 @@
+/**
+ * Writes the content of an etcd file into an empty engine, as a state at applied index 0. Values pass through in
+ * batches; only keys, revisions and leases are held in memory.
+ */
+import { createHash } from 'node:crypto';
+import type { Lease } from '../../machines/common/leases.js';
+import type { EtcdFile } from '../etcd-file/etcd-file.js';
+import type { Engine, EngineWrite } from '../ports.js';
+import { EMPTY_MARK, type Mark, page } from '../state/index-journal.js';
+import { isDeleted, locationAt, type RevisionLocation } from '../state/key-history.js';
+import { numberPartKey, pagePrefix, toLatin1 } from '../state/keys.js';
+import { leaseWrite, moveWrites } from '../state/lease-table.js';
+import { newLeaseIds } from '../state/rebase.js';
+import { decodeRecord, encodeRecord, revisionKey } from '../state/revision-record.js';
+import { type Base, baseKey, EMPTY_BASE, encodeJson } from '../state/store-state.js';
+import { BulkWriter } from './bulk-writer.js';
+import { ChangeList } from './change-list.js';
+
+export type ImportSource = Pick<EtcdFile, 'sha256' | 'revision' | 'compact_revision' | 'leases' | 'history'>;
+
+export interface Imported {
+  /** Equal for equal files and jumps, which give equal states. */
+  readonly digest: string;
+  readonly revision: number;
+  readonly keys: number;
+  readonly leases: number;
+  /** Keys that name a lease which the file lacks. They are kept without a lease. */
+  readonly detached: number;
+}
+
+interface Import {
+  readonly writer: BulkWriter;
+  readonly changes: ChangeList;
+  /** By their ids in the file. */
+  readonly leases: ReadonlyMap<bigint, Lease>;
+  /** The current keys that have a lease, with its id in the file. */
+  readonly attached: Map<string, bigint>;
+}
+
+const PAGE_BYTES = 64 * 1024;
+
+/** `step` is called between batches, and may throw to cancel. */
+export async function importState(
+  file: ImportSource,
+  engine: Engine,
+  revision_jump: number,
+  step: () => void,
+): Promise<Imported> {
+  const digest = createHash('sha256').update(`${file.sha256} ${revision_jump}`).digest('hex').slice(0, 32);
+  const stored = new Map(Array.from(file.leases(), (lease) => [lease.id, lease]));
+  const leases = revision_jump > 0 ? withNewIds(stored, digest) : stored;
+  const writer = new BulkWriter(engine, step);
+  const state: Import = { writer, changes: new ChangeList(), leases, attached: new Map() };
+  try {
+    const counts = await writeHistory(state, file);
+    const { keys, detached, ...pages } = await writeKeys(state, engine);
+    for (const after of leases.values()) {
+      if (writer.add(leaseWrite({ id: after.id, before: null, after }))) await writer.send();
+    }
+    const revision = file.revision + revision_jump;
+    // [safety] Clients may have seen revisions that the file lacks. None of them is ever given another meaning.
+    const compact_revision = revision_jump > 0 ? revision : file.compact_revision;
+    const base: Base = { ...EMPTY_BASE, ...pages, mark: { ...EMPTY_MARK, ...counts, revision, compact_revision } };
+    await writer.drain();
+    await engine.write([{ type: 'put', key: baseKey, value: encodeJson(base) }], true);
+    return { digest, revision, keys, leases: leases.size, detached };
+  } finally {
+    await writer.idle();
+  }
+}
+
+/** Each gets its full TTL, because it may have been renewed after the file was saved. */
+function withNewIds(leases: ReadonlyMap<bigint, Lease>, seed: string): ReadonlyMap<bigint, Lease> {
+  const ids = newLeaseIds({ all: () => leases.values(), get: (id) => leases.get(id) }, seed);
+  return new Map(Array.from(leases, ([id, lease]) => [id, { ...lease, id: ids.get(id) as bigint, remaining_ms: 0 }]));
+}
+
+/** Records that count as compacted are written too: the node's compaction removes them. */
+async function writeHistory(
+  { writer, changes, leases, attached }: Import,
+  file: ImportSource,
+): Promise<Pick<Mark, 'records' | 'record_bytes'>> {
+  const counts = { records: 0, record_bytes: 0 };
+  for (const cursor = file.history(); cursor.next();) {
+    const { bytes, main, sub, tombstone, create_revision, version, lease } = cursor;
+    const kv = {
+      key: bytes.subarray(cursor.key_start, cursor.key_end),
+      value: bytes.subarray(cursor.value_start, cursor.value_end),
+      create_revision,
+      mod_revision: main,
+      version,
+      lease: lease === 0n ? lease : (leases.get(lease)?.id ?? lease),
+    };
+    const value = encodeRecord({ tombstone, kv });
+    changes.add(cursor);
+    if (lease !== 0n) attached.set(toLatin1(kv.key), lease);
+    else if (attached.size > 0) attached.delete(toLatin1(kv.key));
+    counts.records++;
+    counts.record_bytes += value.length;
+    if (writer.add({ type: 'put', key: revisionKey(main, sub), value })) await writer.send();
+  }
+  await writer.drain();
+  return counts;
+}
+
+/** Writes the pages of the key index, and attaches the keys to their leases. */
+async function writeKeys({ writer, changes, leases, attached }: Import, engine: Engine) {
+  const counts = { keys: 0, pages: 0, page_bytes: 0 };
+  const endPage = (): boolean => {
+    const value = page.take();
+    counts.page_bytes += value.length;
+    return writer.add({ type: 'put', key: numberPartKey(pagePrefix, EMPTY_BASE.generation, counts.pages++), value });
+  };
+  const orphans: RevisionLocation[] = [];
+  for (const [key, history] of changes.histories()) {
+    page.add(key, history);
+    if (!isDeleted(history)) counts.keys++;
+    const lease = attached.size > 0 ? attached.get(key) : undefined;
+    if (lease !== undefined) {
+      const to = leases.get(lease)?.id;
+      if (to === undefined) orphans.push(locationAt(history, Infinity) as RevisionLocation);
+      else for (const write of moveWrites(key, { from: 0n, to })) writer.add(write);
+    }
+    // `page` is shared within the process, so it is empty whenever this waits.
+    if (page.bytes >= PAGE_BYTES && endPage()) await writer.send();
+  }
+  if (page.bytes > 0) endPage();
+  for (const location of orphans) if (writer.add(await withoutLease(engine, location))) await writer.send();
+  return { ...counts, detached: orphans.length };
+}
+
+/** In etcd, a key whose lease is missing never expires either. */
+async function withoutLease(engine: Engine, { main, sub }: RevisionLocation): Promise<EngineWrite> {
+  const key = revisionKey(main, sub);
+  const [record] = await engine.getMany([key]);
+  const kv = { ...decodeRecord(record as Uint8Array, main), lease: 0n };
+  return { type: 'put', key, value: encodeRecord({ tombstone: false, kv }) };
+}

@@ -1,0 +1,21 @@
+/** What the connections of one server share. */
+import type { Clock } from '../../machines/common/clock.js';
+import type { Budget, ChunkBudget } from './budget.js';
+import type { FrameWriter } from './frame-writer.js';
+import type { Http2Limits } from './limits.js';
+
+export interface ServerContext {
+  readonly clock: Clock;
+  readonly limits: Http2Limits;
+  readonly writer: FrameWriter;
+  readonly heads: Budget;
+  readonly unfinished: Budget;
+  readonly unsent: ChunkBudget;
+  /** Coarse time, advanced by each sweep. It stops while the process stalls, so no client is blamed for that. */
+  swept_ms: number;
+  /** Gives up responses until `unsent` is within its bound, after the running code has returned. */
+  shed(): void;
+  /** Runs a few of these in each turn: ending all calls of a full connection at once would take seconds. */
+  abortLater(abort: () => void): void;
+  report(error: unknown): void;
+}
