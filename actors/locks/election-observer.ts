@@ -2,6 +2,7 @@
 import { holder, isBelow } from '../../machines/lock-queue.js';
 import type { KeyValue } from '../../machines/common/commands.js';
 import type { ObserveRequest } from '../../machines/common/lock-types.js';
+import { hasLeaderChanged } from '../../machines/common/election-leader.js';
 import { errorOf, QuorateError } from '../../machines/common/errors.js';
 import { limits } from '../../machines/common/limits.js';
 import type { FlushResult } from '../../store/ports.js';
@@ -34,7 +35,7 @@ export async function observe(
     const change = changeBelow(context, name, deadline_ms);
     try {
       const { done, kv } = await leaderOf(context, caller, name);
-      if (kv !== undefined && kv.mod_revision !== before?.mod_revision) {
+      if (kv !== undefined && hasLeaderChanged(kv, before)) {
         return answerWith(done, { op: 'election.observe', body: { revision: revisionOf(done), kv } });
       }
       const freed = await change.comes;

@@ -1,6 +1,7 @@
 /** Finds the leader of an election, and streams its changes for the Observe method. */
 import { prefixEnd } from '../../../machines/common/bytes.js';
 import type { KeyValue, RangeRequest } from '../../../machines/common/commands.js';
+import { hasLeaderChanged } from '../../../machines/common/election-leader.js';
 import { errorOf, QuorateError } from '../../../machines/common/errors.js';
 import { defaultRange, defaultWatch } from '../../../machines/common/default-requests.js';
 import { type Caller, type Streaming, type StreamListener, noopListener } from '../service-types.js';
@@ -35,7 +36,7 @@ export function observe(context: ServiceContext, streaming: Streaming): StreamLi
   let cancel = (): void => undefined;
   const look = async (name: Uint8Array): Promise<number> => {
     const { answered, leader, revision } = await leaderOf(context, name, streaming);
-    if (leader !== undefined && !over && !isSame(leader, shown)) {
+    if (leader !== undefined && !over && hasLeaderChanged(leader, shown)) {
       shown = leader;
       streaming.send({ header: context.header(answered.header), kv: writePair(leader) });
     }
@@ -84,6 +85,3 @@ export function observe(context: ServiceContext, streaming: Streaming): StreamLi
     },
   };
 }
-
-const isSame = (a: KeyValue, b: KeyValue | undefined): boolean =>
-  a.create_revision === b?.create_revision && a.mod_revision === b.mod_revision;

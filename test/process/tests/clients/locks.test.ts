@@ -121,3 +121,11 @@ test('an election’s observer receives each leader and each new value, and noth
   const none = await ask('election.observe', { name: 'o' }, 300);
   assert.equal(none.error?.message, 'etcdserver: context deadline exceeded');
 });
+
+test('an observer that saw the winner’s key while it still waited does not receive that leader again', async () => {
+  const { leader } = await ask('election.campaign', { name: 'twice', value: 'one' });
+  const request = { name: 'twice', after_revision: leader?.rev };
+  assert.equal((await ask('election.observe', request, 300)).error?.message, 'etcdserver: context deadline exceeded');
+  await ask('election.proclaim', { leader, value: 'one' });
+  assert.equal((await ask('election.observe', request)).kv?.value, 'one');
+});
