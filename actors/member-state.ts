@@ -69,10 +69,12 @@ export const admissionStateOf = (
   requests_waiting,
   unapplied_entries: of.writes.appended.size,
   unapplied_bytes: of.writes.bytes,
-  // Applied data counts against the quota before it is flushed.
-  db_size: of.ports.kv.status.db_size + of.ports.kv.unwritten_bytes,
+  db_size: quotaUsed(of.ports),
   quota_bytes: of.settings.quota_bytes,
 });
+
+/** Applied data counts against the quota before it is flushed. */
+export const quotaUsed = ({ kv }: Pick<NodePorts, 'kv'>): number => kv.status.db_size + kv.unwritten_bytes;
 
 /** Records the announcement. Returns true if it names a new leader. */
 export function updateLeader(memberState: MemberState, announcement: EffectOf<'announce'>): boolean {

@@ -7,7 +7,7 @@ import type { ClusterId, Index, MemberId, RefusalReason, Term } from '../../mach
 import type { AppliedEntry } from '../../store/ports.js';
 import type { Answer, Request } from '../../transport/ports.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
-import type { MemberState } from '../member-state.js';
+import { type MemberState, quotaUsed } from '../member-state.js';
 
 /** The version of the state's format, as `endpoint status` shows it. */
 export const STORAGE_VERSION = '3.6.0';
@@ -97,7 +97,7 @@ export function statusOf(of: {
   const { kv, log } = of.ports;
   const leader = of.memberState.announcement?.leader ?? null;
   const vitals = of.ports.vitals.read();
-  const size = { db_size: kv.status.db_size, db_size_quota: of.settings.quota_bytes };
+  const size = { db_size: quotaUsed(of.ports), db_size_quota: of.settings.quota_bytes };
   return {
     name: of.settings.name,
     version: of.settings.version,

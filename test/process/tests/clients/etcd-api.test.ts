@@ -189,8 +189,6 @@ describe('a node', () => {
     let refused: string | undefined;
     while (refused === undefined) refused = (await ask('kv/put', put)).error;
     assert.equal(refused, 'etcdserver: mvcc: database space exceeded');
-    // The quota counts unflushed writes and the alarm does not. A read waits for the flush.
-    await ask('kv/range', { key: put.key });
     const [{ header }] = [await ask('maintenance/status', {})] as [
       { header?: { member_id: string; revision: string } },
     ];
