@@ -2,6 +2,7 @@
 import { NUL } from '../../machines/common/bytes.js';
 import { errorOf } from '../../machines/common/errors.js';
 import { limits } from '../../machines/common/limits.js';
+import { declarationOf } from '../../machines/common/operations/registry.js';
 import { LinkError } from '../../transport/ports.js';
 import { encodeBatch } from '../../transport/wire/batch.js';
 import { encodeRequest, headerNames } from '../../transport/wire/codec.js';
@@ -17,8 +18,6 @@ import { bounds, type ConnectionState, fail, markInFlight } from './state.js';
 import { submit } from './submit.js';
 
 const ATTEMPT_MS = 1_000;
-/** A leader waits ten heartbeats before it refuses a change. A second attempt before that would leave it in doubt. */
-const MEMBER_CHANGE_ATTEMPT_MS = 2_500;
 const ANY_MEMBER_ATTEMPT_MS = 300;
 /** After "no responders", only this many bytes of calls are sent, as a probe. The other calls wait. */
 const PROBE_BYTES = 64 * 1024;
@@ -179,8 +178,8 @@ function headers(state: ConnectionState, timeout_ms: number): ReadonlyMap<string
 
 /** How long an attempt may be silent: well under the budget, and longer each time. */
 function attemptTimeout(call: Call): number {
-  if (call.write && call.request.op.startsWith('cluster.'))
-    return Math.min(MEMBER_CHANGE_ATTEMPT_MS, call.budget_ms / 2);
+  const { attempt_ms } = declarationOf(call.request.op);
+  if (attempt_ms !== undefined) return Math.min(attempt_ms, call.budget_ms / 2);
   const first = call.queue.destination.type === 'anyMember' ? ANY_MEMBER_ATTEMPT_MS : ATTEMPT_MS;
   return Math.min(first * 2 ** (call.attempts - 1), call.budget_ms / 3);
 }

@@ -37,7 +37,8 @@ const name = checked(field.text, (given) => {
 /** A member is given by its id or by its name. */
 const target = { id: field.memberId, name };
 
-const change = { servedBy: 'leader', route: 'delegate', effect: 'write', batched: true } as const;
+/** A leader waits ten heartbeats before it refuses a change. A second attempt before that would leave it in doubt. */
+const change = { servedBy: 'leader', route: 'delegate', effect: 'write', batched: true, attempt_ms: 2_500 } as const;
 
 export const clusterOperations = [
   operation('cluster.list', {

@@ -41,6 +41,8 @@ interface Behaviour<Body> {
   readonly effect: 'read' | 'idempotent' | 'write';
   /** The client sends it in a batch, in order with its other calls, and not on the operation's own subject. */
   readonly batched?: true;
+  /** How long the client awaits an answer before it sends the request again, if the usual time is too short. */
+  readonly attempt_ms?: number;
   /** The error in a request that can be seen without any state. */
   validate?(body: Body, settings: ValidationSettings): ErrorName | null;
   /** The bytes that it counts for against the storage quota (B-75). */
