@@ -16,12 +16,16 @@ export async function copyState(
 ): Promise<ExportResult> {
   await checkSpace(file, 0);
   signal.throwIfAborted();
-  const pace = createPace(ports);
+  const [paceWrite, paceRead] = [createPace(ports, 'write'), createPace(ports, 'read')];
   const writer = backgroundWriter(file);
   try {
     return await ports.kv.exportEtcdFile({
-      write: (bytes, at) => writer.write(bytes, at).then(() => pace(bytes.length)),
-      read: (into, at) => writer.written().then(() => file.read(into, at)),
+      write: (bytes, at) => writer.write(bytes, at).then(() => paceWrite(bytes.length)),
+      read: async (into, at) => {
+        await writer.written();
+        await file.read(into, at);
+        await paceRead(into.length);
+      },
       step: async (progress) => {
         signal.throwIfAborted();
         report?.(progress);

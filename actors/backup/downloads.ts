@@ -5,6 +5,7 @@ import { limits } from '../../machines/common/limits.js';
 import type { RequestBody, ResultBody } from '../../machines/common/operations/registry.js';
 import type { CopyQueue } from './copy-queue.js';
 import type { CopyPorts } from './copy.js';
+import { createPace, type Pace } from './pace.js';
 import { SharedCopy } from './shared-copy.js';
 
 /** Fits a NATS message of the default size even as JSON text, where a byte takes up to six. */
@@ -14,6 +15,7 @@ interface Download {
   /** Null until the first read. */
   copy: SharedCopy | null;
   expiry: unknown;
+  readonly pace: Pace;
 }
 
 export class Downloads {
@@ -29,7 +31,7 @@ export class Downloads {
   begin(): string {
     if (this.#byId.size >= limits.backup_downloads_max) throw tooMany(`${this.#byId.size} snapshot downloads`);
     const id = toHex(this.ports.random.bytes(16));
-    this.#byId.set(id, { copy: null, expiry: this.#expireLater(id) });
+    this.#byId.set(id, { copy: null, expiry: this.#expireLater(id), pace: createPace(this.ports, 'read') });
     return id;
   }
 
@@ -42,7 +44,12 @@ export class Downloads {
     download.copy ??= this.#nextCopy();
     this.#reads++;
     try {
-      return await download.copy.read(offset, Math.min(limit || DEFAULT_READ_BYTES, limits.backup_read_bytes_max));
+      const part = await download.copy.read(
+        offset,
+        Math.min(limit || DEFAULT_READ_BYTES, limits.backup_read_bytes_max),
+      );
+      await download.pace(part.data.length);
+      return part;
     } finally {
       this.#reads--;
     }

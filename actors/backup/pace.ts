@@ -1,20 +1,35 @@
-/** Slows a copy of the state, so that clients keep most of their throughput. */
+/** Slows the writing and reading of a snapshot file, so that a busy cluster keeps most of its throughput. */
 import { limits } from '../../machines/common/limits.js';
 import type { NodePorts } from '../ports.js';
 
-/** The rate while clients write. A higher one shortens a save, and takes more from them meanwhile. */
-const BUSY_BYTES_PER_SECOND = 48 * 1024 * 1024;
+const MiB = 1024 * 1024;
+/** Bytes a second. A higher `busy` rate shortens a save, and takes more from the clients meanwhile. */
+const rates = {
+  write: { quiet: limits.backup_bytes_per_second_max, busy: 8 * MiB },
+  read: { quiet: Infinity, busy: 32 * MiB },
+};
+const BUSY_WRITES_PER_SECOND = 1_000;
+/** The writes are counted over this long. */
+const SAMPLE_MS = 250;
+/** After this long the `quiet` rate holds, so that a large copy still ends within its time limit. */
+const SLOWED_MS_MAX = limits.backup_copy_ms_max / 3;
 /** A copy that was held up makes up for this much time at most. */
 const CATCH_UP_MS = 50;
 
-/** Returns a function to await after writing `bytes`. */
-export function createPace({ clock, log }: Pick<NodePorts, 'clock' | 'log'>): (bytes: number) => Promise<void> {
-  let lastIndex = log.last;
-  let due_ms = clock.now_ms();
+/** Awaited after each part of the file. */
+export type Pace = (bytes: number) => Promise<void>;
+
+export function createPace({ clock, log }: Pick<NodePorts, 'clock' | 'log'>, work: keyof typeof rates): Pace {
+  const began_ms = clock.now_ms();
+  let sample = { at_ms: began_ms, index: log.last, isBusy: false };
+  let due_ms = began_ms;
   return async (bytes) => {
-    const rate = log.last === lastIndex ? limits.backup_bytes_per_second_max : BUSY_BYTES_PER_SECOND;
-    lastIndex = log.last;
     const now_ms = clock.now_ms();
+    if (now_ms - sample.at_ms >= SAMPLE_MS) {
+      const writes_per_second = (1_000 * (log.last - sample.index)) / (now_ms - sample.at_ms);
+      sample = { at_ms: now_ms, index: log.last, isBusy: writes_per_second >= BUSY_WRITES_PER_SECOND };
+    }
+    const rate = rates[work][sample.isBusy && now_ms - began_ms < SLOWED_MS_MAX ? 'busy' : 'quiet'];
     due_ms = Math.max(now_ms - CATCH_UP_MS, due_ms + (1_000 * bytes) / rate);
     if (due_ms - now_ms >= 1) await new Promise<void>((resolve) => clock.setTimeout(resolve, due_ms - now_ms));
   };

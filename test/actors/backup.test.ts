@@ -204,10 +204,10 @@ test('a copy is synced as it grows', async (t) => {
   assert.equal(syncs, 1);
 });
 
-test('the pace keeps to the rate, and to a lower one while clients write', async () => {
+test('the pace keeps to the rate, and to a lower one for a while if clients write a lot', async () => {
   const clock = manualClock();
   const log = { last: 0 };
-  const pace = createPace({ clock, log: log as LogStore });
+  const pace = createPace({ clock, log: log as LogStore }, 'write');
   const pauseAfter = async (work_ms: number, bytes: number): Promise<number> => {
     await clock.pass(work_ms);
     const began_ms = clock.now_ms();
@@ -220,5 +220,10 @@ test('the pace keeps to the rate, and to a lower one while clients write', async
   assert.equal(await pauseAfter(0, 8 * MiB), 125);
   assert.equal(await pauseAfter(100, 8 * MiB), 25);
   log.last++;
-  assert.ok((await pauseAfter(0, 8 * MiB)) > 125);
+  assert.equal(await pauseAfter(0, 16 * MiB), 250);
+  log.last += 250;
+  assert.equal(await pauseAfter(0, 2 * MiB), 250);
+  log.last += 1_000_000;
+  await pauseAfter(200_000, 0);
+  assert.equal(await pauseAfter(0, 8 * MiB), 75);
 });
