@@ -7,6 +7,7 @@ import { invariant } from '../../machines/common/invariant.js';
 import { BytesReader, makeWriter } from './varint.js';
 import type { KeyHistory } from './key-history.js';
 import type { KeyIndex } from './key-index.js';
+import { sortRoughly } from './key-sort.js';
 import type { Change } from './revision-record.js';
 
 /** The counters that describe the state at one applied index. */
@@ -52,9 +53,12 @@ export function encodeLink(from: number, mark: Mark, changes: readonly Change[])
   return writer.take();
 }
 
-/** Reads a link; its changes go into the index, those it knows already count once. */
-export function replayLink(row: Uint8Array, index: KeyIndex): { readonly from: number; readonly mark: Mark } {
-  const reader = new BytesReader(row);
+interface Link {
+  readonly from: number;
+  readonly mark: Mark;
+}
+
+function readLink(reader: BytesReader): Link {
   const from = reader.number();
   const mark: Mark = {
     index: reader.number(),
@@ -64,17 +68,71 @@ export function replayLink(row: Uint8Array, index: KeyIndex): { readonly from: n
     records: reader.number(),
     record_bytes: reader.number(),
   };
-  while (!reader.done) {
-    const key = reader.latin1();
-    const main = reader.number();
-    const flags = reader.number();
-    const tombstone = flags % 2 === 1;
-    const create = tombstone ? 0 : main - reader.number();
-    const version = tombstone ? 0 : reader.number();
-    invariant(main <= mark.revision, 'a link holds no change after its revision', { main, mark });
-    index.add({ key, main, sub: Math.floor(flags / 2), tombstone }, create, version);
-  }
   return { from, mark };
+}
+
+/** Returns the change's revision. */
+function skipChange(reader: BytesReader): number {
+  reader.skip(reader.number());
+  const main = reader.number();
+  if (reader.number() % 2 === 0) {
+    reader.number();
+    reader.number();
+  }
+  return main;
+}
+
+function replayChange(reader: BytesReader, index: KeyIndex): void {
+  const key = reader.latin1();
+  const main = reader.number();
+  const flags = reader.number();
+  const tombstone = flags % 2 === 1;
+  const create = tombstone ? 0 : main - reader.number();
+  const version = tombstone ? 0 : reader.number();
+  index.add({ key, main, sub: Math.floor(flags / 2), tombstone }, create, version);
+}
+
+/** The more of the journal is sorted at once, the more changes share a leaf, and the more memory it takes. */
+const SORTED_BYTES = 16 * 1024 * 1024;
+/** The leaves of so many changes fit into the processor's cache together, so their order does not matter. */
+const UNSORTED_CHANGES_MAX = 64;
+
+/**
+ * Adds the journal's changes to an index; those it knows already count once. Many rows are gathered and their changes
+ * added by key: in the order of writing, each change would wait for another leaf to be fetched from main memory.
+ */
+export class JournalReplay {
+  readonly #rows = makeWriter();
+  /** Where each change begins in `#rows`. */
+  #starts: number[] = [];
+
+  constructor(
+    private readonly index: KeyIndex,
+    private readonly sorted_bytes = SORTED_BYTES,
+  ) {}
+
+  /** The row's changes may be missing from the index until `flush` is called. */
+  add(row: Uint8Array): Link {
+    if (this.#rows.length + row.length > this.sorted_bytes) this.flush();
+    this.#rows.bytes(row);
+    const row_start = this.#rows.length - row.length;
+    const reader = new BytesReader(row);
+    const { from, mark } = readLink(reader);
+    while (!reader.done) {
+      this.#starts.push(row_start + reader.at);
+      const main = skipChange(reader);
+      invariant(main <= mark.revision, 'a link holds no change after its revision', { main, mark });
+    }
+    return { from, mark };
+  }
+
+  flush(): void {
+    const bytes = this.#rows.takeView();
+    const starts = new Uint32Array(this.#starts);
+    this.#starts = [];
+    sortRoughly(bytes, starts, UNSORTED_CHANGES_MAX);
+    for (const start of starts) replayChange(new BytesReader(bytes, start), this.index);
+  }
 }
 
 /* ---- pages ---------------------------------------------------------------------------------------------------- */

@@ -6,7 +6,7 @@ import { limits } from '../../machines/common/limits.js';
 import type { Clock } from '../../machines/common/clock.js';
 import type { KeyValue } from '../../machines/common/commands.js';
 import { makeOverlay } from '../apply/state-overlay.js';
-import { type Mark, readPage, replayLink } from './index-journal.js';
+import { JournalReplay, type Mark, readPage } from './index-journal.js';
 import type { RevisionLocation } from './key-history.js';
 import { type KeyIndex, makeIndexLoader } from './key-index.js';
 import {
@@ -105,13 +105,14 @@ async function replayJournal(
   base: Base,
   index: KeyIndex,
 ): Promise<{ readonly written: Mark; readonly journal_bytes: number }> {
+  const replay = new JournalReplay(index);
   let written = base.mark;
   let journal_bytes = 0;
   // Rows at and before the base may be left over; they are in the pages.
   const from = numberKey(journalPrefix, base.mark.index + 1);
   for await (const rows of engine.iterate(from, prefixRange(journalPrefix)[1], PAGE_BYTES)) {
     for (const [, row] of rows) {
-      const link = replayLink(row, index);
+      const link = replay.add(row);
       if (link.from !== written.index) {
         throw new DamagedStateError(
           `store: batches are lost: the one to ${link.mark.index} follows ${link.from}, we are at ${written.index}`,
@@ -121,6 +122,7 @@ async function replayJournal(
       journal_bytes += row.length;
     }
   }
+  replay.flush();
   if (written.index >= base.pages_to) return { written, journal_bytes };
   throw new DamagedStateError(`store: the state ends at ${written.index}, but it was once at ${base.pages_to}`);
 }

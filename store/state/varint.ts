@@ -40,6 +40,8 @@ export interface BytesWriter {
   bytes(value: Uint8Array): void;
   /** A copy of what was written; the writer starts over. */
   take(): Buffer;
+  /** The same without a copy: the next write overwrites it. */
+  takeView(): Buffer;
 }
 
 export function makeWriter(size = 1024): BytesWriter {
@@ -55,6 +57,11 @@ export function makeWriter(size = 1024): BytesWriter {
     invariant(Number.isSafeInteger(value) && value >= 0, 'a written number is below 2^53', { value });
     reserve(8);
     at = writeVarint(buffer, at, value);
+  };
+  const takeView = (): Buffer => {
+    const taken = buffer.subarray(0, at);
+    at = 0;
+    return taken;
   };
   return {
     get length() {
@@ -72,18 +79,24 @@ export function makeWriter(size = 1024): BytesWriter {
       buffer.set(value, at);
       at += value.length;
     },
-    take() {
-      const taken = Buffer.from(buffer.subarray(0, at));
-      at = 0;
-      return taken;
-    },
+    take: () => Buffer.from(takeView()),
+    takeView,
   };
 }
 
 export class BytesReader {
   #at = 0;
 
-  constructor(private readonly source: Uint8Array) {}
+  constructor(
+    private readonly source: Uint8Array,
+    from = 0,
+  ) {
+    this.#at = from;
+  }
+
+  get at(): number {
+    return this.#at;
+  }
 
   get done(): boolean {
     return this.#at >= this.source.length;
@@ -92,25 +105,25 @@ export class BytesReader {
   number(): number {
     let value = 0;
     for (let scale = 1; ; scale *= 0x80) {
-      const byte = this.source[this.#take(1)] as number;
+      const byte = this.source[this.skip(1)] as number;
       value += (byte & 0x7f) * scale;
       if (byte < 0x80) return value;
     }
   }
 
   latin1(): string {
-    const from = this.#take(this.number());
+    const from = this.skip(this.number());
     return readLatin1(this.source, from, this.#at);
   }
 
   /** A view of the bytes read. */
   bytes(): Uint8Array {
     const length = this.number();
-    return new Uint8Array(this.source.buffer, this.source.byteOffset + this.#take(length), length);
+    return new Uint8Array(this.source.buffer, this.source.byteOffset + this.skip(length), length);
   }
 
   /** Returns where the bytes begin. */
-  #take(count: number): number {
+  skip(count: number): number {
     const { length } = this.source;
     this.#at += count;
     if (this.#at > length) throw new InvariantError('a stored row is as long as it says', { length });

@@ -1,0 +1,63 @@
+/** A radix sort of keys that lie in one buffer, each behind its length as a varint. It makes no object for a key. */
+import { readVarint, varintBytes } from './varint.js';
+
+/** Bucket 0 is for keys that have ended, and the others for each value of a byte. */
+const BUCKETS = 257;
+/** Bounds the comparing that is wasted when only a late key of a group differs from the others. */
+const SKIPPED_BYTES_MAX = 64;
+
+/**
+ * Sorts `starts`, the keys' offsets in `bytes`, but leaves each group of up to `unsorted_max` neighbours as it is.
+ * [safety] Equal keys keep their order.
+ */
+export function sortRoughly(bytes: Uint8Array, starts: Uint32Array, unsorted_max: number): void {
+  const spare = new Uint32Array(starts.length);
+  const ends = new Uint32Array(BUCKETS);
+  // The keys of a group agree in their first `shared` bytes. Recursion would go as deep as a key is long.
+  const groups = starts.length > unsorted_max ? [{ keys: starts, shared: 0 }] : [];
+  for (let group = groups.pop(); group !== undefined; group = groups.pop()) {
+    const { keys } = group;
+    const depth = skipSharedBytes(bytes, keys, group.shared);
+    sortByByte(bytes, keys, depth, spare, ends);
+    for (let bucket = 1; bucket < BUCKETS; bucket++) {
+      const from = ends[bucket - 1] as number;
+      const to = ends[bucket] as number;
+      if (to - from > unsorted_max) groups.push({ keys: keys.subarray(from, to), shared: depth + 1 });
+    }
+  }
+}
+
+/** Returns a depth, `from` or more, up to which all keys agree. */
+function skipSharedBytes(bytes: Uint8Array, keys: Uint32Array, from: number): number {
+  const first = (keys[0] as number) + varintBytes(readVarint(bytes, keys[0] as number));
+  let shared = from + SKIPPED_BYTES_MAX;
+  for (let n = 0; n < keys.length && shared > from; n++) {
+    const length = readVarint(bytes, keys[n] as number);
+    const at = (keys[n] as number) + varintBytes(length);
+    const end = Math.min(shared, length);
+    shared = from;
+    while (shared < end && bytes[at + shared] === bytes[first + shared]) shared++;
+  }
+  return shared;
+}
+
+/** A counting sort by the byte at `depth`. Leaves the end of each bucket in `ends`. */
+function sortByByte(bytes: Uint8Array, keys: Uint32Array, depth: number, spare: Uint32Array, ends: Uint32Array): void {
+  ends.fill(0);
+  for (let n = 0; n < keys.length; n++) (ends[bucketOf(bytes, keys[n] as number, depth)] as number)++;
+  for (let bucket = 0, before = 0; bucket < BUCKETS; bucket++) {
+    const size = ends[bucket] as number;
+    ends[bucket] = before;
+    before += size;
+  }
+  spare.set(keys);
+  for (let n = 0; n < keys.length; n++) {
+    const start = spare[n] as number;
+    keys[(ends[bucketOf(bytes, start, depth)] as number)++] = start;
+  }
+}
+
+function bucketOf(bytes: Uint8Array, start: number, depth: number): number {
+  const length = readVarint(bytes, start);
+  return depth < length ? (bytes[start + varintBytes(length) + depth] as number) + 1 : 0;
+}

@@ -1,0 +1,115 @@
+/** Replaying the journal in key order gives the same index as adding each change when it was written. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Operation } from '../../machines/common/commands.js';
+import { applyBatch } from '../../store/apply/apply-batch.js';
+import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
+import { sweep } from '../../store/state/compaction.js';
+import { checkpointIndex } from '../../store/state/index-checkpoint.js';
+import { JournalReplay } from '../../store/state/index-journal.js';
+import { FIRST_KEY, type KeyIndex, makeIndexLoader, PAST_LAST_KEY } from '../../store/state/key-index.js';
+import { sortRoughly } from '../../store/state/key-sort.js';
+import { fromLatin1, journalPrefix, prefixRange } from '../../store/state/keys.js';
+import { recoverState } from '../../store/state/recovery.js';
+import type { StoreState } from '../../store/state/store-state.js';
+import { makeWriter } from '../../store/state/varint.js';
+import { emptyPending, encodeBatch, makeVisible } from '../../store/state/write-batch.js';
+import { compact, eagerClock, entryOf, put, remove, txn } from './kv-steps.js';
+import { makeRandom } from './random-operations.js';
+
+type Random = ReturnType<typeof makeRandom>;
+
+/** Keys are often equal or prefixes of each other, and half of them share a long prefix. */
+const randomKey = (random: Random): string =>
+  'p'.repeat(random(2) * 125) + Array.from({ length: 1 + random(6) }, () => '\0a\x80\xff'[random(4)]).join('');
+
+function randomWrite(random: Random): Operation {
+  const [kind, key, id] = [random(100), randomKey(random), BigInt(1 + random(4))];
+  const bytes = fromLatin1(key);
+  if (kind < 4) return { type: 'lease.grant', grant: { id, ttl_ms: 5_000 } };
+  if (kind < 6) return { type: 'lease.revoke', id, expired: kind === 4 };
+  if (kind < 9) return remove(bytes, { range_end: fromLatin1(`${key}b`) });
+  if (kind < 20) return remove(bytes);
+  if (kind < 40) return txn([], [put('often'), put(bytes), remove(fromLatin1(randomKey(random)))]);
+  return put(bytes, '', { lease: kind < 60 ? id : 0n });
+}
+
+const randomWrites = (random: Random): Operation[] =>
+  Array.from({ length: 1 + random(300) }, () => randomWrite(random));
+
+const open = (engine: StoreState['engine']): Promise<StoreState> => recoverState(engine, eagerClock, () => undefined);
+const sweepAll = (state: StoreState): Promise<void> => sweep(state, eagerClock, () => undefined);
+
+const write = (state: StoreState, operations: readonly Operation[]): Promise<void> =>
+  state.inTurn(async () => {
+    const pending = emptyPending();
+    const entries = operations.map((operation) => entryOf(++state.applied_index, operation));
+    await applyBatch(state, entries, () => pending, new Map());
+    const { writes, mark, journal_bytes } = encodeBatch(state, pending);
+    await state.engine.write(writes, true);
+    makeVisible(state, pending, mark, journal_bytes);
+  });
+
+function assertSameIndex(actual: KeyIndex, state: StoreState): void {
+  const contentsOf = (index: KeyIndex): unknown[] => {
+    const contents: unknown[] = [index.alive];
+    index.visit(FIRST_KEY, PAST_LAST_KEY, Infinity, (key, history) => contents.push(`${key} ${String(history)}`));
+    for (let { revision } = state.written; revision >= state.written.compact_revision; revision -= 97) {
+      contents.push(index.count(FIRST_KEY, PAST_LAST_KEY, revision, Infinity).count);
+    }
+    return contents;
+  };
+  assert.deepEqual(contentsOf(actual), contentsOf(state.index));
+}
+
+for (const seed of [1, 2, 3]) {
+  test(`an opened state has the index that was built key by key, seed ${seed}`, async () => {
+    const random = makeRandom(seed);
+    const state = await open(await new MemoryEngineFactory().open('store'));
+    for (let round = 1; round <= 20; round++) {
+      // A write during a checkpoint is both in the pages and in the journal.
+      const checkpoint = round % 7 === 0 ? checkpointIndex(state, eagerClock) : null;
+      await Promise.all([checkpoint, write(state, randomWrites(random))]);
+      if (random(4) === 0) await write(state, [compact(1 + random(state.written.revision))]);
+      await sweepAll(state);
+      const opened = await open(state.engine);
+      // The journal brings compacted changes back, so a store sweeps again after opening.
+      opened.finished_compaction = -1;
+      await sweepAll(opened);
+      assertSameIndex(opened.index, state);
+    }
+  });
+}
+
+test('the index is the same however much of the journal is sorted at once', async () => {
+  const random = makeRandom(4);
+  const state = await open(await new MemoryEngineFactory().open('store'));
+  for (let round = 0; round < 20; round++) await write(state, randomWrites(random));
+  for (const sorted_bytes of [1, 50_000, Infinity]) {
+    const index = makeIndexLoader().finish();
+    const replay = new JournalReplay(index, sorted_bytes);
+    for await (const rows of state.engine.iterate(...prefixRange(journalPrefix))) {
+      for (const [, row] of rows) replay.add(row);
+    }
+    replay.flush();
+    assertSameIndex(index, state);
+  }
+});
+
+test('a rough sort leaves each key less than one group from where a stable sort puts it', () => {
+  const random = makeRandom(5);
+  const writer = makeWriter();
+  const keys = Array.from({ length: 3_000 }, () => {
+    const written = { start: writer.length, key: randomKey(random) };
+    writer.latin1(written.key);
+    return written;
+  });
+  const bytes = writer.take();
+  const sorted = keys.toSorted((a, b) => Number(a.key > b.key) - Number(a.key < b.key));
+  for (const unsorted_max of [1, 20]) {
+    const starts = Uint32Array.from(keys, ({ start }) => start);
+    sortRoughly(bytes, starts, unsorted_max);
+    const misplaced = sorted.filter(({ start }, n) => Math.abs(starts.indexOf(start) - n) >= unsorted_max);
+    assert.deepEqual(misplaced, []);
+  }
+});
