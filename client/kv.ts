@@ -1,9 +1,11 @@
-/** Keys and values: reads, writes, transactions, compaction. */
+/** Keys and values: reads, writes, transactions, compaction and history. */
 import type { TxnRequest } from '../machines/common/commands.js';
 import { badRequest } from '../machines/common/errors.js';
 import { toDelete, toGet, toPut, toTxn } from './convert/responses.js';
 import type { Connection } from './connection/connection.js';
 import { deleteRequest, putRequest, rangeRequest } from './convert/requests.js';
+import { readDiff, readHistory } from './history/reads.js';
+import { undo } from './history/undo.js';
 import { txnBuilder } from './txn.js';
 import type { CallOptions, Kv } from './types.js';
 import { readHeader, reading, rejecting, send } from './operation-call.js';
@@ -16,7 +18,7 @@ const readTxn = reading('kv.txn', toTxn);
 export function kvOf(connection: Connection): Kv {
   const commit = (body: TxnRequest, options: CallOptions | undefined) =>
     send(connection, { op: 'kv.txn', body }, options, readTxn);
-  return {
+  const kv: Kv = {
     get: (key, options) =>
       rejecting(() => send(connection, { op: 'kv.range', body: rangeRequest(key, options) }, options, readGet)),
     put: (key, value, options) =>
@@ -36,5 +38,9 @@ export function kvOf(connection: Connection): Kv {
         const body = { revision, physical: options?.physical === true };
         return send(connection, { op: 'kv.compact', body }, options, readHeader);
       }),
+    history: (key, options) => readHistory(connection, key, options),
+    diff: (key, options) => readDiff(kv, key, options),
+    undo: (key, options) => undo(kv, key, options),
   };
+  return kv;
 }

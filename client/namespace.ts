@@ -56,6 +56,7 @@ function addingPrefix(prefix: Uint8Array): Pick<Namespace, 'range' | 'request'> 
     if (given.op === 'kv.range') return { op: given.op, body: range(given.body) };
     if (given.op === 'kv.put') return { op: given.op, body: keyed(given.body) };
     if (given.op === 'kv.delete') return { op: given.op, body: range(given.body) };
+    if (given.op === 'kv.history') return { op: given.op, body: keyed(given.body) };
     return given.op === 'kv.txn' ? { op: given.op, body: txn(given.body) } : given;
   };
   return { range, request };
@@ -82,6 +83,10 @@ function removingPrefix(prefix: Uint8Array): Pick<Namespace, 'result' | 'respons
         return { op: given.op, body: outcome({ delete: given.body }).delete };
       case 'kv.txn':
         return { op: given.op, body: outcome({ txn: given.body }).txn };
+      case 'kv.history': {
+        const events = given.body.events.map((event) => ({ ...event, kv: pair(event.kv) }));
+        return { op: given.op, body: { ...given.body, events } };
+      }
       case 'lease.timetolive':
         return { op: given.op, body: { ...given.body, keys: given.body.keys.filter(isInside).map(inner) } };
       default:

@@ -2,6 +2,7 @@
 import type { SortOrder, SortTarget } from '../machines/common/commands.js';
 import type { Clock, Random } from '../machines/common/clock.js';
 import type { ClientLink } from '../transport/ports.js';
+import type { KvHistory } from './history/types.js';
 import type { Leases } from './lease-types.js';
 import type { Snapshot, SnapshotOptions } from './snapshot-types.js';
 import type { Watches } from './watch-types.js';
@@ -269,7 +270,7 @@ export interface TxnBuilder {
   commit(options?: CallOptions): Promise<TxnResponse>;
 }
 
-export interface Kv {
+export interface Kv extends KvHistory {
   get(key: Bytes, options?: GetOptions & CallOptions): Promise<GetResponse>;
   put(key: Bytes, value: Bytes, options?: PutOptions & CallOptions): Promise<PutResponse>;
   delete(key: Bytes, options?: DeleteOptions & CallOptions): Promise<DeleteResponse>;

@@ -50,7 +50,16 @@ await bundle(join(dist, 'bundle'), {
 // CommonJS, because Node 20 cannot cache the compiled code of ES modules. It has the packages that a put needs.
 await bundle(join(dist, 'bundle', 'ctl'), {
   input: { main: join(dist, 'deploy', 'ctl', 'main.js'), launch: join(dist, 'deploy', 'ctl', 'launch', 'launch.js') },
-  packages: ['@msgpack/msgpack', 'commander', 'nats', 'nkeys.js', 'tweetnacl', 'xstate', 'yaml'],
+  packages: [
+    '@jest/diff-sequences',
+    '@msgpack/msgpack',
+    'commander',
+    'nats',
+    'nkeys.js',
+    'tweetnacl',
+    'xstate',
+    'yaml',
+  ],
   plugins: [plainRequire],
   output: {
     format: 'cjs',

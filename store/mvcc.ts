@@ -11,6 +11,7 @@ import { applyBatch, type Fetched, locationName } from './apply/apply-batch.js';
 import { exportState } from './etcd-file/export.js';
 import { hashKv, hashState } from './read/hash.js';
 import { readHistory, readPage, readPrevious } from './read/history.js';
+import { readKeyChanges } from './read/key-changes.js';
 import { viewOf } from './state/lease-table.js';
 import { ENGINE_FACTORY } from './ports.js';
 import type {
@@ -161,6 +162,7 @@ export class MvccStore implements KvStore {
     return viewOf(this.#open().leases);
   }
   readonly history: KvStore['history'] = (request) => this.#read((state) => readHistory(state, request));
+  readonly keyChanges: KvStore['keyChanges'] = (request) => this.#read((state) => readKeyChanges(state, request));
   readonly previous: KvStore['previous'] = (events) => this.#read((state) => readPrevious(state, events));
   readonly page: KvStore['page'] = (request) => this.#read((state) => readPage(state, this.clock, request));
 

@@ -16,6 +16,7 @@ import type {
 import type { Clock } from '../machines/common/clock.js';
 import type { Lineage, RestoredState } from '../machines/common/lineage.js';
 import type { Lease } from '../machines/common/leases.js';
+import type { RequestBody, ResultBody } from '../machines/common/operations/registry.js';
 import type { KeyRange, RevisionEvents, WatchEvent } from '../machines/common/watch-types.js';
 import type {
   ClusterId,
@@ -373,6 +374,8 @@ export interface KvStore {
   readonly leases: LeaseView;
   /** The flushed events, in whole revisions. Throws QuorateError (Compacted). */
   history(request: HistoryRequest): Promise<History>;
+  /** A page of one key's flushed changes, newest first. Throws QuorateError (FutureRev). */
+  keyChanges(request: RequestBody<'kv.history'>): Promise<ResultBody<'kv.history'>>;
   /** The events with the pairs as they were before; null where there was none, or it is compacted. */
   previous(events: readonly StoreEvent[]): Promise<readonly WatchEvent[]>;
   /** Throws QuorateError (Compacted, FutureRev). */

@@ -35,6 +35,7 @@ type ReadHandler<Op extends Operation> = (
 const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>]: ReadHandler<Op> } = {
   'kv.range': (range, { ports }) => ports.kv.rangeCached(range) ?? ports.kv.range(range),
   'kv.txn': (txn, { ports }) => ports.kv.read(txn),
+  'kv.history': (query, { ports }) => ports.kv.keyChanges(query),
   'lease.keepalive': fromLessor('lease.keepalive'),
   'lease.timetolive': fromLessor('lease.timetolive'),
   'lease.list': (_, { ports }) => ({ leases: Array.from(ports.kv.leases.all(), ({ id }) => id) }),

@@ -68,6 +68,8 @@ function bytesOf(request: Request): number {
       return FRAME_BYTES + rangeBytes(request.body);
     case 'kv.txn':
       return FRAME_BYTES + txnBytes(request.body, FRAME_BYTES);
+    case 'kv.history':
+      return FRAME_BYTES + request.body.key.length;
     case 'lease.keepalive':
       return FRAME_BYTES + LEASE_BYTES * request.body.ids.length;
     default:

@@ -10,6 +10,9 @@ import { electCommand } from './commands/elect.js';
 import { endpointCommand } from './commands/endpoint/endpoint.js';
 import { CommandFailure, exitCodes } from './support/command-error.js';
 import { getCommand } from './commands/get.js';
+import { diffCommand } from './commands/history/diff.js';
+import { logCommand } from './commands/history/log.js';
+import { undoCommand } from './commands/history/undo.js';
 import { globalFlags } from './globals.js';
 import { quoteText } from './go-format/quote.js';
 import { leaseCommand } from './commands/lease.js';
@@ -37,6 +40,9 @@ export function buildProgram(open: OpenContext): Command {
     delCommand(open),
     txnCommand(open),
     compactionCommand(open),
+    logCommand(open),
+    diffCommand(open),
+    undoCommand(open),
     watchCommand(open),
     leaseCommand(open, showGroup('lease')),
     lockCommand(open),

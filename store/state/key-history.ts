@@ -72,6 +72,13 @@ export function locationAt(history: KeyHistory, revision: number): RevisionLocat
   return flags % 2 === 1 ? undefined : { main: history[at] as number, sub: flags >>> 1 };
 }
 
+/** The last change with main ≤ revision, tombstone or not. */
+export function changeAt(history: KeyHistory, revision: number): RevisionLocation | undefined {
+  if (typeof history === 'number') return locationAt(history, revision);
+  const at = lastUpTo(history, revision);
+  return at < HEAD ? undefined : { main: history[at] as number, sub: (history[at + 1] as number) >>> 1 };
+}
+
 /** Like `locationAt`, but only whether the key exists: for counting. */
 export function isAliveAt(history: KeyHistory, revision: number): boolean {
   if (typeof history === 'number') return history <= revision;

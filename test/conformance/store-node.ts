@@ -5,6 +5,7 @@
 import { headerOf, operationOf, toAnswer } from '../../actors/requests/responses.js';
 import { normalizeCommand } from '../../actors/requests/normalize-command.js';
 import { clientOver } from '../../client/client.js';
+import type { Client } from '../../client/types.js';
 import { realClock, realRandom } from '../../deploy/clock.js';
 import { encodeCommand } from '../../machines/common/codec/codec.js';
 import { QuorateError } from '../../machines/common/errors.js';
@@ -29,6 +30,11 @@ const SELF = memberId(1n);
 const TERM = term(1);
 
 export async function startStoreNode(): Promise<Driver> {
+  const { client, stop } = await openStoreNode();
+  return quorateDriver('quorate, the store behind the client API', client, stop);
+}
+
+export async function openStoreNode(): Promise<{ readonly client: Client; readonly stop: () => Promise<void> }> {
   const store = new MvccStore(new MemoryEngineFactory(), realClock);
   await store.open('store/0');
   const network = new MemoryNetwork({ clock: realClock });
@@ -51,11 +57,12 @@ export async function startStoreNode(): Promise<Driver> {
   clientApi.lead(TERM);
   const link = new MemoryLink(network, realClock);
   const client = await clientOver({ link }, () => Promise.resolve(link));
-  return quorateDriver('quorate, the store behind the client API', client, async () => {
+  const stop = async (): Promise<void> => {
     await client.close();
     await clientApi.close();
     await store.close();
-  });
+  };
+  return { client, stop };
 }
 
 /** Serves what one message brought, in order, one message after the other. */
@@ -103,6 +110,8 @@ async function resultOf(store: MvccStore, request: Request): Promise<Result> {
       return { op: 'kv.range', body: await store.range(request.body) };
     case 'kv.txn':
       return { op: 'kv.txn', body: await store.read(request.body) };
+    case 'kv.history':
+      return { op: 'kv.history', body: await store.keyChanges(request.body) };
     case 'maintenance.hashkv':
       return { op: 'maintenance.hashkv', body: await store.hashKv(request.body.revision) };
     case 'watch.history':

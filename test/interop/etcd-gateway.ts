@@ -49,6 +49,9 @@ export function etcdAccess(address: string): ClusterAccess {
     compact: async (revision, { physical = false } = {}) => ({
       header: header(await ask('kv/compaction', { revision, physical })),
     }),
+    history: notCompared,
+    diff: notCompared,
+    undo: notCompared,
     memberList: async () => memberListResponse(await ask('cluster/member/list', {})),
     memberAdd: notCompared,
     memberRemove: notCompared,

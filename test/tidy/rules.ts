@@ -62,7 +62,7 @@ export const layers: readonly Layer[] = [
       'transport/nats/link.ts',
       'transport/etcd-api/cluster-port.ts',
     ],
-    packages: { xstate: all },
+    packages: { xstate: all, '@jest/diff-sequences': /\/edits\.ts$/ },
   },
   {
     // It runs in a browser: it knows only the types of the inspection feed.

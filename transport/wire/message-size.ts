@@ -12,6 +12,7 @@ export const tooLarge = (request: Request, bytes_max: number): QuorateError | nu
 function requestBytes({ op, body }: Request): number {
   if (op === 'kv.put') return pairBytes(body);
   if (op === 'kv.txn') return txnBytes(body);
+  if (op === 'kv.history') return body.key.length;
   return op === 'kv.range' || op === 'kv.delete' ? rangeBytes(body) : 0;
 }
 
@@ -28,6 +29,8 @@ export function weightOf(answer: Answer): number {
       return weightOfAll(result.body.prev_kvs);
     case 'kv.txn':
       return weightOfTxn(result.body);
+    case 'kv.history':
+      return weightOfAll(result.body.events.map(({ kv }) => kv));
     case 'lease.timetolive':
       return result.body.keys.reduce((sum, key) => sum + key.length, 0);
     case 'watch.history':

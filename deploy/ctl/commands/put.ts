@@ -99,7 +99,7 @@ function checkTtl({ ttlMs, lease, ignoreLease }: PutFlags): void {
 const twoLeases = (flag: string): CommandFailure =>
   badArguments(`\`${flag}\` and \`--ttl-ms\` cannot be set at the same time, choose one`);
 
-function leaseOf(text: string): bigint {
+export function leaseOf(text: string): bigint {
   try {
     return parseInt64(text, 16);
   } catch (error) {

@@ -1,6 +1,7 @@
 /** Completion candidates: commands, flags and their values, and names from the cluster. */
 import type { Command, Option } from 'commander';
 import { fromText, NUL, prefixEnd } from '../../../machines/common/bytes.js';
+import { actionOf } from '../commands/history/log-output.js';
 import type { ClusterAccess } from '../support/cluster.js';
 import { pathOf } from '../support/command-names.js';
 import { savedContexts } from '../support/context-files.js';
@@ -39,14 +40,18 @@ const valueSources: Readonly<Record<string, CompletionSource>> = {
   prefix: 'keys',
 };
 
+const revisionFlags = ['log --rev', 'diff --rev', 'diff --to', 'undo --to'];
+const REVISIONS_MAX = 20;
+
 const plain = (texts: readonly string[]): readonly Candidate[] => texts.map((text) => ({ text, description: '' }));
 
 export const shellNames = ['bash', 'zsh', 'fish', 'powershell'] as const;
 
 export async function candidatesAt(position: CursorPosition, typed: string, sources: Sources): Promise<Candidates> {
-  const { command, option, count, isAfterDash } = position;
-  if (option !== undefined) return begunBy(typed, await valuesOf(option, typed, sources));
-  if (!isAfterDash && typed.startsWith('-')) return flagCandidates(command, typed, sources);
+  const { command, option, given, isAfterDash } = position;
+  const count = given.length;
+  if (option !== undefined) return begunBy(typed, await valuesOf(position, option, typed, sources));
+  if (!isAfterDash && typed.startsWith('-')) return flagCandidates(position, typed, sources);
   if (command.commands.length > 0 && count === 0) return begunBy(typed, commandCandidates(command));
   const path = pathOf(command).join(' ');
   if (isAfterDash && ['lock', 'watch'].includes(path)) return 'files'; // of a program
@@ -58,7 +63,8 @@ export async function candidatesAt(position: CursorPosition, typed: string, sour
 const begunBy = (typed: string, candidates: Candidates): Candidates =>
   candidates === 'files' ? candidates : candidates.filter(({ text }) => text.startsWith(typed));
 
-async function flagCandidates(command: Command, typed: string, sources: Sources): Promise<Candidates> {
+async function flagCandidates(position: CursorPosition, typed: string, sources: Sources): Promise<Candidates> {
+  const { command } = position;
   const [before] = /^--[^=]+=/.exec(typed) ?? [];
   if (before === undefined) {
     const flags = optionsOf(command).map((option) => ({ text: `--${option.name()}`, description: option.description }));
@@ -66,7 +72,7 @@ async function flagCandidates(command: Command, typed: string, sources: Sources)
   }
   const { option } = flagIn(command, typed);
   const value = typed.slice(before.length);
-  const candidates = option === undefined ? [] : await valuesOf(option, value, sources);
+  const candidates = option === undefined ? [] : await valuesOf(position, option, value, sources);
   if (candidates === 'files') return candidates;
   return begunBy(
     typed,
@@ -74,12 +80,25 @@ async function flagCandidates(command: Command, typed: string, sources: Sources)
   );
 }
 
-async function valuesOf(option: Option, typed: string, sources: Sources): Promise<Candidates> {
+async function valuesOf(
+  position: CursorPosition,
+  option: Option,
+  typed: string,
+  sources: Sources,
+): Promise<Candidates> {
   if (standsAlone(option)) return plain(['true', 'false']);
   if (option.argChoices !== undefined) return plain(option.argChoices);
   if (takesFile(option)) return 'files';
+  if (revisionFlags.includes(`${position.command.name()} --${option.name()}`)) return revisionsOf(position, sources);
   const source = valueSources[option.name()];
   return source === undefined ? [] : candidatesOf(source, typed, sources);
+}
+
+/** The newest revisions of the key that the command line names. */
+async function revisionsOf({ given: [key] }: CursorPosition, sources: Sources): Promise<Candidates> {
+  if (key === undefined) return [];
+  const { events } = await (await sources.cluster()).history(key, { limit: REVISIONS_MAX });
+  return events.map((change) => ({ text: String(change.kv.modRevision), description: actionOf(change) }));
 }
 
 const commandCandidates = (command: Command): readonly Candidate[] =>

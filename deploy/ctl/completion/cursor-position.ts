@@ -7,8 +7,8 @@ import { optionsOf } from '../support/unknown-flags.js';
 
 export interface CursorPosition {
   readonly command: Command;
-  /** The number of arguments so far. */
-  readonly count: number;
+  /** The arguments so far. */
+  readonly given: readonly string[];
   readonly isAfterDash: boolean;
   /** The flag whose value comes next. */
   readonly option: Option | undefined;
@@ -19,27 +19,27 @@ export interface CursorPosition {
 /** `words` are those before the one at the cursor, without the program's name. */
 export function positionAfter(program: Command, words: readonly string[]): CursorPosition {
   let command = program;
-  let count = 0;
+  const given: string[] = [];
   const flags = new Map<string, string>();
   for (let at = 0; at < words.length; at++) {
     const word = words[at] ?? '';
     if (word === '--') {
-      return { command, count: count + words.length - at - 1, isAfterDash: true, option: undefined, flags };
+      return { command, given: [...given, ...words.slice(at + 1)], isAfterDash: true, option: undefined, flags };
     }
     if (!word.startsWith('-') || word === '-') {
-      const next = count === 0 ? findSubcommand(command, word) : undefined;
-      if (next === undefined) count++;
+      const next = given.length === 0 ? findSubcommand(command, word) : undefined;
+      if (next === undefined) given.push(word);
       else command = next;
       continue;
     }
     const { option, value } = flagIn(command, word);
     if (option === undefined) continue;
     if (value === undefined && !standsAlone(option) && at === words.length - 1) {
-      return { command, count, isAfterDash: false, option, flags };
+      return { command, given, isAfterDash: false, option, flags };
     }
     flags.set(option.name(), value ?? (standsAlone(option) ? 'true' : (words[++at] ?? '')));
   }
-  return { command, count, isAfterDash: false, option: undefined, flags };
+  return { command, given, isAfterDash: false, option: undefined, flags };
 }
 
 /** `--write-out=json`, `-w`, `-wjson`. */

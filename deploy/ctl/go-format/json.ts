@@ -32,10 +32,13 @@ function isEmpty(value: Json): boolean {
   return (value instanceof Uint8Array || isList(value)) && value.length === 0;
 }
 
-/** Go escapes what could end a script element, and the two line ends that JavaScript once minded. */
+/**
+ * Go escapes what could end a script element, and the two line ends that JavaScript once minded. The controls that JSON
+ * allows are escaped too, because a terminal acts on them.
+ */
 function quoteJson(text: string): string {
   return JSON.stringify(text).replace(
-    /[<>&\u2028\u2029]/g,
+    /[<>&\u2028\u2029\p{Cc}\p{Bidi_Control}]/gu,
     (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
   );
 }

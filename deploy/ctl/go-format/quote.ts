@@ -33,6 +33,9 @@ export function quote(bytes: Uint8Array): string {
 
 export const quoteText = (text: string): string => quote(fromText(text));
 
+/** Escapes the characters that a terminal would act on or not show. Quotes and backslashes stay as they are. */
+export const escapeControls = (text: string): string => text.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, quoteCharacter);
+
 const escapeHex = (code: number, character: string, digits: number): string =>
   `\\${character}${code.toString(16).padStart(digits, '0')}`;
 

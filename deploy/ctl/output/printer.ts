@@ -34,6 +34,9 @@ export function formatOf(text: string): Format {
   return format;
 }
 
+export const unsupportedFormat = (format: Format): CommandFailure =>
+  new CommandFailure(exitCodes.badFeature, `${format} not supported as output format`);
+
 /** An unsupported format fails at the first result, as in etcdctl. Tables and protobuf are loaded on demand. */
 export async function loadPrinter<T>(
   output: Output<T>,
@@ -56,7 +59,7 @@ export async function loadPrinter<T>(
     return (result) => terminal.out(encodeMessage(...protobuf(result)));
   }
   return () => {
-    throw new CommandFailure(exitCodes.badFeature, `${format} not supported as output format`);
+    throw unsupportedFormat(format);
   };
 }
 

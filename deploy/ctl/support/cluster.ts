@@ -1,4 +1,5 @@
 /** The client as commands see it, so that tests can run them without a cluster. */
+import type { KvHistory } from '../../../client/history/types.js';
 import type { Leases } from '../../../client/lease-types.js';
 import type {
   CallOptions,
@@ -69,7 +70,7 @@ export interface Absence {
 }
 
 /** Every method of the client's `cluster` and `maintenance` is available without being listed here. */
-export interface ClusterAccess extends Cluster, Maintenance {
+export interface ClusterAccess extends Cluster, Maintenance, KvHistory {
   readonly absence?: Absence;
   get(key: Uint8Array, options?: GetOptions & CallOptions): Promise<GetResponse>;
   put(key: Uint8Array, value: Uint8Array, options?: PutOptions): Promise<PutResponse>;

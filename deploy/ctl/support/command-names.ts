@@ -5,10 +5,15 @@ import { didYouMean, listed } from './suggestions.js';
 /** etcdctl's commands that come in later versions. A prefix that also fits one of these is not unique. */
 const laterCommands = ['alarm', 'auth', 'defrag', 'downgrade', 'role', 'user'];
 
+/** Commands that only their whole name selects, so that `lo` is `lock`, as in etcdctl. */
+const wholeNames = ['log'];
+
 export function findSubcommand(parent: Command, word: string): Command | undefined {
   const exact = parent.commands.find((command) => command.name() === word || command.aliases().includes(word));
   if (exact !== undefined) return exact;
-  const fitting = parent.commands.filter((command) => command.name().startsWith(word));
+  const fitting = parent.commands.filter(
+    (command) => command.name().startsWith(word) && !wholeNames.includes(command.name()),
+  );
   const later = parent.parent === null ? laterCommands.filter((name) => name.startsWith(word)) : [];
   return fitting.length + later.length === 1 ? fitting[0] : undefined;
 }

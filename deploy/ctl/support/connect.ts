@@ -103,6 +103,9 @@ export const accessOf = (client: Client): ClusterAccess => ({
       .else(...failure.map(opOf))
       .commit(),
   compact: (revision, options) => client.kv.compact(revision, options),
+  history: (key, options) => client.kv.history(key, options),
+  diff: (key, options) => client.kv.diff(key, options),
+  undo: (key, options) => client.kv.undo(key, options),
   ...client.cluster,
   ...client.maintenance,
   lease: client.lease,

@@ -6,6 +6,7 @@ import { field } from './field.js';
 import { deleteRequest, putRequest, rangeRequest, txnRequest } from './kv-request-codec.js';
 import { deleteResponse, putResponse, rangeResponse, txnResponse } from './kv-response-codec.js';
 import { operation } from './operation.js';
+import { storeEvent } from './watch-fields.js';
 
 export const kvOperations = [
   operation('kv.range', {
@@ -65,5 +66,29 @@ export const kvOperations = [
     effect: 'write',
     batched: true,
     metric: 'Compaction',
+  }),
+  operation('kv.history', {
+    request: {
+      key: field.bytes,
+      /** Only changes up to this revision; 0: the latest. */
+      revision: field.integer,
+      /** The most changes; 0: as many as fit in one response. */
+      limit: field.integer,
+    },
+    response: {
+      revision: field.headerRevision,
+      /** Newest first. */
+      events: field.list(storeEvent),
+      /** There are older changes, the newest of them at `next_revision`. */
+      more: field.flag,
+      next_revision: field.integer,
+      /** 0 before any compaction. */
+      compact_revision: field.integer,
+    },
+    servedBy: 'leader',
+    route: 'readIndex',
+    effect: 'read',
+    batched: true,
+    validate: validateKey,
   }),
 ] as const;

@@ -1,4 +1,4 @@
-/** The fields that `watch.history` shares with watch streams: key ranges and events. */
+/** The fields that `watch.history` and `kv.history` share with watch streams: key ranges and events. */
 import { NUL } from '../bytes.js';
 import type { Fields, Value } from '../codec/msgpack-decode.js';
 import { readBytes, readFields, readList, readMap, readText } from '../codec/read-fields.js';
@@ -64,3 +64,10 @@ export function readEvent(value: Value | undefined): WatchEvent {
 }
 
 export const watchEvent = valueField({ type: 'object' }, (_, fields, name) => readEvent(fields[name]), writeEvent);
+
+/** An event without its previous pair. */
+export const storeEvent = valueField(
+  { type: 'object' },
+  (_, fields, name) => readEvent(fields[name]).event,
+  ({ type, kv, cause }) => ({ type, kv: writeKeyValue(kv), cause }),
+);

@@ -14,7 +14,7 @@ const mistakes: Readonly<Record<string, readonly Mistake[]>> = {
     ['get foo --nonsense', 'unknown flag: --nonsense; quoratectl get --help lists its flags'],
     [
       'put foo bar --rev 3',
-      'unknown flag: --rev; put does not take it, get, watch, make-mirror and endpoint hashkv would',
+      'unknown flag: --rev; put does not take it, get, log, diff, watch, make-mirror and endpoint hashkv would',
     ],
     [
       '--prefix get foo',

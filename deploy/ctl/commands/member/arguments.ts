@@ -2,15 +2,16 @@
 import type { Member } from '../../../../client/types.js';
 import { detailedError } from '../../../../machines/common/errors.js';
 import { quoteText } from '../../go-format/quote.js';
+import { unsupportedFormat } from '../../output/printer.js';
 import type { CommandContext } from '../../support/command-context.js';
-import { badArguments, CommandFailure, exitCodes, wrongWords } from '../../support/command-error.js';
+import { badArguments, wrongWords } from '../../support/command-error.js';
 import { knownName, nameOrId } from '../../support/member-names.js';
 
 /** etcdctl makes the change first and then fails to print it, which looks as if nothing had changed. */
 export function checkFormat(context: CommandContext): void {
   const format = context.format();
   if (format !== 'fields' && format !== 'table') return;
-  throw new CommandFailure(exitCodes.badFeature, `${format} not supported as output format`);
+  throw unsupportedFormat(format);
 }
 
 export function memberWord(words: readonly string[], example: string): string {

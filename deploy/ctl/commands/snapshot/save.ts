@@ -4,7 +4,7 @@ import { errors, QuorateError } from '../../../../machines/common/errors.js';
 import { namesIn } from '../../globals.js';
 import { quoteText } from '../../go-format/quote.js';
 import { formatSize } from '../../output/format-bytes.js';
-import type { Output } from '../../output/printer.js';
+import { type Output, unsupportedFormat } from '../../output/printer.js';
 import { field } from '../../output/response-parts.js';
 import type { CommandContext } from '../../support/command-context.js';
 import { badArguments, CommandFailure, exitCodes } from '../../support/command-error.js';
@@ -15,9 +15,7 @@ const ATTEMPTS_MAX = 3;
 
 export async function saveSnapshot(context: CommandContext, path: string, serializable: boolean): Promise<void> {
   const { terminal } = context;
-  if (context.format() === 'protobuf') {
-    throw new CommandFailure(exitCodes.badFeature, 'protobuf not supported as output format');
-  }
+  if (context.format() === 'protobuf') throw unsupportedFormat('protobuf');
   const [member, ...others] = namesIn(context.globals.members);
   if (others.length > 0) {
     throw badArguments(`--members is ${context.globals.members}; a snapshot comes from one member: name one, or none`);

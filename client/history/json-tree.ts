@@ -1,0 +1,97 @@
+/** Reads JSON into a tree that keeps what `JSON.parse` loses: the digits of numbers, and the text as written. */
+
+export interface JsonNode {
+  /** Equal for nodes that differ at most in white space, escapes and the order of fields. */
+  readonly id: number;
+  /** As written, without white space between tokens. */
+  readonly text: string;
+  readonly items?: readonly JsonNode[];
+  /** Absent also for an object that repeats a name, because parsers disagree on which value counts. */
+  readonly fields?: ReadonlyMap<string, JsonNode>;
+}
+
+/** A node at this depth is not taken apart, which bounds the recursion. */
+const DEPTH_MAX = 64;
+
+interface Reader {
+  readonly text: string;
+  at: number;
+  readonly numberOf: (text: string) => number;
+}
+
+export function isJsonContainer(text: string): boolean {
+  if (!/^\s*[[{]/.test(text)) return false;
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** `text` must pass `isJsonContainer`. Ids can be compared between trees that share `numberOf`. */
+export const readJsonTree = (text: string, numberOf: Reader['numberOf']): JsonNode =>
+  readNode({ text: withoutWhiteSpace(text), at: 0, numberOf }, 0);
+
+function readNode(reader: Reader, depth: number): JsonNode {
+  const from = reader.at;
+  const first = reader.text[from];
+  if ((first === '[' || first === '{') && depth < DEPTH_MAX) return readContainer(reader, depth);
+  reader.at = valueEnd(reader.text, from);
+  const text = reader.text.slice(from, reader.at);
+  return { id: reader.numberOf(first === '"' ? `"${stringOf(text)}` : text), text };
+}
+
+function readContainer(reader: Reader, depth: number): JsonNode {
+  const from = reader.at++;
+  // In an object, names and values take turns.
+  const parts: JsonNode[] = [];
+  while (!']}'.includes(reader.text.charAt(reader.at))) {
+    if (parts.length > 0) reader.at++;
+    parts.push(readNode(reader, depth + 1));
+  }
+  const text = reader.text.slice(from, ++reader.at);
+  if (text.startsWith('[')) return { id: reader.numberOf(`a${parts.map(({ id }) => id).join()}`), text, items: parts };
+  const fields = new Map<string, JsonNode>();
+  const pairs: string[] = [];
+  for (let n = 0; n < parts.length; n += 2) {
+    const [name, value] = [parts[n] as JsonNode, parts[n + 1] as JsonNode];
+    fields.set(stringOf(name.text), value);
+    pairs.push(`${name.id}:${value.id}`);
+  }
+  if (fields.size < pairs.length) return { id: reader.numberOf(`o${pairs.join()}`), text };
+  return { id: reader.numberOf(`o${pairs.sort().join()}`), text, fields };
+}
+
+const stringOf = (quoted: string): string =>
+  quoted.includes('\\') ? (JSON.parse(quoted) as string) : quoted.slice(1, -1);
+
+/** The position of the separator or bracket that follows the value at `from`. */
+function valueEnd(text: string, from: number): number {
+  for (let at = from, depth = 0; ; at++) {
+    const character = text.charAt(at);
+    if (depth === 0 && ',:]}'.includes(character)) return at;
+    if (character === '"') at = closingQuote(text, at);
+    else if (character === '[' || character === '{') depth++;
+    else if (character === ']' || character === '}') depth--;
+  }
+}
+
+function closingQuote(text: string, opening: number): number {
+  let at = opening + 1;
+  while (text[at] !== '"') at += text[at] === '\\' ? 2 : 1;
+  return at;
+}
+
+function withoutWhiteSpace(text: string): string {
+  let kept = '';
+  let from = 0;
+  for (let at = 0; at < text.length; at++) {
+    if (text[at] === '"') at = closingQuote(text, at);
+    else if (text.charCodeAt(at) <= 0x20) {
+      kept += text.slice(from, at);
+      from = at + 1;
+    }
+  }
+  return kept + text.slice(from);
+}

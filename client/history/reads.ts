@@ -1,0 +1,72 @@
+/** Reads a key's past: a page of its changes, its pair at a revision, and the difference between two revisions. */
+import { badRequest, detailedError, type ErrorName, errors, QuorateError } from '../../machines/common/errors.js';
+import type { Connection } from '../connection/connection.js';
+import { toBytes } from '../convert/requests.js';
+import { call } from '../operation-call.js';
+import type { Bytes, CallOptions, KeyValue, Kv, ResponseHeader } from '../types.js';
+import { diffValues } from './diff-values.js';
+import type { DiffOptions, DiffResponse, HistoryOptions, HistoryResponse } from './types.js';
+
+export function atLeast(least: number, name: string, value: number): number {
+  if (Number.isSafeInteger(value) && value >= least) return value;
+  throw badRequest(`client: ${name} is ${String(value)}; it must be a whole number from ${least} on`);
+}
+
+export const isError = (error: unknown, name: ErrorName): boolean =>
+  error instanceof QuorateError && error.message === errors[name].message;
+
+export const futureError = (revision: number, latest: ResponseHeader): QuorateError =>
+  detailedError('FutureRev', `revision ${revision} was given, and the latest is ${latest.revision}`);
+
+export async function readHistory(
+  connection: Connection,
+  key: Bytes,
+  options: HistoryOptions & CallOptions = {},
+): Promise<HistoryResponse> {
+  const body = {
+    key: toBytes('the key', key),
+    revision: atLeast(0, 'revision', options.revision ?? 0),
+    limit: atLeast(0, 'limit', options.limit ?? 0),
+  };
+  try {
+    const { header, events, more, nextRevision, compactRevision } = await call(connection, 'kv.history', body, options);
+    return { header, events, more, nextRevision, compactRevision };
+  } catch (error) {
+    if (!(error instanceof QuorateError) || !error.message.includes('batch: unknown op')) throw error;
+    const message = "quorate: the member that answered is too old to list a key's history; upgrade the members";
+    throw new QuorateError('Unimplemented', message, false, { cause: error });
+  }
+}
+
+/** Unlike `get`, it accepts every revision that the history lists, also that of a put from before the compaction. */
+export async function pairAt(
+  kv: Kv,
+  key: Bytes,
+  revision: number,
+  options: CallOptions,
+): Promise<{ readonly header: ResponseHeader; readonly pair: KeyValue | null }> {
+  try {
+    const { header, kvs } = await kv.get(key, { ...options, revision });
+    return { header, pair: kvs[0] ?? null };
+  } catch (error) {
+    if (isError(error, 'FutureRev')) {
+      throw futureError(revision, (await kv.get(key, { ...options, countOnly: true })).header);
+    }
+    if (!isError(error, 'Compacted')) throw error;
+    const page = await kv.history(key, { ...options, revision, limit: 1 }).catch((failure: unknown) => {
+      throw failure instanceof QuorateError && failure.code === 'Unimplemented' ? error : failure;
+    });
+    const [kept] = page.events;
+    if (kept !== undefined) return { header: page.header, pair: kept.kv };
+    throw detailedError('Compacted', `revision ${revision} is before the compaction at ${page.compactRevision}`);
+  }
+}
+
+export async function readDiff(kv: Kv, key: Bytes, given: DiffOptions & CallOptions): Promise<DiffResponse> {
+  const { from, to = 0, ...options } = { ...given };
+  atLeast(1, 'from', from);
+  atLeast(0, 'to', to);
+  const { pair: before } = await pairAt(kv, key, from, options);
+  const { pair: after, header } = await pairAt(kv, key, to, options);
+  return { header, before, after, difference: diffValues(before?.value ?? null, after?.value ?? null) };
+}

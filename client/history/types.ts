@@ -1,0 +1,107 @@
+/** The public types of a key's history, of the difference between two values, and of undo. */
+import type { DeleteCause } from '../../machines/common/commands.js';
+import type { Bytes, CallOptions, KeyValue, ResponseHeader } from '../base-types.js';
+
+export interface KvHistory {
+  /** One page of the key's changes, newest first, across deletions. Linearizable. */
+  history(key: Bytes, options?: HistoryOptions & CallOptions): Promise<HistoryResponse>;
+  /** Compares the key's values at two revisions of the store. */
+  diff(key: Bytes, options: DiffOptions & CallOptions): Promise<DiffResponse>;
+  /** Makes the key what it was at a revision, by a new write. Rejects with `Aborted` if it has changed since `seen`. */
+  undo(key: Bytes, options: UndoOptions & CallOptions): Promise<UndoResponse>;
+}
+
+export interface HistoryOptions {
+  /** Only changes up to this revision; 0 is the latest. */
+  readonly revision?: number | undefined;
+  /** At most so many changes; 0 is as many as fit in a page. A page of large values is shorter. */
+  readonly limit?: number | undefined;
+}
+
+export interface KeyChange {
+  readonly type: 'put' | 'delete';
+  /** `modRevision` is the revision of the change. A deletion has only that and the key. */
+  readonly kv: KeyValue;
+  /** `user` for puts. */
+  readonly cause: DeleteCause;
+}
+
+export interface HistoryResponse {
+  readonly header: ResponseHeader;
+  readonly events: readonly KeyChange[];
+  /** There are older changes: ask again with `nextRevision` as `revision`. */
+  readonly more: boolean;
+  readonly nextRevision: number;
+  /** Changes before this revision are gone, except the put whose value the key had then. 0: never compacted. */
+  readonly compactRevision: number;
+}
+
+export interface DiffOptions {
+  readonly from: number;
+  /** 0 is the latest. */
+  readonly to?: number | undefined;
+}
+
+export interface DiffResponse {
+  readonly header: ResponseHeader;
+  /** Null: the key did not exist at that revision. */
+  readonly before: KeyValue | null;
+  readonly after: KeyValue | null;
+  readonly difference: Difference;
+}
+
+export interface UndoOptions {
+  /** The revision to go back to. If the key did not exist then, it is deleted. */
+  readonly to: number;
+  /** The revision of the key's newest change that the caller saw, or of that answer's header. Default: the latest. */
+  readonly seen?: number | undefined;
+  /** The lease to attach; 0n is none. Default: the one it had then, and `NotFound` if that has ended. */
+  readonly lease?: bigint | undefined;
+}
+
+export interface UndoResponse {
+  /** Its revision is that of the write. */
+  readonly header: ResponseHeader;
+  /** `none`: the key did not exist then and does not now, so nothing was written. */
+  readonly action: 'put' | 'delete' | 'none';
+  /** The lease that the key has now; 0n is none. */
+  readonly lease: bigint;
+}
+
+/** Its texts are as stored: escape them before they are shown. */
+export type Difference =
+  | { readonly kind: 'same' }
+  /** Without changes, the values differ only in white space, escapes or the order of fields. */
+  | { readonly kind: 'json'; readonly changes: readonly FieldChange[] }
+  | { readonly kind: 'text'; readonly hunks: readonly Hunk[] }
+  | { readonly kind: 'binary'; readonly changes: readonly ByteChange[] };
+
+export interface FieldChange {
+  /** As in jq: `.limits.cpu`, `.hosts[2]`, `.["a b"]`. An index is the new one, except that of a removed item. */
+  readonly path: string;
+  /** JSON text without white space, with every digit of its numbers. Null: the field was added. */
+  readonly before: string | null;
+  /** Null: the field was removed. */
+  readonly after: string | null;
+}
+
+/** Changed lines, with up to three unchanged ones on each side. */
+export interface Hunk {
+  /** The number of its first line in each value, from 1. */
+  readonly beforeLine: number;
+  readonly afterLine: number;
+  readonly lines: readonly HunkLine[];
+}
+
+export interface HunkLine {
+  readonly type: 'same' | 'removed' | 'added';
+  /** With its line feed, which only the last line of a value may lack. */
+  readonly text: string;
+}
+
+export interface ByteChange {
+  /** The same in both values. */
+  readonly offset: number;
+  readonly before: Uint8Array;
+  readonly after: Uint8Array;
+}

@@ -1,0 +1,83 @@
+/** A key's changes in each output format. */
+import { textOfValue } from '../../../../client/history/diff-values.js';
+import type { Difference, HistoryResponse, KeyChange } from '../../../../client/history/types.js';
+import { omitEmpty } from '../../go-format/json.js';
+import { escapeControls, quoteText } from '../../go-format/quote.js';
+import { formatSize } from '../../output/format-bytes.js';
+import { leaseHex } from '../../output/format-lease.js';
+import type { Output } from '../../output/printer.js';
+import { field, headerFields, headerShape, hexDigits, pairFields, pairShape } from '../../output/response-parts.js';
+import { differenceLines, differenceShape } from './difference.js';
+
+interface Log extends HistoryResponse {
+  /** By the position of the change. */
+  readonly differences: readonly (Difference | undefined)[];
+}
+
+const PREVIEW_CHARACTERS = 100;
+const PREVIEW_BYTES = 24;
+
+/** The beginning of a value, on one line. */
+function previewOf(value: Uint8Array, hex: boolean): string {
+  const text = hex ? undefined : textOfValue(value);
+  if (text === undefined)
+    return hexDigits(value.subarray(0, PREVIEW_BYTES)) + (value.length > PREVIEW_BYTES ? '…' : '');
+  // The cut may fall inside a surrogate pair.
+  const beginning = text.slice(0, PREVIEW_CHARACTERS).replace(/\p{Cs}$/u, '');
+  return escapeControls(beginning) + (text.length > PREVIEW_CHARACTERS ? '…' : '');
+}
+
+export function actionOf({ type, kv, cause }: KeyChange): string {
+  if (type === 'put') return kv.version === 1 ? 'created' : 'changed';
+  return cause === 'user' ? 'deleted' : `deleted (${cause})`;
+}
+
+function changeLines(change: KeyChange, difference: Difference | undefined, hex: boolean): string[] {
+  const { modRevision, version, value, lease } = change.kv;
+  const title = [`revision ${modRevision}: ${actionOf(change)}`];
+  if (change.type === 'put') title.push(`version ${version}`, formatSize(value.length));
+  if (lease !== 0n) title.push(`lease ${leaseHex(lease)}`);
+  const preview = value.length === 0 ? [] : [previewOf(value, hex)];
+  const body = difference === undefined ? preview : differenceLines(difference);
+  return [title.join(', '), ...body.map((line) => `    ${line}`)];
+}
+
+function rowOf(change: KeyChange): string[] {
+  const { modRevision, version, value, lease } = change.kv;
+  const cells = [
+    String(version),
+    lease === 0n ? '' : leaseHex(lease),
+    formatSize(value.length),
+    previewOf(value, false),
+  ];
+  return [String(modRevision), actionOf(change), ...(change.type === 'put' ? cells : cells.fill(''))];
+}
+
+export const logOutput: Output<Log> = {
+  simple: ({ events, differences }, hex) => events.flatMap((change, n) => changeLines(change, differences[n], hex)),
+  table: ({ events }) => ({
+    titles: ['REVISION', 'ACTION', 'VERSION', 'LEASE', 'SIZE', 'VALUE'],
+    rows: events.map(rowOf),
+  }),
+  json: ({ header, events, differences, more, nextRevision, compactRevision }) => ({
+    header: headerShape(header),
+    events: events.map(({ type, kv, cause }, n) => ({
+      type,
+      kv: pairShape(kv),
+      cause,
+      difference: differences[n] && differenceShape(differences[n]),
+    })),
+    ...omitEmpty({ more, next_revision: nextRevision, compact_revision: compactRevision }),
+  }),
+  fields: ({ header, events, more, nextRevision, compactRevision }, hex) => [
+    ...headerFields(header, hex),
+    ...events.flatMap(({ type, kv, cause }) => [
+      field('Type', type.toUpperCase()),
+      field('Cause', quoteText(cause)),
+      ...pairFields('', kv, hex),
+    ]),
+    field('More', more),
+    field('NextRevision', nextRevision),
+    field('CompactRevision', compactRevision),
+  ],
+};

@@ -1,0 +1,79 @@
+/** `log`: lists a key's changes, newest first. */
+import type { Command } from 'commander';
+import { diffValues } from '../../../../client/history/diff-values.js';
+import type { Difference, HistoryResponse, KeyChange } from '../../../../client/history/types.js';
+import { quote } from '../../go-format/quote.js';
+import type { ClusterAccess } from '../../support/cluster.js';
+import { defineCommand, type OpenContext, type Run } from '../../support/command-context.js';
+import { badArguments } from '../../support/command-error.js';
+import { boolFlag, countFlag } from '../../support/flags.js';
+import { keyOf, refuseNegative } from './arguments.js';
+import { logOutput } from './log-output.js';
+
+interface LogFlags {
+  readonly rev: number;
+  readonly limit: number;
+  readonly diff: boolean;
+}
+
+export const logCommand = (open: OpenContext): Command =>
+  defineCommand('log', "Lists a key's changes since the last compaction, newest first", open, log, ['keys'])
+    .usage('[options] <key>')
+    .addOption(countFlag('--rev', 'list the changes up to this revision (default: the latest)'))
+    .addOption(countFlag('--limit', 'maximum number of changes, 0 for all').default(20))
+    .addOption(boolFlag('--diff', false, 'show the difference that each change made'));
+
+const log: Run<LogFlags> = async (context, words, { rev, limit, diff }) => {
+  const key = keyOf('log', words, '--limit 5');
+  refuseNegative({ rev, limit });
+  const format = context.format();
+  if (diff && format !== 'simple' && format !== 'json') {
+    throw badArguments(`--diff cannot be shown with -w ${format}; it takes -w simple or -w json`);
+  }
+  const cluster = await context.cluster();
+  const history = await readPages(cluster, key, rev, limit);
+  const differences = diff ? await differencesOf(cluster, key, history) : [];
+  await context.print(logOutput, { ...history, differences });
+  if (format === 'simple' || format === 'table') context.terminal.complain(noteOf(key, history, rev));
+};
+
+async function readPages(
+  cluster: ClusterAccess,
+  key: Uint8Array,
+  upTo: number,
+  limit: number,
+): Promise<HistoryResponse> {
+  let page = await cluster.history(key, { revision: upTo, limit });
+  const { header } = page;
+  const events = [...page.events];
+  while (page.more && events.length !== limit) {
+    page = await cluster.history(key, { revision: page.nextRevision, limit: Math.max(0, limit - events.length) });
+    events.push(...page.events);
+  }
+  return { ...page, header, events };
+}
+
+/** Undefined for a change whose previous value is compacted. */
+async function differencesOf(
+  cluster: ClusterAccess,
+  key: Uint8Array,
+  { events, more, nextRevision }: HistoryResponse,
+): Promise<(Difference | undefined)[]> {
+  const [older] = more ? (await cluster.history(key, { revision: nextRevision, limit: 1 })).events : [];
+  return events.map((change, n) => {
+    const previous = events[n + 1] ?? older;
+    if (previous !== undefined) return diffValues(valueOf(previous), valueOf(change));
+    return change.kv.version === 1 ? diffValues(null, change.kv.value) : undefined;
+  });
+}
+
+const valueOf = ({ type, kv }: KeyChange): Uint8Array | null => (type === 'put' ? kv.value : null);
+
+/** Why the list ends here. Empty if it is the key's whole history. */
+function noteOf(key: Uint8Array, history: HistoryResponse, upTo: number): string {
+  const { header, events, more, nextRevision, compactRevision } = history;
+  if (more) return `There are older changes: continue with --rev ${nextRevision}, or list all with --limit 0\n`;
+  const none = `No changes of key ${quote(key)} up to revision ${upTo || header.revision}\n`;
+  const cut = `The store was compacted at revision ${compactRevision}: any older changes are gone\n`;
+  return (events.length === 0 ? none : '') + (compactRevision > 0 ? cut : '');
+}

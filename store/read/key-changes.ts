@@ -1,0 +1,73 @@
+/** Reads a page of one key's changes, newest first. The key index locates each, so nothing else is looked at. */
+import type { StoreEvent } from '../../machines/common/commands.js';
+import { errorOf } from '../../machines/common/errors.js';
+import { limits } from '../../machines/common/limits.js';
+import type { RequestBody, ResultBody } from '../../machines/common/operations/registry.js';
+import type { Revision } from '../../machines/common/raft-types.js';
+import { DamagedStateError } from '../ports.js';
+import { changeAt, isAliveAt, type KeyHistory, type RevisionLocation } from '../state/key-history.js';
+import { toLatin1 } from '../state/keys.js';
+import { eventOfRecord, revisionKey } from '../state/revision-record.js';
+import type { StoreState } from '../state/store-state.js';
+
+/** Few, because a record may be as large as a request. */
+const RECORDS_PER_FETCH = 16;
+
+export async function readKeyChanges(
+  state: StoreState,
+  request: RequestBody<'kv.history'>,
+): Promise<ResultBody<'kv.history'>> {
+  const limit = Math.min(request.limit > 0 ? request.limit : Infinity, limits.watch_read_revisions);
+  for (;;) {
+    const { revision, compact_revision } = state.written;
+    if (request.revision > revision) throw errorOf('FutureRev');
+    const upTo = request.revision > 0 ? request.revision : revision;
+    const history = state.index.get(toLatin1(request.key));
+    const locations = history === undefined ? [] : locateChanges(history, upTo, compact_revision, limit + 1);
+    const events = await fetchEvents(state, locations.slice(0, limit));
+    if (events === null) {
+      // A concurrent compaction may have removed the records: retry on the current state.
+      if (state.written.compact_revision > compact_revision) continue;
+      throw new DamagedStateError(`store: records of a key's history up to revision ${upTo} are missing`);
+    }
+    const next_revision = locations[events.length]?.main ?? 0;
+    return {
+      revision: revision as Revision,
+      events,
+      more: next_revision > 0,
+      next_revision,
+      compact_revision: Math.max(0, compact_revision),
+    };
+  }
+}
+
+/** The last change of each revision. It omits what is compacted but not yet swept, so all members answer alike. */
+function locateChanges(history: KeyHistory, upTo: number, compacted: number, count_max: number): RevisionLocation[] {
+  const oldest = isAliveAt(history, compacted) ? (changeAt(history, compacted) as RevisionLocation).main : compacted;
+  const locations: RevisionLocation[] = [];
+  let change = changeAt(history, upTo);
+  while (change !== undefined && change.main >= oldest && locations.length < count_max) {
+    locations.push(change);
+    change = changeAt(history, change.main - 1);
+  }
+  return locations;
+}
+
+/** Stops when the page is full. Null if a record is missing. */
+async function fetchEvents(state: StoreState, locations: readonly RevisionLocation[]): Promise<StoreEvent[] | null> {
+  const events: StoreEvent[] = [];
+  let bytes = 0;
+  while (events.length < locations.length) {
+    // The fetches grow, so that a page of large values reads little more than it returns.
+    const some = locations.slice(events.length, events.length + Math.min(events.length + 1, RECORDS_PER_FETCH));
+    const records = await state.engine.getMany(some.map(({ main, sub }) => revisionKey(main, sub)));
+    for (const [n, { main }] of some.entries()) {
+      const record = records[n];
+      if (record === undefined) return null;
+      events.push(eventOfRecord(record, main));
+      bytes += record.length;
+      if (bytes >= limits.watch_read_bytes) return events;
+    }
+  }
+  return events;
+}
