@@ -14,7 +14,7 @@ import { resolveOptions } from '../../deploy/options/config.js';
 import { type ClusterId, memberId } from '../../machines/common/raft-types.js';
 import type { BackupReport } from '../../machines/common/status.js';
 import { FileBackupDirectory } from '../../store/backup/backup-directory.js';
-import { stillVitals } from '../model/still-vitals.js';
+import { stillVitals } from '../../deploy/testing/simulated/still-vitals.js';
 
 const HOUR_MS = 3_600_000;
 const own = (hour: string, revision: number): string => `2030-01-02T${hour}0000Z-00000000000000ab-n1-r${revision}.db`;

@@ -14,7 +14,7 @@ import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
 import type { ExportResult, LogStore } from '../../store/ports.js';
 import { manualClock, sameChance, turn } from '../client/manual-clock.js';
-import { MemoryCopyFiles } from '../model/memory-copy-files.js';
+import { MemoryCopyFiles } from '../../deploy/testing/simulated/memory-copy-files.js';
 import { compact, Driver, eagerClock, put } from '../store/kv-steps.js';
 
 const MiB = 2 ** 20;

@@ -21,7 +21,7 @@ import {
   type Term,
 } from '../../machines/common/raft-types.js';
 import type { Answer, PendingRequest, Self } from '../../transport/ports.js';
-import { stillVitals } from '../model/still-vitals.js';
+import { stillVitals } from '../../deploy/testing/simulated/still-vitals.js';
 import { rangeRequest } from '../store/kv-steps.js';
 
 const nothing = (): undefined => undefined;

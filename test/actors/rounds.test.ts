@@ -14,7 +14,7 @@ import {
 } from '../../actors/requests/writes.js';
 import { index, type Term, term } from '../../machines/common/raft-types.js';
 import type { PendingRequest } from '../../transport/ports.js';
-import { stillVitals } from '../model/still-vitals.js';
+import { stillVitals } from '../../deploy/testing/simulated/still-vitals.js';
 import { rangeRequest } from '../store/kv-steps.js';
 
 const ignored = { timeout_ms: 1_000, done: () => undefined };

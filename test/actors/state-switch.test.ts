@@ -9,7 +9,7 @@ import { stateWriterActor } from '../../actors/consensus/state-writer.js';
 import type { Index, SnapshotMark, Term } from '../../machines/common/raft-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
-import { stillVitals } from '../model/still-vitals.js';
+import { stillVitals } from '../../deploy/testing/simulated/still-vitals.js';
 import { Driver, eagerClock, entryOf, memberOf, put } from '../store/kv-steps.js';
 
 type Received = MessagesByActor['raft'] | MessagesByActor['requests'] | MessagesByActor['leaseTicker'];

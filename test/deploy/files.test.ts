@@ -13,7 +13,7 @@ import { exitCodes } from '../../deploy/exit-codes.js';
 import { createExposition, allMetrics } from '../../deploy/metrics/exposition.js';
 import { findNatsServer } from '../../deploy/up/nats-server.js';
 import { nodeSettings, serveOptions } from '../../deploy/options/node-options.js';
-import { stillSigns } from '../model/still-vitals.js';
+import { stillSigns } from '../../deploy/testing/simulated/still-vitals.js';
 
 const root = process.cwd();
 const folder = join(root, 'deploy');

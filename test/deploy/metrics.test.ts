@@ -18,7 +18,7 @@ import type { TxnOperation } from '../../machines/common/commands.js';
 import { memberId } from '../../machines/common/raft-types.js';
 import { createClientApiCounter, kindOf } from '../../transport/client-api/metrics.js';
 import type { Answer, PendingRequest, Request } from '../../transport/ports.js';
-import { stillSigns } from '../model/still-vitals.js';
+import { stillSigns } from '../../deploy/testing/simulated/still-vitals.js';
 
 const settings = { election_ticks: 20, tick_ms: 50, quota_bytes: 1_000, version: '1.2.3' } as NodeSettings;
 

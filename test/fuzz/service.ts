@@ -5,7 +5,7 @@ import { httpStatus, type ErrorCode } from '../../machines/common/errors.js';
 import { pause } from '../../deploy/clock.js';
 import { clusterSubject } from '../../transport/subjects.js';
 import { encodingOf, headerNames } from '../../transport/wire/codec.js';
-import { createChance } from '../simulation/engine/random.js';
+import { createChance } from '../../deploy/testing/simulated/random.js';
 import type { RawAnswer, RawNats } from './raw-nats.js';
 import { byChance, everyField, everyHeader, everyShape, type Words } from './inputs.js';
 

@@ -4,7 +4,7 @@ import test from 'node:test';
 import { newNumbers, numberEvent, tokensOf } from '../../machines/event-feed.js';
 import { concatBytes, fromText } from '../../machines/common/bytes.js';
 import { limits } from '../../machines/common/limits.js';
-import { createChance } from '../simulation/engine/random.js';
+import { createChance } from '../../deploy/testing/simulated/random.js';
 
 /** As the document tells a client to read a subject: nothing of ours. */
 function keyOf(subject: string): Buffer {

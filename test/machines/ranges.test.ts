@@ -5,7 +5,7 @@ import type { KeyRange } from '../../machines/common/watch-types.js';
 import { makeRangeIndex } from '../../machines/range-index.js';
 import { normalize, spanOf, toName } from '../../machines/ranges.js';
 import { isEmptyRange } from '../../machines/common/bytes.js';
-import { createChance } from '../simulation/engine/random.js';
+import { createChance } from '../../deploy/testing/simulated/random.js';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const range = (key: string, range_end = ''): KeyRange => ({ key: bytes(key), range_end: bytes(range_end) });

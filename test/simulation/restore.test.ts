@@ -7,7 +7,7 @@ import type { Disk } from '../../store/ports.js';
 import type { Answer } from '../../transport/ports.js';
 import { replace } from './checks/committed-log.js';
 import type { ClusterMember } from './engine/cluster.js';
-import { createIncarnation } from './engine/incarnation.js';
+import { createIncarnation } from '../../deploy/testing/simulated/incarnation.js';
 import { raftOf } from './members/machines.js';
 import { mustBeRestored, restored, restoreOn, restoreVariants } from './variants/restore-variants.js';
 import { type Scene, succession } from './variants/succession-variants.js';

@@ -7,7 +7,7 @@ import { after, before, test } from 'node:test';
 import { CheckedEngineFactory } from '../../store/engine/checked-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
 import { DamagedStateError } from '../../store/ports.js';
-import { createChance } from '../simulation/engine/random.js';
+import { createChance } from '../../deploy/testing/simulated/random.js';
 import { ALL, compact, Driver, eagerClock, put, remove } from './kv-steps.js';
 import { rocksIn } from './engine/rocks.js';
 

@@ -13,7 +13,7 @@ import type { Answer, Operation, Request } from '../../transport/ports.js';
 import { OPERATIONS } from '../../transport/subjects.js';
 import { decodeWatchMessage, encodeWatchMessage } from '../../transport/wire/watch-responses.js';
 import { watchResponse } from '../../machines/common/watch-types.js';
-import { stillSigns } from '../model/still-vitals.js';
+import { stillSigns } from '../../deploy/testing/simulated/still-vitals.js';
 import { decodeBatch, decodeBatchAnswers, encodeBatch, encodeBatchAnswers } from '../../transport/wire/batch.js';
 import {
   decodeAnswer,

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { connect } from '../../../client/index.js';
 import type { Client } from '../../../client/index.js';
 import { pause, within } from '../../../deploy/clock.js';
-import { createChance } from '../../simulation/engine/random.js';
+import { createChance } from '../../../deploy/testing/simulated/random.js';
 import type { Recorded } from '../../simulation/checks/checker.js';
 import { startChaosClients } from './chaos-clients.js';
 import type { ChaosClients } from './chaos-clients.js';

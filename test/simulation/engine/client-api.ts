@@ -6,9 +6,9 @@ import type { RequestId } from '../../../machines/common/commands.js';
 import type { Term } from '../../../machines/common/raft-types.js';
 import type { Answer, PendingRequest, ClientApi, ClientApiHandlers, Request } from '../../../transport/ports.js';
 import { must } from '../checks/failure.js';
-import type { Incarnation } from './incarnation.js';
+import type { Incarnation } from '../../../deploy/testing/simulated/incarnation.js';
 import type { Network } from '../faults/network.js';
-import type { World } from './world.js';
+import type { World } from '../../../deploy/testing/simulated/world.js';
 
 export interface Question {
   readonly request: Request;

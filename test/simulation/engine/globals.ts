@@ -1,6 +1,6 @@
 /** The globals that libraries take time and chance from (XState calls both), controlled while a simulation runs. */
 import { quickCharts } from './quick-charts.js';
-import type { World } from './world.js';
+import type { World } from '../../../deploy/testing/simulated/world.js';
 
 /** setImmediate as it was before anything could replace it: a turn of the loop, which handles signals and messages. */
 const endOfTurn = globalThis.setImmediate;

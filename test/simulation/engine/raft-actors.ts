@@ -8,7 +8,7 @@ import {
   type SnapshotMark,
 } from '../../../machines/common/raft-types.js';
 import { SimulationFailure } from '../checks/failure.js';
-import type { Incarnation } from './incarnation.js';
+import type { Incarnation } from '../../../deploy/testing/simulated/incarnation.js';
 import type { Batch } from './raft-log.js';
 import type { RaftDisk, RaftPorts } from './raft-ports.js';
 

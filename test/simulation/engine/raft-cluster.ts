@@ -21,7 +21,7 @@ import { createRaftChecks, type RaftChecks } from '../checks/raft-checks.js';
 import { createLog } from './raft-log.js';
 import { startRaftNode, type RaftNode } from './raft-node.js';
 import type { RaftDisk, RaftPorts, RaftWatch } from './raft-ports.js';
-import { createWorld, type World } from './world.js';
+import { createWorld, type World } from '../../../deploy/testing/simulated/world.js';
 
 /** One thing of the honest system replaced by a broken one. */
 export interface RaftTwist {

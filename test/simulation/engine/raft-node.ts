@@ -13,7 +13,7 @@ import type {
 } from '../../../machines/common/raft-types.js';
 import type { RaftInput } from '../../../machines/raft/context.js';
 import { termAt } from '../../../machines/raft/unstable-log.js';
-import { createIncarnation, type Incarnation } from './incarnation.js';
+import { createIncarnation, type Incarnation } from '../../../deploy/testing/simulated/incarnation.js';
 import { createLogActor, createStateActor } from './raft-actors.js';
 import type { RaftDisk, RaftPorts } from './raft-ports.js';
 

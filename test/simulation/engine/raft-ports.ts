@@ -12,7 +12,7 @@ import type {
 import type { RaftSettings } from '../../../machines/raft/context.js';
 import type { RaftChecks } from '../checks/raft-checks.js';
 import type { TinyLog } from './raft-log.js';
-import type { World } from './world.js';
+import type { World } from '../../../deploy/testing/simulated/world.js';
 
 /** What survives the death of a member's process. */
 export interface RaftDisk {

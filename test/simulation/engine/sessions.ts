@@ -9,11 +9,11 @@ import { fromText, toText } from '../../../machines/common/bytes.js';
 import { QuorateError } from '../../../machines/common/errors.js';
 import { LinkError } from '../../../transport/ports.js';
 import { MemoryLink } from '../../../transport/memory/link.js';
-import type { Chance } from './random.js';
+import type { Chance } from '../../../deploy/testing/simulated/random.js';
 import type { Cluster } from './cluster.js';
 import { clients } from './client-api.js';
 import { must } from '../checks/failure.js';
-import { createIncarnation } from './incarnation.js';
+import { createIncarnation } from '../../../deploy/testing/simulated/incarnation.js';
 import { judgeWatched, type Watched } from '../checks/watch-check.js';
 
 /** A grant or renewal that was answered: the lease lives this long at least, counted from the question. */

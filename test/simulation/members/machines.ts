@@ -11,7 +11,7 @@ import { RemovedError } from '../../../store/ports.js';
 import { MemoryLink } from '../../../transport/memory/link.js';
 import { clients } from '../engine/client-api.js';
 import type { Cluster, ClusterMember } from '../engine/cluster.js';
-import { createIncarnation } from '../engine/incarnation.js';
+import { createIncarnation } from '../../../deploy/testing/simulated/incarnation.js';
 
 /** As started with `--join`. */
 export const volunteer = { initial_members: [], join: true };

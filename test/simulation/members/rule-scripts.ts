@@ -10,7 +10,7 @@ import { replace } from '../checks/committed-log.js';
 import { must } from '../checks/failure.js';
 import { postToRaft } from '../engine/cluster-script.js';
 import type { ClusterMember, ClusterTwist } from '../engine/cluster.js';
-import { createIncarnation } from '../engine/incarnation.js';
+import { createIncarnation } from '../../../deploy/testing/simulated/incarnation.js';
 import { announced, committed, raftOf, volunteer } from './machines.js';
 import { type Scene, scripted } from './scene.js';
 

@@ -7,7 +7,7 @@ import { restoreDirectory } from '../../../store/restore/restore-directory.js';
 import { replace } from '../checks/committed-log.js';
 import { must } from '../checks/failure.js';
 import type { ClusterMember, ClusterTwist } from '../engine/cluster.js';
-import { createIncarnation } from '../engine/incarnation.js';
+import { createIncarnation } from '../../../deploy/testing/simulated/incarnation.js';
 import type { ClusterVariant } from './cluster-variants.js';
 import { claiming, type Scene, succession } from './succession-variants.js';
 

@@ -7,12 +7,12 @@ import type { ConfigurationChange, ProposalId, Term } from '../../../machines/co
 import type { Answer } from '../../../transport/ports.js';
 import type { ClusterMember, ClusterTwist } from '../engine/cluster.js';
 import { onlyTwoHaveIt, playCluster, type Sent, type Stage, postToRaft, trimBeyond } from '../engine/cluster-script.js';
-import { createDisk } from '../faults/disk.js';
+import { createDisk } from '../../../deploy/testing/simulated/disk.js';
 import { clients } from '../engine/client-api.js';
 import { must, type SimulationFailure } from '../checks/failure.js';
 import { fairWeather } from '../faults/network.js';
 import { isRefusal, tagOf } from '../engine/operations.js';
-import { createIncarnation } from '../engine/incarnation.js';
+import { createIncarnation } from '../../../deploy/testing/simulated/incarnation.js';
 
 export type Script = (seed: number, twist?: ClusterTwist) => Promise<SimulationFailure | null>;
 

@@ -14,7 +14,7 @@ import type { ClusterMember, ClusterTwist } from '../engine/cluster.js';
 import { onlyTwoHaveIt, playCluster, type Stage, trimBeyond } from '../engine/cluster-script.js';
 import { clients } from '../engine/client-api.js';
 import { must, type SimulationFailure } from '../checks/failure.js';
-import { createIncarnation } from '../engine/incarnation.js';
+import { createIncarnation } from '../../../deploy/testing/simulated/incarnation.js';
 import { replace } from '../checks/committed-log.js';
 import { judgeWatched } from '../checks/watch-check.js';
 

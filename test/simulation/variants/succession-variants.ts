@@ -8,7 +8,7 @@ import { must } from '../checks/failure.js';
 import { clients } from '../engine/client-api.js';
 import { playCluster, type Stage } from '../engine/cluster-script.js';
 import type { ClusterMember, ClusterTwist } from '../engine/cluster.js';
-import { createIncarnation } from '../engine/incarnation.js';
+import { createIncarnation } from '../../../deploy/testing/simulated/incarnation.js';
 import type { ClusterVariant } from './cluster-variants.js';
 import type { Script } from './scripted-variants.js';
 

@@ -8,10 +8,10 @@ import { test } from 'node:test';
 import { type ClusterId, index, term } from '../../../machines/common/raft-types.js';
 import type { Disk, LogState } from '../../../store/ports.js';
 import { RaftLog } from '../../../store/log/raft-log.js';
-import { type Chance, createChance } from '../../simulation/engine/random.js';
-import { createDisk, type SimulatedDisk } from '../../simulation/faults/disk.js';
-import { createIncarnation, type Incarnation } from '../../simulation/engine/incarnation.js';
-import { createWorld, type World } from '../../simulation/engine/world.js';
+import { type Chance, createChance } from '../../../deploy/testing/simulated/random.js';
+import { createDisk, type SimulatedDisk } from '../../../deploy/testing/simulated/disk.js';
+import { createIncarnation, type Incarnation } from '../../../deploy/testing/simulated/incarnation.js';
+import { createWorld, type World } from '../../../deploy/testing/simulated/world.js';
 import { entry, hardState, held, mark } from './log-support.js';
 import { memoryDisk } from '../engine/memory-disk.js';
 

@@ -1,5 +1,5 @@
 /** Snapshot files in memory, on a disk whose free space a test can set. */
-import type { CopyFiles, PartFile } from '../../store/ports.js';
+import type { CopyFiles, PartFile } from '../../../store/ports.js';
 
 export class MemoryCopyFiles implements CopyFiles {
   free_bytes = Infinity;

@@ -1,7 +1,7 @@
 /**
  * A file on the simulated disk: what a reader sees now, what would survive a power loss, and the changes in between.
  */
-import type { Chance } from '../engine/random.js';
+import type { Chance } from './random.js';
 
 export type Change =
   | { readonly type: 'write'; readonly bytes: Uint8Array; readonly at: number }

@@ -17,8 +17,8 @@ import {
   torn,
 } from './disk-file.js';
 import { createDirectories, type Directories } from './disk-directories.js';
-import type { Incarnation } from '../engine/incarnation.js';
-import type { World } from '../engine/world.js';
+import type { Incarnation } from './incarnation.js';
+import type { World } from './world.js';
 
 export interface SimulatedDisk {
   /** The disk as one incarnation of the node sees it. */

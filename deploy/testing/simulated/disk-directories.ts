@@ -1,5 +1,5 @@
 /** The directories of the simulated disk: names, and which of their changes a power loss may take back. */
-import type { Chance } from '../engine/random.js';
+import type { Chance } from './random.js';
 import type { Inode } from './disk-file.js';
 
 type Names = Map<string, Inode | 'directory'>;
