@@ -45,9 +45,9 @@ export function connectionOver(
   });
 }
 
-export function clientOn(connection: Connection): Client {
-  const watches = watchesOf(connection);
-  const { leases, close } = leasesOf(connection);
+/** `background` carries the calls that no caller waits for. A test cluster observes the others, and the watches. */
+export function clientOn(connection: Connection, background = connection, watches = watchesOf(connection)): Client {
+  const { leases, close } = leasesOf(connection, background);
   const client: Client = {
     kv: kvOf(connection),
     lease: leases,

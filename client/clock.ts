@@ -1,6 +1,14 @@
 /** The client's default clock and random numbers. Only this file and deploy/clock.ts use the real ones. */
 import { type Clock, type Random, withAnyDelay } from '../machines/common/clock.js';
 
+export interface ClientClock extends Clock {
+  /** Like `setTimeout`, for a timer that a caller waits for. Only a clock that stands still needs the difference. */
+  setAwaitedTimeout?(run: () => void, delay_ms: number): unknown;
+}
+
+export const setAwaitedTimeout = (clock: ClientClock, run: () => void, delay_ms: number): unknown =>
+  clock.setAwaitedTimeout?.(run, delay_ms) ?? clock.setTimeout(run, delay_ms);
+
 export const clientClock: Clock = {
   now_ms: () => performance.now(),
   wall_ms: () => Date.now(),

@@ -29,10 +29,13 @@ export const timeToLiveOf =
       return send(connection, { op: 'lease.timetolive', body }, options, readTimeToLive);
     });
 
-/** The lease API, and a `close` that ends all keepalives. */
-export function leasesOf(connection: Connection): { readonly leases: Leases; readonly close: () => void } {
-  const renew = (ids: readonly bigint[], options?: CallOptions) =>
-    send(connection, { op: 'lease.keepalive', body: { ids } }, options, readKept);
+/** The lease API, and a `close` that ends all keepalives. These are sent over `background`. */
+export function leasesOf(
+  connection: Connection,
+  background: Connection,
+): { readonly leases: Leases; readonly close: () => void } {
+  const renew = (ids: readonly bigint[], options?: CallOptions, over = background) =>
+    send(over, { op: 'lease.keepalive', body: { ids } }, options, readKept);
   const keeper = openKeeper(connection.state.clock, renew);
   connection.state.onReplaced.add(() => keeper.loseAll(errorOf('ClusterIDMismatch')));
   const leases: Leases = {
@@ -48,7 +51,7 @@ export function leasesOf(connection: Connection): { readonly leases: Leases; rea
       }),
     keepAliveOnce: (id, options) =>
       rejecting(async (): Promise<KeepAliveResponse> => {
-        const { header, leases } = await renew([idOf(id)], options);
+        const { header, leases } = await renew([idOf(id)], options, connection);
         const [lease] = leases;
         if (lease === undefined || lease.ttlMs === 0) throw errorOf('LeaseNotFound');
         return { header, ...lease };

@@ -3,7 +3,7 @@
  * in one process.
  */
 import 'reflect-metadata';
-import { container, type DependencyContainer } from 'tsyringe';
+import { container, type DependencyContainer, instanceCachingFactory } from 'tsyringe';
 import type { Logger, NodePorts, NodeSettings } from '../actors/ports.js';
 import { CLOCK, RANDOM } from '../machines/common/clock.js';
 import type { Clock, Random } from '../machines/common/clock.js';
@@ -53,6 +53,17 @@ export interface NodeSetup {
 }
 
 /**
+ * Constructor injection for a class without decorators. The adapters that `quorate/testing` loads have none, because
+ * decorators need reflect-metadata, which changes the global `Reflect`.
+ */
+const injected = <Parts extends unknown[], T>(
+  Adapter: new (...parts: Parts) => T,
+  ...tokens: { [At in keyof Parts]: symbol }
+) => ({
+  useFactory: instanceCachingFactory((node) => new Adapter(...(tokens.map((token) => node.resolve(token)) as Parts))),
+});
+
+/**
  * The ports of one node, not yet opened: the node's lifecycle opens them in order. Tests use `adapt` to replace
  * adapters.
  */
@@ -72,10 +83,10 @@ export function composeNode(
   node.register(DIRECTORY_LOCK, { useValue: new SocketLock(directory) });
   node.register(DRAW_ID, { useValue: drawId });
   node.register(LOG_OPTIONS, { useValue: defaultLogOptions });
-  node.register<IdentityStore>(IDENTITY_STORE, { useToken: FileIdentity });
-  node.register<LogStore>(LOG_STORE, { useToken: RaftLog });
-  node.register<KvStore>(KV_STORE, { useToken: MvccStore });
-  node.register<SnapshotStore>(SNAPSHOT_STORE, { useToken: StateDirectories });
+  node.register<IdentityStore>(IDENTITY_STORE, injected(FileIdentity, DISK, DIRECTORY_LOCK, DRAW_ID));
+  node.register<LogStore>(LOG_STORE, injected(RaftLog, DISK, LOG_OPTIONS));
+  node.register<KvStore>(KV_STORE, injected(MvccStore, ENGINE_FACTORY, CLOCK));
+  node.register<SnapshotStore>(SNAPSHOT_STORE, injected(StateDirectories, DISK, ENGINE_FACTORY));
 
   node.register<NatsSettings>(NATS_SETTINGS, { useValue: natsSettings(access, peerKey, settings) });
   node.register<PeerTransport>(PEER_TRANSPORT, { useToken: NatsPeers });

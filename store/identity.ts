@@ -1,17 +1,14 @@
 /** identity.json: the member that owns a data directory, and how often it has started. */
-import 'reflect-metadata';
 import { randomBytes } from 'node:crypto';
-import { inject, Lifecycle, scoped } from 'tsyringe';
 import { fromText, hex16, toText } from '../machines/common/bytes.js';
 import { type ClusterId, type Epoch, EPOCH_CHANCE, type MemberId } from '../machines/common/raft-types.js';
 import { invariant } from '../machines/common/invariant.js';
-import { DIRECTORY_LOCK, type DirectoryLock } from './engine/directory-lock.js';
+import type { DirectoryLock } from './engine/directory-lock.js';
 import { foundedAt, type Lineage } from '../machines/common/lineage.js';
 import { formatIdentity, parseIdentity, PATH, RESTORING, type StoredIdentity } from './identity-format.js';
 import {
   DamagedError,
   DirectoryError,
-  DISK,
   type Disk,
   DiskError,
   type Identity,
@@ -27,15 +24,14 @@ export const drawId: DrawId = () => randomBytes(8).readBigUInt64BE() as MemberId
 const OUTDATED = 'OUTDATED';
 const REMOVED = 'REMOVED';
 
-@scoped(Lifecycle.ContainerScoped)
 export class FileIdentity implements IdentityStore {
   /** The identity as it is in the file. */
   #kept: StoredIdentity | null = null;
 
   constructor(
-    @inject(DISK) private readonly disk: Disk,
-    @inject(DIRECTORY_LOCK) private readonly lock: DirectoryLock,
-    @inject(DRAW_ID) private readonly draw: DrawId,
+    private readonly disk: Disk,
+    private readonly lock: DirectoryLock,
+    private readonly draw: DrawId,
   ) {}
 
   async open(name: string, cluster_name: string): Promise<Identity> {

@@ -1,10 +1,8 @@
 /** The revision store: a member's replicated state on an Engine. It joins apply/, read/, state/ and snapshot/. */
-import 'reflect-metadata';
-import { inject, Lifecycle, scoped } from 'tsyringe';
 import type { HashKvResult, RangeRequest, RangeResult, TxnRequest, TxnResult } from '../machines/common/commands.js';
 import { invariant } from '../machines/common/invariant.js';
 import { limits } from '../machines/common/limits.js';
-import { type Clock, CLOCK } from '../machines/common/clock.js';
+import type { Clock } from '../machines/common/clock.js';
 import type { ClusterId, Entry, Index, Revision } from '../machines/common/raft-types.js';
 import { emptyPending, encodeBatch, makeVisible, nothingNew, type Pending } from './state/write-batch.js';
 import { applyBatch, type Fetched, locationName } from './apply/apply-batch.js';
@@ -13,7 +11,6 @@ import { hashKv, hashState } from './read/hash.js';
 import { readHistory, readPage, readPrevious } from './read/history.js';
 import { readKeyChanges } from './read/key-changes.js';
 import { viewOf } from './state/lease-table.js';
-import { ENGINE_FACTORY } from './ports.js';
 import type {
   AppliedEntry,
   EngineFactory,
@@ -36,7 +33,6 @@ import {
 import { verifyState } from './state/verify.js';
 import { makeWaiters } from './state/compaction.js';
 
-@scoped(Lifecycle.ContainerScoped)
 export class MvccStore implements KvStore {
   #state: StoreState | null = null;
   #pending = emptyPending();
@@ -51,8 +47,8 @@ export class MvccStore implements KvStore {
   journal_bytes_before_fold: number = limits.journal_bytes_before_fold;
 
   constructor(
-    @inject(ENGINE_FACTORY) private readonly engines: EngineFactory,
-    @inject(CLOCK) private readonly clock: Clock,
+    private readonly engines: EngineFactory,
+    private readonly clock: Clock,
   ) {}
 
   async open(stateDirectory: string): Promise<{ readonly applied: Index }> {

@@ -13,13 +13,16 @@ export interface UniqueKey {
 }
 
 const NANOSECONDS = 1_000_000n;
-let last = 0n;
+const lastByClock = new WeakMap<object, bigint>();
 
-/** Nanoseconds since 1970, never the same twice in one process. */
+/** Nanoseconds since 1970, never the same twice on one clock. A process has one real clock. */
 function nextTimestamp(client: Client): bigint {
-  const now = BigInt(Math.trunc(clockOf(client).wall_ms())) * NANOSECONDS;
-  last = now > last ? now : last + 1n;
-  return last;
+  const clock = clockOf(client);
+  const now = BigInt(Math.trunc(clock.wall_ms())) * NANOSECONDS;
+  const last = lastByClock.get(clock) ?? 0n;
+  const next = now > last ? now : last + 1n;
+  lastByClock.set(clock, next);
+  return next;
 }
 
 /** Puts `value` under `prefix/<moment>`. Rejects when the answer is lost: then the key may be there. */

@@ -1,6 +1,7 @@
 /** Timeouts, aborts and retries for recipes, on the client's clock. */
 import type { Clock } from '../../machines/common/clock.js';
 import { errorOf, QuorateError } from '../../machines/common/errors.js';
+import { setAwaitedTimeout } from '../clock.js';
 import { onAbort } from '../connection/abort-signals.js';
 
 /** How long a call of a recipe may wait. */
@@ -28,7 +29,7 @@ export function onTimeoutOrAbort(
   }
   const unhook = signal === undefined ? undefined : onAbort(signal, () => ended(canceledError(signal.reason)));
   const expired = () => ended(new QuorateError('DeadlineExceeded', `quorate: ${what} within ${timeoutMs} ms`));
-  const timer = timeoutMs === undefined ? undefined : clock.setTimeout(expired, timeoutMs);
+  const timer = timeoutMs === undefined ? undefined : setAwaitedTimeout(clock, expired, timeoutMs);
   return () => {
     unhook?.();
     if (timer !== undefined) clock.clearTimeout(timer);
@@ -40,10 +41,11 @@ export function pause(clock: Clock, delay_ms: number, signal?: AbortSignal): Pro
   return new Promise((resolve, reject) => {
     if (signal?.aborted === true) return reject(canceledError(signal.reason));
     const unhook = signal === undefined ? undefined : onAbort(signal, () => stop());
-    const timer = clock.setTimeout(() => {
+    const end = (): void => {
       unhook?.();
       resolve();
-    }, delay_ms);
+    };
+    const timer = setAwaitedTimeout(clock, end, delay_ms);
     const stop = (): void => {
       clock.clearTimeout(timer);
       reject(canceledError(signal?.reason));

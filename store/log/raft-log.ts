@@ -1,6 +1,4 @@
 /** The raft log in segment files: one write and one sync for each batch, and a synchronous view of what is durable. */
-import 'reflect-metadata';
-import { inject, Lifecycle, scoped } from 'tsyringe';
 import { invariant, InvariantError } from '../../machines/common/invariant.js';
 import type {
   ClusterId,
@@ -17,13 +15,12 @@ import { applyRecord, emptyContent, lastIndex, type LogContent, logStateOf, slic
 import { FRAME_HEAD, type FramePosition, sealFrame } from './log-frames.js';
 import { type LogReading, noteRecord, readLog, type SegmentInfo } from './log-recovery.js';
 import { encodeRecords, type LogRecord } from './log-records.js';
-import { LOG_OPTIONS, type LogOptions } from './log-options.js';
+import type { LogOptions } from './log-options.js';
 import { encodeSegmentHead, LOG_DIRECTORY, segmentPath } from './log-segments.js';
 import {
   type Bootstrap,
   DamagedError,
   DirectoryError,
-  DISK,
   type Disk,
   DiskError,
   type DiskFile,
@@ -31,7 +28,6 @@ import {
   type LogStore,
 } from '../ports.js';
 
-@scoped(Lifecycle.ContainerScoped)
 export class RaftLog implements LogStore {
   #content: LogContent = emptyContent();
   #segments: SegmentInfo[] = [];
@@ -43,8 +39,8 @@ export class RaftLog implements LogStore {
   written_bytes = 0;
 
   constructor(
-    @inject(DISK) private readonly disk: Disk,
-    @inject(LOG_OPTIONS) private readonly options: LogOptions,
+    private readonly disk: Disk,
+    private readonly options: LogOptions,
   ) {}
 
   get start(): SnapshotMark {

@@ -1,16 +1,12 @@
 /** State directories, store/<number>: each received snapshot goes into a new one, and outdated ones are deleted. */
-import 'reflect-metadata';
-import { inject, Lifecycle, scoped } from 'tsyringe';
 import type { Clock } from '../../machines/common/clock.js';
 import { rebaseState } from '../state/rebase.js';
 import { readDamage, writeDamage } from '../state/damage.js';
 import {
   type Damage,
   DamagedError,
-  DISK,
   type Disk,
   type Engine,
-  ENGINE_FACTORY,
   type EngineFactory,
   type EnginePair,
   type EngineWrite,
@@ -22,13 +18,12 @@ import { StreamReader } from './snapshot-sink.js';
 
 const PARENT = 'store';
 
-@scoped(Lifecycle.ContainerScoped)
 export class StateDirectories implements SnapshotStore {
   #unfinished: EngineSink | null = null;
 
   constructor(
-    @inject(DISK) private readonly disk: Disk,
-    @inject(ENGINE_FACTORY) private readonly engines: EngineFactory,
+    private readonly disk: Disk,
+    private readonly engines: EngineFactory,
   ) {}
 
   async receive(): Promise<SnapshotSink> {

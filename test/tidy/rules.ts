@@ -155,7 +155,7 @@ export const entrances: readonly RegExp[] = [
   /^deploy\/(docs-gen\/)?main\.ts$/,
   /^deploy\/inspector\/page\/main\.tsx$/,
   /^deploy\/ctl\/main\.ts$/,
-  /^client\/index\.ts$/,
+  /^(client|deploy\/testing)\/index\.ts$/,
   /^machines\/raft\/raft\.machine\.ts$/,
   /\.test\.ts$/,
   /^test\/.*\bmain\.ts$/,

@@ -58,7 +58,7 @@ export class MemoryNetwork {
   private readonly policy: MemoryPolicy;
   private readonly receivers = new Map<string, { readonly name: string; receive(bytes: Uint8Array): void }>();
   private readonly names = new Map<string, string>();
-  private readonly subscriptions = new Set<Subscription>();
+  private readonly bySubject = new Map<string, Set<Subscription>>();
   private turn = 0;
 
   constructor(options: MemoryNetworkOptions) {
@@ -100,15 +100,18 @@ export class MemoryNetwork {
   /* ---- requests ------------------------------------------------------------------------------------------------ */
 
   subscribe(subscription: Subscription): () => void {
-    this.subscriptions.add(subscription);
-    return () => this.subscriptions.delete(subscription);
+    const { subject } = subscription;
+    const subscriptions = this.bySubject.get(subject) ?? new Set();
+    this.bySubject.set(subject, subscriptions.add(subscription));
+    return () => {
+      if (subscriptions.delete(subscription) && subscriptions.size === 0) this.bySubject.delete(subject);
+    };
   }
 
   /** One member of each queue group receives it; false when there is none. */
   request(from: string, request: MemoryRequest): boolean {
     const groups = new Map<string, Subscription[]>();
-    for (const each of this.subscriptions) {
-      if (each.subject !== request.subject) continue;
+    for (const each of this.bySubject.get(request.subject) ?? []) {
       const group = groups.get(each.group);
       if (group === undefined) groups.set(each.group, [each]);
       else group.push(each);

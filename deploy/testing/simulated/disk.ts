@@ -18,6 +18,7 @@ import {
 } from './disk-file.js';
 import { createDirectories, type Directories } from './disk-directories.js';
 import type { Incarnation } from './incarnation.js';
+import type { Chance } from './random.js';
 import type { World } from './world.js';
 
 export interface SimulatedDisk {
@@ -25,7 +26,10 @@ export interface SimulatedDisk {
   mount(incarnation: Incarnation): Disk;
   /** The process is gone: what was handed over stays, what was on the way may arrive in part. */
   kill(): void;
-  losePower(): void;
+  /** `survival` decides which unsynced changes are kept; by default the world's chance. */
+  losePower(survival?: Chance): void;
+  /** The operations under way take no more time. */
+  hurry(): void;
   /** The time, and the trouble, of a write by something that keeps its bytes elsewhere (the engine). */
   wait(incarnation: Incarnation, sync: boolean): Promise<void>;
   /** Usual duration of an operation, and how often it takes very much longer. */
@@ -43,6 +47,8 @@ interface Device {
   readonly settings: SimulatedDisk;
   readonly directories: Directories;
   readonly inFlight: Set<() => void>;
+  /** What completes each operation under way, oldest first. */
+  readonly queued: Set<() => void>;
   free_ms: number;
   syncs: number;
 }
@@ -67,12 +73,16 @@ export function createDisk(world: World): SimulatedDisk {
       operate(device, incarnation, sync ? settings.pace.sync_ms : settings.pace.write_ms, () =>
         refuseWhenFull(settings, 'write', 'engine'),
       ),
-    losePower() {
+    hurry() {
+      device.free_ms = 0;
+      for (const complete of device.queued) world.after(0, complete);
+    },
+    losePower(survival = world.chance) {
       settings.kill();
-      for (const inode of directories.losePower(world.chance)) losePowerOf(inode, world.chance);
+      for (const inode of directories.losePower(survival)) losePowerOf(inode, survival);
     },
   };
-  const device: Device = { world, settings, directories, inFlight, free_ms: 0, syncs: 0 };
+  const device: Device = { world, settings, directories, inFlight, queued: new Set(), free_ms: 0, syncs: 0 };
   return settings;
 }
 
@@ -93,8 +103,8 @@ function operate<T>(
   device.free_ms = Math.max(device.free_ms, world.now_ms()) + took_ms * (0.5 + world.chance.fraction());
   if (land !== undefined) inFlight.add(land);
   return new Promise<T>((resolve, reject) => {
-    world.after(device.free_ms - world.now_ms(), () => {
-      if (incarnation.state === 'over') return;
+    const complete = (): void => {
+      if (!device.queued.delete(complete) || incarnation.state === 'over') return;
       if (land !== undefined) inFlight.delete(land);
       try {
         const result = happen();
@@ -102,7 +112,9 @@ function operate<T>(
       } catch (error) {
         incarnation.reach(() => reject(error instanceof Error ? error : new Error(String(error))));
       }
-    });
+    };
+    device.queued.add(complete);
+    world.after(device.free_ms - world.now_ms(), complete);
   });
 }
 

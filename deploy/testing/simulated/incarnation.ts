@@ -13,7 +13,8 @@ export interface Incarnation {
   /** Lets something reach this incarnation after a while of the world's time. */
   reachAfter(delay_ms: number, fn: () => void): Timer;
   pause(): void;
-  resume(): void;
+  /** Unless `inOrder`, chance decides in which order it finds what came during the pause. */
+  resume(inOrder?: boolean): void;
   /** From now on nothing reaches it. */
   end(): void;
   /** How fast its clock runs against the world's. */
@@ -53,11 +54,11 @@ export function createIncarnation(world: World): Incarnation {
     pause() {
       if (state === 'running') state = 'paused';
     },
-    resume() {
+    resume(inOrder = false) {
       if (state !== 'paused') return;
       state = 'running';
-      // What came while it stood still is all there at once; chance decides what the event loop finds first.
-      for (const fn of world.chance.happens(0.5) ? waiting.splice(0) : world.chance.shuffled(waiting.splice(0))) {
+      const arrived = waiting.splice(0);
+      for (const fn of inOrder || world.chance.happens(0.5) ? arrived : world.chance.shuffled(arrived)) {
         world.after(0, () => reach(fn));
       }
     },

@@ -19,6 +19,10 @@ export interface World {
   after(delay_ms: number, fn: () => void): Timer;
   /** Runs the next thing due no later than `until_ms`; false when there is none, and time then stands at `until_ms`. */
   step(until_ms: number): boolean;
+  /** When the next thing is due; Infinity if there is none. */
+  next_ms(): number;
+  /** Moves the time, no further than `next_ms`, and runs nothing. */
+  moveTo(at_ms: number): void;
   /** Things that have happened. */
   readonly steps: number;
   /** Adds what happened to the hash by which two runs are compared. */
@@ -26,8 +30,11 @@ export interface World {
   readonly hash: number;
 }
 
-export function createWorld(seed: number): World {
-  const queue: Due[] = [];
+const PURGE_MIN = 256;
+
+export function createWorld(seed: number, onScheduled?: () => void): World {
+  let queue: Due[] = [];
+  let purgeAt = PURGE_MIN;
   let now = 0;
   let sequence = 0;
   let steps = 0;
@@ -43,8 +50,19 @@ export function createWorld(seed: number): World {
     after(delay_ms, run) {
       const due: Due = { at_ms: now + Math.max(0, delay_ms), sequence: sequence++, run, cancelled: false };
       insert(queue, due);
+      // While time stands still, cancelled timers never reach the front. A sorted list is a heap.
+      if (queue.length >= purgeAt) {
+        queue = queue.filter(({ cancelled }) => !cancelled).sort((a, b) => (before(a, b) ? -1 : 1));
+        purgeAt = PURGE_MIN + 2 * queue.length;
+      }
+      onScheduled?.();
       return due;
     },
+    next_ms() {
+      while (queue[0]?.cancelled === true) takeFirst(queue);
+      return queue[0]?.at_ms ?? Infinity;
+    },
+    moveTo: (at_ms) => void (now = at_ms),
     step(until_ms) {
       for (;;) {
         const due = queue[0];

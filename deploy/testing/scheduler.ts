@@ -1,0 +1,145 @@
+/**
+ * Runs a world by itself. Work that is due now runs at once. Only when none is left does time move, and only while a
+ * goal or a caller waits for it.
+ */
+import { EventLoop } from './event-loop.js';
+import { createWorld, type World } from './simulated/world.js';
+
+/** Counted, not timed, so that a seed repeats where the real event loop gets its turns. */
+const STEPS_PER_ROUND = 1_000;
+const ROUNDS_PER_TURN = 500;
+/** Outside timers follow in steps this long at most, so that a timer set after an `await` is not much late. */
+const FOLLOW_STEP_MS = 10;
+
+/** Moves time until a moment, or until a condition holds. */
+interface Goal {
+  readonly until_ms: number;
+  readonly isReached: (() => boolean) | undefined;
+  readonly resolve: (reached: boolean) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+export class Scheduler {
+  readonly world: World;
+  readonly goals = new Set<Goal>();
+  /** Whether time must move although there is no goal. */
+  needsTime = (): boolean => false;
+  /** Moves outside timers by whole milliseconds. */
+  follower: ((elapsed_ms: number) => unknown) | undefined;
+  /** Batches of steps so far; microtasks run between them. */
+  rounds = 0;
+  /** Null while there is nothing to do. */
+  running: Promise<void> | null = null;
+  readonly #loop = new EventLoop();
+  readonly #whenIdle = new Set<() => void>();
+  #isWoken = false;
+  #owesTurn = false;
+
+  /** `onFailure` gets the errors that no goal is there to be rejected with. */
+  constructor(
+    seed: number,
+    private readonly onFailure: (error: unknown) => void,
+  ) {
+    this.world = createWorld(seed, () => this.wake());
+  }
+
+  wake(): void {
+    this.#isWoken = true;
+    this.running ??= this.#run();
+  }
+
+  /** True as soon as the condition holds; false when the time has passed and all that is due has run. */
+  runFor(span_ms: number, isReached?: () => boolean): Promise<boolean> {
+    return new Promise((resolve, reject) => {
+      this.goals.add({ until_ms: this.world.now_ms() + span_ms, isReached, resolve, reject });
+      this.turnBeforeMoving();
+      this.wake();
+    });
+  }
+
+  /** Runs `work` when nothing else is due, before time moves. Returns a function that cancels it. */
+  whenIdle(work: () => void): () => void {
+    this.#whenIdle.add(work);
+    this.wake();
+    return () => void this.#whenIdle.delete(work);
+  }
+
+  /** Outside code has run, and may go on in a `setImmediate`. */
+  turnBeforeMoving(): void {
+    this.#owesTurn = true;
+  }
+
+  fail(error: unknown): void {
+    if (this.goals.size === 0) this.onFailure(error);
+    for (const goal of this.goals) goal.reject(error);
+    this.goals.clear();
+  }
+
+  async #run(): Promise<void> {
+    do {
+      let isBusy = true;
+      for (let left = ROUNDS_PER_TURN; isBusy && left > 0; left--) {
+        await this.#loop.microtasks();
+        this.rounds++;
+        try {
+          // Endless work must not hold these back for ever.
+          if (left === 1) this.#releaseIdleWork();
+          const worked = this.#endReachedGoals() || this.#runDue() || this.#releaseIdleWork();
+          if (!worked && this.#owesTurn) break;
+          isBusy = worked || this.#endElapsedGoals() || (await this.#moveTime());
+        } catch (error) {
+          this.fail(error);
+        }
+      }
+      this.#isWoken = isBusy;
+      this.#owesTurn = false;
+      await this.#loop.turn();
+    } while (this.#isWoken);
+    this.running = null;
+  }
+
+  #runDue(): boolean {
+    const now_ms = this.world.now_ms();
+    let steps = 0;
+    while (steps < STEPS_PER_ROUND && this.world.step(now_ms)) steps++;
+    return steps > 0;
+  }
+
+  #releaseIdleWork(): boolean {
+    if (this.#whenIdle.size === 0) return false;
+    for (const work of this.#whenIdle) this.world.after(0, work);
+    this.#whenIdle.clear();
+    return true;
+  }
+
+  #endReachedGoals(): boolean {
+    return this.#endGoal(true, ({ isReached }) => isReached?.() === true);
+  }
+
+  #endElapsedGoals(): boolean {
+    return this.#endGoal(false, ({ until_ms }) => until_ms <= this.world.now_ms());
+  }
+
+  #endGoal(reached: boolean, isOver: (goal: Goal) => boolean): boolean {
+    for (const goal of this.goals) {
+      if (!isOver(goal)) continue;
+      goal.resolve(reached);
+      return this.goals.delete(goal);
+    }
+    return false;
+  }
+
+  async #moveTime(): Promise<boolean> {
+    const { world, follower } = this;
+    if (this.goals.size === 0 && !this.needsTime()) return false;
+    const from_ms = world.now_ms();
+    let to_ms = Math.min(world.next_ms(), follower === undefined ? Infinity : from_ms + FOLLOW_STEP_MS);
+    for (const { until_ms } of this.goals) to_ms = Math.min(to_ms, until_ms);
+    if (to_ms === Infinity) return false;
+    world.moveTo(to_ms);
+    const elapsed_ms = Math.floor(to_ms) - Math.floor(from_ms);
+    if (follower !== undefined && elapsed_ms > 0) await follower(elapsed_ms);
+    this.#runDue();
+    return true;
+  }
+}
