@@ -10,7 +10,7 @@ import type { PendingRequest, Result } from '../../transport/ports.js';
 import { raftNow } from '../consensus/raft.js';
 import { countFailedPromotion } from '../metric-counters.js';
 import { headerOf } from '../requests/responses.js';
-import { advertisedPeerUrls } from '../peers/client-urls.js';
+import { reportedUrls } from '../peers/client-urls.js';
 import { listMembers } from './member-list.js';
 import { type Caller, type Job, type MembersState, viewSince } from './state.js';
 
@@ -114,8 +114,7 @@ export function succeed(state: MembersState, callers: readonly Caller[], now: Co
   if (hardState === undefined) return fail(callers, errorOf('Stopped', true));
   const { revision } = state.ports.kv.status;
   const header = headerOf(state.cluster, state.self.member.id, revision, hardState.term, hardState.commit);
-  const client_urls = new Map(state.reports.map(({ member, urls }) => [member, urls]));
-  const gossip = { client_urls, peer_urls: advertisedPeerUrls(state.reports), catch_up: state.catchUp };
+  const gossip = { ...reportedUrls(state.reports), catch_up: state.catchUp };
   const members = listMembers(state.settings.cluster_name, now, gossip);
   const member = members.find(({ id }) => id === subject);
   for (const { pending } of callers) {

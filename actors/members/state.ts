@@ -16,7 +16,7 @@ import type { Progress } from '../../machines/raft/progress.js';
 import type { ClientAddresses, PendingRequest, Self } from '../../transport/ports.js';
 import type { System } from '../dispatch.js';
 import type { LogThrottle } from '../log-throttle.js';
-import { advertisedPeerUrls } from '../peers/client-urls.js';
+import { reportedUrls } from '../peers/client-urls.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import type { NameGuard } from '../succession/name-conflicts.js';
 
@@ -98,7 +98,7 @@ function viewOf(state: MembersState, raft: RaftContext, hasAnswered: (of: Progre
     removed: removedIds(configuration, state.ports.log.firstMembers),
     answered: withSelf(answering),
     caughtUp: withSelf(answering.filter(([, { match }]) => match >= needed)),
-    advertised: advertisedPeerUrls(state.reports),
+    advertised: reportedUrls(state.reports).peer_urls,
     capable: new Set(state.reports.filter((report) => provesFormat(state, report)).map(({ member }) => member)),
   };
 }

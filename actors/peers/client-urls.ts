@@ -19,10 +19,7 @@ export interface ClientUrlsInput {
   readonly self: Pick<Self, 'member' | 'epoch'>;
   readonly configuration: Configuration;
   /** Called at once, and again on every change. */
-  readonly changed: (
-    client_urls: ReadonlyMap<MemberId, readonly string[]>,
-    reports: readonly ClientAddresses[],
-  ) => void;
+  readonly changed: (reports: readonly ClientAddresses[]) => void;
 }
 
 /** Needs no consensus: each member is the only source of its own URLs, and its latest boot epoch wins. */
@@ -33,8 +30,7 @@ export function gossipClientUrls({ ports, settings, self, changed, ...input }: C
   let leader: MemberId | null = null;
   let sent_ms = ports.clock.now_ms();
 
-  const publish = (): void =>
-    changed(new Map(Array.from(byMember.values(), ({ member, urls }) => [member, urls])), [...byMember.values()]);
+  const publish = (): void => changed([...byMember.values()]);
   const broadcast = (): void => {
     sent_ms = ports.clock.now_ms();
     const others = [...members].filter((member) => member !== own);
@@ -79,8 +75,14 @@ export function gossipClientUrls({ ports, settings, self, changed, ...input }: C
   };
 }
 
-export const advertisedPeerUrls = (reports: readonly ClientAddresses[]): ReadonlyMap<MemberId, readonly string[]> =>
-  new Map(reports.flatMap(({ member, peer_urls }) => (peer_urls === undefined ? [] : [[member, peer_urls]])));
+type ReportedUrls = Readonly<Record<'client_urls' | 'peer_urls', ReadonlyMap<MemberId, readonly string[]>>>;
+
+export const reportedUrls = (reports: readonly ClientAddresses[]): ReportedUrls => ({
+  client_urls: new Map(reports.map(({ member, urls }) => [member, urls])),
+  peer_urls: new Map(
+    reports.flatMap(({ member, peer_urls }) => (peer_urls === undefined ? [] : [[member, peer_urls]])),
+  ),
+});
 
 const idsOf = ({ voters, learners }: Configuration): ReadonlySet<MemberId> =>
   new Set([...voters, ...learners].map(({ id }) => id));

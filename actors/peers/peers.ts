@@ -13,7 +13,7 @@ import {
   type PeerMessage,
 } from '../../machines/common/raft-types.js';
 import type { PeerHandlers, Self } from '../../transport/ports.js';
-import { advertisedPeerUrls, type ClientUrls, gossipClientUrls } from './client-urls.js';
+import { reportedUrls, type ClientUrls, gossipClientUrls } from './client-urls.js';
 import { newerFormatError, supersededError, logDroppedFrames, logUnknownMembers } from './warnings.js';
 import { linkChanged, type InboundHandlers } from '../inbound.js';
 import { failIn, post, type System } from '../dispatch.js';
@@ -50,8 +50,8 @@ export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, inp
 
   const clientUrls = gossipClientUrls({
     ...input,
-    changed: (client_urls, reports) => {
-      post(system, 'requests', { type: 'noted', facts: { client_urls, peer_urls: advertisedPeerUrls(reports) } });
+    changed: (reports) => {
+      post(system, 'requests', { type: 'noted', facts: reportedUrls(reports) });
       post(system, 'members', { type: 'reported', reports });
     },
   });

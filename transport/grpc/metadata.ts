@@ -40,15 +40,19 @@ export function readCallOptions({ fields }: RequestHead): CallOptions {
   return { timeout_ms, isGzip };
 }
 
-/** The specification allows eight digits; more are taken too. */
-function readTimeout(text: string): number {
+/** A `grpc-timeout` in milliseconds, or NaN. The specification allows eight digits; more are taken too. */
+export function parseTimeout(text: string): number {
   const last = text.length - 1;
   let amount = last > 0 ? 0 : NaN;
   for (let at = 0; at < last; at++) {
     const digit = text.charCodeAt(at) - 48;
     amount = digit >= 0 && digit <= 9 ? 10 * amount + digit : NaN;
   }
-  const timeout_ms = amount * (UNITS_MS.get(text.charAt(last)) ?? NaN);
+  return amount * (UNITS_MS.get(text.charAt(last)) ?? NaN);
+}
+
+function readTimeout(text: string): number {
+  const timeout_ms = parseTimeout(text);
   if (!Number.isNaN(timeout_ms)) return timeout_ms;
   throw new StatusError(Status.Internal, `malformed grpc-timeout: ${quote(text)} must be digits and a unit, as in 5S`);
 }

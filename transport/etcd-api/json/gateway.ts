@@ -1,6 +1,7 @@
 /** etcd's JSON gateway: its services over HTTP, with the paths of grpc-gateway. */
 import { STATUS_CODES } from 'node:http';
 import { badRequest, errorOf, httpStatus, type QuorateError } from '../../../machines/common/errors.js';
+import { parseTimeout } from '../../grpc/metadata.js';
 import { Status } from '../../grpc/status.js';
 import type { HttpListener, HttpRequest, HttpResponse, HttpRoutes } from './http-types.js';
 import type { Caller, Service, Streaming, UnaryMethod } from '../service-types.js';
@@ -12,8 +13,6 @@ import { sendLongJson } from './long-json.js';
 import { isLong } from '../long-responses.js';
 import type { Pacer } from '../pacer.js';
 import { asQuorateError } from '../status-codes.js';
-
-const UNITS_MS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1_000, m: 1, u: 1e-3, n: 1e-6 };
 
 export interface Gateway {
   /** A body is base64, a third longer than what it holds. */
@@ -208,8 +207,8 @@ function callerOf(connection: Connection, request: HttpRequest, response: HttpRe
 /** In milliseconds. Throws InvalidArgument. */
 function readTimeout(text: string): number {
   if (text === '') return Infinity;
-  const [, amount, unit = ''] = /^(\d+)([HMSmun])$/.exec(text) ?? [];
-  if (amount !== undefined) return Number(amount) * (UNITS_MS[unit] ?? 1);
+  const timeout_ms = parseTimeout(text);
+  if (!Number.isNaN(timeout_ms)) return timeout_ms;
   throw badRequest(
     `Grpc-Timeout is ${JSON.stringify(text.slice(0, 64))}; it must be a number with a unit, such as 5S or 500m`,
   );
