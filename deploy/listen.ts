@@ -1,5 +1,5 @@
 /** Helpers for servers: the listen address of a URL, starting to listen, and closing an HTTP server. */
-import type { Server as HttpServer } from 'node:http';
+import type { IncomingMessage, Server as HttpServer } from 'node:http';
 import { createServer } from 'node:net';
 import type { Server } from 'node:net';
 import { ConfigError } from './options/config.js';
@@ -39,6 +39,12 @@ export async function checkListenable(urls: readonly (readonly [flag: string, ur
   } finally {
     await Promise.all(servers.map((server) => new Promise((closed) => server.close(closed))));
   }
+}
+
+/** The requested host must be an address, this machine, or the configured host. */
+export function isOwnHost({ headers }: IncomingMessage, host: string): boolean {
+  const name = (headers.host ?? '').replace(/:\d+$/, '');
+  return name === host || name === 'localhost' || /^[\d.]+$|^\[[\da-f:]+\]$/i.test(name);
 }
 
 /** Does not wait for open connections. */

@@ -62,6 +62,17 @@ const commands: readonly (readonly [name: string, description: string, load: () 
       return { options: gatewayOptions, run: gateway };
     },
   ],
+  [
+    'test-server',
+    'serve the etcd API on a cluster in memory, whose time and faults a test controls',
+    async () => {
+      const [{ testServerOptions }, { testServer }] = await Promise.all([
+        import('./test-server/options.js'),
+        import('./test-server/test-server.js'),
+      ]);
+      return { options: testServerOptions, run: testServer };
+    },
+  ],
 ];
 
 async function runProgram(given: readonly string[]): Promise<void> {

@@ -3,11 +3,13 @@ import type { Header } from '../../machines/common/commands.js';
 import type { ClusterPort } from '../../transport/etcd-api/cluster-port.js';
 import type { ClientLink } from '../../transport/ports.js';
 import { clientOn, connectionOver } from '../client.js';
+import type { Connection } from '../connection/connection.js';
 import { requestLeaderlessStatus } from '../connection/leaderless.js';
 import { routeOf } from '../connection/routing.js';
+import type { Client } from '../types.js';
 import { streamPool } from '../watch.js';
 import { contend } from './lock-by-lease.js';
-import { listen } from './watch-adapter.js';
+import { listen, type WatchObserver } from './watch-adapter.js';
 
 export interface ClusterClient extends ClusterPort {
   /** The highest index of the log that any answer showed. */
@@ -34,7 +36,11 @@ export async function openClusterClient(
   const connection = await connectionOver({ link, clusterName }, () => Promise.resolve(link));
   connection.state.members.preferred = member ?? undefined;
   connection.state.staysWithCluster = member !== null;
-  const client = clientOn(connection);
+  return clusterClientOn(connection, clientOn(connection));
+}
+
+/** `client` must use `connection`; it waits for locks. */
+export function clusterClientOn(connection: Connection, client: Client, observe?: WatchObserver): ClusterClient {
   const streams = streamPool(connection);
   const { state } = connection;
   return {
@@ -53,7 +59,7 @@ export async function openClusterClient(
         (status) => status?.leader_lost === true,
         () => false,
       ),
-    watch: (create, listener) => listen(create, () => streams.take(false), connection.state, listener),
+    watch: (create, listener) => listen(create, () => streams.take(false), state, listener, observe),
     contend: (name, lease, value, signal) => contend(client, name, lease, value, signal),
     onReplaced: (listener) => void state.onReplaced.add(listener),
     close: () => {

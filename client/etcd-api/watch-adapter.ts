@@ -6,11 +6,17 @@ import type { ConnectionState } from '../connection/state.js';
 import { type WatchStream, type Subscriber, Subscription } from '../watch/subscription.js';
 import { CompactedWatchError } from '../watch/watcher.js';
 
+export type WatchPhase = 'new' | 'attached' | 'detached' | 'ended';
+
+/** Lets a test cluster see which watchers wait for a member. `revision`: everything up to it was delivered. */
+export type WatchObserver = (watcher: { readonly revision: number }, phase: WatchPhase) => void;
+
 export function listen(
   create: WatchCreate,
   takeStream: () => WatchStream,
   connection: ConnectionState,
   listener: WatchListener,
+  observe?: WatchObserver,
 ): ClusterWatch {
   let cancelled = false;
   let reportedRevision = 0;
@@ -22,9 +28,10 @@ export function listen(
       listener.events(header, reportedRevision, events);
     },
     progress: (header, revision, requested) => listener.progress(header, revision, requested),
-    connected: () => undefined,
-    disconnected: () => undefined,
+    connected: () => report?.('attached'),
+    disconnected: () => report?.('detached'),
     ended: (error) => {
+      report?.('ended');
       if (cancelled) return;
       listener.ended({
         compact_revision: error instanceof CompactedWatchError ? error.compactRevision : 0,
@@ -33,6 +40,8 @@ export function listen(
     },
   };
   const subscription = new Subscription(subscriber, create, takeStream, connection);
+  const report = observe?.bind(null, progressOf(subscription));
+  report?.('new');
   subscription.attach();
   return {
     pause: () => subscription.detach(),
@@ -47,3 +56,9 @@ export function listen(
     },
   };
 }
+
+const progressOf = (subscription: Subscription) => ({
+  get revision() {
+    return subscription.position.upTo ?? 0;
+  },
+});

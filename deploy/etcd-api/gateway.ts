@@ -1,24 +1,15 @@
 /** `quorate gateway`: the etcd API in its own process, which reaches the cluster over NATS like any client. */
-import { STORAGE_VERSION } from '../../actors/requests/responses.js';
-import { limits } from '../../machines/common/limits.js';
-import type { ClusterPort } from '../../transport/etcd-api/cluster-port.js';
-import type { HttpListener } from '../../transport/etcd-api/json/http-types.js';
 import { required, resolveOptions } from '../options/config.js';
 import type { Given, Options } from '../options/config.js';
 import { exitCodes } from '../exit-codes.js';
-import { probe } from '../metrics/health.js';
-import type { Overall } from '../metrics/health.js';
-import { failed, notFound, sendPage, versionPage, healthResponse } from '../metrics/pages.js';
-import type { Page } from '../metrics/pages.js';
 import { natsAccess } from '../options/nats-options.js';
 import { clusterOptions, inboxOptions, natsOptions } from '../options/node-options.js';
-import { errorText } from '../error-text.js';
 import { openLogger } from '../logger.js';
 import { onStop } from '../process-control.js';
 import { path } from '../options/flag-types.js';
-import { etcdVersion } from '../version.js';
 import { warnOfUnprotectedAccess, warnOfVariables } from '../serve/startup-warnings.js';
 import { gatewayUrls, nameGateway } from './gateway-members.js';
+import { gatewayPages } from './gateway-pages.js';
 import { gatewayApiOptions } from './options.js';
 import { etcdApiListeners } from './listeners.js';
 
@@ -58,35 +49,11 @@ export async function gateway(given: Given): Promise<number> {
     member: null,
     before: (cluster) => nameGateway(cluster, ownUrls),
     request_bytes_max: values['max-request-bytes'],
-    otherwise: pagesOf,
+    otherwise: gatewayPages,
     logger,
   });
   process.stdout.write(`ready: gateway, cluster ${clusterName}, ${urls.join(',')}\n`);
   logger.info('stopping', { why: await new Promise<string>(onStop) });
   await api.close();
   return exitCodes.stopped;
-}
-
-/** etcd's HTTP pages beside its services: health and version. */
-const pagesOf =
-  (cluster: ClusterPort): HttpListener =>
-  (request, response) =>
-    void sendPage(request, response, pageOf(cluster, request.method ?? '', request.url ?? ''));
-
-async function pageOf(cluster: ClusterPort, method: string, url: string): Promise<Page> {
-  if (!URL.canParse(url, 'http://gateway')) return notFound;
-  const { pathname, searchParams } = new URL(url, 'http://gateway');
-  if (pathname !== '/health' && pathname !== '/version') return notFound;
-  if (method !== 'GET') return failed(405, 'Method Not Allowed', { Allow: 'GET' });
-  if (pathname === '/version') return versionPage({ version: etcdVersion, storageVersion: STORAGE_VERSION }, true);
-  return healthResponse(await healthOf(cluster, searchParams.get('serializable') === 'true'));
-}
-
-async function healthOf(cluster: ClusterPort, serializable: boolean): Promise<Overall> {
-  try {
-    await cluster.request({ op: 'kv.range', body: probe(serializable) }, { timeout_ms: limits.request_timeout_ms });
-    return { health: 'true', reason: '' };
-  } catch (error) {
-    return { health: 'false', reason: `RANGE ERROR:${errorText(error)}` };
-  }
 }

@@ -2,7 +2,7 @@
 import { inspect } from 'node:util';
 import { readDuration_ms } from '../options/spellings.js';
 
-const YEAR_MS = 365 * 24 * 3_600_000;
+export const YEAR_MS = 365 * 24 * 3_600_000;
 
 export const badArgument = (what: string, value: unknown, right: string): TypeError =>
   new TypeError(`quorate/testing: ${what} is ${inspect(value, { depth: -1 })}; it must be ${right}`);

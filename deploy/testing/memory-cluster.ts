@@ -14,7 +14,8 @@ const TICKS_PER_ADVANCE = 1_000;
 const EXACT_MS = 10_000;
 /** Clients leave a member whose watch stream misses three heartbeats. */
 const WATCHED_TICK_MS_MAX = 2 * limits.watch_heartbeat_ms;
-const RESERVED_NAMES = ['server', 'leader', 'follower'];
+export const MEMBERS_MAX = 9;
+export const RESERVED_NAMES = ['server', 'leader', 'follower'];
 const START_MS_MAX = 3_600_000;
 
 const ignore = (): void => undefined;
@@ -71,6 +72,10 @@ export class MemoryCluster {
   /** Since the first election. */
   get now_ms(): number {
     return this.scheduler.world.now_ms() - this.#ready_ms;
+  }
+
+  get hasQuorum(): boolean {
+    return 2 * this.members.filter((member) => member.isReachable).length > this.members.length;
   }
 
   async elect(): Promise<void> {

@@ -3,7 +3,7 @@ import { randomInt } from 'node:crypto';
 import { wholeNumberOf } from './arguments.js';
 
 const VARIABLE = 'QUORATE_TEST_SEED';
-const SEED_MAX = 2 ** 32 - 1;
+export const SEED_MAX = 2 ** 32 - 1;
 
 /** All clusters of a process share it, so that a test repeats with or without the tests before it. */
 const drawn = randomInt(SEED_MAX);

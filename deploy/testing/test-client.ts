@@ -17,6 +17,9 @@ const CLOSED_CALLS_MAX = 100;
 export interface HostedClient {
   readonly client: Client;
   readonly host: Host;
+  /** For the etcd API, which makes calls and watches without the client. */
+  readonly awaited: Connection;
+  readonly recovery: WatchRecovery;
 }
 
 export async function openTestClient(
@@ -31,11 +34,12 @@ export async function openTestClient(
   recovery.observeLink(link);
   callers.watches.add(() => recovery.needsTime());
   const watches = watchesOf(connection);
-  const client = clientOn(withAwaitedCalls(connection, clock, host, callers), connection, {
+  const awaited = withAwaitedCalls(connection, clock, host, callers);
+  const client = clientOn(awaited, connection, {
     ...watches,
     watch: (...given) => recovery.observeWatcher(watches.watch(...given)),
   });
-  return { client, host };
+  return { client, host, awaited, recovery };
 }
 
 function withAwaitedTimers(clock: Clock, host: Host, callers: Callers): Required<ClientClock> {

@@ -7,7 +7,7 @@ import { badArgument, checkOptions, durationOf, wholeNumberOf } from './argument
 import { Callers } from './callers.js';
 import type { Host } from './host.js';
 import type { Member } from './member.js';
-import { type MemoryCluster, startMemoryCluster } from './memory-cluster.js';
+import { type MemoryCluster, startMemoryCluster, MEMBERS_MAX } from './memory-cluster.js';
 import { defaultSeed, printSeedOnFailure, seedOf } from './seed.js';
 import { type HostedClient, openTestClient } from './test-client.js';
 import type {
@@ -22,7 +22,6 @@ import type {
 } from './types.js';
 import { until } from './until.js';
 
-const MEMBERS_MAX = 9;
 /** Outlasts a session with the default TTL. */
 const DEFAULT_WITHIN = '2m';
 const DEFAULT_SLOW_SYNC = '500ms';

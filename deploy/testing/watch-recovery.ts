@@ -2,6 +2,7 @@
  * Decides when a client's watchers need time. A quiet watch needs none. But a client notices the loss of its member
  * only by silence, so without time a `lock()` would never learn of an `unlock()` that followed a fault.
  */
+import type { WatchObserver, WatchPhase } from '../../client/etcd-api/watch-adapter.js';
 import type { Watcher } from '../../client/watch-types.js';
 import type { ClientLink, LinkMessage } from '../../transport/ports.js';
 import type { Host } from './host.js';
@@ -18,7 +19,7 @@ interface Source {
 }
 
 export class WatchRecovery {
-  readonly #watchers = new Map<Watcher, 'new' | 'attached' | 'detached'>();
+  readonly #watchers = new Map<Pick<Watcher, 'revision'>, WatchPhase>();
   readonly #sources = new Map<object, Source>();
   #attempt = { occasion: '', until_ms: 0 };
   #created = 0;
@@ -48,19 +49,23 @@ export class WatchRecovery {
     };
   }
 
+  readonly note: WatchObserver = (watcher, phase) => {
+    if (phase === 'new') this.#created++;
+    if (phase === 'ended') this.#watchers.delete(watcher);
+    else this.#watchers.set(watcher, phase);
+  };
+
   observeWatcher(watcher: Watcher): Watcher {
-    this.#created++;
-    this.#watchers.set(watcher, 'new');
+    this.note(watcher, 'new');
     return watcher
-      .on('connected', () => this.#watchers.set(watcher, 'attached'))
-      .on('disconnected', () => this.#watchers.set(watcher, 'detached'))
-      .on('end', () => this.#watchers.delete(watcher));
+      .on('connected', () => this.note(watcher, 'attached'))
+      .on('disconnected', () => this.note(watcher, 'detached'))
+      .on('end', () => this.note(watcher, 'ended'));
   }
 
   needsTime(): boolean {
     const { members, now_ms } = this.cluster;
-    const reachable = members.filter((member) => member.isReachable);
-    if (this.#watchers.size === 0 || !this.host.isReachable || 2 * reachable.length <= members.length) return false;
+    if (this.#watchers.size === 0 || !this.host.isReachable || !this.cluster.hasQuorum) return false;
     const revision = Math.max(...members.map((member) => member.status().revision));
     if (!this.#isBehind(revision)) return false;
     const occasion = [revision, this.#created, this.host.changes, ...members.map(({ changes }) => changes)].join();

@@ -44,6 +44,10 @@ export interface EtcdServerOptions {
   readonly version: string;
   readonly request_bytes_max: number;
   readonly clock: Clock;
+  /** Times how long there has been no leader, for a cluster whose time is not that of the sockets. */
+  readonly clusterClock?: Clock;
+  /** Wraps each service, before the check for a leader. */
+  readonly intercept?: (service: Service) => Service;
   /** Resolves when this server's node first knows a leader. If omitted, the cluster counts as started. */
   readonly started?: Promise<void>;
   /** Answers HTTP requests that are no part of etcd's gateway. */
@@ -61,14 +65,14 @@ export interface EtcdServer {
 
 export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
   const message_bytes_max = options.request_bytes_max + OVERHEAD_BYTES;
-  const { member, version, started, clock, otherwise, onError } = options;
+  const { member, version, started, clock, otherwise, onError, intercept = (service) => service } = options;
   const waiters = createLockWaiters(options.cluster, clock);
   const cluster = { ...options.cluster, contend: waiters.contend };
   const pacer = new Pacer(clock);
   const context = createServiceContext({ cluster, member, version, message_bytes_max, started });
-  const guard = guardLeader(context, clock, started ?? Promise.resolve());
+  const guard = guardLeader(context, options.clusterClock ?? clock, started ?? Promise.resolve());
   const streams = createOpenStreams();
-  const services = servicesOf(context, options, pacer).map((service) => streams.follow(guard(service)));
+  const services = servicesOf(context, options, pacer).map((service) => streams.follow(intercept(guard(service))));
   const grpc = createGrpcServer({ clock, message_bytes_max, onError, methods: grpcMethods(services, pacer) });
   const routes = createGateway({ pacer, services, body_bytes_max: 2 * message_bytes_max, otherwise });
   const http1 = createHttp1Server(routes);

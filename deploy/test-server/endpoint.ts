@@ -1,0 +1,80 @@
+/** The etcd API on one port. It is a host of its own in the cluster's network, so a fault can hit its clients alone. */
+import type { Connection } from '../../client/connection/connection.js';
+import { deadlineError } from '../../client/connection/retry-policy.js';
+import { fail } from '../../client/connection/state.js';
+import { clusterClientOn } from '../../client/etcd-api/cluster-client.js';
+import { limits } from '../../machines/common/limits.js';
+import { openEtcdServer } from '../../transport/etcd-api/server.js';
+import { realClock } from '../clock.js';
+import { nameGateway } from '../etcd-api/gateway-members.js';
+import { gatewayPages } from '../etcd-api/gateway-pages.js';
+import { Callers } from '../testing/callers.js';
+import type { Host } from '../testing/host.js';
+import type { MemoryCluster } from '../testing/memory-cluster.js';
+import { openTestClient } from '../testing/test-client.js';
+import { etcdVersion } from '../version.js';
+import { KeptLeases } from './kept-leases.js';
+import type { Port } from './port.js';
+
+/** Enough to send the errors that end open calls and streams. */
+const CLOSE_GRACE_MS = 20;
+
+export interface Endpoint {
+  readonly host: Host;
+  readonly port: Port;
+  readonly leases: KeptLeases;
+  readonly callers: Callers;
+  /** Ends its calls and connections, and leaves the port open. */
+  close(): Promise<void>;
+}
+
+export async function openEndpoint(
+  cluster: MemoryCluster,
+  name: string,
+  port: Port,
+  onError: (error: unknown) => void,
+): Promise<Endpoint> {
+  const callers = new Callers(cluster);
+  const { host, client, awaited, recovery } = await openTestClient(cluster, callers, { name });
+  const remote = clusterClientOn(withRealDeadlines(awaited), client, recovery.note);
+  const leases = new KeptLeases(client.lease);
+  const api = openEtcdServer({
+    cluster: nameGateway(remote, { urls: [port.url], given: true }),
+    member: null,
+    version: etcdVersion,
+    request_bytes_max: limits.request_bytes_max,
+    clock: realClock,
+    clusterClock: awaited.state.clock,
+    intercept: (service) => leases.follow(service),
+    otherwise: gatewayPages(remote),
+    onError,
+  });
+  const server = api.listener(null);
+  port.handTo(server);
+  const close = async (): Promise<void> => {
+    leases.reportAllLost();
+    api.close(CLOSE_GRACE_MS);
+    await Promise.all([remote.close(), port.drained(server)]);
+    host.kill();
+  };
+  return { host, port, leases, callers, close };
+}
+
+/**
+ * A call also ends when its timeout has passed in real time. While time stands still it would otherwise hang, and be
+ * applied after a `heal`, long after its client gave up.
+ */
+const withRealDeadlines = (connection: Connection): Connection => ({
+  ...connection,
+  request: (...given) => {
+    const { state } = connection;
+    const number = state.lastNumber + 1;
+    const outcome = connection.request(...given);
+    const call = state.calls.get(number);
+    if (call === undefined) return outcome;
+    const timer = realClock.setTimeout(() => {
+      if (!call.settled) fail(state, call, deadlineError(call, state.publishing, undefined));
+    }, call.budget_ms);
+    return outcome.finally(() => realClock.clearTimeout(timer));
+  },
+});
