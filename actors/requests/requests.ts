@@ -27,6 +27,7 @@ import {
   takeWrites,
   writesWaiting,
 } from './writes.js';
+import { RoundDelay } from './round-delay.js';
 import { admitAll } from './admit.js';
 import { type RequestsState, requestsWaiting } from './state.js';
 import { isJoining } from '../../machines/common/members.js';
@@ -58,6 +59,7 @@ export const requestsActor = fromCallback<RequestsMessage, RequestsInput>((actor
     system,
     memberState,
     writes,
+    roundDelay: new RoundDelay(input.ports.clock, () => flushSoon(state)),
     repeats: new Set(),
     reads,
     transfers,
@@ -75,6 +77,7 @@ export const requestsActor = fromCallback<RequestsMessage, RequestsInput>((actor
       proposals_pending: writesWaiting(state.writes),
     });
   const detach = (): void => {
+    state.roundDelay.cancel();
     input.inbound.clientApi = null;
     input.inbound.stats = null;
   };
@@ -91,7 +94,7 @@ export const requestsActor = fromCallback<RequestsMessage, RequestsInput>((actor
 });
 
 function handle(state: RequestsState, message: RequestsMessage): void {
-  const { memberState, writes, reads } = state;
+  const { memberState, writes, reads, roundDelay } = state;
   switch (message.type) {
     case 'asked':
       admitAll(state, message.requests);
@@ -99,13 +102,14 @@ function handle(state: RequestsState, message: RequestsMessage): void {
     case 'propose':
       return proposeOwn(state, message.proposals);
     case 'flush':
-      return flush(state, isRoundDue(writes), isReadIndexDue(reads));
+      return flush(state, isRoundDue(writes) && roundDelay.allows(writes.gathered.length), isReadIndexDue(reads));
     case 'confirmAppended':
       return markAppended(writes, message.ids, message.first);
     case 'refuseProposals':
       refuseWrites(writes, message.ids, requestError(message.reason));
       return flushSoon(state);
     case 'decided':
+      roundDelay.roundEnded(writesWaiting(writes));
       answerWrites(writes, message.decided);
       return flushSoon(state);
     case 'answerRead':
@@ -176,6 +180,7 @@ function proposeOwn(state: RequestsState, proposals: readonly OwnProposal[]): vo
 function flush(state: RequestsState, roundDue: boolean, readIndexDue: boolean): void {
   state.flushing = false;
   const now_ms = state.ports.clock.now_ms();
+  if (roundDue && state.writes.gathered.length > 0) state.roundDelay.roundStarted(state.writes.gathered.length);
   for (const [term, batch] of roundDue ? takeWrites(state.writes, now_ms) : []) {
     post(state.system, 'raft', { type: 'proposed', term, batch });
   }

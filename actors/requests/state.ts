@@ -3,6 +3,7 @@ import type { System } from '../dispatch.js';
 import type { RequestsInput } from './input.js';
 import { readsWaiting, type Reads } from './reads.js';
 import type { MemberState } from '../member-state.js';
+import type { RoundDelay } from './round-delay.js';
 import type { Transfers } from './transfers.js';
 import { type Repeats, writesWaiting, type Writes } from './writes.js';
 
@@ -10,6 +11,7 @@ export interface RequestsState extends RequestsInput {
   readonly system: System;
   readonly memberState: MemberState;
   readonly writes: Writes;
+  readonly roundDelay: RoundDelay;
   readonly repeats: Repeats;
   readonly reads: Reads;
   readonly transfers: Transfers;

@@ -1,0 +1,54 @@
+/**
+ * Lets concurrent writers share a round. Writers that were answered together come back one by one, and the first would
+ * start a round alone. So a round that is due waits briefly for as many writes as were pending when the last one ended.
+ */
+import type { Clock } from '../../machines/common/clock.js';
+
+const DELAY_MS_MAX = 3;
+/** After a delay in which no write arrived, this many rounds start without one. */
+const UNDELAYED_ROUNDS = 16;
+
+export class RoundDelay {
+  #expected = 0;
+  #delay_ms = 0;
+  #started_ms = 0;
+  #undelayed = 0;
+  #waiting: { readonly timer: unknown; readonly gathered: number; isOver: boolean } | null = null;
+
+  /** `onOver` is called when a delay has passed. */
+  constructor(
+    private readonly clock: Clock,
+    private readonly onOver: () => void,
+  ) {}
+
+  /** Whether a round of this many writes should start now. */
+  allows(gathered: number): boolean {
+    if (gathered === 0 || gathered >= this.#expected) return true;
+    if (this.#waiting !== null) return this.#waiting.isOver;
+    if (this.#delay_ms === 0 || this.#undelayed > 0) return true;
+    const timer = this.clock.setTimeout(() => {
+      waiting.isOver = true;
+      this.onOver();
+    }, this.#delay_ms);
+    const waiting = (this.#waiting = { timer, gathered, isOver: false as boolean });
+    return false;
+  }
+
+  roundStarted(writes: number): void {
+    const wasInVain = this.#waiting?.isOver === true && this.#waiting.gathered === writes;
+    this.#undelayed = wasInVain ? UNDELAYED_ROUNDS : Math.max(0, this.#undelayed - 1);
+    this.#started_ms = this.clock.now_ms();
+    this.cancel();
+  }
+
+  /** `pending` includes the writes of the round that ended. No delay is longer than a round takes. */
+  roundEnded(pending: number): void {
+    this.#expected = pending;
+    this.#delay_ms = Math.min(DELAY_MS_MAX, Math.round(this.clock.now_ms() - this.#started_ms));
+  }
+
+  cancel(): void {
+    if (this.#waiting !== null) this.clock.clearTimeout(this.#waiting.timer);
+    this.#waiting = null;
+  }
+}
