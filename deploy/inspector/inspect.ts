@@ -1,15 +1,19 @@
 /** `quorate inspect`: the inspector of a running cluster, as a web page on this machine, until Ctrl-C. */
 import { fileURLToPath } from 'node:url';
+import { connect } from '../../client/index.js';
 import { connectLink } from '../../transport/nats/link.js';
 import { realClock } from '../clock.js';
 import { type Given, type Options, resolveOptions } from '../options/config.js';
+import { isLoopback } from '../etcd-api/listeners.js';
 import { exitCodes } from '../exit-codes.js';
 import { natsAccess } from '../options/nats-options.js';
 import { clusterOptions, inboxOptions, natsOptions, serveOptions } from '../options/node-options.js';
 import { openLogger } from '../logger.js';
 import { onStop } from '../process-control.js';
-import { anyText, pageUrl, path, wholeNumber } from '../options/flag-types.js';
+import { anyText, oneOf, pageUrl, path, wholeNumber } from '../options/flag-types.js';
 import { warnOfVariables } from '../serve/startup-warnings.js';
+import { defaultAccess, KEY_MODES } from './keys/access.js';
+import { keyRoutes } from './keys/routes.js';
 import { openRelay } from './relay.js';
 import { servePage } from './server.js';
 
@@ -22,6 +26,10 @@ export const inspectOptions = {
     preset: '127.0.0.1',
   },
   port: { help: 'port of the page; 0: any', kind: wholeNumber(0, 65_535), preset: 4280 },
+  keys: {
+    help: 'what everybody who reaches the page may do with keys; by default the printed link reads them, on loopback',
+    kind: { ...oneOf(...KEY_MODES), takes: 'off, read or edit (read where nothing is said)', alone: 'read' },
+  },
   stately: {
     help: 'also forward the feed to the Stately inspector, a page hosted by Stately',
     kind: pageUrl,
@@ -35,14 +43,22 @@ export const inspectOptions = {
 export async function inspect(given: Given): Promise<number> {
   const values = resolveOptions(inspectOptions, given);
   const known = Object.keys({ ...serveOptions, ...inspectOptions });
-  warnOfVariables(given.environment, known, openLogger('inspect', 'warn', undefined));
+  const logger = openLogger('inspect', 'warn', undefined);
+  warnOfVariables(given.environment, known, logger);
   const access = { ...natsAccess(values, values.servers), inbox_prefix: values['inbox-prefix'] };
   const link = await connectLink(access, realClock);
+  const client = await connect({ link, clusterName: values['cluster-name'] });
+  const onLoopback = isLoopback(values.host) || values.host === '::1';
+  const keys = values.keys === undefined ? defaultAccess(onLoopback, given.environment) : { mode: values.keys };
+  if (!onLoopback && keys.mode !== 'off') {
+    logger.warn(`the page has no login: everybody who reaches it can ${keys.mode} all keys`, { host: values.host });
+  }
   const page = await servePage({
     host: values.host,
     port: values.port,
     directory: fileURLToPath(new URL('page', import.meta.url)),
     framed: values.stately === undefined ? [] : [new URL(values.stately).origin],
+    keys: keyRoutes(client, values['cluster-name'], keys),
   });
   const relay = openRelay(link, values['cluster-name'], realClock, (message) => page.broadcast(message));
   page.open(relay);
@@ -51,9 +67,13 @@ export async function inspect(given: Given): Promise<number> {
     const query = new URLSearchParams({ inspector: values.stately });
     process.stdout.write(`in the Stately inspector: open ${page.url}/stately.html?${query.toString()}\n`);
   }
+  if (keys.mode !== 'off') {
+    const query = keys.token === undefined ? '' : `?token=${keys.token}`;
+    process.stdout.write(`browse its keys: ${page.url}/#keys${query}\n`);
+  }
   await new Promise<string>(onStop);
   relay.close();
   await page.close();
-  await link.close();
+  await client.close();
   return exitCodes.stopped;
 }

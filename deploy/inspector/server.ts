@@ -8,7 +8,9 @@ import { extname, join, normalize } from 'node:path';
 import { DRILLS, type Drill } from '../../machines/common/inspection.js';
 import { errorText } from '../error-text.js';
 import { closeServer, listenAt } from '../listen.js';
-import type { DrillAnswer, FeedMessage, PutAnswer } from './feed.js';
+import type { FeedMessage } from './feed.js';
+import { isFromOwnPage, readJson, respond } from './json-http.js';
+import type { KeyRoutes } from './keys/routes.js';
 import type { Relay } from './relay.js';
 
 export interface PageServer {
@@ -27,6 +29,7 @@ export interface PageServerOptions {
   readonly directory: string;
   /** Other sites that the page may embed, such as the Stately inspector. */
   readonly framed: readonly string[];
+  readonly keys: KeyRoutes;
 }
 
 /** A page with more unsent data than this skips frames, and is sent their count. */
@@ -61,6 +64,7 @@ export async function servePage(options: PageServerOptions): Promise<PageServer>
     const path = (request.url ?? '/').split('?')[0] ?? '/';
     if (path === '/drill') return requestDrill(await opened, request, response);
     if (path === '/put') return requestPut(await opened, request, response);
+    if (path.startsWith('/keys/')) return options.keys(path.slice('/keys/'.length), request, response);
     if (request.method !== 'GET') return respond(response, 405, { ok: false, error: 'only GET' });
     if (path === '/feed') return openFeed(await opened, pages, response);
     return sendFile(options, path, response);
@@ -86,10 +90,6 @@ export async function servePage(options: PageServerOptions): Promise<PageServer>
 function isOwnHost({ headers }: IncomingMessage, host: string): boolean {
   const name = (headers.host ?? '').replace(/:\d+$/, '');
   return name === host || name === 'localhost' || /^[\d.]+$|^\[[\da-f:]+\]$/i.test(name);
-}
-
-function respond(response: ServerResponse, status: number, body: DrillAnswer | PutAnswer): void {
-  response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body));
 }
 
 /* ---- the feed -------------------------------------------------------------------------------------------------- */
@@ -121,10 +121,6 @@ function sendToPage(page: Page, kind: FeedMessage['kind'], line: string): void {
 
 /* ---- orders ---------------------------------------------------------------------------------------------------- */
 
-/** Checks a custom header, which a form on another site cannot set. */
-const isFromOwnPage = ({ method, headers }: IncomingMessage): boolean =>
-  method === 'POST' && headers['x-quorate-inspect'] === '1';
-
 async function requestPut(relay: Relay, request: IncomingMessage, response: ServerResponse): Promise<void> {
   if (!isFromOwnPage(request)) {
     return respond(response, 403, { ok: false, error: 'a put is ordered by POST from the inspector’s own page' });
@@ -136,7 +132,7 @@ async function requestDrill(relay: Relay, request: IncomingMessage, response: Se
   if (!isFromOwnPage(request)) {
     return respond(response, 403, { ok: false, error: 'a drill is ordered by POST from the inspector’s own page' });
   }
-  const { member, drill, for_ms } = (await readJson(request)) as Record<string, unknown>;
+  const { member, drill, for_ms } = await readJson(request, BODY_BYTES_MAX);
   if (typeof member !== 'string' || !isDrill(drill)) {
     const error = `member must be a name and drill one of ${DRILLS.join(', ')}`;
     return respond(response, 400, { ok: false, error });
@@ -150,22 +146,6 @@ async function requestDrill(relay: Relay, request: IncomingMessage, response: Se
 }
 
 const isDrill = (name: unknown): name is Drill => DRILLS.some((drill) => drill === name);
-
-async function readJson(request: IncomingMessage): Promise<unknown> {
-  const parts: Buffer[] = [];
-  let bytes = 0;
-  for await (const part of request) {
-    parts.push(part as Buffer);
-    bytes += (part as Buffer).length;
-    if (bytes > BODY_BYTES_MAX) throw new Error(`more than ${BODY_BYTES_MAX} bytes given`);
-  }
-  try {
-    const value: unknown = JSON.parse(Buffer.concat(parts).toString());
-    return typeof value === 'object' && value !== null ? value : {};
-  } catch {
-    return {};
-  }
-}
 
 /* ---- files ----------------------------------------------------------------------------------------------------- */
 
@@ -184,7 +164,7 @@ async function sendFile(
     'x-content-type-options': 'nosniff',
     'content-security-policy':
       "default-src 'self'; style-src 'self' 'unsafe-inline'; img-src 'self' data:; object-src 'none'; " +
-      `base-uri 'none'; frame-ancestors 'none'; frame-src ${framed.join(' ') || "'none'"}`,
+      `base-uri 'none'; form-action 'none'; frame-ancestors 'none'; frame-src ${framed.join(' ') || "'none'"}`,
   });
   response.end(file);
 }

@@ -65,11 +65,13 @@ export const layers: readonly Layer[] = [
     packages: { xstate: all, '@jest/diff-sequences': /\/edits\.ts$/ },
   },
   {
-    // It runs in a browser: it knows only the types of the inspection feed.
+    // It runs in a browser: it knows only the types of what its server sends.
     prefix: 'deploy/inspector/page/',
     imports: [
       'deploy/inspector/page/',
       'deploy/inspector/feed.ts',
+      'deploy/inspector/keys/protocol.ts',
+      'machines/common/bytes.ts',
       'machines/common/file-text.ts',
       'machines/common/inspection.ts',
       'machines/chart-labels.ts',

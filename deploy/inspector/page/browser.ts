@@ -30,13 +30,14 @@ export interface DrawnChart {
   readonly chart: Chart;
   readonly drawing: Drawing;
 }
-const engine = new ELK({ workerUrl: layoutWorker });
+let engine: InstanceType<typeof ELK> | undefined;
 const drawn = new Map<string, Promise<DrawnChart | null>>();
 
 /** Laid out once for each text of a definition. */
 export function drawChart(definition: string): Promise<DrawnChart | null> {
   const known = drawn.get(definition);
   if (known !== undefined) return known;
+  engine ??= new ELK({ workerUrl: layoutWorker });
   const chart = readChart(definition);
   const drawing =
     chart === null
@@ -51,10 +52,15 @@ export function drawChart(definition: string): Promise<DrawnChart | null> {
 /** Offers all that is recorded as a file: one frame a line. */
 export function saveRecording(store: PageStore): void {
   const lines = store.recording.frames().map((frame) => `${JSON.stringify(frame)}\n`);
-  const url = URL.createObjectURL(new Blob(lines, { type: 'application/x-ndjson' }));
+  const name = `quorate-${new Date(store.view().span.to_ms).toISOString().replace(/[:.]/g, '-')}.ndjson`;
+  saveFile(name, new Blob(lines, { type: 'application/x-ndjson' }));
+}
+
+export function saveFile(name: string, content: Blob): void {
+  const url = URL.createObjectURL(content);
   const link = document.createElement('a');
   link.href = url;
-  link.download = `quorate-${new Date(store.view().span.to_ms).toISOString().replace(/[:.]/g, '-')}.ndjson`;
+  link.download = name;
   link.click();
   URL.revokeObjectURL(url);
 }

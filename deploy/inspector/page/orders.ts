@@ -11,15 +11,17 @@ export const requestDrill = (
 
 export const requestPut = (fetcher: typeof fetch): Promise<PutAnswer> => order(fetcher, 'put', {});
 
-async function order<Answer>(
+export async function order<Answer>(
   fetcher: typeof fetch,
   path: string,
   body: object,
+  { headers, signal }: { readonly headers?: Record<string, string>; readonly signal?: AbortSignal } = {},
 ): Promise<Answer | { readonly ok: false; readonly error: string }> {
   try {
     const response = await fetcher(path, {
       method: 'POST',
-      headers: { 'content-type': 'application/json', 'X-Quorate-Inspect': '1' },
+      headers: { 'content-type': 'application/json', 'X-Quorate-Inspect': '1', ...headers },
+      signal: signal ?? null,
       body: JSON.stringify(body),
     });
     return (await response.json()) as Answer;

@@ -55,3 +55,13 @@ export function shortText(value: unknown, longest = 60): string {
   const text = typeof value === 'string' ? value : JSON.stringify(value);
   return text.length > longest ? `${text.slice(0, longest - 1)}…` : text;
 }
+
+/** "42 s", "3 min 5 s", "2 h 10 min". */
+export function durationText(ms: number): string {
+  const seconds = Math.ceil(ms / 1000);
+  if (seconds < 60) return `${seconds} s`;
+  const minutes = Math.floor(seconds / 60);
+  const text =
+    minutes < 60 ? `${minutes} min ${seconds % 60} s` : `${countText(Math.floor(minutes / 60))} h ${minutes % 60} min`;
+  return text.replace(/ 0 \w+$/, '');
+}

@@ -1,10 +1,11 @@
 /** The page header: the cluster, the selected time, gaps in the feed, and the recording's controls. */
 import { useState } from 'react';
-import { linesOf, saveRecording, themeNow, applyTheme } from '../browser.js';
+import { linesOf, saveRecording } from '../browser.js';
 import type { PageStore } from '../store.js';
 import type { View } from '../view.js';
 import type { Freshness } from '../model/freshness.js';
 import { agoText, bytesText, clockText, missingTexts, timeText } from '../model/format.js';
+import { ThemeButton, Title } from './title.js';
 
 interface Props {
   readonly store: PageStore;
@@ -15,9 +16,7 @@ export function Header({ store, view }: Props) {
   return (
     <header>
       <div className="head">
-        <h1>
-          Quorate <span>inspector</span>
-        </h1>
+        <Title current="cluster" />
         {view.cluster !== '' && <span className="cluster">cluster “{view.file ?? view.cluster}”</span>}
         <Moment store={store} view={view} />
         <span className="space" />
@@ -111,23 +110,6 @@ function Files({ store, view }: Props) {
         </button>
       )}
     </>
-  );
-}
-
-function ThemeButton() {
-  const [theme, setTheme] = useState(themeNow);
-  const other = theme === 'dark' ? 'light' : 'dark';
-  return (
-    <button
-      type="button"
-      aria-label={`Show in ${other} colours`}
-      onClick={() => {
-        applyTheme(other, true);
-        setTheme(other);
-      }}
-    >
-      {other === 'dark' ? '☾ dark' : '☀ light'}
-    </button>
   );
 }
 

@@ -1,0 +1,68 @@
+/** The key browser's reads. None keeps any state, so a page carries on with a restarted inspector. */
+import { type Client, diffValues, type GetOptions, type KeyChange } from '../../../client/index.js';
+import { EMPTY, hex16, NUL, toText } from '../../../machines/common/bytes.js';
+import type { JsonBody } from '../json-http.js';
+import { hexText, shownDifference } from './diff-lines.js';
+import { keyIn, revisionIn, textIn } from './fields.js';
+import { listFolder } from './listing.js';
+import type { Change, LeaseFacts, ResultOf, StoreStatus } from './protocol.js';
+
+const LEADER_WITHIN_MS = 2_000;
+const HISTORY_PAGE_CHANGES = 20;
+const PREVIEW_LENGTH = 120;
+
+const getter = (client: Client, body: JsonBody) => (key: Uint8Array, options?: GetOptions) =>
+  client.kv.get(key, { ...options, serializable: body['stale'] === true });
+
+/** Without a leader, any member's state is better than none. */
+export async function readStatus(client: Client): Promise<Omit<StoreStatus, 'cluster' | 'editable'>> {
+  const read = async (stale: boolean) => {
+    const options = { fromKey: true, countOnly: true, serializable: stale, timeoutMs: LEADER_WITHIN_MS };
+    const { header, count } = await client.kv.get(NUL, options);
+    return { clusterId: hex16(header.clusterId), revision: header.revision, count, stale };
+  };
+  return read(false).catch((error: Error) => read(true).catch(() => Promise.reject(error)));
+}
+
+export function readListing(client: Client, body: JsonBody): Promise<ResultOf<'list'>> {
+  const cursor = 'before' in body ? { before: textIn(body, 'before') } : { from: textIn(body, 'from') };
+  return listFolder(getter(client, body), { prefix: textIn(body, 'prefix'), ...cursor });
+}
+
+export async function readFacts(client: Client, body: JsonBody): Promise<ResultOf<'facts'>> {
+  const { header, kvs } = await getter(client, body)(keyIn(body), { keysOnly: true });
+  const { createRevision = 0, modRevision = 0, version = 0, lease: id = 0n } = kvs[0] ?? {};
+  const time = id === 0n || body['stale'] === true ? null : await leaseTime(client, id);
+  const lease = id === 0n ? null : { id: hex16(BigInt.asUintN(64, id)), time };
+  return { revision: header.revision, createRevision, modRevision, version, lease };
+}
+
+const leaseTime = (client: Client, id: bigint): Promise<LeaseFacts['time']> =>
+  client.lease.timeToLive(id, { timeoutMs: LEADER_WITHIN_MS }).then(
+    ({ ttlMs, grantedTtlMs }) => ({ remaining_ms: Math.max(0, ttlMs), granted_ms: grantedTtlMs }),
+    () => null,
+  );
+
+export async function readValue(client: Client, body: JsonBody): Promise<ResultOf<'value'>> {
+  const { modRevision = 0, value = EMPTY } = (await getter(client, body)(keyIn(body))).kvs[0] ?? {};
+  return { modRevision, value: Buffer.from(value).toString('base64') };
+}
+
+export async function readHistory(client: Client, body: JsonBody): Promise<ResultOf<'history'>> {
+  const options = { revision: revisionIn(body, 'revision', 0), limit: HISTORY_PAGE_CHANGES };
+  const { events, more, nextRevision, compactRevision } = await client.kv.history(keyIn(body), options);
+  return { changes: events.map(changeOf), older: more ? nextRevision : 0, compactRevision };
+}
+
+function changeOf({ type, kv: { modRevision: revision, version, value }, cause }: KeyChange): Change {
+  if (type === 'delete') return { revision, what: cause === 'user' ? 'deleted' : cause, value: null };
+  const text = toText(value) ?? hexText(value.subarray(0, PREVIEW_LENGTH));
+  const preview = text.slice(0, PREVIEW_LENGTH).replace(/\s+/g, ' ');
+  return { revision, what: version === 1 ? 'created' : 'changed', value: { bytes: value.length, preview } };
+}
+
+export async function readDifference(client: Client, body: JsonBody): Promise<ResultOf<'diff'>> {
+  const [from, to] = [revisionIn(body, 'from', 0), revisionIn(body, 'to', 1)];
+  const { after, difference } = await client.kv.diff(keyIn(body), { from: from || to, to });
+  return shownDifference(from === 0 ? diffValues(null, after?.value ?? null) : difference);
+}

@@ -1,0 +1,69 @@
+/** Confirms a deletion, or putting an old value back. The guard is the revision seen when the dialog opened. */
+import { useEffect, useRef } from 'react';
+import { shortPath } from '../model/key-paths.js';
+import { useWrite } from './use-write.js';
+import { Difference, Problem } from './widgets.js';
+
+export interface Intent {
+  readonly seen: number;
+  /** The revision to put back. Without one, the key is deleted. */
+  readonly to?: number;
+}
+
+interface Props extends Intent {
+  readonly path: string;
+  readonly written: (notice: string) => void;
+  readonly closed: () => void;
+}
+
+export function Confirm({ path, seen, to, written, closed }: Props) {
+  const dialog = useRef<HTMLDialogElement>(null);
+  useEffect(() => {
+    if (dialog.current?.open === false) dialog.current.showModal();
+    // A hidden dialog that stayed modal would block the other view.
+    const element = dialog.current;
+    return () => {
+      element?.close();
+      closed();
+    };
+  }, []);
+  const { write, isBusy, conflict, failure } = useWrite(({ revision }) => {
+    dialog.current?.close();
+    written(to === undefined ? `Deleted at revision ${revision}.` : `Put revision ${to} back as revision ${revision}.`);
+  });
+  const withoutLease = failure?.code === 'NotFound';
+  const [title, action] =
+    to === undefined
+      ? ['Delete this key?', 'Delete']
+      : [`Put revision ${to} back?`, withoutLease ? 'Put it back without a lease' : 'Put it back'];
+  const confirm = (): void =>
+    to === undefined ? write('delete', { key: path, seen }) : write('undo', { key: path, seen, to, withoutLease });
+  return (
+    <dialog ref={dialog} aria-label={title} onClose={closed}>
+      <div className="stack">
+        <h2>{title}</h2>
+        <code>{shortPath(path, 200)}</code>
+        <p className="hint">
+          {to === undefined
+            ? 'You can put it back from its history until the next compaction.'
+            : 'This writes a new revision, with the lease that the key had then:'}
+        </p>
+        {to !== undefined && <Difference path={path} from={seen} to={to} />}
+        <Problem
+          text={withoutLease ? 'Its lease has ended. Without one, the key stays until it is deleted.' : failure?.error}
+        />
+        <Problem
+          text={conflict && 'Nothing was written: the key was changed meanwhile. Close this and look at it again.'}
+        />
+      </div>
+      <form method="dialog">
+        <button type="submit">{conflict === undefined ? 'Cancel' : 'Close'}</button>
+        {conflict === undefined && (
+          <button type="button" className={to === undefined ? 'danger' : 'strong'} onClick={confirm}>
+            {isBusy ? 'Writing …' : action}
+          </button>
+        )}
+      </form>
+    </dialog>
+  );
+}

@@ -1,0 +1,122 @@
+/** A key's changes since the last compaction, a page at a time, each with its difference. */
+import { useRef, useState } from 'react';
+import type { Change, KeyFacts } from '../../keys/protocol.js';
+import { bytesText } from '../model/format.js';
+import { useRead } from './live.js';
+import { Choice, Difference, Problem, Visible } from './widgets.js';
+
+interface Props {
+  readonly path: string;
+  readonly facts: KeyFacts;
+  /** Undefined: keys cannot be changed. */
+  readonly putBack: ((revision: number) => void) | undefined;
+}
+
+export function History(props: Props) {
+  const { path, facts } = props;
+  /** Where each page after the newest begins, up to the one on screen. */
+  const [starts, setStarts] = useState<readonly number[]>([]);
+  const [opened, setOpened] = useState<{ readonly change: Change; readonly previous: number } | null>(null);
+  const heading = useRef<HTMLHeadingElement>(null);
+  // A missing key may be created and deleted between two polls, so any new revision counts.
+  const version = facts.modRevision || facts.revision;
+  const { result: page, failure } = useRead('history', { key: path, revision: starts.at(-1) ?? 0 }, version);
+  const { changes = [], older = 0, compactRevision = 0 } = page ?? {};
+  const rows = changes.map((change, at) => ({ change, previous: changes[at + 1]?.revision ?? older }));
+  // The change that is being read stays when newer ones push it off the page.
+  if (opened !== null && !changes.some(({ revision }) => revision === opened.change.revision)) rows.push(opened);
+  const turn = (to: readonly number[]): void => {
+    setStarts(to);
+    setOpened(null);
+    heading.current?.focus();
+  };
+  return (
+    <section className="stack" aria-label="History">
+      <h3 ref={heading} tabIndex={-1}>
+        History
+      </h3>
+      <Problem text={failure && `The history cannot be read: ${failure.error}`} />
+      <ol className="changes">
+        {rows.map((row) => {
+          const { revision, what, value } = row.change;
+          const isOpen = revision === opened?.change.revision;
+          return (
+            <li key={revision}>
+              <button type="button" aria-expanded={isOpen} onClick={() => setOpened(isOpen ? null : row)}>
+                <b>Revision {revision}</b> <span className={value === null ? 'refused' : undefined}>{what}</span>{' '}
+                <span className="preview code">
+                  <Visible text={value?.preview ?? ''} />
+                </span>{' '}
+                {revision === facts.modRevision && <span className="step">current</span>}{' '}
+                {value !== null && <span className="count">{bytesText(value.bytes)}</span>}
+              </button>
+              {isOpen && <OpenedChange {...props} {...row} />}
+            </li>
+          );
+        })}
+      </ol>
+      <div className="bar hint">
+        {starts.length > 0 && (
+          <button type="button" className="small" onClick={() => turn(starts.slice(0, -1))}>
+            Newer changes
+          </button>
+        )}
+        {older > 0 && (
+          <button type="button" className="small" onClick={() => turn([...starts, older])}>
+            Older changes
+          </button>
+        )}
+        {page !== undefined && changes.length === 0 && 'No change of this key is recorded. '}
+        {older === 0 &&
+          compactRevision > 0 &&
+          `The store was compacted at revision ${compactRevision}: earlier history is gone.`}
+      </div>
+    </section>
+  );
+}
+
+const comparisons = { previous: 'What changed', now: 'From then to now', whole: 'Value then' };
+
+/** `previous` is 0 for the oldest change that is kept. */
+function OpenedChange({
+  path,
+  facts,
+  putBack,
+  change,
+  previous,
+}: Props & { readonly change: Change; readonly previous: number }) {
+  const { revision, value, what } = change;
+  const isCurrent = revision === facts.modRevision;
+  const possible = {
+    previous: previous > 0 || what === 'created',
+    now: facts.modRevision > 0 && !isCurrent,
+    whole: value !== null,
+  };
+  const [wanted, choose] = useState<keyof typeof comparisons>('previous');
+  const chosen = possible[wanted] ? wanted : 'whole';
+  const range = {
+    previous: { from: previous, to: revision },
+    now: { from: revision, to: facts.modRevision },
+    whole: { from: 0, to: revision },
+  }[chosen];
+  return (
+    <div className="stack">
+      <div className="bar">
+        <Choice
+          label="Compare"
+          options={comparisons}
+          chosen={chosen}
+          choose={choose}
+          isPossible={(name) => possible[name]}
+        />
+        <span className="space" />
+        {putBack !== undefined && value !== null && !isCurrent && (
+          <button type="button" className="small" onClick={() => putBack(revision)}>
+            Put this back
+          </button>
+        )}
+      </div>
+      {possible[chosen] && <Difference key={chosen} path={path} {...range} />}
+    </div>
+  );
+}

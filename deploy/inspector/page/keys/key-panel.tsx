@@ -1,0 +1,125 @@
+/** The selected key: its revisions and lease, its value, its history, and what may be done with it. */
+import { useEffect, useMemo, useRef, useState } from 'react';
+import type { KeyFacts, LeaseFacts } from '../../keys/protocol.js';
+import { durationText } from '../model/format.js';
+import { shortPath } from '../model/key-paths.js';
+import { fromBase64 } from '../model/value-formats.js';
+import { linkTo } from '../route.js';
+import { Confirm, type Intent } from './confirm.js';
+import { draftOf, useDraft } from './drafts.js';
+import { Editor } from './editor.js';
+import { History } from './history.js';
+import { useLive, useRead } from './live.js';
+import { ValueView } from './value-view.js';
+import { CopyButton, Problem } from './widgets.js';
+
+export function KeyPanel({ path }: { readonly path: string }) {
+  const { polls, stale } = useLive();
+  // Read at each poll, since a lease's time changes without a new revision.
+  const { result: facts, failure } = useRead('facts', { key: path, stale }, polls);
+  const heading = useRef<HTMLHeadingElement>(null);
+  useEffect(() => void heading.current?.scrollIntoView({ block: 'nearest' }), []);
+  return (
+    <section className="panel key-panel" aria-label="Selected key">
+      <div className="bar">
+        <h2 ref={heading} className="code" tabIndex={-1}>
+          {shortPath(path, 300)}
+        </h2>
+        <CopyButton label="Copy key" text={path} />
+        <CopyButton label="Copy link" text={location.href.replace(/#.*/, '') + linkTo({ prefix: '', key: path })} />
+      </div>
+      <Problem text={failure?.error} />
+      {facts !== undefined && <KeyContent path={path} facts={facts} refocus={() => heading.current?.focus()} />}
+    </section>
+  );
+}
+
+interface ContentProps {
+  readonly path: string;
+  readonly facts: KeyFacts;
+  /** Takes the focus from a control that disappears. */
+  readonly refocus: () => void;
+}
+
+function KeyContent({ path, facts, refocus }: ContentProps) {
+  const { editable, stale } = useLive();
+  const { result: stored, failure } = useRead('value', { key: path, stale }, facts.modRevision);
+  const bytes = useMemo(() => fromBase64(stored?.value ?? ''), [stored]);
+  const [draft, setDraft] = useDraft(path);
+  const [intent, setIntent] = useState<Intent | null>(null);
+  const [notice, setNotice] = useState('');
+  // Writes are guarded by the revision of the value on screen, which may be behind the facts.
+  const seen = stored?.modRevision ?? 0;
+  const finish = (text: string): void => {
+    setNotice(text);
+    refocus();
+  };
+  const putBack = (to: number): void => setIntent({ seen: seen || facts.revision, to });
+  return (
+    <>
+      <div className="bar">
+        {facts.modRevision === 0 ? <p className="space">This key does not exist now.</p> : <Facts {...facts} />}
+        {editable && seen > 0 && draft === undefined && (
+          <span className="bar">
+            <button type="button" onClick={() => setDraft(draftOf(path, seen, bytes))}>
+              Edit
+            </button>
+            <button type="button" className="danger" onClick={() => setIntent({ seen })}>
+              Delete
+            </button>
+          </span>
+        )}
+      </div>
+      <p className="written" role="status">
+        {draft === undefined && notice}
+      </p>
+      {draft !== undefined && (
+        <Editor
+          draft={draft}
+          change={setDraft}
+          close={(outcome) => {
+            setDraft(undefined);
+            finish(outcome === undefined ? '' : `Saved as revision ${outcome.revision}.`);
+          }}
+        />
+      )}
+      <Problem text={failure?.error} />
+      {seen > 0 && <ValueView path={path} bytes={bytes} />}
+      {(stored ?? failure) !== undefined && (
+        <History path={path} facts={facts} putBack={editable ? putBack : undefined} />
+      )}
+      {intent !== null && <Confirm {...intent} path={path} written={finish} closed={() => setIntent(null)} />}
+    </>
+  );
+}
+
+function Facts({ modRevision, createRevision, version, lease }: KeyFacts) {
+  const rows = {
+    'Mod revision': modRevision,
+    'Create revision': createRevision,
+    Version: version,
+    Lease: lease === null ? 'none' : <Lease {...lease} />,
+  };
+  return (
+    <dl className="key-facts">
+      {Object.entries(rows).map(([name, value]) => (
+        <div key={name}>
+          <dt>{name}</dt>
+          <dd>{value}</dd>
+        </div>
+      ))}
+    </dl>
+  );
+}
+
+function Lease({ id, time }: LeaseFacts) {
+  return (
+    <span className="bar">
+      <code>{id}</code>
+      {time !== null && <meter aria-label="Time left" max={time.granted_ms} value={time.remaining_ms} />}
+      {time === null
+        ? 'time left unknown'
+        : `${durationText(time.remaining_ms)} left of ${durationText(time.granted_ms)}`}
+    </span>
+  );
+}

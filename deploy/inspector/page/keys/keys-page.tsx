@@ -1,0 +1,157 @@
+/** The key browser's layout: the header, the search and tree, and the selected key. */
+import { useEffect, useRef, useState } from 'react';
+import { manyText } from '../model/format.js';
+import { ThemeButton, Title } from '../parts/title.js';
+import { navigate, useRoute } from '../route.js';
+import { KeyPanel } from './key-panel.js';
+import { type Live, LiveContext, type Reading, useLive, usePolling } from './live.js';
+import { NewKey } from './new-key.js';
+import { focusTree } from './tree-keyboard.js';
+import { Tree } from './tree.js';
+
+export function KeysPage() {
+  const reading = usePolling();
+  const { result: live, failure } = reading;
+  const isDenied = failure?.code === 'PermissionDenied';
+  return (
+    <>
+      <KeysHeader {...(isDenied ? {} : reading)} />
+      {live === undefined || isDenied ? (
+        <main>
+          <section className="nobody" role="status">
+            <h2>{isDenied ? 'Keys are not shown here' : 'Looking for the cluster …'}</h2>
+            <p>{failure?.error}</p>
+          </section>
+        </main>
+      ) : (
+        <LiveContext value={live}>
+          <Panes />
+        </LiveContext>
+      )}
+    </>
+  );
+}
+
+function KeysHeader({ result: live, failure }: Reading<Live>) {
+  const [state, notice] =
+    failure !== undefined
+      ? ['○ not current', `Showing what was read last, and trying again: ${failure.error}`]
+      : live?.stale
+        ? ['○ no leader', 'No leader answers. These keys come from any member, which may be behind.']
+        : ['● live', ''];
+  return (
+    <header>
+      <div className="head">
+        <Title current="keys" />
+        {live !== undefined && (
+          <>
+            <span className="cluster">cluster “{live.cluster}”</span>
+            <span className={notice === '' ? 'moment live' : 'moment broken'} role="status">
+              {state}
+            </span>
+            <span className="quiet">
+              {manyText(live.count, 'key')} at revision {live.revision}
+              {live.editable ? '' : ' · read-only'}
+            </span>
+          </>
+        )}
+        <span className="space" />
+        <ThemeButton />
+      </div>
+      {live !== undefined && notice !== '' && (
+        <p className="notices trouble" role="alert">
+          {notice}
+        </p>
+      )}
+    </header>
+  );
+}
+
+function Panes() {
+  const { editable } = useLive();
+  const route = useRoute();
+  const { prefix, key } = route;
+  // Any navigation leaves the form, whose draft is kept.
+  const [creatingAt, setCreatingAt] = useState<object | null>(null);
+  const create = useRef<HTMLButtonElement>(null);
+  const leave = (): void => {
+    setCreatingAt(null);
+    create.current?.focus();
+  };
+  return (
+    <main className="keys">
+      <section className="panel key-list" aria-label="All keys">
+        <div className="bar">
+          <Search prefix={prefix} />
+          {editable && (
+            <button type="button" ref={create} onClick={() => setCreatingAt(route)}>
+              New key
+            </button>
+          )}
+        </div>
+        <Tree prefix={prefix} selected={key} />
+      </section>
+      {creatingAt === route ? (
+        <NewKey near={key || prefix} leave={leave} />
+      ) : key === '' ? (
+        <Help />
+      ) : (
+        <KeyPanel key={key} path={key} />
+      )}
+    </main>
+  );
+}
+
+function Search({ prefix }: { readonly prefix: string }) {
+  const input = useRef<HTMLInputElement>(null);
+  useEffect(() => {
+    const focusOnSlash = (event: KeyboardEvent): void => {
+      if (event.key !== '/' || (event.target as Element).closest('input, textarea, dialog') !== null) return;
+      event.preventDefault();
+      input.current?.focus();
+      input.current?.select();
+    };
+    addEventListener('keydown', focusOnSlash);
+    return () => removeEventListener('keydown', focusOnSlash);
+  }, []);
+  return (
+    <input
+      ref={input}
+      type="search"
+      aria-label="Search by prefix"
+      placeholder="Search by prefix"
+      spellCheck={false}
+      autoCapitalize="off"
+      autoComplete="off"
+      value={prefix}
+      onChange={({ target }) => navigate({ prefix: target.value })}
+      onKeyDown={(event) => {
+        if (event.nativeEvent.isComposing || (event.key !== 'ArrowDown' && event.key !== 'Enter')) return;
+        event.preventDefault();
+        if (event.key === 'ArrowDown') focusTree();
+        else navigate({ key: prefix });
+      }}
+    />
+  );
+}
+
+function Help() {
+  const { editable } = useLive();
+  return (
+    <section className="panel key-help" aria-label="Help">
+      <h2>Choose a key to see its value and history</h2>
+      <p>
+        <kbd>/</kbd> search · <kbd>↑</kbd> <kbd>↓</kbd> move · <kbd>→</kbd> <kbd>←</kbd> open and close ·{' '}
+        <kbd>Enter</kbd> choose
+      </p>
+      <p>
+        For a deleted key, search for its whole name and press <kbd>Enter</kbd>.
+      </p>
+      {!editable && (
+        <p>
+          To change keys here, start <code>quorate inspect --keys edit</code>.
+        </p>
+      )}
+    </section>
+  );
+}

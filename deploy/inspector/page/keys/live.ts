@@ -1,0 +1,115 @@
+/**
+ * Keeps the key browser current. It polls the store's revision, and reads again what is on screen when that has moved.
+ * A watch would carry every written value; this costs the same at any write rate, and has no position to lose.
+ */
+import { createContext, useContext, useEffect, useRef, useState } from 'react';
+import type { CallName, KeyAnswer, KeyFailure, RequestOf, ResultOf, StoreStatus } from '../../keys/protocol.js';
+import { order } from '../orders.js';
+import { savedToken } from '../route.js';
+
+const rest_ms = { least: 450, most: 5_000 };
+/** The time that components get to start their reads. */
+const render_ms = 50;
+const answer_ms = { status: 8_000, other: 30_000 };
+
+export async function call<Name extends CallName>(
+  name: Name,
+  request: RequestOf<Name>,
+): Promise<KeyAnswer<ResultOf<Name>>> {
+  const answer = await order<KeyAnswer<ResultOf<Name>>>(fetch, `keys/${name}`, request, {
+    headers: { 'X-Quorate-Token': savedToken() },
+    signal: AbortSignal.timeout(answer_ms[name === 'status' ? 'status' : 'other']),
+  });
+  return answer.ok ? answer : { code: 'Unavailable', ...answer };
+}
+
+/** The last result stays when a later read fails. */
+export interface Reading<Result> {
+  readonly result?: Result | undefined;
+  readonly failure?: KeyFailure;
+}
+
+const updated = <Result>(before: Reading<Result>, answer: KeyAnswer<Result>): Reading<Result> =>
+  answer.ok ? { result: answer.result } : { result: before.result, failure: answer };
+
+export interface Live extends StoreStatus {
+  /** Counts the answered polls. */
+  readonly polls: number;
+}
+
+export const LiveContext = createContext<Live | null>(null);
+
+export function useLive(): Live {
+  const live = useContext(LiveContext);
+  if (live === null) throw new Error('useLive is called outside LiveContext');
+  return live;
+}
+
+const refreshes = new Set<Promise<unknown>>();
+let isPollDue = false;
+let polls = 0;
+
+/** Shows the user's own write without waiting for the next poll. */
+export const pollNow = (): void => void (isPollDue = true);
+
+/** A hidden tab draws no frames, so it does not poll. */
+async function rest(for_ms: number): Promise<void> {
+  const until_ms = performance.now() + for_ms;
+  while (!isPollDue && performance.now() < until_ms) await new Promise(requestAnimationFrame);
+}
+
+export function usePolling(): Reading<Live> {
+  const [reading, setReading] = useState<Reading<Live>>({});
+  useEffect(() => {
+    let isOver = false;
+    const poll = async (): Promise<void> => {
+      while (!isOver) {
+        isPollDue = false;
+        const status = await call('status', {});
+        const answer = status.ok ? { ...status, result: { ...status.result, polls: ++polls } } : status;
+        setReading((before) => updated(before, answer));
+        const began_ms = performance.now();
+        await rest(render_ms);
+        await Promise.all(refreshes);
+        // A busy cluster is read less often, and so is a NATS server that logs each refusal.
+        const isDenied = !status.ok && status.code === 'PermissionDenied';
+        const wanted_ms = isDenied ? rest_ms.most : 3 * (performance.now() - began_ms);
+        await rest(Math.min(rest_ms.most, Math.max(rest_ms.least, wanted_ms)));
+      }
+    };
+    void poll();
+    // A new address may bring a token.
+    addEventListener('hashchange', pollNow);
+    return () => {
+      isOver = true;
+      removeEventListener('hashchange', pollNow);
+    };
+  }, []);
+  return reading;
+}
+
+const lastingCodes = ['PermissionDenied', 'Unimplemented', 'InvalidArgument', 'OutOfRange'];
+
+/**
+ * Reads when the request or `version` changes, and after a passing failure at the next poll. One read is under way at a
+ * time, so answers cannot overtake each other. `request` in the result is the one that was answered.
+ */
+export function useRead<Name extends CallName>(name: Name, request: RequestOf<Name>, version: number) {
+  const live = useLive();
+  const [reading, setReading] = useState<Reading<ResultOf<Name> & { readonly request: RequestOf<Name> }>>({});
+  const last = useRef({ wanted: '', polls: 0, isBusy: false });
+  const wanted = JSON.stringify([request, version, live.clusterId]);
+  useEffect(() => {
+    const { failure } = reading;
+    const isRetry = failure !== undefined && !lastingCodes.includes(failure.code) && last.current.polls !== live.polls;
+    if (last.current.isBusy || (last.current.wanted === wanted && !isRetry)) return;
+    last.current = { wanted, polls: live.polls, isBusy: true };
+    const done = call(name, request).then((answer) => {
+      refreshes.delete(done);
+      last.current.isBusy = false;
+      setReading((before) => updated(before, answer.ok ? { ok: true, result: { ...answer.result, request } } : answer));
+    });
+    if (!isRetry) refreshes.add(done);
+  });
+  return reading;
+}

@@ -1,0 +1,94 @@
+/** Small parts that the key browser's panels share. */
+import { useState } from 'react';
+import { countText } from '../model/format.js';
+import { useRead } from './live.js';
+
+/** Characters that are invisible or reorder the text around them, except tabs, line feeds and joiners. */
+const invisible = /((?:(?![\t\n]|\u200c|\u200d)[\p{Cc}\p{Cf}\p{Zl}\p{Zp}])+)/u;
+
+function signOf(character: string): string {
+  const code = character.codePointAt(0) ?? 0;
+  if (code < 0x20) return String.fromCharCode(0x2400 + code);
+  return code === 0xfeff ? '‹BOM›' : `‹U+${code.toString(16).toUpperCase().padStart(4, '0')}›`;
+}
+
+/** Stored text, with a sign for each invisible character. */
+export const Visible = ({ text }: { readonly text: string }) =>
+  text.split(invisible).map((part, at) =>
+    at % 2 === 0 ? (
+      part
+    ) : (
+      <span key={at} className="sign">
+        {[...part].map(signOf).join('')}
+      </span>
+    ),
+  );
+
+export const Problem = ({ text }: { readonly text: string | undefined }) =>
+  text ? (
+    <p className="problem" role="alert">
+      {text}
+    </p>
+  ) : null;
+
+interface ChoiceProps<Name extends string> {
+  readonly label: string;
+  readonly options: Readonly<Record<Name, string>>;
+  readonly chosen: string;
+  readonly choose: (name: Name) => void;
+  readonly isPossible?: (name: Name) => boolean;
+}
+
+export function Choice<Name extends string>({ label, options, chosen, choose, isPossible }: ChoiceProps<Name>) {
+  return (
+    <span className="tabs" role="group" aria-label={label}>
+      {(Object.keys(options) as Name[]).map((name) => (
+        <button
+          key={name}
+          type="button"
+          className="small"
+          aria-pressed={name === chosen}
+          disabled={isPossible?.(name) === false}
+          onClick={() => choose(name)}
+        >
+          {options[name]}
+        </button>
+      ))}
+    </span>
+  );
+}
+
+/** Absent where the browser gives the page no clipboard. */
+export function CopyButton({ label, text }: { readonly label: string; readonly text: string }) {
+  const [outcome, setOutcome] = useState('');
+  const copy = (): void =>
+    void navigator.clipboard.writeText(text).then(
+      () => setOutcome('Copied'),
+      () => setOutcome('Not allowed'),
+    );
+  return (
+    isSecureContext && (
+      <button type="button" className="small" aria-live="polite" onClick={copy} onBlur={() => setOutcome('')}>
+        {outcome || label}
+      </button>
+    )
+  );
+}
+
+export function Difference({ path, from, to }: { readonly path: string; readonly from: number; readonly to: number }) {
+  const { result, failure } = useRead('diff', { key: path, from, to }, 0);
+  if (failure !== undefined) return <Problem text={`The difference cannot be shown: ${failure.error}`} />;
+  if (result === undefined) return <p className="hint">comparing …</p>;
+  return (
+    <div className="stored code diff" role="group" aria-label="Difference" tabIndex={0}>
+      {result.lines.map(({ type, text }, at) => (
+        <div key={at} data-line={type}>
+          <Visible text={text} />
+        </div>
+      ))}
+      {result.omitted > 0 && (
+        <div data-line="heading">… {countText(result.omitted)} more lines; quoratectl diff prints all.</div>
+      )}
+    </div>
+  );
+}

@@ -1,0 +1,40 @@
+/** What the headers of both views share: the title, the links between the views, and the choice of theme. */
+import { useState } from 'react';
+import { applyTheme, themeNow } from '../browser.js';
+import { linkTo, type Route, useRoute } from '../route.js';
+
+export function Title({ current }: { readonly current: Route['view'] }) {
+  const route = useRoute();
+  return (
+    <>
+      <h1>
+        Quorate <span>inspector</span>
+      </h1>
+      <nav aria-label="Views">
+        <a href="#cluster" aria-current={current === 'cluster' && 'page'}>
+          Cluster
+        </a>
+        <a href={linkTo(route)} aria-current={current === 'keys' && 'page'}>
+          Keys
+        </a>
+      </nav>
+    </>
+  );
+}
+
+export function ThemeButton() {
+  const [theme, setTheme] = useState(themeNow);
+  const other = theme === 'dark' ? 'light' : 'dark';
+  return (
+    <button
+      type="button"
+      aria-label={`Show in ${other} colours`}
+      onClick={() => {
+        applyTheme(other, true);
+        setTheme(other);
+      }}
+    >
+      {other === 'dark' ? '☾ dark' : '☀ light'}
+    </button>
+  );
+}
