@@ -9,33 +9,42 @@ export interface Inspecting {
   readonly url: string;
   /** '' where it was not asked for. */
   readonly statelyUrl: string;
+  /** Waits for the link to the keys, which an inspector that shows none never prints. */
+  keysUrl(): Promise<string>;
   /** Such as SIGSTOP, and SIGCONT after it. */
   signal(signal: NodeJS.Signals): void;
   stop(): Promise<unknown>;
 }
 
-type ClusterAddress = Pick<TestCluster, 'clusterName' | 'servers'>;
+type ClusterAddress = Pick<TestCluster, 'clusterName' | 'servers'> & { readonly directory?: string };
 
-export function spawnInspect({ clusterName, servers }: ClusterAddress, flags: readonly string[]): ChildProcess {
+export function spawnInspect(
+  { clusterName, servers, directory }: ClusterAddress,
+  flags: readonly string[],
+): ChildProcess {
   const usual = ['--cluster-name', clusterName, '--servers', servers.join(',')];
   // The channel ends it when the test's process is gone.
   return spawn(process.execPath, [program, 'inspect', ...usual, ...flags], {
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
+    // Keeps the inspector's token out of the user's home.
+    env: { ...process.env, HOME: '', XDG_CONFIG_HOME: directory },
   });
 }
 
 export async function startInspect(address: ClusterAddress, flags: readonly string[] = []): Promise<Inspecting> {
   const child = spawnInspect(address, ['--port', '0', ...flags]);
-  const wanted = flags.includes('--stately') ? 2 : 1;
-  const urls: string[] = [];
   if (child.stdout === null) throw new Error('quorate inspect has no output');
-  for await (const line of createInterface({ input: child.stdout })) {
-    const url = /open (http:\S+)/.exec(line)?.[1];
-    if (url !== undefined) urls.push(url);
-    if (urls.length < wanted) continue;
-    const [own = '', stately = ''] = urls;
-    const signal = (given: NodeJS.Signals): void => void child.kill(given);
-    return { url: own, statelyUrl: stately, signal, stop: () => endChild(child, 10_000) };
-  }
-  throw new Error('quorate inspect said no address');
+  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+  const nextUrl = async (): Promise<string> => {
+    const url = /http:\S+/.exec(String((await lines.next()).value))?.[0];
+    if (url === undefined) throw new Error('quorate inspect said no address');
+    return url;
+  };
+  return {
+    url: await nextUrl(),
+    statelyUrl: flags.includes('--stately') ? await nextUrl() : '',
+    keysUrl: nextUrl,
+    signal: (signal) => void child.kill(signal),
+    stop: () => endChild(child, 10_000),
+  };
 }

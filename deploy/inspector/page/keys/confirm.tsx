@@ -19,13 +19,10 @@ interface Props extends Intent {
 export function Confirm({ path, seen, to, written, closed }: Props) {
   const dialog = useRef<HTMLDialogElement>(null);
   useEffect(() => {
-    if (dialog.current?.open === false) dialog.current.showModal();
-    // A hidden dialog that stayed modal would block the other view.
     const element = dialog.current;
-    return () => {
-      element?.close();
-      closed();
-    };
+    element?.showModal();
+    // A hidden dialog that stayed modal would block the other view.
+    return () => element?.close();
   }, []);
   const { write, isBusy, conflict, failure } = useWrite(({ revision }) => {
     dialog.current?.close();

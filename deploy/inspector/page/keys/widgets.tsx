@@ -35,7 +35,7 @@ interface ChoiceProps<Name extends string> {
   readonly label: string;
   readonly options: Readonly<Record<Name, string>>;
   readonly chosen: string;
-  readonly choose: (name: Name) => void;
+  readonly choose: (name: NoInfer<Name>) => void;
   readonly isPossible?: (name: Name) => boolean;
 }
 
