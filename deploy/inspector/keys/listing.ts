@@ -1,6 +1,6 @@
 /**
  * Lists one page of a folder. It reads a few keys at a time and jumps over each subfolder, so a page costs about two
- * small reads for each entry at most, however many keys there are. The reads name no revision: no compaction fails them.
+ * small reads for each entry at most, however many keys there are. They name no revision, so no compaction fails them.
  */
 import type { GetOptions, GetResponse, KeyValue } from '../../../client/index.js';
 import { compareBytes, concatBytes, NUL, prefixEnd } from '../../../machines/common/bytes.js';
@@ -41,9 +41,12 @@ export async function listFolder(get: Get, request: ListRequest): Promise<Listin
 
   const count = async (start: Uint8Array, end: Uint8Array): Promise<number> =>
     compareBytes(start, end) === 0 ? 0 : (await get(start, { rangeEnd: end, countOnly: true })).count;
+  // Both ends of a very long name may not fit in one request.
+  const countInside = async (start: Uint8Array, end: Uint8Array): Promise<number> =>
+    start.length < PAGE_BYTES ? count(start, end) : (await count(start, whole.end)) - (await count(end, whole.end));
   const entryOf = async ({ start, end, kv }: Child): Promise<Entry> =>
     kv === null
-      ? { kind: 'folder', path: keyText(start), count: await count(start, end) }
+      ? { kind: 'folder', path: keyText(start), count: await countInside(start, end) }
       : { kind: 'key', path: keyText(start), modRevision: kv.modRevision, leased: kv.lease !== 0n };
   const [earlier, later, entries] = await Promise.all([
     count(whole.start, first.start),

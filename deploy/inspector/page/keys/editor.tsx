@@ -148,7 +148,7 @@ function Conflict({ seen, conflict: { key, revision } }: { readonly seen: number
   return (
     <>
       <Problem
-        text={`Not saved: the key was changed meanwhile, at revision ${revision}. Your draft is kept. The other change:`}
+        text={`Not saved: the key was changed at revision ${revision}. Your draft is kept. The other change:`}
       />
       <Difference path={key} from={seen} to={revision} />
     </>

@@ -53,7 +53,7 @@ describe('the key browser', { skip }, () => {
     inspecting = await startInspect(cluster);
     browser = await startBrowser(executable ?? '');
     page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
-    page.setDefaultTimeout(Number(process.env['T'] ?? 60_000));
+    page.setDefaultTimeout(60_000);
     page.on('pageerror', (error) => errors.push(error.message));
     page.on('console', (line) => void (line.text().includes('Content Security Policy') && errors.push(line.text())));
   });

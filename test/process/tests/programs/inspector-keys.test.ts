@@ -16,7 +16,7 @@ const nats = await startNatsServer({
     authorization { users: [
       { user: all, password: p }
       { user: inspector, password: p, permissions: { publish: ["$SRV.INFO.quorate", "*.member.*.inspect.start"] } }
-      { user: reader, password: p, permissions: { publish: ["*.kv.range", "*.kv.history"] } }
+      { user: reader, password: p, permissions: { publish: ["*.kv.range", "*.kv.history", "*.batch.read"] } }
     ] }`,
 });
 const cluster = await withCluster({ nodes: 1, servers: [nats.url] });
@@ -72,7 +72,7 @@ test('pages in both directions have each entry once, with true counts, and jump 
 test('very long keys make short pages', async () => {
   for (const end of ['a/a', 'b']) await kv.put(`long/${'k'.repeat(1_000_000)}${end}`, '');
   const { entries, later, next } = await call(editing, 'list', { prefix: 'long/', from: '' });
-  assert.deepEqual([entries.length, later], [1, 1]);
+  assert.deepEqual([entries.map((entry) => entry.kind === 'folder' && entry.count), later], [[1], 1]);
   assert.equal((await call(editing, 'list', { prefix: 'long/', from: next })).earlier, 1);
 });
 
