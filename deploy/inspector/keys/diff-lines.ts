@@ -48,7 +48,7 @@ function hunkLines({ afterLine, lines }: Hunk): readonly DiffLine[] {
   const unended = lines.filter(({ text }) => !text.endsWith('\n')).map(({ text }) => `${text}\n`);
   const shown = lines.map(({ type, text }) => ({
     type,
-    text: text.replace(/\n$/, type !== 'same' && unended.includes(text) ? '␊' : ''),
+    text: text.replace(/\n$/, type !== 'same' && unended.includes(text) ? '‹LF›' : ''),
   }));
   return [heading(`line ${Math.max(1, afterLine)}`), ...shown];
 }

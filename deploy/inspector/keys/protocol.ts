@@ -10,7 +10,7 @@ export interface KeyCalls {
   value(request: OfKey & Consistency): StoredValue;
   /** The changes up to `revision`; 0 is the latest. */
   history(request: OfKey & { readonly revision: number }): HistoryPage;
-  /** `from` 0 stands for no value. */
+  oldValue(request: OfKey & { readonly revision: number }): StoredValue;
   diff(request: OfKey & { readonly from: number; readonly to: number }): ShownDifference;
   put(request: Guarded & { readonly value: string }): WriteOutcome;
   delete(request: Guarded): WriteOutcome;

@@ -1,11 +1,11 @@
 /** The key browser's reads. None keeps any state, so a page carries on with a restarted inspector. */
-import { type Client, diffValues, type GetOptions, type KeyChange } from '../../../client/index.js';
+import type { Client, GetOptions, KeyChange, KeyValue } from '../../../client/index.js';
 import { EMPTY, hex16, NUL, toText } from '../../../machines/common/bytes.js';
 import type { JsonBody } from '../json-http.js';
 import { hexText, shownDifference } from './diff-lines.js';
 import { keyIn, revisionIn, textIn } from './fields.js';
 import { listFolder } from './listing.js';
-import type { Change, LeaseFacts, ResultOf, StoreStatus } from './protocol.js';
+import type { Change, LeaseFacts, ResultOf, StoredValue, StoreStatus } from './protocol.js';
 
 const LEADER_WITHIN_MS = 2_000;
 const HISTORY_PAGE_CHANGES = 20;
@@ -43,9 +43,13 @@ const leaseTime = (client: Client, id: bigint): Promise<LeaseFacts['time']> =>
     () => null,
   );
 
-export async function readValue(client: Client, body: JsonBody): Promise<ResultOf<'value'>> {
-  const { modRevision = 0, value = EMPTY } = (await getter(client, body)(keyIn(body))).kvs[0] ?? {};
-  return { modRevision, value: Buffer.from(value).toString('base64') };
+const storedValue = (kv: KeyValue | null | undefined): StoredValue => ({
+  modRevision: kv?.modRevision ?? 0,
+  value: Buffer.from(kv?.value ?? EMPTY).toString('base64'),
+});
+
+export async function readValue(client: Client, body: JsonBody): Promise<StoredValue> {
+  return storedValue((await getter(client, body)(keyIn(body))).kvs[0]);
 }
 
 export async function readHistory(client: Client, body: JsonBody): Promise<ResultOf<'history'>> {
@@ -62,7 +66,12 @@ function changeOf({ type, kv: { modRevision: revision, version, value }, cause }
 }
 
 export async function readDifference(client: Client, body: JsonBody): Promise<ResultOf<'diff'>> {
-  const [from, to] = [revisionIn(body, 'from', 0), revisionIn(body, 'to', 1)];
-  const { after, difference } = await client.kv.diff(keyIn(body), { from: from || to, to });
-  return shownDifference(from === 0 ? diffValues(null, after?.value ?? null) : difference);
+  const range = { from: revisionIn(body, 'from', 1), to: revisionIn(body, 'to', 1) };
+  return shownDifference((await client.kv.diff(keyIn(body), range)).difference);
+}
+
+/** Unlike `get`, `diff` also reads the oldest change, whose revision lies before the compaction. */
+export async function readOldValue(client: Client, body: JsonBody): Promise<StoredValue> {
+  const revision = revisionIn(body, 'revision', 1);
+  return storedValue((await client.kv.diff(keyIn(body), { from: revision, to: revision })).after);
 }

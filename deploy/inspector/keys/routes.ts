@@ -4,7 +4,7 @@ import { type Client, QuorateError } from '../../../client/index.js';
 import { type JsonBody, readJson, respond } from '../json-http.js';
 import { type KeyAccess, refusalOf } from './access.js';
 import type { CallName, ResultOf } from './protocol.js';
-import { readDifference, readFacts, readHistory, readListing, readStatus, readValue } from './reads.js';
+import { readDifference, readFacts, readHistory, readListing, readOldValue, readStatus, readValue } from './reads.js';
 import { deleteKey, putKey, undoKey } from './writes.js';
 
 /** The largest `--max-request-bytes`, in base64. */
@@ -22,6 +22,7 @@ export function keyRoutes(client: Client, cluster: string, access: KeyAccess): K
     facts: readFacts,
     value: readValue,
     history: readHistory,
+    oldValue: readOldValue,
     diff: readDifference,
     ...writes,
   };

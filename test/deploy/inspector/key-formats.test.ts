@@ -9,7 +9,7 @@ import { withFolder } from '../../../deploy/inspector/page/model/key-paths.js';
 import { hexDump, indentJson, textPart } from '../../../deploy/inspector/page/model/value-formats.js';
 import { concatBytes, fromText } from '../../../machines/common/bytes.js';
 
-const texts = ['', 'a', '/', ' ', '\\', 'x41', '\r', '\n', '␍', '\ufeff', '😀', '\0'];
+const texts = ['', 'a', '/', ' ', '\\', 'x41', '\r', '\n', '‹CR›', '\ufeff', '😀', '\0'];
 const pieces = [...texts.map(fromText), Uint8Array.of(0xc3), Uint8Array.of(0xed, 0xa0, 0x80)];
 const samples = pieces.flatMap((a) => pieces.flatMap((b) => pieces.map((c) => concatBytes([a, b, c]))));
 
@@ -52,7 +52,7 @@ test('a large difference is cut, and a long line shows where it differs', () => 
     lines.map(({ text }) => text.replaceAll('x', '')),
     ['line 1', '…old…', '…new…'],
   );
-  assert.equal(shownDifference(diffValues('a', 'a\n')).lines.at(-1)?.text, 'a␊');
+  assert.equal(shownDifference(diffValues('a', 'a\n')).lines.at(-1)?.text, 'a‹LF›');
 });
 
 test('too many open folders close the oldest, but not one that holds others', () => {

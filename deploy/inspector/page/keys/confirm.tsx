@@ -43,7 +43,7 @@ export function Confirm({ path, seen, to, written, closed }: Props) {
         <p className="hint">
           {to === undefined
             ? 'You can put it back from its history until the next compaction.'
-            : 'This writes a new revision, with the lease that the key had then:'}
+            : 'This writes a new revision with the value and lease of that time. What changes:'}
         </p>
         {to !== undefined && <Difference path={path} from={seen} to={to} />}
         <Problem

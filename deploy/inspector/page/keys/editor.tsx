@@ -69,11 +69,12 @@ export function Editor({ draft, change, close, children }: Props) {
       <Problem text={problem || failure?.error} />
       {conflict !== undefined && <Conflict seen={seen} conflict={conflict} />}
       <div className="bar">
-        <button type="submit" className="strong" title="Ctrl+Enter">
-          {isBusy ? 'Saving …' : 'Save'}
-        </button>
-        {conflict !== undefined && seen > 0 && (
-          <button type="button" className="danger" onClick={() => save(conflict.revision)}>
+        {conflict === undefined || seen === 0 ? (
+          <button type="submit" className="strong" title="Ctrl+Enter">
+            {isBusy ? 'Saving …' : 'Save'}
+          </button>
+        ) : (
+          <button key="overwrite" type="button" className="danger" onClick={() => save(conflict.revision)}>
             {conflict.revision === 0 ? 'Create it again, without a lease' : `Overwrite revision ${conflict.revision}`}
           </button>
         )}
@@ -126,10 +127,10 @@ function remarkOn({ value, wasJson, isChanged }: Draft): string {
     const size = bytesText(value.bytes.length);
     return isChanged ? `${size} are loaded.` : `${size} are too much to type in: download, change and load the file.`;
   }
-  const error = wasJson ? jsonError(value.text.replaceAll('␍', ' ')) : undefined;
+  const error = wasJson ? jsonError(value.text.replaceAll('‹CR›', ' ')) : undefined;
   return [
     error === undefined ? '' : `⚠ This is no longer JSON: ${error}.`,
-    { lf: '', crlf: 'Lines are saved with CRLF.', mixed: '␍ is saved as a carriage return.' }[value.ends],
+    { lf: '', crlf: 'Lines are saved with CRLF.', mixed: '‹CR› is saved as a carriage return.' }[value.ends],
     value.bom ? 'The byte order mark is kept.' : '',
   ]
     .join(' ')
@@ -147,9 +148,7 @@ function Conflict({ seen, conflict: { key, revision } }: { readonly seen: number
   if (revision === 0) return <Problem text="Not saved: the key was deleted meanwhile. Your draft is kept." />;
   return (
     <>
-      <Problem
-        text={`Not saved: the key was changed at revision ${revision}. Your draft is kept. The other change:`}
-      />
+      <Problem text={`Not saved: the key was changed at revision ${revision}. Your draft is kept. The other change:`} />
       <Difference path={key} from={seen} to={revision} />
     </>
   );

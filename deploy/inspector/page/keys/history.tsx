@@ -1,8 +1,10 @@
 /** A key's changes since the last compaction, a page at a time, each with its difference. */
-import { useRef, useState } from 'react';
+import { useMemo, useRef, useState } from 'react';
 import type { Change, KeyFacts } from '../../keys/protocol.js';
 import { bytesText } from '../model/format.js';
+import { fromBase64 } from '../model/value-formats.js';
 import { useRead } from './live.js';
+import { ValueView } from './value-view.js';
 import { Choice, Difference, Problem, Visible } from './widgets.js';
 
 interface Props {
@@ -75,7 +77,7 @@ export function History(props: Props) {
   );
 }
 
-const comparisons = { previous: 'What changed', now: 'From then to now', whole: 'Value then' };
+const comparisons = { previous: 'What changed', now: 'Since then', whole: 'Value then' };
 
 /** `previous` is 0 for the oldest change that is kept. */
 function OpenedChange({
@@ -88,17 +90,13 @@ function OpenedChange({
   const { revision, value, what } = change;
   const isCurrent = revision === facts.modRevision;
   const possible = {
-    previous: previous > 0 || what === 'created',
+    previous: previous > 0 && what !== 'created',
     now: facts.modRevision > 0 && !isCurrent,
     whole: value !== null,
   };
   const [wanted, choose] = useState<keyof typeof comparisons>('previous');
   const chosen = possible[wanted] ? wanted : 'whole';
-  const range = {
-    previous: { from: previous, to: revision },
-    now: { from: revision, to: facts.modRevision },
-    whole: { from: 0, to: revision },
-  }[chosen];
+  const range = chosen === 'now' ? { from: revision, to: facts.modRevision } : { from: previous, to: revision };
   return (
     <div className="stack">
       <div className="bar">
@@ -116,7 +114,18 @@ function OpenedChange({
           </button>
         )}
       </div>
-      {possible[chosen] && <Difference key={chosen} path={path} {...range} />}
+      {possible[chosen] &&
+        (chosen === 'whole' ? (
+          <ValueThen path={path} revision={revision} />
+        ) : (
+          <Difference key={chosen} path={path} {...range} />
+        ))}
     </div>
   );
+}
+
+function ValueThen({ path, revision }: { readonly path: string; readonly revision: number }) {
+  const { result, failure } = useRead('oldValue', { key: path, revision }, 0);
+  const bytes = useMemo(() => result && fromBase64(result.value), [result]);
+  return bytes === undefined ? <Problem text={failure?.error} /> : <ValueView path={path} bytes={bytes} />;
 }

@@ -25,8 +25,10 @@ export function KeyPanel({ path }: { readonly path: string }) {
         <h2 ref={heading} className="code" tabIndex={-1}>
           {shortPath(path, 300)}
         </h2>
-        <CopyButton label="Copy key" text={path} />
-        <CopyButton label="Copy link" text={location.href.replace(/#.*/, '') + linkTo({ prefix: '', key: path })} />
+        <span className="bar">
+          <CopyButton label="Copy key" text={path} />
+          <CopyButton label="Copy link" text={location.href.replace(/#.*/, '') + linkTo({ prefix: '', key: path })} />
+        </span>
       </div>
       <Problem text={failure?.error} />
       {facts !== undefined && <KeyContent path={path} facts={facts} refocus={() => heading.current?.focus()} />}

@@ -49,7 +49,7 @@ function KeysHeader({ result: live, failure }: Reading<Live>) {
             <span className={notice === '' ? 'moment live' : 'moment broken'} role="status">
               {state}
             </span>
-            <span className="quiet">
+            <span className="quiet totals">
               {manyText(live.count, 'key')} at revision {live.revision}
               {live.editable ? '' : ' · read-only'}
             </span>

@@ -65,10 +65,12 @@ export function usePolling(): Reading<Live> {
     const poll = async (): Promise<void> => {
       while (!isOver) {
         isPollDue = false;
+        const sent_ms = performance.now();
         const status = await call('status', {});
         const answer = status.ok ? { ...status, result: { ...status.result, polls: ++polls } } : status;
         setReading((before) => updated(before, answer));
-        const began_ms = performance.now();
+        // Waiting for a leader is no load on the cluster.
+        const began_ms = status.ok && !status.result.stale ? sent_ms : performance.now();
         await rest(render_ms);
         await Promise.all(refreshes);
         // A busy cluster is read less often, and so is a NATS server that logs each refusal.

@@ -39,10 +39,12 @@ export const ValueView = memo(function ValueView({ path, bytes }: Props) {
           {manyText(bytes.length, 'byte')}
           {text === undefined && ', not UTF-8'}
         </span>
-        {text !== undefined && <CopyButton label="Copy" text={text} />}
-        <button type="button" className="small" onClick={download}>
-          Download
-        </button>
+        <span className="bar">
+          {text !== undefined && <CopyButton label="Copy" text={text} />}
+          <button type="button" className="small" onClick={download}>
+            Download
+          </button>
+        </span>
       </div>
       {bytes.length === 0 ? (
         <p className="hint">The value is empty.</p>

@@ -8,7 +8,7 @@ const invisible = /((?:(?![\t\n]|\u200c|\u200d)[\p{Cc}\p{Cf}\p{Zl}\p{Zp}])+)/u;
 
 function signOf(character: string): string {
   const code = character.codePointAt(0) ?? 0;
-  if (code < 0x20) return String.fromCharCode(0x2400 + code);
+  if (character === '\r') return '‹CR›';
   return code === 0xfeff ? '‹BOM›' : `‹U+${code.toString(16).toUpperCase().padStart(4, '0')}›`;
 }
 

@@ -11,7 +11,7 @@ const bytes_max = { text: 2 * 1024 * 1024, hex: 256 * 1024 };
 const BOM = '\ufeff';
 
 export type Editable =
-  /** With `mixed` line ends, each carriage return is written as ␍. */
+  /** With `mixed` line ends, each carriage return is written as ‹CR›. */
   | { readonly format: 'text'; readonly text: string; readonly bom: boolean; readonly ends: 'lf' | 'crlf' | 'mixed' }
   | { readonly format: 'hex'; readonly text: string }
   /** Too large to type in. */
@@ -27,8 +27,8 @@ export function editableAs(format: 'text' | 'hex', bytes: Uint8Array): Editable 
   const text = bom ? whole.slice(1) : whole;
   if (!text.includes('\r')) return { format, text, bom, ends: 'lf' };
   if (!/\r(?!\n)|(?<!\r)\n/.test(text)) return { format, text: text.replaceAll('\r', ''), bom, ends: 'crlf' };
-  if (text.includes('␍')) return new Error('This text has both carriage returns and the sign ␍: edit it as hex.');
-  return { format, text: text.replaceAll('\r', '␍'), bom, ends: 'mixed' };
+  if (text.includes('‹CR›')) return new Error('This text has both carriage returns and the sign ‹CR›: edit it as hex.');
+  return { format, text: text.replaceAll('\r', '‹CR›'), bom, ends: 'mixed' };
 }
 
 export function editableOf(bytes: Uint8Array): Editable {
@@ -43,7 +43,8 @@ export function bytesOf(editable: Editable): Uint8Array | Error {
   if (editable.format === 'bytes') return editable.bytes;
   if (editable.format === 'hex') return readHex(editable.text);
   const { text, bom, ends } = editable;
-  const ended = ends === 'crlf' ? text.replaceAll('\n', '\r\n') : ends === 'mixed' ? text.replaceAll('␍', '\r') : text;
+  const ended =
+    ends === 'crlf' ? text.replaceAll('\n', '\r\n') : ends === 'mixed' ? text.replaceAll('‹CR›', '\r') : text;
   return fromText(bom ? BOM + ended : ended);
 }
 

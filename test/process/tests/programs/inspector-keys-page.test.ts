@@ -139,10 +139,13 @@ describe('the key browser', { skip }, () => {
     await client.lease.revoke((await client.kv.get('app/ini')).kvs[0]?.lease ?? 0n);
     await shows('lease revoked');
     await use(/changed theirs/);
+    await use('Value then');
+    await valueShows('theirs');
     await use('Put this back');
     await use('Put it back');
     await use('Put it back without a lease');
-    await valueShows('theirs');
+    await shows('back as revision');
+    assert.equal(await stored('app/ini'), 'theirs');
   });
 
   test('creates a key, and deletes it only as it was seen', async () => {

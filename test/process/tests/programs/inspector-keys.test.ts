@@ -19,7 +19,12 @@ const nats = await startNatsServer({
       { user: reader, password: p, permissions: { publish: ["*.kv.range", "*.kv.history", "*.batch.read"] } }
     ] }`,
 });
-const cluster = await withCluster({ nodes: 1, servers: [nats.url] });
+const cluster = await withCluster({
+  nodes: 1,
+  servers: [nats.url],
+  flags: { 'max-request-bytes': '512KiB' },
+  runtimeFlags: [],
+});
 after(() => nats.stop());
 const { kv } = await cluster.connect();
 const editing = await inspector('--keys', 'edit');
@@ -70,7 +75,7 @@ test('pages in both directions have each entry once, with true counts, and jump 
 });
 
 test('very long keys make short pages', async () => {
-  for (const end of ['a/a', 'b']) await kv.put(`long/${'k'.repeat(1_000_000)}${end}`, '');
+  for (const end of ['a/a', 'b']) await kv.put(`long/${'k'.repeat(270_000)}${end}`, '');
   const { entries, later, next } = await call(editing, 'list', { prefix: 'long/', from: '' });
   assert.deepEqual([entries.map((entry) => entry.kind === 'folder' && entry.count), later], [[1], 1]);
   assert.equal((await call(editing, 'list', { prefix: 'long/', from: next })).earlier, 1);
@@ -106,7 +111,7 @@ test('requests with the headers of another site are refused', async () => {
 test('without --keys, reading takes the printed token, and nothing can be written', async () => {
   const plain = await inspector();
   const headers = { 'x-quorate-token': (await plain.keysUrl()).split('token=')[1] };
-  for (const name of ['status', 'list', 'facts', 'value', 'history', 'diff'] as const) {
+  for (const name of ['status', 'list', 'facts', 'value', 'history', 'oldValue', 'diff'] as const) {
     await assert.rejects(call(plain, name, {}, { 'x-quorate-token': 'wrong' }), /link that quorate inspect printed/);
   }
   assert.equal((await call(plain, 'status', {}, headers)).editable, false);
@@ -131,6 +136,6 @@ test('a NATS user that may only read browses, and cannot write whatever the flag
   const { revision } = (await kv.put('leased', 'v', { ttlMs: 600_000 })).header;
   assert.equal((await call(reader, 'facts', { key: 'leased' })).lease?.time, null);
   assert.equal((await call(reader, 'history', { key: 'leased', revision: 0 })).changes.length, 1);
-  assert.equal((await call(reader, 'diff', { key: 'leased', from: 0, to: revision })).lines.at(-1)?.text, 'v');
+  assert.equal((await call(reader, 'oldValue', { key: 'leased', revision })).value, btoa('v'));
   await assert.rejects(call(reader, 'delete', { key: 'leased', seen: revision }), /batch/);
 });
