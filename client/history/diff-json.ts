@@ -1,6 +1,6 @@
 /** Compares JSON by field. The items of arrays are aligned first, so one insertion is one change. */
 import { type Budget, editsBetween, makeNumbering, newBudget } from './edits.js';
-import { isJsonContainer, type JsonNode, readJsonTree } from './json-tree.js';
+import { compactJson, type JsonNode, readJsonTree } from './json-tree.js';
 import type { FieldChange } from './types.js';
 
 /** Every path repeats the names above it, so all paths together could be far larger than the values. */
@@ -13,8 +13,9 @@ interface Comparison {
 }
 
 /** Undefined unless both texts are JSON objects or arrays, and the changes are of a size that can be listed. */
-export function diffJson(before: string, after: string): FieldChange[] | undefined {
-  if (!isJsonContainer(before) || !isJsonContainer(after)) return undefined;
+export function diffJson(beforeText: string, afterText: string): FieldChange[] | undefined {
+  const [before, after] = [compactJson(beforeText), compactJson(afterText)];
+  if (before === undefined || after === undefined) return undefined;
   const numberOf = makeNumbering();
   const comparison: Comparison = { changes: [], budget: newBudget(), pathCharacters: 0 };
   compareNodes(comparison, '', readJsonTree(before, numberOf), readJsonTree(after, numberOf));

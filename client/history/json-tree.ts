@@ -12,6 +12,8 @@ export interface JsonNode {
 
 /** A node at this depth is not taken apart, which bounds the recursion. */
 const DEPTH_MAX = 64;
+/** Names and values in one tree. This bounds the time and the memory. */
+const NODES_MAX = 300_000;
 
 interface Reader {
   readonly text: string;
@@ -19,7 +21,23 @@ interface Reader {
   readonly numberOf: (text: string) => number;
 }
 
-export function isJsonContainer(text: string): boolean {
+/** The text without white space between tokens. Undefined unless it is a JSON object or array of a readable size. */
+export function compactJson(text: string): string | undefined {
+  if (!isJsonContainer(text)) return undefined;
+  let kept = '';
+  let from = 0;
+  for (let at = 0, nodes = 0; at < text.length; at++) {
+    const character = text.charAt(at);
+    if (character === '"') at = closingQuote(text, at);
+    else if (character <= ' ') {
+      kept += text.slice(from, at);
+      from = at + 1;
+    } else if ('[{,:'.includes(character) && ++nodes > NODES_MAX) return undefined;
+  }
+  return kept + text.slice(from);
+}
+
+function isJsonContainer(text: string): boolean {
   if (!/^\s*[[{]/.test(text)) return false;
   try {
     JSON.parse(text);
@@ -29,9 +47,9 @@ export function isJsonContainer(text: string): boolean {
   }
 }
 
-/** `text` must pass `isJsonContainer`. Ids can be compared between trees that share `numberOf`. */
+/** `text` must come from `compactJson`. Ids can be compared between trees that share `numberOf`. */
 export const readJsonTree = (text: string, numberOf: Reader['numberOf']): JsonNode =>
-  readNode({ text: withoutWhiteSpace(text), at: 0, numberOf }, 0);
+  readNode({ text, at: 0, numberOf }, 0);
 
 function readNode(reader: Reader, depth: number): JsonNode {
   const from = reader.at;
@@ -81,17 +99,4 @@ function closingQuote(text: string, opening: number): number {
   let at = opening + 1;
   while (text[at] !== '"') at += text[at] === '\\' ? 2 : 1;
   return at;
-}
-
-function withoutWhiteSpace(text: string): string {
-  let kept = '';
-  let from = 0;
-  for (let at = 0; at < text.length; at++) {
-    if (text[at] === '"') at = closingQuote(text, at);
-    else if (text.charCodeAt(at) <= 0x20) {
-      kept += text.slice(from, at);
-      from = at + 1;
-    }
-  }
-  return kept + text.slice(from);
 }

@@ -1,5 +1,12 @@
 /** Reads a key's past: a page of its changes, its pair at a revision, and the difference between two revisions. */
-import { badRequest, detailedError, type ErrorName, errors, QuorateError } from '../../machines/common/errors.js';
+import {
+  badRequest,
+  detailedError,
+  type ErrorName,
+  errors,
+  futureRevision,
+  QuorateError,
+} from '../../machines/common/errors.js';
 import type { Connection } from '../connection/connection.js';
 import { toBytes } from '../convert/requests.js';
 import { call } from '../operation-call.js';
@@ -14,9 +21,6 @@ export function atLeast(least: number, name: string, value: number): number {
 
 export const isError = (error: unknown, name: ErrorName): boolean =>
   error instanceof QuorateError && error.message === errors[name].message;
-
-export const futureError = (revision: number, latest: ResponseHeader): QuorateError =>
-  detailedError('FutureRev', `revision ${revision} was given, and the latest is ${latest.revision}`);
 
 export async function readHistory(
   connection: Connection,
@@ -50,7 +54,7 @@ export async function pairAt(
     return { header, pair: kvs[0] ?? null };
   } catch (error) {
     if (isError(error, 'FutureRev')) {
-      throw futureError(revision, (await kv.get(key, { ...options, countOnly: true })).header);
+      throw futureRevision(revision, (await kv.get(key, { ...options, countOnly: true })).header.revision);
     }
     if (!isError(error, 'Compacted')) throw error;
     const page = await kv.history(key, { ...options, revision, limit: 1 }).catch((failure: unknown) => {

@@ -1,8 +1,8 @@
 /** Makes a key what it was at an earlier revision, by a transaction that fails if the key has changed meanwhile. */
-import { detailedError, QuorateError } from '../../machines/common/errors.js';
+import { detailedError, futureRevision, QuorateError } from '../../machines/common/errors.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, CallOptions, GetResponse, Kv } from '../types.js';
-import { atLeast, futureError, isError, pairAt } from './reads.js';
+import { atLeast, isError, pairAt } from './reads.js';
 import type { UndoOptions, UndoResponse } from './types.js';
 
 export async function undo(kv: Kv, key: Bytes, given: UndoOptions & CallOptions): Promise<UndoResponse> {
@@ -42,7 +42,7 @@ async function checkUnchanged(
   seen: number,
   options: CallOptions,
 ): Promise<void> {
-  if (seen > present.header.revision) throw futureError(seen, present.header);
+  if (seen > present.header.revision) throw futureRevision(seen, present.header.revision);
   let newest = present.kvs[0];
   if (newest === undefined) {
     const { events, compactRevision } = await kv.history(key, { ...options, limit: 1 });

@@ -151,7 +151,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   watch_fragment_bytes: { bounds: 'the same, of a revision for a watcher that takes fragments', then: 'a fragment' },
   watch_reads_max: { bounds: 'watchers that catch up from the store at the same time', then: 'the others wait' },
   watch_read_bytes: {
-    bounds: 'keys and values that one of them reads at once, and one `watch.history`',
+    bounds: 'keys and values that one of them reads at once, and one `watch.history` or `kv.history`',
     then: 'the rest later',
   },
   watch_read_revisions: { bounds: 'the same in revisions', then: 'the rest later' },

@@ -151,6 +151,9 @@ export function errorOf(name: ErrorName, maybe_applied = false): QuorateError {
 export const detailedError = (name: ErrorName, detail: string): QuorateError =>
   new QuorateError(errors[name].code, `${errors[name].message}; ${detail}`);
 
+export const futureRevision = (given: number, latest: number): QuorateError =>
+  detailedError('FutureRev', `revision ${given} was given, and the latest is ${latest}`);
+
 /** Drops the particulars of a `detailedError`: etcd's clients recognise an error only by its exact text. */
 export const withoutDetail = ({ code, message, maybe_applied }: QuorateError): QuorateError =>
   new QuorateError(code, message.replace(/^(etcdserver: [^;]*); .*/, '$1'), maybe_applied);

@@ -1,6 +1,6 @@
 /** Reads a page of one key's changes, newest first. The key index locates each, so nothing else is looked at. */
 import type { StoreEvent } from '../../machines/common/commands.js';
-import { errorOf } from '../../machines/common/errors.js';
+import { futureRevision } from '../../machines/common/errors.js';
 import { limits } from '../../machines/common/limits.js';
 import type { RequestBody, ResultBody } from '../../machines/common/operations/registry.js';
 import type { Revision } from '../../machines/common/raft-types.js';
@@ -20,7 +20,7 @@ export async function readKeyChanges(
   const limit = Math.min(request.limit > 0 ? request.limit : Infinity, limits.watch_read_revisions);
   for (;;) {
     const { revision, compact_revision } = state.written;
-    if (request.revision > revision) throw errorOf('FutureRev');
+    if (request.revision > revision) throw futureRevision(request.revision, revision);
     const upTo = request.revision > 0 ? request.revision : revision;
     const history = state.index.get(toLatin1(request.key));
     const locations = history === undefined ? [] : locateChanges(history, upTo, compact_revision, limit + 1);

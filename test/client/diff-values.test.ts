@@ -29,10 +29,11 @@ for (const [name, before, after, ...changes] of jsonCases) {
   test(`JSON: ${name}`, () => assert.deepEqual(fields(before, after), changes));
 }
 
-test('JSON of any depth is compared, and paths do not multiply a long name', () => {
+test('deep JSON is compared by field, and too many values or too long paths by line', () => {
   const nested = (depth: number, inner: number): string => '['.repeat(depth) + inner + ']'.repeat(depth);
   const expected = `.${'[0]'.repeat(64)} ${nested(50_000, 1)} ${nested(50_000, 2)}`;
   assert.deepEqual(fields(nested(50_064, 1), nested(50_064, 2)), [expected]);
+  assert.equal(diffValues('[]', `[${'0,'.repeat(300_000)}0]`).kind, 'text');
   const named = (item: number): string => JSON.stringify({ ['n'.repeat(100_000)]: Array(1_000).fill(item) });
   assert.equal(diffValues(named(1), named(2)).kind, 'text');
 });

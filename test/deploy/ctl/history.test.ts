@@ -71,6 +71,7 @@ test('diff shows text, bytes and formatting, by default of the last change', asy
     ),
   );
   assert.match(await ctl('diff k --to 4'), /\n- 00000001: 0a62\n\+ 00000001: 00\n$/);
+  for (const line of ['diff k --to 3 --hex', 'log k --diff --hex']) assert.match(await ctl(line), /- 00000003: 0a\n/);
   assert.match(await ctl('diff k'), /the same JSON, formatted differently/);
   assert.match(await ctl('diff k --rev 1'), /does not exist\n\+\+\+ revision 6: version 5\n@@ -0,0 \+1,1 @@/);
 });
@@ -94,6 +95,14 @@ test('undo says what it did, and a refused one writes nothing', async (t) => {
   assert.equal(await ctl('get k'), text('k', 'one'));
   assert.match(await ctl('undo k --to 1'), /^deleted at revision 5/);
   assert.match(await ctl('undo k --to 1 -w json'), /"revision":5,.*"action":"none"/);
+});
+
+test('undo names --lease when the old lease has ended', async (t) => {
+  const ctl = await withValues(t);
+  const [id = ''] = /\w{16}/.exec(await ctl('put k v --ttl-ms 60000')) ?? [];
+  await ctl(`lease revoke ${id}`);
+  assert.match(await ctl('undo k --to 2', 1), /has ended.*--lease 0\n/);
+  assert.equal(await ctl('undo k --to 2 --lease 0'), text('restored revision 2 as revision 4'));
 });
 
 test('lo still stands for lock', async () => assert.match((await runCtl(['help', 'lo'])).stdout, /^NAME:\n {2}lock /));

@@ -11,7 +11,7 @@ import { defineCommand, type OpenContext, type Run } from '../../support/command
 import { CommandFailure, exitCodes } from '../../support/command-error.js';
 import { countFlag } from '../../support/flags.js';
 import { keyOf, refuseNegative } from './arguments.js';
-import { differenceLines, differenceShape } from './difference.js';
+import { byteDifference, differenceLines, differenceShape } from './difference.js';
 
 interface DiffFlags {
   readonly rev: number;
@@ -26,7 +26,7 @@ interface Diff extends DiffResponse {
 export const diffCommand = (open: OpenContext): Command =>
   defineCommand('diff', "Compares a key's values at two revisions", open, diff, ['keys'])
     .usage('[options] <key>')
-    .summary('JSON is compared by field, other text by line, and the rest by byte.')
+    .summary('JSON is compared by field, other text by line, and the rest (with --hex, everything) by byte.')
     .addOption(countFlag('--rev', "revision to compare from (default: just before the key's last change up to --to)"))
     .addOption(countFlag('--to', 'revision to compare to (default: the latest)'));
 
@@ -37,7 +37,11 @@ const diff: Run<DiffFlags> = async (context, words, { rev, to }) => {
   const cluster = await context.cluster();
   const span = rev > 0 ? { from: rev, to } : await lastChange(cluster, key, to);
   const response = await cluster.diff(key, span);
-  await context.print(diffOutput, { ...response, from: span.from, to: span.to || response.header.revision });
+  const { header, before, after } = response;
+  const difference = context.globals.hex
+    ? byteDifference(before && before.value, after && after.value)
+    : response.difference;
+  await context.print(diffOutput, { ...response, difference, from: span.from, to: span.to || header.revision });
 };
 
 async function lastChange(cluster: ClusterAccess, key: Uint8Array, upTo: number): Promise<Pick<Diff, 'from' | 'to'>> {

@@ -1,10 +1,20 @@
 /** The difference between two values, as lines for people and as JSON. */
+import { diffBytes } from '../../../../client/history/diff-bytes.js';
 import type { ByteChange, Difference, FieldChange, Hunk, HunkLine } from '../../../../client/history/types.js';
+import { EMPTY } from '../../../../machines/common/bytes.js';
 import type { JsonObject } from '../../go-format/json.js';
 import { escapeControls } from '../../go-format/quote.js';
 
 const BYTES_PER_LINE = 16;
 const signs = { same: ' ', removed: '-', added: '+' } as const;
+
+/** For `--hex`: compares any values by byte. */
+export function byteDifference(before: Uint8Array | null, after: Uint8Array | null): Difference {
+  const changes = diffBytes(before ?? EMPTY, after ?? EMPTY);
+  return changes.length === 0 && (before === null) === (after === null)
+    ? { kind: 'same' }
+    : { kind: 'binary', changes };
+}
 
 export function differenceLines(difference: Difference): string[] {
   switch (difference.kind) {

@@ -8,6 +8,7 @@ import { defineCommand, type OpenContext, type Run } from '../../support/command
 import { badArguments } from '../../support/command-error.js';
 import { boolFlag, countFlag } from '../../support/flags.js';
 import { keyOf, refuseNegative } from './arguments.js';
+import { byteDifference } from './difference.js';
 import { logOutput } from './log-output.js';
 
 interface LogFlags {
@@ -15,6 +16,9 @@ interface LogFlags {
   readonly limit: number;
   readonly diff: boolean;
 }
+
+/** The time to draw a table grows with the square of its rows. */
+const TABLE_ROWS_MAX = 3_000;
 
 export const logCommand = (open: OpenContext): Command =>
   defineCommand('log', "Lists a key's changes since the last compaction, newest first", open, log, ['keys'])
@@ -32,7 +36,11 @@ const log: Run<LogFlags> = async (context, words, { rev, limit, diff }) => {
   }
   const cluster = await context.cluster();
   const history = await readPages(cluster, key, rev, limit);
-  const differences = diff ? await differencesOf(cluster, key, history) : [];
+  if (format === 'table' && history.events.length > TABLE_ROWS_MAX) {
+    const advice = `give --limit ${TABLE_ROWS_MAX} or less, or another format`;
+    throw badArguments(`${history.events.length} changes are too many for a table; ${advice}`);
+  }
+  const differences = diff ? await differencesOf(cluster, key, history, context.globals.hex) : [];
   await context.print(logOutput, { ...history, differences });
   if (format === 'simple' || format === 'table') context.terminal.complain(noteOf(key, history, rev));
 };
@@ -58,12 +66,14 @@ async function differencesOf(
   cluster: ClusterAccess,
   key: Uint8Array,
   { events, more, nextRevision }: HistoryResponse,
+  hex: boolean,
 ): Promise<(Difference | undefined)[]> {
+  const compare = hex ? byteDifference : diffValues;
   const [older] = more ? (await cluster.history(key, { revision: nextRevision, limit: 1 })).events : [];
   return events.map((change, n) => {
     const previous = events[n + 1] ?? older;
-    if (previous !== undefined) return diffValues(valueOf(previous), valueOf(change));
-    return change.kv.version === 1 ? diffValues(null, change.kv.value) : undefined;
+    if (previous !== undefined) return compare(valueOf(previous), valueOf(change));
+    return change.kv.version === 1 ? compare(null, change.kv.value) : undefined;
   });
 }
 

@@ -1,12 +1,13 @@
 /** `undo`: makes a key what it was at an earlier revision. */
 import type { Command } from 'commander';
 import type { UndoResponse } from '../../../../client/history/types.js';
+import { QuorateError } from '../../../../machines/common/errors.js';
 import { omitEmpty } from '../../go-format/json.js';
 import { leaseHex } from '../../output/format-lease.js';
 import { type Output, unsupportedFormat } from '../../output/printer.js';
 import { field, headerFields, headerShape, idText } from '../../output/response-parts.js';
 import { defineCommand, type OpenContext, type Run } from '../../support/command-context.js';
-import { wrongWords } from '../../support/command-error.js';
+import { CommandFailure, exitCodes, wrongWords } from '../../support/command-error.js';
 import { countFlag, nameFlag } from '../../support/flags.js';
 import { leaseOf } from '../put.js';
 import { keyOf, refuseNegative } from './arguments.js';
@@ -41,7 +42,11 @@ const undo: Run<UndoFlags> = async (context, words, { to, seen, lease }) => {
   const format = context.format();
   // Before the write, so that a command that fails has changed nothing.
   if (!(format in undoOutput)) throw unsupportedFormat(format);
-  await context.print(undoOutput, { ...(await (await context.cluster()).undo(key, options)), to });
+  const response = await (await context.cluster()).undo(key, options).catch((error: unknown) => {
+    if (!(error instanceof QuorateError) || error.code !== 'NotFound' || lease !== '') throw error;
+    throw new CommandFailure(exitCodes.error, `${error.message}: --lease ID or --lease 0`);
+  });
+  await context.print(undoOutput, { ...response, to });
 };
 
 function outcomeOf({ header, action, lease, to }: Undone): string {
