@@ -1,5 +1,5 @@
 /** What the headers of both views share: the title, the links between the views, and the choice of theme. */
-import { useState } from 'react';
+import { useEffect, useState } from 'react';
 import { applyTheme, themeNow } from '../browser.js';
 import { linkTo, type Route, useRoute } from '../route.js';
 
@@ -24,6 +24,8 @@ export function Title({ current }: { readonly current: Route['view'] }) {
 
 export function ThemeButton() {
   const [theme, setTheme] = useState(themeNow);
+  // Runs whenever its view is shown again: the other view may have changed the theme.
+  useEffect(() => setTheme(themeNow()), []);
   const other = theme === 'dark' ? 'light' : 'dark';
   return (
     <button

@@ -204,9 +204,11 @@ describe('the key browser', { skip }, () => {
     await cluster.start('n1');
     await page.getByRole('link', { name: 'Cluster' }).press('Enter');
     await page.locator('[data-moment=live]').waitFor();
+    await page.getByRole('button', { name: 'Show in dark colours' }).press('Enter');
     await page.getByRole('link', { name: 'Keys' }).press('Enter');
     await put('/lead', 'led again');
     await valueShows('led again');
+    await use('Show in light colours');
     assert.deepEqual(errors, []);
   });
 });
