@@ -128,6 +128,7 @@ export class Leaf {
 
   /** The key's slot, or the complement (~) of the slot where it would be inserted. */
   #search(key: string): number {
+    if (key.length > BUFFER_BYTES) return this.#searchLong(key);
     const bytes = this.#bytes;
     let low = 0;
     let high = this.length;
@@ -152,6 +153,15 @@ export class Leaf {
       }
     }
     return ~low;
+  }
+
+  /** A very long key is compared natively: byte by byte, a megabyte would hold up the node. */
+  #searchLong(key: string): number {
+    for (let slot = 0; slot < this.length; slot++) {
+      const found = this.keyAt(slot);
+      if (found >= key) return found === key ? slot : ~slot;
+    }
+    return ~this.length;
   }
 
   #write(slot: number, key: string, history: KeyHistory): void {
