@@ -1,24 +1,13 @@
 /** Configuration: read and checked at the start, followed while the program runs, and never replaced by a bad one. */
-import { type Config, openConfig } from '../client/index.js';
+import type { Config } from '../client/index.js';
 import { connectToCluster, print } from './connecting.js';
+import { followSettings, type Settings, settingsKey as key } from './settings.js';
 
-interface Settings {
-  readonly workers: number;
-}
-
-function settings(value: unknown): Settings {
-  const { workers } = value as { readonly workers?: unknown };
-  if (typeof workers !== 'number' || workers < 1)
-    throw new Error(`workers is ${JSON.stringify(workers)}; it must be ≥ 1`);
-  return { workers };
-}
-
-const key = 'examples/configuration';
 const client = await connectToCluster();
 await client.kv.put(key, '{"workers":2}');
 
 const done = new AbortController();
-const config: Config<Settings> = await openConfig(client, key, settings, {
+const config: Config<Settings> = await followSettings(client, {
   onChange: ({ workers }) => {
     print(`now ${workers} workers`);
     if (workers === 4) done.abort();

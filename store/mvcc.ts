@@ -126,6 +126,11 @@ export class MvccStore implements KvStore {
     return makeVisible(state, pending, mark, journal_bytes);
   }
 
+  /** May be ahead of the flushed revision in `status`; 0 unless the store is open. */
+  get applied_revision(): number {
+    return this.#state?.overlay.revision ?? 0;
+  }
+
   get unwritten_bytes(): number {
     return this.#pending.bytes + this.#writing_bytes;
   }

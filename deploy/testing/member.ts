@@ -56,6 +56,11 @@ export const defaultSettings = (name: string, initial_members: readonly string[]
   event_feed: false,
 });
 
+interface MemoryPorts extends NodePorts {
+  readonly kv: MvccStore;
+  readonly clientApi: MemoryClientApi;
+}
+
 interface MemberParts {
   readonly scheduler: Scheduler;
   readonly network: MemoryNetwork;
@@ -67,7 +72,7 @@ interface MemberParts {
 export class Member extends Host {
   /** Null while it is down. */
   node: RunningNode | null = null;
-  #ports: NodePorts | null = null;
+  #ports: MemoryPorts | null = null;
   readonly #disk: SimulatedDisk;
   readonly #engines = new MemoryEngineFactory();
 
@@ -79,6 +84,10 @@ export class Member extends Host {
     this.#start();
   }
 
+  get isWatched(): boolean {
+    return this.#ports?.clientApi.hasSessions === true;
+  }
+
   status(): MemberStatus {
     const { name, node } = this;
     const raft = node === null ? undefined : raftNow(node.system);
@@ -87,7 +96,7 @@ export class Member extends Host {
       name,
       role: node === null ? 'down' : role,
       term: raft?.context.hardState.term ?? 0,
-      revision: raft === undefined ? 0 : (this.#ports?.kv.status.revision ?? 0),
+      revision: this.#ports?.kv.applied_revision ?? 0,
       faults: this.faults(),
     };
   }
@@ -132,12 +141,13 @@ export class Member extends Host {
       if (this.node !== node) return;
       this.kill();
       if (ending.ok || ending.error instanceof RemovedError) return;
-      const text = `quorate/testing: ${this.name} crashed (seed ${this.scheduler.world.seed}): ${errorText(ending.error)}`;
+      const { seed } = this.scheduler.world;
+      const text = `quorate/testing: ${this.name} crashed (seed ${seed}): ${errorText(ending.error)}`;
       this.scheduler.fail(new Error(text, { cause: ending.error }));
     });
   }
 
-  #newPorts(): NodePorts {
+  #newPorts(): MemoryPorts {
     const { scheduler, network, logger, ticks } = this.parts;
     const clock = memberClock(this.newClock(), this.incarnation, scheduler, ticks);
     const random = scheduler.world.chance.fork();

@@ -178,7 +178,6 @@ export class MemoryCluster {
     if (now_ms >= to_ms || this.scheduler.goals.size > 1) return 0;
     if (now_ms < Math.max(from_ms, ...this.members.map(({ changed_ms }) => changed_ms)) + EXACT_MS) return 0;
     const tick_ms = Math.floor(Math.min((to_ms - from_ms) / TICKS_PER_ADVANCE, to_ms - EXACT_MS - now_ms));
-    const isWatched = ({ node }: Member): boolean => (node?.facts()?.watch_streams ?? 0) > 0;
-    return tick_ms > WATCHED_TICK_MS_MAX && this.members.some(isWatched) ? WATCHED_TICK_MS_MAX : tick_ms;
+    return this.members.some(({ isWatched }) => isWatched) ? Math.min(tick_ms, WATCHED_TICK_MS_MAX) : tick_ms;
   }
 }

@@ -9,6 +9,8 @@ export const SEED_MAX = 2 ** 32 - 1;
 const drawn = randomInt(SEED_MAX);
 /** The ways to repeat this process's clusters. */
 const reported = new Set<string>();
+/** The clusters that are not closed. A test that hangs leaves one. */
+export const clusters = { open: 0 };
 
 export const seedOf = (what: string, value: unknown): number => wholeNumberOf(what, value, 0, SEED_MAX);
 
@@ -23,7 +25,8 @@ interface VitestGlobals {
   };
 }
 
-const print = (how: string): void => void process.stderr.write(`quorate/testing: repeat this run with ${how}\n`);
+const print = (line: string): void => void process.stderr.write(`quorate/testing: ${line}\n`);
+const printRepeat = (how: string): void => print(`repeat this run with ${how}`);
 
 /**
  * A failed assertion never passes through the cluster, so this relies on the runner or on the exit code. `isGiven`: the
@@ -33,11 +36,11 @@ export function printSeedOnFailure(seed: number, isGiven: boolean): void {
   const how = isGiven ? `{ seed: ${seed} }` : `${VARIABLE}=${seed}`;
   const test = (globalThis as VitestGlobals).__vitest_worker__?.current;
   if (test?.context?.onTestFailed !== undefined && test.concurrent !== true) {
-    return test.context.onTestFailed(() => print(how));
+    return test.context.onTestFailed(() => printRepeat(how));
   }
   // These runners' workers have no exit code of their own, so a seed that the test cannot show is printed beforehand.
   if (['VITEST', 'JEST_WORKER_ID', 'MOCHA_WORKER_ID'].some((name) => name in process.env)) {
-    if (!isGiven && !reported.has(how)) print(how);
+    if (!isGiven && !reported.has(how)) printRepeat(how);
   } else if (reported.size === 0) process.once('exit', printAtExit);
   reported.delete(how);
   reported.add(how);
@@ -45,11 +48,14 @@ export function printSeedOnFailure(seed: number, isGiven: boolean): void {
 
 function printAtExit(code: number): void {
   if (code === 0 && Number(process.exitCode ?? 0) === 0) return;
+  if (clusters.open > 0) {
+    print('if a test never ended, it may await something that needs time, such as the end of a lease: use until()');
+  }
   const all = [...reported];
   // A loop over seeds ends with the one that failed.
   const lastGiven = all.findLast((how) => !how.startsWith(VARIABLE));
   for (const how of all) {
-    if (how.startsWith(VARIABLE)) print(how);
-    else if (how === lastGiven) process.stderr.write(`quorate/testing: the last seed given as an option was ${how}\n`);
+    if (how.startsWith(VARIABLE)) printRepeat(how);
+    else if (how === lastGiven) print(`the last seed given as an option was ${how}`);
   }
 }

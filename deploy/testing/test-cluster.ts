@@ -8,7 +8,7 @@ import { Callers } from './callers.js';
 import type { Host } from './host.js';
 import type { Member } from './member.js';
 import { type MemoryCluster, startMemoryCluster, MEMBERS_MAX } from './memory-cluster.js';
-import { defaultSeed, printSeedOnFailure, seedOf } from './seed.js';
+import { clusters, defaultSeed, printSeedOnFailure, seedOf } from './seed.js';
 import { type HostedClient, openTestClient } from './test-client.js';
 import type {
   Duration,
@@ -58,6 +58,7 @@ class RunningCluster implements TestCluster {
 
   constructor(core: MemoryCluster) {
     this.seed = core.scheduler.world.seed;
+    clusters.open++;
     this.#core = core;
     this.#callers = new Callers(core);
     core.scheduler.needsTime = () => this.#callers.needsTime();
@@ -158,6 +159,7 @@ class RunningCluster implements TestCluster {
 
   async #close(): Promise<void> {
     const { scheduler } = this.#core;
+    clusters.open--;
     // The test's mock timers may be gone by now.
     scheduler.follower = undefined;
     if (scheduler.goals.size > 0) {

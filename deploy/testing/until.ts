@@ -32,7 +32,8 @@ export async function until(
     : `${awaited.toString().replace(/\s+/g, ' ').slice(0, SOURCE_SHOWN_MAX)} did not become true`;
   throw new Error(
     `quorate/testing: ${what} within ${within_ms} ms of the cluster's time.\n${describe()}\n` +
-      "If it takes longer, pass { within: '5m' }. If it needs timers of its own, mock them and give testCluster() the option onAdvance.",
+      "If it takes longer, pass { within: '5m' }. " +
+      'If it needs timers of its own, mock them and give testCluster() the option onAdvance.',
   );
 }
 

@@ -79,6 +79,11 @@ export class MemoryClientApi implements ClientApi {
     return { ...this.whenOpen().handler.meters, misdirected: 0, links: [] };
   }
 
+  /** Whether a client has a stream open here, such as a watch. */
+  get hasSessions(): boolean {
+    return this.sessionSubscriptions.size > 0;
+  }
+
   async findServing(): Promise<ServingMember | null> {
     const { cluster_name } = this.whenOpen().self;
     return [...this.network.serving.values()].find(({ name }) => name === cluster_name) ?? null;

@@ -96,6 +96,25 @@ async function tryOut({ cwd, folder, programs, env }: Installation): Promise<voi
   }
 }
 
+/** Compiles a test that uses `quorate/testing` against the installed types, and runs it with RocksDB removed. */
+async function tryTestCluster({ cwd, folder, env }: Installation): Promise<void> {
+  for (const each of [cwd, folder]) rmSync(join(each, 'node_modules', 'rocksdb'), { recursive: true, force: true });
+  const source = `import { type Client, openSession } from 'quorate';
+    import { testCluster } from 'quorate/testing';
+    await using cluster = await testCluster();
+    const client: Client = await cluster.client();
+    const session = await openSession(client, { ttlMs: 3000 });
+    cluster.cutOff(client);
+    const reason: Error = await cluster.until(session.lost);
+    // @ts-expect-error A client has no disk.
+    void (() => cluster.slowDisk(client));
+    console.log(reason.name, cluster.now);`;
+  writeFileSync(join(cwd, 'lease.ts'), source);
+  const compiler = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
+  await run('node', [compiler, '--strict', '--module', 'nodenext', '--target', 'es2022', 'lease.ts'], { cwd, env });
+  assert.equal((await run('node', ['lease.js'], { cwd, env })).stdout, 'QuorateError 3000\n');
+}
+
 /** Runs the compliance suites of engine and store inside an installed package, on the RocksDB beside it. */
 async function runCompliance({ folder, env }: Installation): Promise<void> {
   const tests = join(folder, 'dist', 'test');
@@ -122,11 +141,15 @@ describe('installed outside the clone', { skip: reasonToSkip(), concurrency: 2 }
   });
 
   test('from a git URL, in a project, on the newest Node', fromGit, async () => {
-    await tryOut(await install('project', [gitUrl], newest));
+    const installation = await install('project', [gitUrl], newest);
+    await tryOut(installation);
+    await tryTestCluster(installation);
   });
 
   test('from a tarball, in a project, on the oldest Node', async () => {
-    await tryOut(await install('project', [tarball], oldest));
+    const installation = await install('project', [tarball], oldest);
+    await tryOut(installation);
+    await tryTestCluster(installation);
   });
 
   test('from a tarball, globally, on the newest Node, with the second package of RocksDB', async () => {
