@@ -33,7 +33,10 @@ const WAIT_FIRST_MS = 10;
 const WAIT_LAST_MS = 500;
 
 export function openWatchStream(connection: ConnectionState, requireLeader: boolean): WatchStream {
-  const stream = newStream(connection, requireLeader, (event) => actor.send(event));
+  const stream = newStream(connection, requireLeader, (event) => {
+    // XState's development build warns of each event to a chart that has ended.
+    if (actor.getSnapshot().status === 'active') actor.send(event);
+  });
   const actor = createActor(
     watchSessionMachine.provide({
       actions: {

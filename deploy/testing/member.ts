@@ -1,8 +1,10 @@
 /** A member in memory: a real node on a simulated disk, which outlives its restarts. */
 import { raftNow } from '../../actors/consensus/raft.js';
+import { postIfOpen } from '../../actors/dispatch.js';
 import { newCounts } from '../../actors/metric-counters.js';
 import { type RunningNode, startNode } from '../../actors/node.js';
 import type { Logger, NodePorts, NodeSettings } from '../../actors/ports.js';
+import type { Clock } from '../../machines/common/clock.js';
 import { limits } from '../../machines/common/limits.js';
 import type { MemberId } from '../../machines/common/raft-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
@@ -147,6 +149,21 @@ export class Member extends Host {
     });
   }
 
+  /** A node flushes at its next tick, which may never come. Its status would lag until then. */
+  #newStore(clock: Clock): MvccStore {
+    const store = new MvccStore(this.#engines, clock);
+    const apply = store.apply.bind(store);
+    const flush = (): void =>
+      clock.soon(() => {
+        if (this.node !== null) postIfOpen(this.node.system, 'state', { type: 'flushRequested' });
+      });
+    store.apply = (entries) => {
+      this.scheduler.whenIdle(flush);
+      return apply(entries);
+    };
+    return store;
+  }
+
   #newPorts(): MemoryPorts {
     const { scheduler, network, logger, ticks } = this.parts;
     const clock = memberClock(this.newClock(), this.incarnation, scheduler, ticks);
@@ -155,7 +172,7 @@ export class Member extends Host {
     return {
       identity: new FileIdentity(disk, NO_LOCK, () => Buffer.from(random.bytes(8)).readBigUInt64BE() as MemberId),
       log: new RaftLog(disk, LOG_FILES),
-      kv: new MvccStore(this.#engines, clock),
+      kv: this.#newStore(clock),
       snapshots: new StateDirectories(disk, this.#engines),
       copyFiles: new MemoryCopyFiles(),
       peers: new MemoryPeers(network, clock),

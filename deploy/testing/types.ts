@@ -16,7 +16,7 @@ export interface MemberStatus {
   readonly name: string;
   /** As the member itself sees it. A candidate counts as a follower. */
   readonly role: 'leader' | 'follower' | 'down';
-  /** Both are 0 while it is down or starting. */
+  /** Both are 0 while it is down. */
   readonly term: number;
   readonly revision: number;
   readonly faults: readonly Fault[];

@@ -11,7 +11,8 @@ const importRecord = `const { record } = await import('${new URL('record.js', im
 function runScript(script: string, seed = '') {
   const env = { ...process.env, NODE_TEST_CONTEXT: undefined, QUORATE_TEST_SEED: seed };
   const options = { cwd: root, env, encoding: 'utf8', timeout: 120_000 } as const;
-  return spawnSync(process.execPath, ['--input-type=module', '-e', script], options);
+  // As under Vitest, XState prints warnings then.
+  return spawnSync(process.execPath, ['--conditions=development', '--input-type=module', '-e', script], options);
 }
 
 test('a seed repeats a run: beside other clusters, and under mock timers', async (t) => {
