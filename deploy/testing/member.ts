@@ -27,8 +27,6 @@ import { MemoryCopyFiles } from './simulated/memory-copy-files.js';
 import { stillVitals } from './simulated/still-vitals.js';
 import type { Fault, MemberStatus } from './types.js';
 
-export const CLUSTER_NAME = 'quorate';
-
 /** Small files, because they lie in memory. */
 const LOG_FILES = { segment_bytes: 1024 * 1024, allocation_bytes: 64 * 1024 };
 const NO_LOCK = { acquire: () => Promise.resolve(), release: () => Promise.resolve() };
@@ -36,7 +34,7 @@ const NO_LOCK = { acquire: () => Promise.resolve(), release: () => Promise.resol
 /** The defaults of `quorate serve`. */
 export const defaultSettings = (name: string, initial_members: readonly string[]): NodeSettings => ({
   name,
-  cluster_name: CLUSTER_NAME,
+  cluster_name: 'quorate',
   initial_members,
   join: false,
   peer_urls: [],
