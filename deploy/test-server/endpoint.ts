@@ -2,7 +2,7 @@
 import type { Connection } from '../../client/connection/connection.js';
 import { deadlineError } from '../../client/connection/retry-policy.js';
 import { fail } from '../../client/connection/state.js';
-import { clusterClientOn } from '../../client/etcd-api/cluster-client.js';
+import { type ClusterClient, clusterClientOn } from '../../client/etcd-api/cluster-client.js';
 import { limits } from '../../machines/common/limits.js';
 import { openEtcdServer } from '../../transport/etcd-api/server.js';
 import { realClock } from '../clock.js';
@@ -36,7 +36,7 @@ export async function openEndpoint(
 ): Promise<Endpoint> {
   const callers = new Callers(cluster);
   const { host, client, awaited, recovery } = await openTestClient(cluster, callers, { name });
-  const remote = clusterClientOn(withRealDeadlines(awaited), client, recovery.note);
+  const remote = atLivingMember(cluster, clusterClientOn(withRealDeadlines(awaited), client, recovery.note));
   const leases = new KeptLeases(client.lease);
   const api = openEtcdServer({
     cluster: nameGateway(remote, { urls: [port.url], given: true }),
@@ -59,6 +59,18 @@ export async function openEndpoint(
   };
   return { host, port, leases, callers, close };
 }
+
+/**
+ * Sends what any member can answer to the leader, or without a quorum to a member that is left. A search for one would
+ * need time, which then stands still.
+ */
+const atLivingMember = (cluster: MemoryCluster, client: ClusterClient): ClusterClient => ({
+  ...client,
+  request: (request, how) => {
+    const living = cluster.hasQuorum ? cluster.leader() : cluster.members.find(({ isReachable }) => isReachable);
+    return client.request(request, { ...how, member: how.member ?? living?.name });
+  },
+});
 
 /**
  * A call also ends when its timeout has passed in real time. While time stands still it would otherwise hang, and be

@@ -48,7 +48,10 @@ export class ServedCluster {
     const done = this.#queue.then(async () => {
       await this.#awaitClients();
       for (const { callers } of this.endpoints.values()) callers.noteProgress();
+      const hadQuorum = this.core.hasQuorum;
       const result = await work();
+      // Members that have long had no leader refuse calls at once, so no call would bring the election about.
+      if (!hadQuorum) await this.#awaitLeader();
       await this.core.advance(0);
       await this.core.until(() => !this.core.scheduler.needsTime(), RECOVERY_MS_MAX);
       await this.#flush();
@@ -81,9 +84,8 @@ export class ServedCluster {
   }
 
   async elect(): Promise<void> {
-    const { core } = this;
-    if (core.hasQuorum && (await core.until(() => core.leader() !== undefined, RECOVERY_MS_MAX))) return;
-    throw new Refusal(409, `no leader can be elected: heal a majority of the members first. ${core.describe()}`);
+    if (await this.#awaitLeader()) return;
+    throw new Refusal(409, `no leader can be elected: heal a majority of the members first. ${this.core.describe()}`);
   }
 
   /** Makes calls that no endpoint's fault affects. Null if they need more than `within_ms` of the cluster's time. */
@@ -108,6 +110,11 @@ export class ServedCluster {
     for (const [name, { port }] of this.endpoints) if (name !== DEFAULT_ENDPOINT) port.close();
     await Promise.all([...this.endpoints.values()].map((endpoint) => endpoint.close()));
     await this.core.close();
+  }
+
+  async #awaitLeader(): Promise<boolean> {
+    const { core } = this;
+    return core.hasQuorum && (await core.until(() => core.leader() !== undefined, RECOVERY_MS_MAX));
   }
 
   /** What clients sent before a control request comes before it, and so do their first renewals. */

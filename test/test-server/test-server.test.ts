@@ -101,6 +101,12 @@ scenario('calls and watches get through the loss of any member without an advanc
   }
 });
 
+scenario('a fault alone elects nobody', async () => {
+  const { target, leader } = await post('kill?target=leader');
+  assert.equal(leader, null);
+  assert.ok(![null, target].includes((await post('advance?until=leader')).leader));
+});
+
 scenario('a write to a slow disk takes that time', async () => {
   await post('reset?members=1');
   await post('slow-disk?target=leader&sync=300ms');
@@ -121,9 +127,9 @@ scenario('without a quorum calls fail at their real deadline, move no time and a
   await assert.rejects(post('advance?until=leader'), /409 no leader can be elected/);
   await assert.rejects(post('kill?target=leader'), /409 there is no leader/);
   await assert.rejects(post('expire?lease=1'), /409 no leader answers/);
+  assert.equal((await callJson(endpoint, 'kv/range', { key, serializable: true })).error, undefined);
   assert.equal((await state()).now_ms, now_ms);
   await post('heal');
-  assert.notEqual((await post('advance?until=leader')).leader, null);
   const { error, count } = await callJson(endpoint, 'kv/range', { key });
   assert.deepEqual([error, count], [undefined, undefined]);
 });
