@@ -1,5 +1,6 @@
 /** A cluster in memory with its endpoints, from one reset to the next. Decides when its time moves. */
 import { clientOn, connectionOver } from '../../client/client.js';
+import { routeTo } from '../../client/connection/routing.js';
 import type { Client } from '../../client/types.js';
 import { pause, realClock } from '../clock.js';
 import type { Host } from '../testing/host.js';
@@ -90,8 +91,16 @@ export class ServedCluster {
 
   /** Makes calls that no endpoint's fault affects. Null if they need more than `within_ms` of the cluster's time. */
   async call<T>(work: (client: Client, options: { signal: AbortSignal }) => Promise<T>, within_ms = 0) {
+    const leader = this.core.leader()?.name;
+    if (leader === undefined) return null;
     // A new client each time: one whose last call failed would wait before its next attempt.
-    const client = clientOn(await connectionOver(this.#own, () => Promise.resolve(this.#own.link)));
+    const connection = await connectionOver(this.#own, () => Promise.resolve(this.#own.link));
+    // By name, since a former leader that is paused or cut off still takes its share of the requests.
+    const client = clientOn({
+      ...connection,
+      request: (request, write, _to, ...rest) =>
+        connection.request(request, write, routeTo(request, leader).destination, ...rest),
+    });
     const controller = new AbortController();
     const outcome = work(client, { signal: controller.signal });
     let isOver = false;

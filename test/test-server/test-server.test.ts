@@ -107,6 +107,17 @@ scenario('a fault alone elects nobody', async () => {
   assert.ok(![null, target].includes((await post('advance?until=leader')).leader));
 });
 
+scenario('leases are listed and ended beside a former leader that is paused', async () => {
+  const ids = await Promise.all([1, 2, 3, 4].map(() => grant(endpoint)));
+  await post('pause?target=leader');
+  await post('advance?until=leader');
+  for (const id of ids) {
+    assert.ok((await leaseIds())?.includes(id));
+    await post(`expire?lease=${id}`);
+  }
+  assert.deepEqual(await leaseIds(), []);
+});
+
 scenario('a write to a slow disk takes that time', async () => {
   await post('reset?members=1');
   await post('slow-disk?target=leader&sync=300ms');
