@@ -25,7 +25,7 @@ export const command = <Values>(
   method: Command['method'],
   kinds: Kinds<Values>,
   run: (server: Controlled, values: Partial<Values>) => Promise<object>,
-): Command => ({ method, run: (server, texts) => run(server, readValues(kinds, texts) as Partial<Values>) });
+): Command => ({ method, run: (server, texts) => run(server, readValues(kinds, texts)) });
 
 /** A request that changes the cluster. It answers with the fields that `run` returns and with the new state. */
 export const change = <Values>(
