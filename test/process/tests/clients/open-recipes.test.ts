@@ -34,7 +34,7 @@ async function play(closes: OpenRecipesTask['closes'], meanwhile: () => Promise<
 }
 
 test('every recipe of the package is opened here', () => {
-  const others = ['QuorateError', 'compare', 'connect', 'keyExists', 'keyMissing', 'op'];
+  const others = ['QuorateError', 'compare', 'connect', 'diffValues', 'keyExists', 'keyMissing', 'op'];
   const functions = Object.entries(quorate).filter(
     ([name, value]) => typeof value === 'function' && !others.includes(name),
   );
