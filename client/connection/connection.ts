@@ -104,7 +104,7 @@ export async function openConnection(parts: ConnectionParts): Promise<Connection
         submit(state, { request, write, destination, options, succeed, fail: reject });
       }),
     close: async () => {
-      actor.send({ type: 'closed' });
+      if (!state.closed) actor.send({ type: 'closed' });
       await state.link.close();
     },
   };

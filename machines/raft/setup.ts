@@ -2,7 +2,7 @@
  * Binds every action and guard name in the chart to its handler. They are public API; docs/reading-raft.md maps the
  * less obvious ones to Raft's terms.
  */
-import { setup } from 'xstate';
+import { assign, setup } from 'xstate';
 import { invariant } from '../common/invariant.js';
 import type { Effect, EventOf, RaftEvent, RaftEventType, Role } from '../common/raft-types.js';
 import type { Handler, Outcome, RaftContext, RaftInput } from './context.js';
@@ -33,6 +33,8 @@ const base = setup({
   actions: {
     /** The chart's only output. The caller provides it and carries out the effects. */
     ready: (_, _params: { readonly effects: readonly Effect[] }) => notProvided('ready'),
+    /** Made once: XState warns of an `assign` that is made while another chart's action sends to this one. */
+    updateContext: assign((_, next: Partial<RaftContext>) => next),
   },
 });
 
@@ -68,7 +70,7 @@ export function step<T extends RaftEventType>(handler: Handler<EventOf<T>>) {
   };
   const action = base.enqueueActions(({ context, event, enqueue }) => {
     const { next, out } = checked(context, event);
-    if (next !== nothing.next) enqueue.assign(next);
+    if (next !== nothing.next) enqueue({ type: 'updateContext', params: next });
     if (out.length > 0) enqueue({ type: 'ready', params: { effects: out } });
   });
   handlers.set(action, checked);

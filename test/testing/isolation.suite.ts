@@ -35,6 +35,16 @@ test('a failed assertion prints the seed, and the variable repeats the run', () 
   assert.ok(failed.stdout.includes(again.stdout.trim()), failed.stdout);
 });
 
+test('removing a member and closing a client twice print no warning', () => {
+  const { status, stderr } = runScript(`import { testCluster } from 'quorate/testing';
+    const cluster = await testCluster({ seed: 1 });
+    const client = await cluster.client();
+    await client.cluster.memberRemove(cluster.leader);
+    await client.close();
+    await cluster.close();`);
+  assert.deepEqual([status, stderr], [0, '']);
+});
+
 test('no global changes, RocksDB is not loaded, and the process ends beside endless retries without close', () => {
   const { status, stderr } = runScript(`import assert from 'node:assert/strict';
     import { createRequire } from 'node:module';
