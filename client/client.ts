@@ -64,7 +64,7 @@ export function clientOn(connection: Connection, background = connection, watche
   const within = (prefix: Uint8Array): Client => {
     const namespace = namespaceOf(prefix);
     const inside = connectionWithin(connection, namespace);
-    const part: Client = {
+    return {
       ...client,
       kv: kvOf(inside),
       lease: { ...leases, timeToLive: timeToLiveOf(inside) },
@@ -72,8 +72,6 @@ export function clientOn(connection: Connection, background = connection, watche
       namespace: (more) => within(concatBytes([prefix, toBytes('the prefix', more)])),
       close: () => Promise.resolve(),
     };
-    keepClockOf(part, connection.state.clock);
-    return part;
   };
   keepClockOf(client, connection.state.clock);
   return client;

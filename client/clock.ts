@@ -27,9 +27,10 @@ export const clientRandom: Random = {
   bytes: (count) => crypto.getRandomValues(new Uint8Array(count)),
 };
 
-const clocks = new WeakMap<object, Clock>();
+/** A property survives a test's copy or proxy of a client, and both packages find it under the same symbol. */
+const CLOCK = Symbol.for('quorate.clock');
 
 /** Registers a client's clock, so that recipes built on the client use it too. */
-export const keepClockOf = (client: object, clock: Clock): void => void clocks.set(client, clock);
+export const keepClockOf = (client: object, clock: Clock): void => void Object.assign(client, { [CLOCK]: clock });
 
-export const clockOf = (client: object): Clock => clocks.get(client) ?? clientClock;
+export const clockOf = (client: object): Clock => (client as { [CLOCK]?: Clock })[CLOCK] ?? clientClock;

@@ -35,3 +35,8 @@ export function checkOptions(of: string, options: unknown, known: Readonly<Recor
     if (type !== null && value !== undefined && typeof value !== type) throw badArgument(name, value, `a ${type}`);
   }
 }
+
+/** A test that names two targets would otherwise pass with half of its fault. */
+export function refuseFurtherTargets(more: readonly unknown[]): void {
+  if (more.length > 0) throw badArgument('the second argument', more[0], 'left out: each call takes one target');
+}

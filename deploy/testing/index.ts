@@ -3,7 +3,7 @@ import { inspect } from 'node:util';
 import type { Logger } from '../../actors/ports.js';
 import { clockOf } from '../../client/clock.js';
 import type { Client } from '../../client/types.js';
-import { badArgument, checkOptions, durationOf, wholeNumberOf } from './arguments.js';
+import { badArgument, checkOptions, durationOf, refuseFurtherTargets, wholeNumberOf } from './arguments.js';
 import { Callers } from './callers.js';
 import type { Host } from './host.js';
 import type { Member } from './member.js';
@@ -104,22 +104,22 @@ class RunningCluster implements TestCluster {
     });
   }
 
-  cutOff(target: Target): string {
-    const host = this.#host(target);
+  cutOff(target: Target, ...more: unknown[]): string {
+    const host = this.#host(target, more);
     host.cutOff();
     return host.name;
   }
 
-  pause(target: Target): string {
-    const host = this.#host(target);
+  pause(target: Target, ...more: unknown[]): string {
+    const host = this.#host(target, more);
     if (host.incarnation.state === 'over')
       throw badArgument('the target of pause()', host.name, 'one that is not killed');
     host.pause();
     return host.name;
   }
 
-  resume(target: Target): string {
-    const host = this.#host(target);
+  resume(target: Target, ...more: unknown[]): string {
+    const host = this.#host(target, more);
     if (host.incarnation.state !== 'paused') {
       throw badArgument('the target of resume()', host.name, 'one that is paused: pause() returns its name');
     }
@@ -127,13 +127,14 @@ class RunningCluster implements TestCluster {
     return host.name;
   }
 
-  kill(target: Target): string {
-    const host = this.#host(target);
+  kill(target: Target, ...more: unknown[]): string {
+    const host = this.#host(target, more);
     host.kill();
     return host.name;
   }
 
-  restart(target: MemberTarget): string {
+  restart(target: MemberTarget, ...more: unknown[]): string {
+    refuseFurtherTargets(more);
     const member = this.#member(target);
     member.restart();
     return member.name;
@@ -145,8 +146,8 @@ class RunningCluster implements TestCluster {
     return member.name;
   }
 
-  heal(target?: Target): void {
-    if (target !== undefined) return this.#host(target).heal();
+  heal(target?: Target, ...more: unknown[]): void {
+    if (target !== undefined) return this.#host(target, more).heal();
     this.#beginAction();
     this.#core.heal();
   }
@@ -194,12 +195,11 @@ class RunningCluster implements TestCluster {
     return this.#core.member(target);
   }
 
-  #host(target: Target): Host {
+  #host(target: Target, more: readonly unknown[]): Host {
+    refuseFurtherTargets(more);
     this.#beginAction();
-    if (typeof target === 'string') {
-      return [...this.#clients.values()].find(({ host }) => host.name === target)?.host ?? this.#core.member(target);
-    }
-    const hosted = this.#clients.get(clockOf(target));
+    if (typeof target === 'string') return this.#core.host(target);
+    const hosted = this.#clients.get(clockOf(target ?? {}));
     if (hosted !== undefined) return hosted.host;
     throw badArgument('the target', target, "a client of this cluster, a member's name, leader or follower");
   }

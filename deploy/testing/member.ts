@@ -7,6 +7,7 @@ import type { Logger, NodePorts, NodeSettings } from '../../actors/ports.js';
 import type { Clock } from '../../machines/common/clock.js';
 import { limits } from '../../machines/common/limits.js';
 import type { MemberId } from '../../machines/common/raft-types.js';
+import { activeConfiguration } from '../../machines/raft/membership.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { FileIdentity } from '../../store/identity.js';
 import { RaftLog } from '../../store/log/raft-log.js';
@@ -73,6 +74,7 @@ export class Member extends Host {
   /** Null while it is down. */
   node: RunningNode | null = null;
   #ports: MemoryPorts | null = null;
+  #revisionAtKill = 0;
   readonly #disk: SimulatedDisk;
   readonly #engines = new MemoryEngineFactory();
 
@@ -86,6 +88,18 @@ export class Member extends Host {
 
   get isWatched(): boolean {
     return this.#ports?.clientApi.hasSessions === true;
+  }
+
+  /** Outlasts a kill: a leader may have answered a write that no other member yet knows to be committed. */
+  get highestRevision(): number {
+    return Math.max(this.#revisionAtKill, this.#ports?.kv.applied_revision ?? 0);
+  }
+
+  /** The voters' names, as far as it knows; the first members' while its Raft does not run. */
+  voters(): readonly string[] {
+    const raft = this.node === null ? undefined : raftNow(this.node.system);
+    if (raft === undefined) return this.parts.settings.initial_members;
+    return activeConfiguration(raft.context).voters.map(({ name }) => name);
   }
 
   status(): MemberStatus {
@@ -108,6 +122,7 @@ export class Member extends Host {
   /** A power loss that keeps nothing of what was not synced. */
   override kill(): void {
     super.kill();
+    this.#revisionAtKill = this.highestRevision;
     void this.#ports?.peers.close();
     void this.#ports?.clientApi.close();
     this.node = this.#ports = null;

@@ -75,7 +75,11 @@ export class MemoryCluster {
   }
 
   get hasQuorum(): boolean {
-    return 2 * this.members.filter((member) => member.isReachable).length > this.members.length;
+    const reachable = this.members.filter(({ isReachable }) => isReachable);
+    return reachable.some((member) => {
+      const voters = member.voters();
+      return 2 * reachable.filter(({ name }) => voters.includes(name)).length > voters.length;
+    });
   }
 
   async elect(): Promise<void> {
@@ -125,6 +129,13 @@ export class MemoryCluster {
     const [missing, advice] =
       target === 'leader' ? ['leader', 'let time pass for an election'] : ['follower without a fault', 'heal one'];
     throw new Error(`quorate/testing: there is no ${missing} now; name a member, or ${advice}. ${this.describe()}`);
+  }
+
+  /** A member as above, or a client by its name. */
+  host(target: string): Host {
+    const host = target === 'leader' || target === 'follower' ? this.member(target) : this.#hosts.get(target);
+    if (host !== undefined) return host;
+    throw badArgument('the target', target, `${[...this.#hosts.keys()].join(', ')}, leader or follower`);
   }
 
   describe(): string {

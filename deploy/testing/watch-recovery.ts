@@ -66,7 +66,7 @@ export class WatchRecovery {
   needsTime(): boolean {
     const { members, now_ms } = this.cluster;
     if (this.#watchers.size === 0 || !this.host.isReachable || !this.cluster.hasQuorum) return false;
-    const revision = Math.max(...members.map((member) => member.status().revision));
+    const revision = Math.max(...members.map(({ highestRevision }) => highestRevision));
     if (!this.#isBehind(revision)) return false;
     const occasion = [revision, this.#created, this.host.changes, ...members.map(({ changes }) => changes)].join();
     if (occasion !== this.#attempt.occasion) this.#attempt = { occasion, until_ms: now_ms + RECOVERY_MS_MAX };

@@ -71,6 +71,30 @@ describe('an awaited call ends', () => {
     });
   }
 
+  test('and so does the wait for an event that only the killed leader knew to be committed', async () => {
+    await using cluster = await testCluster();
+    const client = await cluster.client();
+    const { header } = await client.kv.put('key', 'value');
+    cluster.kill('leader');
+    const reader = await cluster.client();
+    await new Promise((resolve) => reader.watch('key', { startRevision: header.revision }).on('put', resolve));
+  });
+
+  test('and so does the wait for an event, when most of the first members are removed', async () => {
+    await using cluster = await testCluster();
+    const [writer, reader] = [await cluster.client(), await cluster.client()];
+    await writer.cluster.memberRemove(cluster.kill('follower'));
+    await writer.cluster.memberRemove(cluster.leader ?? '');
+    await cluster.advance('5s');
+    const watcher = reader.watch('key');
+    await watcher.created;
+    cluster.cutOff(reader);
+    await writer.kv.put('key', 'value');
+    await cluster.settle();
+    cluster.heal(reader);
+    await new Promise((resolve) => watcher.on('put', resolve));
+  });
+
   test('with an error without a quorum, and with its timeout when cut off', async () => {
     await using cluster = await testCluster();
     const client = await cluster.client();
@@ -84,9 +108,9 @@ describe('an awaited call ends', () => {
     await assert.rejects(client.kv.put('key', 'value'), /no leader/);
   });
 
-  test("with a recipe's timeout", async () => {
+  test("with a recipe's timeout, also on a copy of the client", async () => {
     await using cluster = await testCluster();
-    const queue = createQueue(await cluster.client(), 'queue');
+    const queue = createQueue({ ...(await cluster.client()) }, 'queue');
     await assert.rejects(queue.dequeue({ timeoutMs: 1_500 }), { code: 'DeadlineExceeded' });
     assert.equal(cluster.now, 1_500);
   });
