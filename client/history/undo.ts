@@ -55,8 +55,11 @@ async function checkUnchanged(
   if (newest !== undefined && newest.modRevision > seen) throw changedError(seen);
 }
 
+const CHANGED = 'quorate: the key has changed since revision';
+
 const changedError = (seen: number): QuorateError =>
-  new QuorateError(
-    'Aborted',
-    `quorate: the key has changed since revision ${seen}; nothing was written, read its history again`,
-  );
+  new QuorateError('Aborted', `${CHANGED} ${seen}; nothing was written, read its history again`);
+
+/** The code does not suffice: a request that expired is `Aborted` too, and may have been written. */
+export const isChangedError = (error: unknown): boolean =>
+  error instanceof QuorateError && error.message.startsWith(CHANGED);

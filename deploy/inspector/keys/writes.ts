@@ -1,5 +1,6 @@
 /** The key browser's writes. Each takes effect only if the key is still as the user saw it. */
-import { type Client, compare, type Op, op, QuorateError } from '../../../client/index.js';
+import { isChangedError } from '../../../client/history/undo.js';
+import { type Client, compare, type Op, op } from '../../../client/index.js';
 import type { JsonBody } from '../json-http.js';
 import { keyIn, revisionIn, valueIn } from './fields.js';
 import { keyText } from './key-text.js';
@@ -21,7 +22,7 @@ export async function undoKey(client: Client, body: JsonBody): Promise<WriteOutc
     const { header } = await client.kv.undo(key, { to, seen, lease: body['withoutLease'] === true ? 0n : undefined });
     return { written: true, revision: header.revision, key: keyText(key) };
   } catch (error) {
-    if (error instanceof QuorateError && error.code === 'Aborted') return conflict(client, key);
+    if (isChangedError(error)) return conflict(client, key);
     throw error;
   }
 }
