@@ -10,20 +10,25 @@ import { createLineCutter } from './model/lines.js';
 /** A page that receives nothing still shows how long that has been so. */
 const passing_ms = 250;
 
-/** Listens until it is closed. The browser connects again by itself. */
-export function listen(store: PageStore): void {
+/** Listens until the returned function is called. The browser connects again by itself. */
+export function listen(store: PageStore): () => void {
   const feed = new EventSource('feed');
   feed.onopen = () => store.connected(true);
   feed.onerror = () => store.connected(false);
   feed.onmessage = ({ data }: MessageEvent<string>) => store.receive(readMessage(data), data.length);
   let passed_ms = 0;
   const pass = (now_ms: number): void => {
-    requestAnimationFrame(pass);
+    frame = requestAnimationFrame(pass);
     if (now_ms - passed_ms < passing_ms) return;
     passed_ms = now_ms;
     store.passed();
   };
-  requestAnimationFrame(pass);
+  let frame = requestAnimationFrame(pass);
+  return () => {
+    feed.close();
+    cancelAnimationFrame(frame);
+    store.suspend();
+  };
 }
 
 export interface DrawnChart {

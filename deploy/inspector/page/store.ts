@@ -16,6 +16,8 @@ export interface PageStore {
   readonly receive: (message: FeedMessage, bytes: number) => void;
   /** The browser says whether the inspector's server is connected. */
   readonly connected: (isConnected: boolean) => void;
+  /** The page has closed the feed, so the silence that follows is no fault. */
+  readonly suspend: () => void;
   /** Time has passed, and what is shown may be older than it says. */
   readonly passed: () => void;
   readonly goTo: (at_ms: number) => void;
@@ -72,6 +74,10 @@ export function createPageStore(fetcher: typeof fetch): PageStore {
     connected(isConnected) {
       live.freshness.connected(isConnected);
       if (known === live) screen.changed();
+    },
+    suspend() {
+      live.freshness.suspend();
+      live.eventLog.suspend();
     },
     passed() {
       if (known === live) screen.changed();

@@ -40,6 +40,18 @@ describe('what happened', () => {
     assert.equal(eventLog.of('n1').roles.at(-1)?.term, 2);
   });
 
+  test('a feed that the page closed leaves a gap, and no member is logged as silent', () => {
+    const eventLog = createEventLog();
+    eventLog.heard('n1', true, 600);
+    eventLog.add(frame('n1', 1, 1_000, [actor('x:1', 'raft', 'leader')]));
+    eventLog.suspend();
+    eventLog.heard('n1', false, 1_000);
+    eventLog.heard('n1', true, 1_000);
+    eventLog.add(frame('n1', 1, 9_000, [actor('x:1', 'raft', 'leader')]));
+    const roles = eventLog.of('n1').roles.map(({ role }) => role);
+    assert.deepEqual([roles, eventLog.entries.length], [['leader', '', 'leader'], 1]);
+  });
+
   // Would be red if a member that never reported fell silent, or a silent one still led in the timeline.
   test('silence is logged, and is a band of its own', () => {
     const eventLog = createEventLog();

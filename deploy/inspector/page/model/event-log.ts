@@ -31,6 +31,8 @@ export interface EventLog {
   add(frame: InspectionFrame): void;
   /** Records whether a member is reporting, from `at_ms` on. */
   heard(member: string, isReporting: boolean, at_ms: number): void;
+  /** Leaves a gap in every member's roles until it reports again, and logs no silence. */
+  suspend(): void;
   note(member: string, text: string, at_ms: number): void;
   /** Drops older entries. */
   forget(before_ms: number): void;
@@ -117,6 +119,7 @@ export function createEventLog(): EventLog {
       // Its next reports will give its role.
       if (!isReporting) history.roles.push({ at_ms, role: isRemoved ? 'removed' : '', term: termOf(history) });
     },
+    suspend: () => members.forEach(beginGap),
     note: log,
     forget(before_ms) {
       entries = entries.filter(({ at_ms }) => at_ms >= before_ms);
@@ -137,6 +140,12 @@ export function createEventLog(): EventLog {
       return [...members.keys()].sort();
     },
   };
+}
+
+function beginGap(history: TrackedHistory): void {
+  if (history.isReporting !== true) return;
+  history.isReporting = undefined;
+  history.roles.push({ at_ms: history.until_ms, role: '', term: termOf(history) });
 }
 
 function addRole(history: TrackedHistory, role: string, at_ms: number, log: (text: string) => void): void {

@@ -19,6 +19,8 @@ export interface FreshnessTracker {
   received(message: FeedMessage, now_ms: number): void;
   /** The browser says whether it is connected. */
   connected(isConnected: boolean): void;
+  /** The page has closed the feed. It is `connecting` until the next message. */
+  suspend(): void;
   at(now_ms: number): Freshness;
 }
 
@@ -38,6 +40,7 @@ export function createFreshnessTracker(): FreshnessTracker {
       if (message.kind === 'frame' && message.frame.number > 0) reported.set(message.frame.member, now_ms);
     },
     connected: (isConnected) => void (isLost = !isConnected),
+    suspend: () => void (last_ms = null),
     at(now_ms) {
       const isBroken = isLost || (last_ms !== null && now_ms - last_ms > server_silent_ms);
       // A busy page has messages queued, so the ages in them count, not the time since.

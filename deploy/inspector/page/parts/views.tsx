@@ -9,13 +9,8 @@ import { Page } from './page.js';
 export function Views({ store }: { readonly store: PageStore }) {
   const { view } = useRoute();
   const visited = useRef(new Set<string>()).current.add(view);
-  const isListening = useRef(false);
-  // An inspection slows the members down, so browsing keys alone starts none.
-  useEffect(() => {
-    if (view !== 'cluster' || isListening.current) return;
-    isListening.current = true;
-    listen(store);
-  }, [view, store]);
+  // An inspection slows the members down, so it runs only while its view is shown.
+  useEffect(() => (view === 'cluster' ? listen(store) : undefined), [view, store]);
   return Object.entries({ cluster: <Page store={store} />, keys: <KeysPage /> }).map(([name, content]) => (
     <Activity key={name} mode={name === view ? 'visible' : 'hidden'}>
       {visited.has(name) && content}

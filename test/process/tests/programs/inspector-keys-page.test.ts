@@ -205,10 +205,16 @@ describe('the key browser', { skip }, () => {
     await page.getByRole('link', { name: 'Cluster' }).press('Enter');
     await page.locator('[data-moment=live]').waitFor();
     await page.getByRole('button', { name: 'Show in dark colours' }).press('Enter');
+    const feedClosed = page.waitForEvent('requestfailed', (request) => request.url().endsWith('/feed'));
     await page.getByRole('link', { name: 'Keys' }).press('Enter');
+    await feedClosed;
     await put('/lead', 'led again');
     await valueShows('led again');
     await use('Show in light colours');
+    const feedOpened = page.waitForResponse(/feed$/);
+    await page.getByRole('link', { name: 'Cluster' }).press('Enter');
+    await feedOpened;
+    await page.locator('[data-moment=live]').waitFor();
     assert.deepEqual(errors, []);
   });
 });
