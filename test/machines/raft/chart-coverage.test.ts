@@ -69,9 +69,9 @@ test('every word that setup knows stands in a chart', () => {
   const { actions, guards } = raftMachine.implementations;
   const used = new Set(everyState(chart).flatMap(actionsOf));
   const asked = new Set(everyState(chart).flatMap((state) => arrowsOf(state).map((arrow) => arrow.guard)));
-  // `ready` is the way out that handlers use; no arrow names it.
+  // Handlers use `ready` and `updateContext`; no arrow names them.
   assert.deepEqual(
-    Object.keys(actions).filter((name) => name !== 'ready' && !used.has(name)),
+    Object.keys(actions).filter((name) => name !== 'ready' && name !== 'updateContext' && !used.has(name)),
     [],
   );
   assert.deepEqual(
