@@ -51,6 +51,8 @@ export const hex16 = (id: bigint): string => id.toString(16).padStart(16, '0');
 export const toHex = (bytes: Uint8Array): string =>
   Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 
+export const hexPairs = (bytes: Uint8Array): string => toHex(bytes).replace(/..(?!$)/g, '$& ');
+
 export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   const whole = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
   let at = 0;

@@ -1,14 +1,12 @@
 /** Turns the difference between two values into a bounded number of lines of bounded length. */
 import type { Difference, Hunk } from '../../../client/index.js';
-import { toHex } from '../../../machines/common/bytes.js';
+import { hexPairs } from '../../../machines/common/bytes.js';
 import type { DiffLine, ShownDifference } from './protocol.js';
 
 const LINES_MAX = 600;
 const LINE_LENGTH_MAX = 1_000;
 /** Characters kept before the first one that differs. */
 const CONTEXT_LENGTH = 40;
-
-export const hexText = (bytes: Uint8Array): string => toHex(bytes).replace(/..(?!$)/g, '$& ');
 
 export function shownDifference(difference: Difference): ShownDifference {
   const all = linesOf(difference);
@@ -35,7 +33,7 @@ function linesOf(difference: Difference): readonly DiffLine[] {
       if (difference.hunks.length === 0) return [heading('The value is empty.')];
       return difference.hunks.flatMap(hunkLines);
     case 'binary': {
-      const hex = (bytes: Uint8Array): string => hexText(bytes.subarray(0, LINE_LENGTH_MAX));
+      const hex = (bytes: Uint8Array): string => hexPairs(bytes.subarray(0, LINE_LENGTH_MAX));
       return difference.changes.flatMap(({ offset, before, after }) =>
         replacement(`offset 0x${offset.toString(16)}`, hex(before), hex(after)),
       );

@@ -1,8 +1,8 @@
 /** The key browser's reads. None keeps any state, so a page carries on with a restarted inspector. */
 import type { Client, GetOptions, KeyChange, KeyValue } from '../../../client/index.js';
-import { EMPTY, hex16, NUL, toText } from '../../../machines/common/bytes.js';
+import { EMPTY, hex16, hexPairs, NUL, toText } from '../../../machines/common/bytes.js';
 import type { JsonBody } from '../json-http.js';
-import { hexText, shownDifference } from './diff-lines.js';
+import { shownDifference } from './diff-lines.js';
 import { keyIn, revisionIn, textIn } from './fields.js';
 import { listFolder } from './listing.js';
 import type { Change, LeaseFacts, ResultOf, StoredValue, StoreStatus } from './protocol.js';
@@ -60,7 +60,7 @@ export async function readHistory(client: Client, body: JsonBody): Promise<Resul
 
 function changeOf({ type, kv: { modRevision: revision, version, value }, cause }: KeyChange): Change {
   if (type === 'delete') return { revision, what: cause === 'user' ? 'deleted' : cause, value: null };
-  const text = toText(value) ?? hexText(value.subarray(0, PREVIEW_LENGTH));
+  const text = toText(value) ?? hexPairs(value.subarray(0, PREVIEW_LENGTH));
   const preview = text.slice(0, PREVIEW_LENGTH).replace(/\s+/g, ' ');
   return { revision, what: version === 1 ? 'created' : 'changed', value: { bytes: value.length, preview } };
 }

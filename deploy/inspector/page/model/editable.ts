@@ -2,9 +2,9 @@
  * A value in a form that a text area can hold, and back to exactly the same bytes. A text area turns each carriage
  * return into a line feed, so those are kept out of it.
  */
-import { fromText, toText } from '../../../../machines/common/bytes.js';
+import { fromText, hexPairs, toText } from '../../../../machines/common/bytes.js';
 import { bytesText } from './format.js';
-import { hexPairs, rowsOf } from './value-formats.js';
+import { rowsOf } from './value-formats.js';
 
 /** Beyond these, typing in a text area is too slow. */
 const bytes_max = { text: 2 * 1024 * 1024, hex: 256 * 1024 };

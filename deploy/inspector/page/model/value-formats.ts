@@ -1,5 +1,5 @@
 /** A value's bytes as indented JSON, as a hex dump, and as base64. */
-import { toHex } from '../../../../machines/common/bytes.js';
+import { hexPairs } from '../../../../machines/common/bytes.js';
 
 /** Deeper levels are not indented further, or the text would grow with the square of the depth. */
 const indent_levels_max = 16;
@@ -43,8 +43,6 @@ export function indentJson(json: string): string {
     }
   });
 }
-
-export const hexPairs = (bytes: Uint8Array): string => toHex(bytes).replace(/..(?!$)/g, '$& ');
 
 export const rowsOf = (bytes: Uint8Array, width: number): readonly Uint8Array[] =>
   Array.from({ length: Math.ceil(bytes.length / width) }, (_, row) => bytes.subarray(row * width, (row + 1) * width));
