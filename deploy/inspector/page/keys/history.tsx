@@ -10,8 +10,8 @@ import { Choice, Difference, Problem, Visible } from './widgets.js';
 interface Props {
   readonly path: string;
   readonly facts: KeyFacts;
-  /** Undefined: keys cannot be changed. */
-  readonly putBack: ((revision: number) => void) | undefined;
+  /** Undefined: keys cannot be changed. `newest` is the newest revision that is listed. */
+  readonly putBack: ((revision: number, newest: number) => void) | undefined;
 }
 
 export function History(props: Props) {
@@ -52,7 +52,7 @@ export function History(props: Props) {
                 {revision === facts.modRevision && <span className="step">current</span>}{' '}
                 {value !== null && <span className="count">{bytesText(value.bytes)}</span>}
               </button>
-              {isOpen && <OpenedChange {...props} {...row} />}
+              {isOpen && <OpenedChange {...props} {...row} newest={changes[0]?.revision ?? 0} />}
             </li>
           );
         })}
@@ -86,7 +86,8 @@ function OpenedChange({
   putBack,
   change,
   previous,
-}: Props & { readonly change: Change; readonly previous: number }) {
+  newest,
+}: Props & { readonly change: Change; readonly previous: number; readonly newest: number }) {
   const { revision, value, what } = change;
   const isCurrent = revision === facts.modRevision;
   const possible = {
@@ -109,7 +110,7 @@ function OpenedChange({
         />
         <span className="space" />
         {putBack !== undefined && value !== null && !isCurrent && (
-          <button type="button" className="small" onClick={() => putBack(revision)}>
+          <button type="button" className="small" onClick={() => putBack(revision, newest)}>
             Put this back
           </button>
         )}

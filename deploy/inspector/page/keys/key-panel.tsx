@@ -56,7 +56,9 @@ function KeyContent({ path, facts, refocus }: ContentProps) {
     setNotice(text);
     refocus();
   };
-  const putBack = (to: number): void => setIntent({ seen: seen || facts.revision, to });
+  // The history may be a poll ahead of the value, and what it lists was seen too.
+  const putBack = (to: number, newest: number): void =>
+    setIntent({ seen: Math.max(seen || facts.revision, newest), to });
   return (
     <>
       <div className="bar">
