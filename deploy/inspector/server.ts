@@ -7,7 +7,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import { extname, join, normalize } from 'node:path';
 import { DRILLS, type Drill } from '../../machines/common/inspection.js';
 import { errorText } from '../error-text.js';
-import { closeServer, listenAt } from '../listen.js';
+import { closeServer, isOwnHost, listenAt } from '../listen.js';
 import type { FeedMessage } from './feed.js';
 import { isFromOwnPage, readJson, respond } from './json-http.js';
 import type { KeyRoutes } from './keys/routes.js';
@@ -84,12 +84,6 @@ export async function servePage(options: PageServerOptions): Promise<PageServer>
       return closeServer(server);
     },
   };
-}
-
-/** The requested host must be an address, this machine, or the configured host. */
-function isOwnHost({ headers }: IncomingMessage, host: string): boolean {
-  const name = (headers.host ?? '').replace(/:\d+$/, '');
-  return name === host || name === 'localhost' || /^[\d.]+$|^\[[\da-f:]+\]$/i.test(name);
 }
 
 /* ---- the feed -------------------------------------------------------------------------------------------------- */

@@ -38,11 +38,7 @@ interface Action {
   readonly id?: unknown;
   readonly delay?: unknown;
 }
-type Assigned = { readonly assigned: object };
-interface Enqueue {
-  (action: string | Named): void;
-  assign(next: object): void;
-}
+type Enqueue = (action: string | Named) => void;
 
 interface Arrow {
   readonly guard?: string | Named | GuardFunction;
@@ -214,12 +210,8 @@ class Macrostep {
     this.value = route.value;
   }
 
-  private perform(actions: readonly (string | Named | Assigned)[], event: ChartEvent): void {
+  private perform(actions: readonly (string | Named)[], event: ChartEvent): void {
     for (const named of actions) {
-      if (typeof named === 'object' && 'assigned' in named) {
-        this.assign(named.assigned);
-        continue;
-      }
       const type = typeof named === 'string' ? named : named.type;
       const action = this.machine.implementations.actions[type];
       if (action === undefined) continue;
@@ -235,10 +227,8 @@ class Macrostep {
     if (typeof assignment === 'function') return this.assign((assignment as Assign)(around, params));
     if (assignment !== undefined) return this.assign(assignment);
     if (action.collect !== undefined) {
-      const collected: (string | Named | Assigned)[] = [];
-      const enqueue: Enqueue = Object.assign((one: string | Named) => void collected.push(one), {
-        assign: (assigned: object) => void collected.push({ assigned }),
-      });
+      const collected: (string | Named)[] = [];
+      const enqueue: Enqueue = (one) => void collected.push(one);
       action.collect({ ...around, enqueue }, params);
       return this.perform(collected, around.event);
     }
