@@ -11,8 +11,9 @@ import { type BatchAnswer, encodeBatchAnswers, lateBatchAnswer } from '../wire/b
 import { type Encoding, shortened } from '../wire/codec.js';
 
 const NO_HEADERS: ReadonlyMap<string, string> = new Map();
-/** This many answers are sent without waiting for the rest, so the client can start decoding early. */
+/** This many answers, or bytes of them, are sent without waiting for the rest, so the client can start decoding early. */
 const ANSWERS_PER_MESSAGE = 256;
+const BYTES_PER_MESSAGE = 96 * 1024;
 /**
  * The share of a message that keys and values may fill; the rest is for field names. A message that still comes out too
  * large is encoded again in halves.
@@ -41,8 +42,8 @@ export class BatchAnswers {
     const bytes = weightOf(answer.answer);
     if (isLarge(answer.answer, bytes)) this.addLarge(answer, bytes);
     else {
-      if (this.ready.length > 0 && this.ready_bytes + bytes > FILLED * this.outbound.maxPayload())
-        this.sendReady(false);
+      const bytes_max = Math.min(BYTES_PER_MESSAGE, FILLED * this.outbound.maxPayload());
+      if (this.ready.length > 0 && this.ready_bytes + bytes > bytes_max) this.sendReady(false);
       this.ready.push(answer);
       this.ready_bytes += bytes;
     }
