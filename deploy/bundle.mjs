@@ -55,6 +55,7 @@ await bundle(join(dist, 'bundle', 'ctl'), {
     '@msgpack/msgpack',
     'commander',
     'nats',
+    'nats/lib/src/node_transport.js',
     'nkeys.js',
     'tweetnacl',
     'xstate',

@@ -41,7 +41,7 @@ function gather(folder, ending, packages) {
     const text = readFileSync(join(built, file), 'utf8');
     for (const { fileName } of ts.preProcessFile(text).importedFiles) {
       if (fileName.startsWith('.')) files.add(join(dirname(file), fileName).replace(/\.js$/, ending));
-      else if (!isBuiltin(fileName)) packages.add(fileName);
+      else if (!isBuiltin(fileName)) packages.add(fileName.split('/', fileName.startsWith('@') ? 2 : 1).join('/'));
     }
     mkdirSync(join(folder, dirname(file)), { recursive: true });
     // The maps stay behind, and bundlers complain of one that is named and missing.

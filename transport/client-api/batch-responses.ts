@@ -11,7 +11,7 @@ import { type BatchAnswer, encodeBatchAnswers, lateBatchAnswer } from '../wire/b
 import { type Encoding, shortened } from '../wire/codec.js';
 
 const NO_HEADERS: ReadonlyMap<string, string> = new Map();
-/** This many answers, or bytes of them, are sent without waiting for the rest, so the client can start decoding early. */
+/** This many answers, or bytes of them, are sent without waiting for the rest, so the client decodes meanwhile. */
 const ANSWERS_PER_MESSAGE = 256;
 const BYTES_PER_MESSAGE = 96 * 1024;
 /**

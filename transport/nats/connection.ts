@@ -1,5 +1,6 @@
 /** Connects to NATS, for nodes and clients alike, and guards subscription callbacks. */
 import { connect, type ConnectionOptions as NatsOptions, type Msg, type NatsConnection } from 'nats';
+import { closingAbandonedDials } from './abandoned-dials.js';
 import { withoutSecrets } from './server-urls.js';
 import { type AccessNames, accessOptions, type ConnectionOptions, wrongAccess } from './credentials.js';
 import { requestRefusalReason } from './refusal-reason.js';
@@ -16,7 +17,7 @@ export async function connectNats(options: ConnectionOptions, name: string): Pro
   const wrong = wrongAccess(options, fieldNames);
   if (wrong.length > 0) throw new LinkError('refused', `quorate: ${wrong.join('; ')}`);
   try {
-    return await connect(natsOptions(options, name));
+    return await connect(closingAbandonedDials(natsOptions(options, name)));
   } catch (error) {
     const servers = options.servers.map(withoutSecrets).join(', ');
     const serverError = isTimeout(error) ? await firstServerError(options) : undefined;
