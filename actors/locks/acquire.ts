@@ -17,7 +17,7 @@ import {
 import { toHex } from '../../machines/common/bytes.js';
 import type { KeyValue } from '../../machines/common/commands.js';
 import type { CampaignRequest, CoordinationResult, LockResult } from '../../machines/common/lock-types.js';
-import { errorOf, QuorateError } from '../../machines/common/errors.js';
+import { errorOf, isError, QuorateError } from '../../machines/common/errors.js';
 import { limits } from '../../machines/common/limits.js';
 import type { Answer, PendingRequest } from '../../transport/ports.js';
 import { type LockContext, type Freed, answerWith, transact, type Transacted, type Waiting } from './context.js';
@@ -58,7 +58,7 @@ export async function acquire(
   } catch (error) {
     if (releaseKey(context, contest.contender.waiting_lease)) await withdraw(context, caller, contest, error);
     // The caller's lease ended during the wait.
-    const leaseGone = error instanceof QuorateError && error.message === errorOf('LeaseNotFound').message;
+    const leaseGone = isError(error, 'LeaseNotFound');
     throw leaseGone && isWaiting ? sessionExpired() : error;
   } finally {
     context.contending--;

@@ -3,7 +3,7 @@ import { holder, isBelow } from '../../machines/lock-queue.js';
 import type { KeyValue } from '../../machines/common/commands.js';
 import type { ObserveRequest } from '../../machines/common/lock-types.js';
 import { hasLeaderChanged } from '../../machines/common/election-leader.js';
-import { errorOf, QuorateError } from '../../machines/common/errors.js';
+import { errorOf, isError } from '../../machines/common/errors.js';
 import { limits } from '../../machines/common/limits.js';
 import type { FlushResult } from '../../store/ports.js';
 import type { Answer, PendingRequest } from '../../transport/ports.js';
@@ -68,7 +68,7 @@ async function leaderAt(
     return (await leaderOf(context, caller, name, revision)).kv;
   } catch (error) {
     // The earlier leader is compacted away, so the current one counts as a change.
-    if (error instanceof QuorateError && error.message === errorOf('Compacted').message) return undefined;
+    if (isError(error, 'Compacted')) return undefined;
     throw error;
   }
 }

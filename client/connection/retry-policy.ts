@@ -1,5 +1,5 @@
 /** Decides whether an error settles a call or is retried, and builds the errors that callers get. */
-import { errorOf, errors, QuorateError } from '../../machines/common/errors.js';
+import { errorOf, errors, isError, QuorateError } from '../../machines/common/errors.js';
 import type { LinkError } from '../../transport/ports.js';
 import type { Call } from './call.js';
 
@@ -42,12 +42,10 @@ const memberSpecific: ReadonlySet<string> = new Set([
 const memberLimits: ReadonlySet<string> = new Set([errors.RequestTooLarge.message, errors.TooManyOps.message]);
 
 /** Another cluster of the same name was asked. */
-export const isForeign = (error: unknown): boolean =>
-  error instanceof QuorateError && error.message === errors.ClusterIDMismatch.message;
+export const isForeign = (error: unknown): boolean => isError(error, 'ClusterIDMismatch');
 
 /** Two clusters serve under the name, and the request named neither. */
-export const isContested = (error: Error): error is QuorateError =>
-  error instanceof QuorateError && error.message === errors.NameContested.message;
+export const isContested = (error: Error): error is QuorateError => isError(error, 'NameContested');
 
 /** The error that the caller gets for an outcome. */
 export function outcomeError(call: Call, error: QuorateError): QuorateError {

@@ -1,12 +1,5 @@
 /** Reads a key's past: a page of its changes, its pair at a revision, and the difference between two revisions. */
-import {
-  badRequest,
-  detailedError,
-  type ErrorName,
-  errors,
-  futureRevision,
-  QuorateError,
-} from '../../machines/common/errors.js';
+import { badRequest, detailedError, futureRevision, isError, QuorateError } from '../../machines/common/errors.js';
 import type { Connection } from '../connection/connection.js';
 import { toBytes } from '../convert/requests.js';
 import { call } from '../operation-call.js';
@@ -18,9 +11,6 @@ export function atLeast(least: number, name: string, value: number): number {
   if (Number.isSafeInteger(value) && value >= least) return value;
   throw badRequest(`client: ${name} is ${String(value)}; it must be a whole number from ${least} on`);
 }
-
-export const isError = (error: unknown, name: ErrorName): boolean =>
-  error instanceof QuorateError && error.message === errors[name].message;
 
 export async function readHistory(
   connection: Connection,

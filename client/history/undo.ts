@@ -1,8 +1,8 @@
 /** Makes a key what it was at an earlier revision, by a transaction that fails if the key has changed meanwhile. */
-import { detailedError, futureRevision, QuorateError } from '../../machines/common/errors.js';
+import { detailedError, futureRevision, isError, QuorateError } from '../../machines/common/errors.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, CallOptions, GetResponse, Kv } from '../types.js';
-import { atLeast, isError, pairAt } from './reads.js';
+import { atLeast, pairAt } from './reads.js';
 import type { UndoOptions, UndoResponse } from './types.js';
 
 export async function undo(kv: Kv, key: Bytes, given: UndoOptions & CallOptions): Promise<UndoResponse> {

@@ -151,6 +151,9 @@ export function errorOf(name: ErrorName, maybe_applied = false): QuorateError {
 export const detailedError = (name: ErrorName, detail: string): QuorateError =>
   new QuorateError(errors[name].code, `${errors[name].message}; ${detail}`);
 
+export const isError = (error: unknown, name: ErrorName): boolean =>
+  error instanceof QuorateError && error.message === errors[name].message;
+
 export const futureRevision = (given: number, latest: number): QuorateError =>
   detailedError('FutureRev', `revision ${given} was given, and the latest is ${latest}`);
 

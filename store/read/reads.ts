@@ -98,7 +98,7 @@ async function fetchSome(
 ): Promise<readonly KeyValue[] | null> {
   const rows = withValues ? wanted.map(({ key, location }) => state.cache.get(key, location)) : rowsOfMetadata(wanted);
   // Rows from memory count too: whether a read is refused must not depend on what is cached.
-  await fetching.share?.take(rows.reduce((sum, kv) => sum + (kv ? kv.key.length + kv.value.length : 0), 0));
+  await fetching.share?.take(rows.reduce((sum, kv) => sum + (kv ? pairBytes(kv) : 0), 0));
   if (!rows.includes(undefined)) return rows as readonly KeyValue[];
   const absent = [...rows.keys()].filter((i) => rows[i] === undefined);
   const fillsCache = state.cache.admits(fetching.count);

@@ -1,4 +1,5 @@
 /** The key browser's reads. None keeps any state, so a page carries on with a restarted inspector. */
+import { pairAt } from '../../../client/history/reads.js';
 import type { Client, GetOptions, KeyChange, KeyValue } from '../../../client/index.js';
 import { EMPTY, hex16, hexPairs, NUL, toText } from '../../../machines/common/bytes.js';
 import type { JsonBody } from '../json-http.js';
@@ -70,8 +71,7 @@ export async function readDifference(client: Client, body: JsonBody): Promise<Re
   return shownDifference((await client.kv.diff(keyIn(body), range)).difference);
 }
 
-/** Unlike `get`, `diff` also reads the oldest change, whose revision lies before the compaction. */
 export async function readOldValue(client: Client, body: JsonBody): Promise<StoredValue> {
   const revision = revisionIn(body, 'revision', 1);
-  return storedValue((await client.kv.diff(keyIn(body), { from: revision, to: revision })).after);
+  return storedValue((await pairAt(client.kv, keyIn(body), revision, {})).pair);
 }

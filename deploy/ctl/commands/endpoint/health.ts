@@ -1,7 +1,7 @@
 /** `endpoint health`: whether each member can serve a linearizable read. */
 import type { Command } from 'commander';
 import { fromText } from '../../../../machines/common/bytes.js';
-import { errors, QuorateError } from '../../../../machines/common/errors.js';
+import { isError } from '../../../../machines/common/errors.js';
 import { realClock } from '../../../clock.js';
 import { omitEmpty } from '../../go-format/json.js';
 import { formatDuration } from '../../go-format/numbers.js';
@@ -58,8 +58,7 @@ const readError = (outcome: Outcome<unknown>): string =>
   'response' in outcome || isPermissionDenied(outcome.error) ? '' : textOf(outcome.error);
 
 /** Only a member's refusal counts; a permission error from NATS does not. */
-const isPermissionDenied = (error: unknown): boolean =>
-  error instanceof QuorateError && error.message === errors.PermissionDenied.message;
+const isPermissionDenied = (error: unknown): boolean => isError(error, 'PermissionDenied');
 
 const healthRows = (list: readonly Health[]): Rows => ({
   titles: ['ENDPOINT', 'HEALTH', 'TOOK', 'ERROR'],
