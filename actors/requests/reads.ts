@@ -7,6 +7,7 @@ import { headerOf } from './responses.js';
 import { countRead } from '../metric-counters.js';
 import type { Group } from './writes.js';
 import { handleRead, type ReadContext } from './read-handlers.js';
+import { TransientMap } from '../../machines/common/transient-map.js';
 
 interface PendingRead {
   readonly pending: PendingRequest;
@@ -29,7 +30,7 @@ export interface Reads {
   /** The highest index whose decision this member has answered. */
   answered: Index;
   gathered: PendingRead[];
-  readonly asked: Map<ReadId, readonly PendingRead[]>;
+  readonly asked: TransientMap<ReadId, readonly PendingRead[]>;
   waiting: PendingRead[];
   /** The header of the last answer. */
   header: Header | null;
@@ -45,7 +46,7 @@ export const openReads = (of: Reads['of']): Reads => ({
   // Anything known to be committed may have been answered before the restart.
   answered: of.committed,
   gathered: [],
-  asked: new Map(),
+  asked: new TransientMap(),
   waiting: [],
   header: null,
   serving: 0,

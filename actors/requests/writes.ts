@@ -5,6 +5,7 @@ import { compareBytes } from '../../machines/common/bytes.js';
 import type { AppliedEntry } from '../../store/ports.js';
 import type { Outcome } from '../messages.js';
 import type { Counts } from '../ports.js';
+import { TransientMap } from '../../machines/common/transient-map.js';
 
 /** The origin of a write: a client, or the node itself. */
 export interface Writer {
@@ -30,11 +31,11 @@ export interface Group {
 export interface Writes {
   next: number;
   gathered: PendingWrite[];
-  readonly proposed: Map<ProposalId, PendingWrite>;
+  readonly proposed: TransientMap<ProposalId, PendingWrite>;
   /** The bytes of the commands that are not applied yet. */
   bytes: number;
   /** Appended, and not yet applied. */
-  readonly appended: Map<Index, PendingWrite>;
+  readonly appended: TransientMap<Index, PendingWrite>;
   /** The number of proposals without an outcome, in the latest term that had any. */
   in_flight: { readonly term: Term; count: number };
   readonly counts: Pick<Counts, 'proposals_failed'>;
@@ -44,8 +45,8 @@ export const openWrites = (counts: Writes['counts']): Writes => ({
   next: 1,
   gathered: [],
   bytes: 0,
-  proposed: new Map(),
-  appended: new Map(),
+  proposed: new TransientMap(),
+  appended: new TransientMap(),
   in_flight: { term: 0 as Term, count: 0 },
   counts,
 });
@@ -171,7 +172,7 @@ export function expireWrites(writes: Writes, now_ms: number): void {
   expireIn(writes, writes.appended, now_ms);
 }
 
-function expireIn<K>(writes: Writes, pending: Map<K, PendingWrite>, now_ms: number): void {
+function expireIn<K>(writes: Writes, pending: TransientMap<K, PendingWrite>, now_ms: number): void {
   for (const [key, write] of pending) {
     if (write.deadline_ms > now_ms) continue;
     pending.delete(key);

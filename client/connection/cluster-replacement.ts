@@ -34,7 +34,7 @@ function resetConnection(state: ConnectionState): void {
   state.clusterHeader = '';
   state.highestIndex = 0;
   state.indexSeen_ms = -Infinity;
-  for (const call of [...state.calls.values()]) fail(state, call, replacedError(call));
+  for (const call of state.calls.values()) fail(state, call, replacedError(call));
   forgetMembers(state.members);
   for (const listener of state.onReplaced) listener();
 }

@@ -112,7 +112,7 @@ export async function openConnection(parts: ConnectionParts): Promise<Connection
 
 function endCalls(state: ConnectionState): void {
   state.closed = true;
-  for (const call of [...state.calls.values()]) fail(state, call, closedError(call));
+  for (const call of state.calls.values()) fail(state, call, closedError(call));
 }
 
 /** Checks deadlines, unanswered attempts, and queues whose backoff is over. */
@@ -120,7 +120,7 @@ function sweep(state: ConnectionState): void {
   const now = state.clock.now_ms();
   checkReplaced(state, now);
   if (state.earliest_ms <= now) endOverdueCalls(state, now);
-  for (const attempt of state.attempts) if (attempt.overdue_ms <= now) resendOverdue(state, attempt, now);
+  for (const attempt of state.attempts.values()) if (attempt.overdue_ms <= now) resendOverdue(state, attempt, now);
   if (!state.publishing) return;
   for (const queue of state.queues.values()) {
     if (queue.waiting.length > 0 && queue.notBefore_ms <= now) return state.wake();
@@ -129,7 +129,7 @@ function sweep(state: ConnectionState): void {
 
 function endOverdueCalls(state: ConnectionState, now_ms: number): void {
   state.earliest_ms = Infinity;
-  for (const call of [...state.calls.values()]) {
+  for (const call of state.calls.values()) {
     if (call.deadline_ms <= now_ms) fail(state, call, deadlineError(call, state.publishing, state.link.trouble));
     else state.earliest_ms = Math.min(state.earliest_ms, call.deadline_ms);
   }

@@ -131,7 +131,7 @@ function sendBatch(state: ConnectionState, queue: SendQueue, calls: readonly Cal
     deadline_ms = Math.max(deadline_ms, call.deadline_ms);
     markInFlight(state, call, attempt);
   }
-  state.attempts.add(attempt);
+  state.attempts.set(attempt, attempt);
   const timeout_ms = Math.max(1, Math.ceil(deadline_ms - now_ms));
   state.link
     .requestMany(

@@ -7,6 +7,7 @@ import { type Destination, sendQueueName } from './destination.js';
 import { newKnownMembers, type KnownMembers } from './members.js';
 import { closedError } from './retry-policy.js';
 import { newSendQueue, enqueue } from './send-queue.js';
+import { TransientMap } from '../../machines/common/transient-map.js';
 
 const MiB = 1024 * 1024;
 
@@ -33,10 +34,10 @@ export interface ConnectionState {
   /** [safety] 128 random bits: no other process, and no earlier run of this one, has the same request ids. */
   readonly client: Uint8Array;
   /** The calls without an outcome, by number. */
-  readonly calls: Map<number, Call>;
+  readonly calls: TransientMap<number, Call>;
   readonly queues: Map<string, SendQueue>;
   /** Attempts under way whose calls may become overdue. */
-  readonly attempts: Set<Attempt>;
+  readonly attempts: TransientMap<Attempt, Attempt>;
   readonly members: KnownMembers;
   publishing: boolean;
   closed: boolean;
@@ -94,9 +95,9 @@ export const newConnectionState = (parts: ConnectionParts): ConnectionState => (
   ...parts,
   link: undialled,
   client: parts.random.bytes(16),
-  calls: new Map(),
+  calls: new TransientMap(),
   queues: new Map(),
-  attempts: new Set(),
+  attempts: new TransientMap(),
   members: newKnownMembers(parts.random.below(0, 1024)),
   publishing: false,
   closed: false,

@@ -82,7 +82,7 @@ export function makeOverlay(
   cachedRecord: (key: string, location: RevisionLocation) => KeyValue | undefined,
   { revision, compact_revision }: { readonly revision: number; readonly compact_revision: number },
 ): StateOverlay {
-  const overlay: Overlay = new Map();
+  let overlay: Overlay = new Map();
   let changes: Change[] = [];
   let leaseChanges: LeaseChange[] = [];
   let missing: RevisionLocation[] = [];
@@ -135,6 +135,8 @@ export function makeOverlay(
     },
     settle(done) {
       for (const change of done) takeOldest(overlay, change);
+      // A map that lived on would keep these changes from being collected: see TransientMap.
+      overlay = new Map(overlay);
     },
     clearMissing() {
       missing = [];

@@ -29,7 +29,7 @@ export class Sender {
   owesTableSize = false;
   private window = DEFAULT_WINDOW;
   private control: Buffer[] = [];
-  private readonly ready = new Set<SendingStream>();
+  private ready = new Set<SendingStream>();
   /** These wait for the connection's window. A stream that waits for its own is in neither set. */
   private readonly starved = new Set<SendingStream>();
   private completed: SendingStream[] = [];
@@ -124,6 +124,8 @@ export class Sender {
       if (writer.isFull) break;
       this.takeTurn(stream);
     }
+    // A set that lived on would keep finished streams from being collected: see TransientMap.
+    if (this.ready.size === 0) this.ready = new Set();
     return writer.take();
   }
 

@@ -10,6 +10,7 @@ import { areTrailers, type CheckedHead, isPseudo, readHead } from './request-hea
 import type { Sender } from './sender.js';
 import { Stream, type StreamHost } from './stream.js';
 import type { Router } from './types.js';
+import { TransientMap } from '../../machines/common/transient-map.js';
 
 /** About what the objects of an open call take. */
 const STREAM_OVERHEAD = 1_024;
@@ -23,7 +24,7 @@ export interface StreamsOwner {
 }
 
 export class Streams implements StreamHost {
-  readonly open = new Map<number, Stream>();
+  readonly open = new TransientMap<number, Stream>();
   readonly windows: ReceiveWindows;
   readonly calls: Budget;
   readonly heads: Budget;

@@ -20,13 +20,14 @@ import {
   type StreamHandlers,
 } from '../ports.js';
 import { headerNames } from '../wire/codec.js';
+import { TransientMap } from '../../machines/common/transient-map.js';
 
 const NOTHING = new Uint8Array(0);
 /** [safety] NATS permissions hold for the loopback too: it is used only this long after NATS let a request through. */
 const PERMITTED_MS = 1_000;
 
 export class NatsLink implements ClientLink {
-  private readonly waiting = new Map<string, PendingAnswer>();
+  private readonly waiting = new TransientMap<string, PendingAnswer>();
   private readonly permittedUntil_ms = new Map<string, number>();
   private online = true;
   private last_token = 0;
@@ -212,7 +213,7 @@ export class NatsLink implements ClientLink {
   }
 
   private rejectAll(error: LinkError, subject?: string): void {
-    for (const [token, waiting] of [...this.waiting]) {
+    for (const [token, waiting] of this.waiting) {
       if (subject === undefined || waiting.subject === subject) this.end(token)?.reject(error);
     }
   }
