@@ -22,6 +22,7 @@ import { nameOf, logRoleChanges } from './role-log.js';
 import { holdNotices, type Notices, type Outgoing, WATCHING } from './commit-notices.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import { findMember } from '../../machines/common/members.js';
+import { Thrift } from './thrift.js';
 
 export interface PeersInput {
   readonly ports: NodePorts;
@@ -47,6 +48,11 @@ export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, inp
   const logRole = logRoleChanges(ports);
 
   const notices = holdNotices(ports.clock, (envelopes) => ports.peers.send(envelopes));
+  const send = (envelopes: readonly Outgoing[]): void => {
+    const leaving = notices.sift(envelopes);
+    if (leaving.length > 0) ports.peers.send(leaving);
+  };
+  const thrift = new Thrift(ports.clock, send);
 
   const clientUrls = gossipClientUrls({
     ...input,
@@ -57,17 +63,18 @@ export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, inp
   });
 
   ports.peers.join(cluster, known.configuration);
-  inbound.peers = handlersOf(input, system, known, clientUrls, notices);
+  inbound.peers = handlersOf(input, system, known, clientUrls, notices, thrift);
 
   receive((message) => {
     switch (message.type) {
       case 'send':
-        return deliver(system, ports, notices, message.letters);
+        return send(thrift.sift(deliverOwn(system, message.letters)));
       case 'announce':
         if (message.configuration !== known.configuration) {
           known.configuration = message.configuration;
           ports.peers.join(cluster, known.configuration);
         }
+        thrift.reset(input.self.member.id, known.configuration);
         hadLeader ||= message.leader !== null;
         clientUrls.announced(known.configuration, message.leader);
         logRole(message);
@@ -87,6 +94,7 @@ export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, inp
   return () => {
     inbound.peers = null;
     notices.close();
+    thrift.close();
   };
 });
 
@@ -96,6 +104,7 @@ function handlersOf(
   known: KnownMembers,
   clientUrls: ClientUrls,
   notices: Notices,
+  thrift: Thrift,
 ): Omit<PeerHandlers, 'refused'> {
   const { ports, self } = input;
   const logDropped = logDroppedFrames(ports, self.member.name);
@@ -105,6 +114,7 @@ function handlersOf(
     message: (message) => {
       // [safety] A removed member disturbs nobody, whatever its term.
       if (known.removed.has(message.from)) return;
+      thrift.received(message);
       if (message.type === 'readIndex.asked' && message.id === WATCHING) notices.noteWatching(message.from);
       else if (hasCapacity(message)) post(system, 'raft', message);
     },
@@ -134,14 +144,14 @@ function handlersOf(
   };
 }
 
-function deliver(system: System, { peers }: NodePorts, notices: Notices, envelopes: readonly Envelope[]): void {
+/** Delivers the messages to this member, and returns the others. */
+function deliverOwn(system: System, envelopes: readonly Envelope[]): readonly Outgoing[] {
   const out: Outgoing[] = [];
   for (const envelope of envelopes) {
     if (envelope.to === 'self') post(system, 'raft', envelope.message);
     else out.push(envelope);
   }
-  const leaving = notices.sift(out);
-  if (leaving.length > 0) peers.send(leaving);
+  return out;
 }
 
 /** A member that missed the bootstrap learns of it from any member that did not. */
