@@ -67,6 +67,8 @@ export type RequestsMessage =
   | { readonly type: 'flush' }
   | { readonly type: 'decided'; readonly decided: readonly AppliedEntry[] }
   | { readonly type: 'written'; readonly written: FlushResult }
+  /** Watchers were sent the events up to this index, which may not be flushed yet. */
+  | { readonly type: 'delivered'; readonly index: Index }
   | { readonly type: 'drain' }
   /** An update of the member state from another actor. */
   | {
@@ -143,6 +145,8 @@ export type WatchHubMessage =
   | { readonly type: 'written'; readonly written: FlushResult }
   /** Applied up to this index, and possibly answered, but not flushed yet. */
   | { readonly type: 'decided'; readonly index: Index }
+  /** The pause between two deliveries is over. */
+  | { readonly type: 'rested' }
   /** A snapshot has replaced the state. */
   | { readonly type: 'switched'; readonly written: FlushResult }
   | { readonly type: 'opened'; readonly stream: WatchStream; readonly opening: WatchOpening }

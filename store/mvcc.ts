@@ -4,7 +4,14 @@ import { invariant } from '../machines/common/invariant.js';
 import { limits } from '../machines/common/limits.js';
 import type { Clock } from '../machines/common/clock.js';
 import type { ClusterId, Entry, Index, Revision } from '../machines/common/raft-types.js';
-import { emptyPending, encodeBatch, makeVisible, nothingNew, type Pending } from './state/write-batch.js';
+import {
+  emptyPending,
+  encodeBatch,
+  makeVisible,
+  nothingNew,
+  type Pending,
+  unflushedAfter,
+} from './state/write-batch.js';
 import { applyBatch, type Fetched, locationName } from './apply/apply-batch.js';
 import { exportState } from './etcd-file/export.js';
 import { hashKv, hashState } from './read/hash.js';
@@ -20,7 +27,7 @@ import type {
   SnapshotSource,
   FlushResult,
 } from './ports.js';
-import { readCached, readRange, readTxn } from './read/reads.js';
+import { readApplied, readCached, readRange, readTxn } from './read/reads.js';
 import { recoverState } from './state/recovery.js';
 import type { StoreState } from './state/store-state.js';
 import { streamOf } from './snapshot/snapshot-stream.js';
@@ -37,7 +44,8 @@ export class MvccStore implements KvStore {
   #state: StoreState | null = null;
   #pending = emptyPending();
   #fetched: Fetched = new Map();
-  #writing_bytes = 0;
+  /** The changes of the flush under way. */
+  #writing: Pending | null = null;
   #background: Promise<void> | null = null;
   /** A failure of a flush or of background work. The next call throws it, which stops the node. */
   #failure: Error | null = null;
@@ -93,12 +101,10 @@ export class MvccStore implements KvStore {
   async apply(entries: readonly Entry[]): Promise<readonly AppliedEntry[]> {
     const state = this.#open();
     const next = state.applied_index + 1;
-    const [first, last] = [entries[0], entries.at(-1)];
-    if (first === undefined || last === undefined) return [];
+    const [first] = entries;
+    if (first === undefined) return [];
     invariant(first.index === next, 'entries are decided in order, none twice', { next, got: first.index });
-    const applied = await applyBatch(state, entries, () => this.#pending, this.#fetched);
-    state.applied_index = last.index;
-    return applied;
+    return applyBatch(state, entries, () => this.#pending, this.#fetched);
   }
 
   async flush(): Promise<FlushResult> {
@@ -106,9 +112,9 @@ export class MvccStore implements KvStore {
     const pending = this.#pending;
     if (pending.index === 0) return nothingNew(state);
     this.#pending = emptyPending();
-    this.#writing_bytes = pending.bytes;
+    this.#writing = pending;
     const written = await state.inTurn(() => this.#writeBatch(state, pending));
-    this.#writing_bytes = 0;
+    this.#writing = null;
     this.#work();
     return written;
   }
@@ -126,13 +132,17 @@ export class MvccStore implements KvStore {
     return makeVisible(state, pending, mark, journal_bytes);
   }
 
+  unflushed(after: number): FlushResult {
+    return unflushedAfter(this.#open(), [this.#writing?.changes ?? [], this.#pending.changes], after);
+  }
+
   /** May be ahead of the flushed revision in `status`; 0 unless the store is open. */
   get applied_revision(): number {
     return this.#state?.overlay.revision ?? 0;
   }
 
   get unwritten_bytes(): number {
-    return this.#pending.bytes + this.#writing_bytes;
+    return this.#pending.bytes + (this.#writing?.bytes ?? 0);
   }
 
   get status(): KvStatus {
@@ -154,6 +164,8 @@ export class MvccStore implements KvStore {
   rangeCached(request: RangeRequest): RangeResult | null {
     return readCached(this.#open(), request);
   }
+
+  readonly rangeApplied: KvStore['rangeApplied'] = (request) => readApplied(this.#open(), request);
 
   read(txn: TxnRequest): Promise<TxnResult> {
     return this.#read((state) => readTxn(state, txn));

@@ -342,7 +342,8 @@ export interface Page {
 
 /**
  * The replicated state: revisions of keys, request records, and the membership for display. `apply` and `flush` run
- * concurrently; key changes that are applied but not yet flushed are visible only to `apply`.
+ * concurrently; key changes that are applied but not yet flushed are visible only to `apply`, `unflushed` and
+ * `rangeApplied`.
  */
 export interface KvStore {
   /**
@@ -361,6 +362,8 @@ export interface KvStore {
   apply(entries: readonly Entry[]): Promise<readonly AppliedEntry[]>;
   /** Writes everything applied so far in one synced batch with its applied index. One call at a time. */
   flush(): Promise<FlushResult>;
+  /** What the next flushes will return, but only the revisions after `after`. The log has these changes already. */
+  unflushed(after: number): FlushResult;
   /** Bytes applied and not yet flushed. */
   readonly unwritten_bytes: number;
   readonly status: KvStatus;
@@ -368,6 +371,8 @@ export interface KvStore {
   range(request: RangeRequest): Promise<RangeResult>;
   /** A synchronous `range` for a single key whose record is cached; otherwise null. */
   rangeCached(request: RangeRequest): RangeResult | null;
+  /** The same on the applied state, which is at `index`, and only for the current revision. */
+  rangeApplied(request: RangeRequest): { readonly index: Index; readonly result: RangeResult } | null;
   /** A transaction that only reads (B-17), all of it at one revision of the state as written. */
   read(txn: TxnRequest): Promise<TxnResult>;
   /** The leases as applied, which may be ahead of the flushed state. That is safe, because the log has the changes. */

@@ -10,7 +10,7 @@ import { trackRenewal } from '../leases/lease-requests.js';
 import { failIn } from '../dispatch.js';
 import type { Outcome } from '../messages.js';
 import { isBeyondLog, refuseBeyondLog } from './foreign-writes.js';
-import { addRead } from './reads.js';
+import { addRead, noteShown } from './reads.js';
 import { normalizeCommand } from './normalize-command.js';
 import { admissionStateOf } from '../member-state.js';
 import { gatherOnce, gatherWrite, type Group } from './writes.js';
@@ -72,7 +72,7 @@ function propose(state: RequestsState, pending: PendingRequest, full: boolean, n
 }
 
 function answerApplied(state: RequestsState, pending: PendingRequest, entry: AppliedEntry): void {
-  if (entry.index > state.reads.answered) state.reads.answered = entry.index;
+  noteShown(state.reads, entry.index);
   const answer = toAnswer(state.cluster, state.self.member.id, entry);
   const { request } = pending;
   if (request.op !== 'kv.compact' || !request.body.physical || !answer.ok) return pending.answer(answer);

@@ -27,7 +27,9 @@ export interface Reads {
   nextId: number;
   /** The state is written up to here. */
   applied: Index;
-  /** The highest index whose decision this member has answered. */
+  /** It is applied in memory up to here. */
+  decided: Index;
+  /** The highest index whose effects this member has shown, in an answer or to a watcher. */
   answered: Index;
   gathered: PendingRead[];
   readonly asked: TransientMap<ReadId, readonly PendingRead[]>;
@@ -43,6 +45,7 @@ export const openReads = (of: Reads['of']): Reads => ({
   // [safety] Ids from before a restart are not reused, because an answer to one may still be in flight.
   nextId: bootCount(of.self.epoch) * 2 ** 32 + 1,
   applied: of.applied,
+  decided: of.applied,
   // Anything known to be committed may have been answered before the restart.
   answered: of.committed,
   gathered: [],
@@ -52,11 +55,11 @@ export const openReads = (of: Reads['of']): Reads => ({
   serving: 0,
 });
 
-export const readsWaiting = (reads: Reads): number =>
-  [...reads.asked.values()].reduce(
-    (sum, batch) => sum + batch.length,
-    reads.gathered.length + reads.waiting.length + reads.serving,
-  );
+export function readsWaiting({ asked, gathered, waiting, serving }: Reads): number {
+  let count = gathered.length + waiting.length + serving;
+  if (asked.size > 0) for (const batch of asked.values()) count += batch.length;
+  return count;
+}
 
 /** These read no keys, so they wait for no flush. */
 const withoutState: ReadonlySet<Operation> = new Set(['maintenance.status', 'snapshot.read', 'snapshot.end']);
@@ -117,14 +120,23 @@ export function voidReads(reads: Reads, ids: readonly ReadId[]): void {
   }
 }
 
+/** [safety] No later read of this member is answered from before this index. */
+export function noteShown(reads: Reads, at: Index): void {
+  if (at > reads.answered) reads.answered = at;
+}
+
+export function serveDecided(reads: Reads, upTo: Index): void {
+  if (upTo > reads.decided) reads.decided = upTo;
+  if (reads.waiting.length === 0) return;
+  const { waiting } = reads;
+  reads.waiting = [];
+  for (const read of waiting) if (!tryToServe(reads, read)) reads.waiting.push(read);
+  if (reads.waiting.some((read) => read.index <= reads.decided)) reads.of.requestFlush();
+}
+
 export function serveWritten(reads: Reads, upTo: Index): void {
-  if (upTo > reads.applied) {
-    reads.applied = upTo;
-    const ready = reads.waiting.filter((read) => read.index <= upTo);
-    reads.waiting = reads.waiting.filter((read) => read.index > upTo);
-    for (const read of ready) serve(reads, read);
-  }
-  if (reads.waiting.length > 0) reads.of.requestFlush();
+  if (upTo > reads.applied) reads.applied = upTo;
+  serveDecided(reads, upTo);
 }
 
 export function expireReads(reads: Reads, now_ms: number): void {
@@ -146,20 +158,40 @@ function keepWaiting(batch: readonly PendingRead[], now_ms: number): PendingRead
   });
 }
 
-/** [safety] No read is answered before the state it promises is applied, which means written. */
 function serveWhenApplied(reads: Reads, read: PendingRead, upTo: Index): void {
   read.index = upTo;
-  if (reads.applied >= upTo) return serve(reads, read);
-  if (reads.waiting.length === 0) reads.of.requestFlush();
+  if (tryToServe(reads, read)) return;
   reads.waiting.push(read);
+  if (upTo <= reads.decided) reads.of.requestFlush();
+}
+
+/**
+ * [safety] No read is answered before the state it promises is applied. That is enough for a single key in memory; all
+ * other reads wait until it is written too.
+ */
+function tryToServe(reads: Reads, read: PendingRead): boolean {
+  if (read.index > reads.applied) return read.index <= reads.decided && serveFromMemory(reads, read);
+  serve(reads, read);
+  return true;
+}
+
+function serveFromMemory(reads: Reads, read: PendingRead): boolean {
+  const { request } = read.pending;
+  const found = request.op === 'kv.range' ? reads.of.ports.kv.rangeApplied(request.body) : null;
+  if (found === null) return false;
+  noteShown(reads, found.index);
+  answerAt(reads, read, found.index, { op: 'kv.range', body: found.result });
+  return true;
+}
+
+function answerAt(reads: Reads, read: PendingRead, at: Index, result: Result): void {
+  countRead(reads.of.ports.vitals.counts, result);
+  read.pending.answer({ ok: true, header: headerAt(reads, at, result), result });
 }
 
 function serve(reads: Reads, read: PendingRead): void {
   const at = reads.applied;
-  const answer = (result: Result): void => {
-    countRead(reads.of.ports.vitals.counts, result);
-    read.pending.answer({ ok: true, header: headerAt(reads, at, result), result });
-  };
+  const answer = (result: Result): void => answerAt(reads, read, at, result);
   const fail = (error: unknown): void => {
     if (error instanceof QuorateError) refuse(read, error);
     else reads.of.failed(error);

@@ -13,7 +13,17 @@ import { sendToLessor } from '../leases/lease-requests.js';
 import { failIn, post, postIfOpen, type System } from '../dispatch.js';
 import type { OwnProposal, RequestsMessage } from '../messages.js';
 import type { RequestsInput } from './input.js';
-import { expireReads, isReadIndexDue, openReads, serveIndexed, serveWritten, takeReads, voidReads } from './reads.js';
+import {
+  expireReads,
+  isReadIndexDue,
+  noteShown,
+  openReads,
+  serveDecided,
+  serveIndexed,
+  serveWritten,
+  takeReads,
+  voidReads,
+} from './reads.js';
 import { updateLeader, missesLeader, initialState } from '../member-state.js';
 import { beginTransfers, expireTransfers, noteLeader, openTransfers } from './transfers.js';
 import {
@@ -111,7 +121,10 @@ function handle(state: RequestsState, message: RequestsMessage): void {
     case 'decided':
       roundDelay.roundEnded(writesWaiting(writes));
       answerWrites(writes, message.decided);
+      serveDecided(reads, message.decided.at(-1)?.index ?? reads.decided);
       return flushSoon(state);
+    case 'delivered':
+      return noteShown(reads, message.index);
     case 'answerRead':
       serveIndexed(reads, message.id, message.index);
       return flushSoon(state);

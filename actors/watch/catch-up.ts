@@ -17,6 +17,10 @@ export function queueWatcher(hub: Hub, watcher: WatcherRecord): void {
 
 /** Starts reads for queued watchers, up to the limit on concurrent reads. */
 export function startReads(hub: Hub): void {
+  // [safety] The store must have all that the live watchers were sent.
+  if (hub.behind.size > 0 && hub.ahead.applied > hub.applied) {
+    return postIfOpen(hub.system, 'state', { type: 'flushRequested' });
+  }
   for (const watcher of hub.behind) {
     if (hub.reading >= limits.watch_reads_max) return;
     hub.behind.delete(watcher);

@@ -1,4 +1,4 @@
-/** Delivers flushed writes to live watchers, without reading the events back from the store. */
+/** Delivers writes to live watchers, without reading the events back from the store. */
 import { limits } from '../../machines/common/limits.js';
 import {
   type RevisionEvents,
@@ -20,12 +20,18 @@ import {
   weightOf,
 } from './session.js';
 import { type Channel, channelOf, headerNow, type Hub } from './hub-state.js';
+import { beginDelivery } from './throttle.js';
+import type { FlushResult } from '../../store/ports.js';
 
-/* ---- flushed writes -------------------------------------------------------------------------------------------- */
+/* ---- new writes ------------------------------------------------------------------------------------------------ */
 
 /** Delivers writes in order. [safety] After a gap in the revisions, all watchers catch up from the store. */
-export function receiveFlush(hub: Hub, revision: number, writes: readonly RevisionEvents[]): void {
+export function receiveWrites(hub: Hub, { revision, events }: FlushResult): void {
   if (revision <= hub.plain.delivered) return;
+  beginDelivery(hub);
+  const writes = events
+    .filter((each) => each.revision > hub.plain.delivered)
+    .map((each) => ({ revision: each.revision, events: each.events.map((event) => ({ event, prev_kv: null })) }));
   const follows = writes[0]?.revision === hub.plain.delivered + 1 && writes.at(-1)?.revision === revision;
   if (!follows) return replaceState(hub, revision);
   deliver(hub, hub.plain, writes);

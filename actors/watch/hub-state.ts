@@ -23,11 +23,11 @@ export interface WatchPace {
   /** The leader, and when it was last notified that this member has watchers. */
   leader: MemberId | null;
   reported_ms: number;
-  /** How many watchers were sent the last flush. */
+  /** How many watchers were sent the last delivery. */
   receivers: number;
-  /** When the last flush came, or when the next one was requested. */
+  /** When the last delivery began, or when the flush for the next one was requested. */
   since_ms: number;
-  /** Set while a flush request is delayed. */
+  /** Set while a delivery is delayed. */
   timer: unknown;
 }
 
@@ -56,6 +56,8 @@ export interface Hub {
   /** `applied` is the last flushed index; `decided` is the last index applied in memory. */
   applied: number;
   decided: number;
+  /** How far events were last taken from memory, before their flush. */
+  ahead: { readonly applied: number; readonly revision: number };
   draining: boolean;
   readonly pace: WatchPace;
   /** The total of events sent. */
@@ -95,5 +97,11 @@ export const newChannel = (delivered: number): Channel => ({ index: makeRangeInd
 
 export const channelOf = (hub: Hub, { create }: Bundle): Channel => (create.prev_kv ? hub.previous : hub.plain);
 
-export const headerNow = (hub: Hub, revision = hub.ports.kv.status.revision as number): Header =>
-  headerOf(hub.cluster, hub.member, revision, hub.term, hub.applied as Index);
+/** The last index whose events the hub has received. */
+export const indexNow = ({ applied, ahead }: Hub): Index => Math.max(applied, ahead.applied) as Index;
+
+/** Deliveries may be ahead of the flushed state. */
+export const revisionNow = (hub: Hub): number => Math.max(hub.ports.kv.status.revision, hub.ahead.revision);
+
+export const headerNow = (hub: Hub, revision = revisionNow(hub)): Header =>
+  headerOf(hub.cluster, hub.member, revision, hub.term, indexNow(hub));

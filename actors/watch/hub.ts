@@ -14,10 +14,10 @@ import type { WatchHubMessage } from '../messages.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import { answerWaiting, receiveRequest, sendProgress } from './requests.js';
 import { cancelCompacted, receiveHistory, startReads } from './catch-up.js';
-import { endSession, flushOrEnd, receivePrevious, receiveFlush, replaceState } from './delivery.js';
-import { beginDelivery, endPace, requestFlush, newPace, reportWatching } from './throttle.js';
+import { endSession, flushOrEnd, receivePrevious, receiveWrites, replaceState } from './delivery.js';
+import { endPace, hasRested, newPace, reportWatching } from './throttle.js';
 import { newSession, type WatcherRecord, sendControl, type Session, enqueue } from './session.js';
-import { channelOf, headerNow, type Hub, newChannel, watchStats } from './hub-state.js';
+import { channelOf, headerNow, type Hub, indexNow, newChannel, watchStats } from './hub-state.js';
 import { isJoining } from '../../machines/common/members.js';
 
 export interface WatchHubInput {
@@ -72,6 +72,7 @@ function newHub({ ports, settings, self, cluster, raft: { applied } }: WatchHubI
     joining: false,
     applied,
     decided: applied,
+    ahead: { applied, revision },
     draining: false,
     pace: newPace(),
     events: 0,
@@ -83,9 +84,10 @@ function handle(hub: Hub, message: WatchHubMessage): void {
     case 'written':
       return written(hub, message.written);
     case 'decided':
-      hub.decided = message.index;
-      if (!hub.plain.index.isEmpty || !hub.previous.index.isEmpty) requestFlush(hub);
-      return undefined;
+      hub.decided = Math.max(hub.decided, message.index);
+      return deliverApplied(hub);
+    case 'rested':
+      return deliverApplied(hub);
     case 'switched':
       hub.applied = message.written.applied;
       replaceState(hub, message.written.revision);
@@ -125,16 +127,36 @@ function handle(hub: Hub, message: WatchHubMessage): void {
   }
 }
 
-function written(hub: Hub, { applied, revision, events }: FlushResult): void {
-  hub.applied = applied;
-  const writes = events.map((each) => ({
-    revision: each.revision,
-    events: each.events.map((event) => ({ event, prev_kv: null })),
-  }));
-  beginDelivery(hub);
-  receiveFlush(hub, revision, writes);
+function written(hub: Hub, result: FlushResult): void {
+  hub.applied = result.applied;
+  receiveWrites(hub, result);
   answerWaiting(hub);
   startReads(hub);
+  deliverApplied(hub);
+}
+
+/** Delivers what is applied and not flushed: from memory if it can, or else by requesting the flush. */
+function deliverApplied(hub: Hub): void {
+  const isWatched = !hub.plain.index.isEmpty || !hub.previous.index.isEmpty;
+  if (!isWatched || hub.decided <= indexNow(hub) || !hasRested(hub)) return;
+  if (needsStore(hub)) {
+    hub.pace.since_ms = hub.ports.clock.now_ms();
+    return post(hub.system, 'state', { type: 'flushRequested' });
+  }
+  const unflushed = hub.ports.kv.unflushed(hub.plain.delivered);
+  // The missing revisions were flushed a moment ago, and `written` is on its way.
+  if ((unflushed.events[0]?.revision ?? unflushed.revision + 1) !== hub.plain.delivered + 1) return;
+  hub.ahead = { applied: unflushed.applied, revision: unflushed.revision };
+  // [safety] First, so that a watcher that reads what it was sent finds it.
+  post(hub.system, 'requests', { type: 'delivered', index: unflushed.applied });
+  receiveWrites(hub, unflushed);
+}
+
+/** [safety] Previous values, catching up and new watchers rest on the flushed state, so delivery must not outrun it. */
+function needsStore({ previous, readingPrevious, behind, reading, sessions }: Hub): boolean {
+  if (!previous.index.isEmpty || readingPrevious || behind.size > 0 || reading > 0) return true;
+  for (const { waiting } of sessions.values()) if (waiting.length > 0) return true;
+  return false;
 }
 
 function opened(hub: Hub, stream: WatchStream, { create, window_bytes }: WatchOpening): void {

@@ -9,7 +9,7 @@ import { isEmptyRange } from '../../machines/common/bytes.js';
 import { post } from '../dispatch.js';
 import { queueWatcher, startReads, releaseLagging } from './catch-up.js';
 import { endSession, flushOrEnd, removeWatcher } from './delivery.js';
-import { channelOf, type Hub } from './hub-state.js';
+import { channelOf, type Hub, revisionNow } from './hub-state.js';
 import { acknowledge, type Bundle, type WatcherRecord, type Session, enqueue } from './session.js';
 
 /** Requests are handled in order, except `acknowledge` and `end`, which need no store and never wait. */
@@ -27,7 +27,7 @@ export function receiveRequest(hub: Hub, session: Session, request: WatchRequest
  * "now" would be in the past, and compacted revisions would still be there.
  */
 const indexNeeded = (hub: Hub, request: WatchRequest): number =>
-  request.type === 'create' ? Math.max(hub.decided, request.create.after_index) : 0;
+  request.type === 'create' ? Math.max(hub.decided, hub.ahead.applied, request.create.after_index) : 0;
 
 /** Handles the requests that waited for the state to reach their index. */
 export function answerWaiting(hub: Hub): void {
@@ -139,7 +139,7 @@ function bundleFor(hub: Hub, session: Session, create: WatchCreate): Bundle {
 function cancelWatcher(hub: Hub, session: Session, id: number): void {
   const watcher = session.watchers.get(id);
   if (watcher === undefined) return;
-  enqueue(session, watchResponse([id], hub.ports.kv.status.revision, { canceled: true }));
+  enqueue(session, watchResponse([id], revisionNow(hub), { canceled: true }));
   removeWatcher(hub, watcher);
 }
 

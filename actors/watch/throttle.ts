@@ -1,7 +1,4 @@
-/**
- * Paces the flushes that watchers need. Events are sent after a flush, which waits for a tick unless it is requested.
- * Sending to thousands of watchers is costly, so the next flush then waits a little and carries more.
- */
+/** Paces deliveries: sending to thousands of watchers is costly, so the next one waits a little and carries more. */
 import { limits } from '../../machines/common/limits.js';
 import { postIfOpen } from '../dispatch.js';
 import { WATCHING, WATCHING_INTERVAL_MS } from '../peers/commit-notices.js';
@@ -15,22 +12,18 @@ export const newPace = (): WatchPace => ({
   reported_ms: -Infinity,
 });
 
-/** Requests a flush, now or after a pause, for applied entries that may be watched. */
-export function requestFlush(hub: Hub): void {
-  const { pace, ports, system } = hub;
-  if (pace.timer !== null) return;
-  const now_ms = ports.clock.now_ms();
+/** Whether the next delivery may begin. If not, the hub is sent `rested` when it may. */
+export function hasRested({ pace, ports, system }: Hub): boolean {
+  if (pace.timer !== null) return false;
   const rest_ms = Math.min(pace.receivers * limits.watch_rest_each_ms, limits.watch_rest_ms_max);
-  const left_ms = pace.since_ms + rest_ms - now_ms;
+  const left_ms = pace.since_ms + rest_ms - ports.clock.now_ms();
   // Timers cannot wait less than a millisecond, so a few watchers cause no delay.
-  if (left_ms < 1) {
-    pace.since_ms = now_ms;
-    return postIfOpen(system, 'state', { type: 'flushRequested' });
-  }
+  if (left_ms < 1) return true;
   pace.timer = ports.clock.setTimeout(() => {
     pace.timer = null;
-    requestFlush(hub);
+    postIfOpen(system, 'watchHub', { type: 'rested' });
   }, left_ms);
+  return false;
 }
 
 /** Reports to the leader, once in each interval, that watchers here wait for its commit index. */
@@ -42,7 +35,7 @@ export function reportWatching({ pace, system, member, term, sessions }: Hub, no
   postIfOpen(system, 'peers', { type: 'send', letters: [{ to: pace.leader, message }] });
 }
 
-/** Restarts the count of receivers at each flush, requested or not. */
+/** Restarts the count of receivers at each delivery. */
 export function beginDelivery({ pace, ports }: Hub): void {
   pace.receivers = 0;
   pace.since_ms = ports.clock.now_ms();

@@ -84,7 +84,7 @@ function accept(state: StoreState, entry: Entry, step: Step, pending: Pending, a
   if (entry.kind === 'configuration')
     pending.configuration = { index: entry.index, configuration: entry.configuration };
   if (entry.kind === 'command') pending.bytes += entry.data.length;
-  pending.index = entry.index;
+  state.applied_index = pending.index = entry.index;
   pending.term = entry.term;
   pending.revision = state.overlay.revision;
   pending.compact_revision = state.overlay.compact_revision;

@@ -1,6 +1,6 @@
 /**
- * Changes that are applied but not yet flushed, laid over the key index. Only `apply` sees this view of the state. One
- * command, or a run of commands whose records were not in memory, can be rolled back.
+ * Changes that are applied but not yet flushed, laid over the key index. One command, or a run of commands
+ * whose records were not in memory, can be rolled back. That is over before anything else can look at the overlay.
  */
 import type { Decision, KeyValue, RangeRequest } from '../../machines/common/commands.js';
 import type { Lease } from '../../machines/common/leases.js';
@@ -59,6 +59,8 @@ export interface StateOverlay {
   /** Whether the key has a change that is not flushed. */
   hasChanged(key: string): boolean;
   locate(range: KeyRange, revision: number, rows_max: number): Found;
+  /** A key's record at a location, if it is in memory. */
+  cachedRecordOf(key: string, location: RevisionLocation): KeyValue | undefined;
   /** A key's record at a location. If it is not in memory, returns an empty one and adds the location to `missing`. */
   recordOf(key: string, location: RevisionLocation): KeyValue;
   add(change: Change): void;
@@ -102,9 +104,12 @@ export function makeOverlay(
     metadataOf: (key) => metadataOf(overlay.get(key), index.get(key)),
     hasChanged: (key) => overlay.size > 0 && overlay.has(key),
     locate: (range, revision, rows_max) => locateApplied(index, overlay, range, revision, rows_max),
+    cachedRecordOf(key, location) {
+      const change = overlay.get(key)?.findLast(({ main, sub }) => main === location.main && sub === location.sub);
+      return change?.kv ?? cachedRecord(key, location);
+    },
     recordOf(key, location) {
-      const change = overlay.get(key)?.find(({ main, sub }) => main === location.main && sub === location.sub);
-      const kv = change?.kv ?? cachedRecord(key, location);
+      const kv = this.cachedRecordOf(key, location);
       if (kv !== undefined) return kv;
       missing.push(location);
       return MISSING_RECORD;

@@ -5,17 +5,18 @@ import { errorOf } from '../../machines/common/errors.js';
 import { invariant } from '../../machines/common/invariant.js';
 import { pairBytes } from '../../machines/common/sizes.js';
 import type { Clock } from '../../machines/common/clock.js';
-import type { Revision } from '../../machines/common/raft-types.js';
+import type { Index, Revision } from '../../machines/common/raft-types.js';
 import { applyOperation } from '../apply/apply-command.js';
 import { makeOverlay } from '../apply/state-overlay.js';
 import type { RevisionLocation } from '../state/key-history.js';
 import { keyRange } from '../state/key-index.js';
-import { DamagedStateError } from '../ports.js';
+import { DamagedStateError, type KvStore } from '../ports.js';
 import { locate, locateOne, rowsOfMetadata } from './locate.js';
 import type { Share } from './read-budget.js';
 import { finishLongRange, finishRange, type Located, needsValues, rowsWanted } from './range.js';
 import { fetchPairs, fetchShared } from './shared-fetches.js';
 import type { StoreState } from '../state/store-state.js';
+import { toLatin1 } from '../state/keys.js';
 
 /** Records fetched in one call: few at first, then as many as their size allows. */
 const RECORDS_AT_FIRST = 32;
@@ -58,6 +59,19 @@ export function readCached(state: StoreState, request: RangeRequest): RangeResul
     rows.push(kv);
   }
   return finishRange(request, revision, found.count, rows);
+}
+
+/** The same on the applied state; null also for a request that names a revision. */
+export function readApplied(state: StoreState, request: RangeRequest): ReturnType<KvStore['rangeApplied']> {
+  if (request.range_end.length > 0 || request.revision > 0) return null;
+  const { overlay } = state;
+  const key = toLatin1(request.key);
+  const metadata = overlay.metadataOf(key);
+  const kv = metadata && overlay.cachedRecordOf(key, metadata.location);
+  if (metadata !== undefined && kv === undefined) return null;
+  const rows = kv === undefined ? [] : [kv];
+  const result = finishRange(request, overlay.revision as Revision, rows.length, rows);
+  return { index: state.applied_index as Index, result };
 }
 
 /** Throws Compacted and FutureRev; 0 and below ask for the current revision. */

@@ -102,6 +102,16 @@ export const nothingNew = (state: StoreState): FlushResult => ({
   events: [],
 });
 
+/** `batches` are the unflushed changes, oldest first. Only their ends are read, as far back as revision `after`. */
+export function unflushedAfter(state: StoreState, batches: readonly (readonly Change[])[], after: number): FlushResult {
+  const changes = batches.flatMap((batch) => batch.slice(batch.findLastIndex(({ main }) => main <= after) + 1));
+  return {
+    applied: state.applied_index as FlushResult['applied'],
+    revision: state.overlay.revision as Revision,
+    events: eventsOf(changes),
+  };
+}
+
 function eventsOf(changes: readonly Change[]): FlushResult['events'] {
   const events: { revision: Revision; events: StoreEvent[] }[] = [];
   for (const change of changes) {
