@@ -6,6 +6,7 @@ import { type AccessNames, accessOptions, type ConnectionOptions, wrongAccess } 
 import { requestRefusalReason } from './refusal-reason.js';
 import { isTimeout, classifyDialError } from './errors.js';
 import { LinkError } from '../ports.js';
+import { useDirectIo } from './direct-io.js';
 
 const DIAL_TIMEOUT_MS = 2_000;
 
@@ -17,7 +18,9 @@ export async function connectNats(options: ConnectionOptions, name: string): Pro
   const wrong = wrongAccess(options, fieldNames);
   if (wrong.length > 0) throw new LinkError('refused', `quorate: ${wrong.join('; ')}`);
   try {
-    return await connect(closingAbandonedDials(natsOptions(options, name)));
+    const connection = await connect(closingAbandonedDials(natsOptions(options, name)));
+    useDirectIo(connection);
+    return connection;
   } catch (error) {
     const servers = options.servers.map(withoutSecrets).join(', ');
     const serverError = isTimeout(error) ? await firstServerError(options) : undefined;

@@ -1,7 +1,4 @@
-/**
- * A client's connection to NATS: requests with one answer or several, on one inbox; answers in pieces are put
- * together.
- */
+/** A client's connection to NATS: requests with one answer or several, on one inbox. It joins answers in pieces. */
 import { Events, type Msg, type NatsConnection, type Status, type Subscription } from 'nats';
 import type { Clock } from '../../machines/common/clock.js';
 import { guarded } from './connection.js';
@@ -21,8 +18,8 @@ import {
 } from '../ports.js';
 import { headerNames } from '../wire/codec.js';
 import { TransientMap } from '../../machines/common/transient-map.js';
+import { EMPTY } from '../../machines/common/bytes.js';
 
-const NOTHING = new Uint8Array(0);
 /** [safety] NATS permissions hold for the loopback too: it is used only this long after NATS let a request through. */
 const PERMITTED_MS = 1_000;
 
@@ -195,7 +192,7 @@ export class NatsLink implements ClientLink {
   private onAnswer(token: string, reply: string | undefined, read: (to: PendingAnswer) => LinkMessage): void {
     const waiting = this.waiting.get(token);
     // The member keeps a closed stream going until it receives this empty message.
-    if (waiting === undefined) return void (reply && this.publish(reply, NOTHING));
+    if (waiting === undefined) return void (reply && this.publish(reply, EMPTY));
     try {
       const received = read(waiting);
       if (reply && waiting.acknowledges) this.acknowledge(reply, received);
