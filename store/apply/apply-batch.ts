@@ -7,11 +7,10 @@ import type { Pending } from '../state/write-batch.js';
 import { applyOperation } from './apply-command.js';
 import { digestOf } from './request-digest.js';
 import { type Committed, refuse } from './state-overlay.js';
-import { toLatin1 } from '../state/keys.js';
 import { outcomeOf } from './recorded-result.js';
 import type { AppliedEntry } from '../ports.js';
 import { fetchLocations } from '../read/reads.js';
-import type { RequestRecord } from './request-dedup.js';
+import { clientName, type RequestRecord } from './request-dedup.js';
 import type { StoreState } from '../state/store-state.js';
 
 /** Records fetched for the current batch, by location. */
@@ -117,7 +116,7 @@ function applyCommand(state: StoreState, index: number, command: Command): Step 
   if (request === null) return { decision, changes, leases, record: null };
   const record: RequestRecord = {
     index,
-    client: toLatin1(request.client),
+    client: clientName(request.client),
     number: request.number,
     digest,
     outcome: outcomeOf(decision),

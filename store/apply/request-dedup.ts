@@ -7,6 +7,7 @@ import { limits } from '../../machines/common/limits.js';
 import { BytesReader, makeWriter } from '../state/varint.js';
 import { decisionOf, type Outcome } from './recorded-result.js';
 import { toLatin1 } from '../state/keys.js';
+import { ClientRequests } from './client-requests.js';
 
 /** [safety] Replicated state, not a flag: this length is part of command version 1. */
 const WINDOW = limits.request_window_entries;
@@ -40,17 +41,24 @@ export interface RequestTable {
 /** Records with an index at or below it are forgotten by the entry at `index`. */
 export const oldestForgotten = (index: number): number => Math.max(0, index - WINDOW);
 
+let lastClient = '';
+
+/** A client's requests come in runs, and the records of a run share one string. */
+export function clientName(client: Uint8Array): string {
+  let isSame = client.length === lastClient.length;
+  for (let at = 0; isSame && at < client.length; at++) isSame = client[at] === lastClient.charCodeAt(at);
+  return isSame ? lastClient : (lastClient = toLatin1(client));
+}
+
 export function makeRequestTable(): RequestTable {
-  const clients = new Map<string, Map<number, RequestRecord>>();
+  const clients = new Map<string, ClientRequests<RequestRecord>>();
   let order: RequestRecord[] = [];
   let dropped = 0;
 
   const forget = (record: RequestRecord): void => {
     const numbers = clients.get(record.client);
-    // A number that was used again after it was forgotten has a newer record.
-    if (numbers === undefined || numbers.get(record.number) !== record) return;
-    numbers.delete(record.number);
-    if (numbers.size === 0) clients.delete(record.client);
+    numbers?.remove(record);
+    if (numbers?.isEmpty) clients.delete(record.client);
   };
 
   return {
@@ -59,7 +67,7 @@ export function makeRequestTable(): RequestTable {
     },
     lookup(request, digest, index, revision) {
       const oldest = oldestForgotten(index);
-      const known = clients.get(toLatin1(request.client))?.get(request.number);
+      const known = clients.get(clientName(request.client))?.get(request.number);
       const error = (name: 'RequestIdReused' | 'RequestExpired'): Decision =>
         ({ type: 'error', error: name, revision }) as Decision;
       if (known !== undefined && known.index > oldest) {
@@ -71,10 +79,10 @@ export function makeRequestTable(): RequestTable {
     add(record) {
       let numbers = clients.get(record.client);
       if (numbers === undefined) {
-        numbers = new Map();
+        numbers = new ClientRequests();
         clients.set(record.client, numbers);
       }
-      numbers.set(record.number, record);
+      numbers.add(record);
       order.push(record);
     },
     rollback(index) {

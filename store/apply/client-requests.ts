@@ -1,0 +1,49 @@
+/**
+ * The remembered requests of one client, by number. Numbers mostly rise, so most records form a sorted queue, and a new
+ * request is recognised by one comparison. A hash table of them all would miss the processor's cache at every write.
+ */
+
+export class ClientRequests<Request extends { readonly number: number }> {
+  /** From `#first` on, in the order of their numbers. */
+  #rising: Request[] = [];
+  #first = 0;
+  /** Those that came after a higher number. */
+  #late: Map<number, Request> | null = null;
+
+  get isEmpty(): boolean {
+    return this.#first === this.#rising.length && (this.#late?.size ?? 0) === 0;
+  }
+
+  /** The latest request with this number. */
+  get(number: number): Request | undefined {
+    const late = this.#late?.get(number);
+    if (late !== undefined || number > this.#highest) return late;
+    let [low, high] = [this.#first, this.#rising.length - 1];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((this.#rising[middle] as Request).number < number) low = middle + 1;
+      else high = middle;
+    }
+    const found = this.#rising[low];
+    return found?.number === number ? found : undefined;
+  }
+
+  add(request: Request): void {
+    if (request.number > this.#highest && this.#late?.has(request.number) !== true) this.#rising.push(request);
+    else (this.#late ??= new Map()).set(request.number, request);
+  }
+
+  /** `request` must be the oldest or the newest. */
+  remove(request: Request): void {
+    if (this.#rising[this.#first] === request) this.#first++;
+    else if (this.#rising.at(-1) === request) this.#rising.pop();
+    else if (this.#late?.get(request.number) === request) this.#late.delete(request.number);
+    if (2 * this.#first <= this.#rising.length) return;
+    this.#rising = this.#rising.slice(this.#first);
+    this.#first = 0;
+  }
+
+  get #highest(): number {
+    return this.#first < this.#rising.length ? (this.#rising.at(-1) as Request).number : -1;
+  }
+}
