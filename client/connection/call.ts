@@ -27,8 +27,9 @@ export interface Call {
   /** The last error that did not settle the call. */
   lastError: Error | undefined;
   settled: boolean;
-  readonly succeed: (answer: Succeeded) => void;
-  readonly fail: (error: QuorateError) => void;
+  /** Replaced once it is settled: it leads to the result, which need not live as long as the rest of the batch. */
+  succeed: (answer: Succeeded) => void;
+  fail: (error: QuorateError) => void;
   /** Stops listening to the caller's abort signal. */
   unhook: (() => void) | undefined;
 }

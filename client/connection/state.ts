@@ -172,9 +172,12 @@ function release(state: ConnectionState, call: Call): void {
   if (state.full) state.wake();
 }
 
+const ignore = (): void => undefined;
+
 export function succeed(state: ConnectionState, call: Call, answer: Succeeded): void {
   release(state, call);
   call.succeed(answer);
+  call.succeed = call.fail = ignore;
 }
 
 export function fail(state: ConnectionState, call: Call, error: QuorateError): void {

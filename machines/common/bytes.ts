@@ -7,7 +7,19 @@ export const NUL = new Uint8Array([0]);
 const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-export const fromText = (text: string): Uint8Array => encoder.encode(text);
+/** V8 keeps an array of up to this length in its heap, which is much cheaper than what the encoder allocates. */
+const SHORT_TEXT_MAX = 64;
+
+export function fromText(text: string): Uint8Array {
+  if (text.length > SHORT_TEXT_MAX) return encoder.encode(text);
+  const bytes = new Uint8Array(text.length);
+  for (let at = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at);
+    if (code > 0x7f) return encoder.encode(text);
+    bytes[at] = code;
+  }
+  return bytes;
+}
 
 /** The text, or undefined when the bytes are not UTF-8. */
 export function toText(bytes: Uint8Array): string | undefined {
@@ -61,4 +73,38 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
     at += part.length;
   }
   return whole;
+}
+
+/** Small arrays are carved from one slab: an ArrayBuffer each would cost more than filling it. */
+const SLAB = 32 * 1024;
+export const CARVED_BYTES_MAX = SLAB / 8;
+let slab = new Uint8Array(SLAB);
+let slabUsed = 0;
+
+export function carve(length: number): Uint8Array {
+  if (length > CARVED_BYTES_MAX) return new Uint8Array(length);
+  if (slabUsed + length > SLAB) {
+    slab = new Uint8Array(SLAB);
+    slabUsed = 0;
+  }
+  const piece = slab.subarray(slabUsed, slabUsed + length);
+  slabUsed += length;
+  return piece;
+}
+
+export function carvedCopy(bytes: Uint8Array): Uint8Array {
+  const copy = carve(bytes.length);
+  copy.set(bytes);
+  return copy;
+}
+
+/** Big-endian. A DataView, made for a few numbers, costs more than they do. */
+export function putUint32(bytes: Uint8Array, at: number, value: number): void {
+  for (let n = 0; n < 4; n++) bytes[at + n] = value >>> (24 - 8 * n);
+}
+
+export function takeUint32(bytes: Uint8Array, at: number): number {
+  let value = 0;
+  for (let n = 0; n < 4; n++) value = value * 0x100 + (bytes[at + n] as number);
+  return value;
 }

@@ -20,10 +20,6 @@ export class TransientMap<Key, Value> {
     return this.#map.get(key);
   }
 
-  has(key: Key): boolean {
-    return this.#map.has(key);
-  }
-
   set(key: Key, value: Value): void {
     this.#map.set(key, value);
   }

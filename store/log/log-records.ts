@@ -1,5 +1,5 @@
 /** The record types of the Raft log, and the encoding of a batch of them. */
-import { encodeEntry, decodeEntry, pack, unpack } from '../../machines/common/codec/codec.js';
+import { decodeEntry, encodedEntryBytes, pack, unpack, writeEntry } from '../../machines/common/codec/codec.js';
 import { unreachable } from '../../machines/common/invariant.js';
 import { configurationFromTuple, configurationToTuple } from '../../machines/common/codec/configuration-codec.js';
 import { indexOf, termOf } from '../../machines/common/codec/peer-codec.js';
@@ -42,16 +42,21 @@ const RECORD_HEAD = 5;
 /** Encodes the records in order, leaving space for the frame's head before them. */
 export function encodeRecords(records: readonly LogRecord[]): Buffer {
   const bodies = records.map(bodyOf);
-  const bytes = Buffer.allocUnsafe(bodies.reduce((sum, body) => sum + RECORD_HEAD + body.length, FRAME_HEAD));
+  const bytes = Buffer.allocUnsafe(bodies.reduce((sum, body) => sum + RECORD_HEAD + lengthOf(body), FRAME_HEAD));
   let at = FRAME_HEAD;
   bodies.forEach((body, i) => {
     at = bytes.writeUInt8(kinds[(records[i] as LogRecord).type], at);
-    at = bytes.writeUInt32BE(body.length, at);
-    bytes.set(body, at);
-    at += body.length;
+    const length = lengthOf(body);
+    at = bytes.writeUInt32BE(length, at);
+    if (body instanceof Uint8Array) bytes.set(body, at);
+    else writeEntry(body, bytes, at);
+    at += length;
   });
   return bytes;
 }
+
+const lengthOf = (body: Uint8Array | Entry): number =>
+  body instanceof Uint8Array ? body.length : encodedEntryBytes(body);
 
 /** Entries are views of `payload`. */
 export function decodeRecords(payload: Buffer): LogRecord[] {
@@ -67,10 +72,11 @@ export function decodeRecords(payload: Buffer): LogRecord[] {
   return records;
 }
 
-function bodyOf(record: LogRecord): Uint8Array {
+/** An entry is encoded straight into its place. */
+function bodyOf(record: LogRecord): Uint8Array | Entry {
   switch (record.type) {
     case 'entry':
-      return encodeEntry(record.entry);
+      return record.entry;
     case 'hardState':
       return pack(hardStateToRow(record.hardState));
     case 'bootstrap':

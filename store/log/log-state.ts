@@ -1,5 +1,5 @@
 /** The log's state in memory. The same function applies records during recovery and while the node runs. */
-import { encodeEntry } from '../../machines/common/codec/codec.js';
+import { encodedEntryBytes } from '../../machines/common/codec/codec.js';
 import { unreachable } from '../../machines/common/invariant.js';
 import {
   type ClusterId,
@@ -54,7 +54,7 @@ export function sliceOf(content: LogContent, from: Index, to: Index, bytes_max: 
   const [begin, end] = [Math.max(0, from - content.first), Math.max(0, to + 1 - content.first)];
   const entries = content.entries.slice(begin, end);
   let bytes = 0;
-  const cut = entries.findIndex((entry) => (bytes += encodeEntry(entry).length) > bytes_max);
+  const cut = entries.findIndex((entry) => (bytes += encodedEntryBytes(entry)) > bytes_max);
   return cut === -1 ? entries : entries.slice(0, cut + 1);
 }
 
@@ -98,7 +98,7 @@ function appendEntry(content: LogContent, entry: Entry): void {
   if (at < 0) content.first = entry.index;
   content.entries.push(entry);
   if (entry.index === 1 && entry.kind === 'configuration') content.firstMembers = entry.configuration.voters;
-  content.bytes += encodeEntry(entry).length;
+  content.bytes += encodedEntryBytes(entry);
 }
 
 function moveStart(content: LogContent, mark: SnapshotMark): void {
@@ -114,7 +114,7 @@ function dropFrom(content: LogContent, at: number): void {
 }
 
 const bytesOf = (entries: readonly Entry[]): number =>
-  entries.reduce((sum, entry) => sum + encodeEntry(entry).length, 0);
+  entries.reduce((sum, entry) => sum + encodedEntryBytes(entry), 0);
 
 /** [safety] No index is missing between where the log starts and where it ends. */
 export function requireWhole(content: LogContent): void {

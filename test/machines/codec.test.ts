@@ -11,6 +11,7 @@ import {
   decodePeerMessages,
   encodeCommand,
   encodeConfiguration,
+  encodedEntryBytes,
   encodeEntry,
   encodePeerMessages,
   pack,
@@ -40,12 +41,12 @@ describe('round trips', () => {
     assert.deepEqual(decodeCommand(bytes), command);
   });
 
-  test('entries, encoded once', () => {
+  test('entries', () => {
     const c = chanceFrom(3);
     for (let i = 0; i < 1_000; i++) {
       const entry = entryOf(c);
       const bytes = encodeEntry(entry);
-      assert.equal(encodeEntry(entry), bytes);
+      assert.equal(encodedEntryBytes(entry), bytes.length);
       const decoded = decodeEntry(bytes.slice());
       assert.deepEqual(decoded, entry);
       assert.deepEqual(encodeEntry(decoded), bytes);

@@ -1,5 +1,6 @@
 /** A MessagePack encoder that writes into one growing buffer: the counterpart of msgpack-decode.ts. */
 import type { Fields, Value } from '../../machines/common/codec/msgpack-decode.js';
+import { CARVED_BYTES_MAX, carvedCopy } from '../../machines/common/bytes.js';
 
 const TWO_32 = 2 ** 32;
 const KEPT_BYTES = 64 * 1024;
@@ -14,7 +15,11 @@ let end = 0;
 export function pack(value: Value): Uint8Array {
   end = 0;
   writeValue(value);
-  const packed = out.slice(0, end);
+  return take();
+}
+
+function take(): Uint8Array {
+  const packed = end <= CARVED_BYTES_MAX ? carvedCopy(out.subarray(0, end)) : out.slice(0, end);
   if (out.length > KEPT_BYTES_MAX) reserveBuffer(KEPT_BYTES);
   return packed;
 }
@@ -23,9 +28,7 @@ export function pack(value: Value): Uint8Array {
 export function packSome(next: () => Value | undefined, bytes: number): Uint8Array {
   end = 0;
   for (let value = next(); value !== undefined; value = end < bytes ? next() : undefined) writeValue(value);
-  const packed = out.slice(0, end);
-  if (out.length > KEPT_BYTES_MAX) reserveBuffer(KEPT_BYTES);
-  return packed;
+  return take();
 }
 
 /** The header of a list of `length` values. */
@@ -131,9 +134,10 @@ function writeList(list: readonly Value[]): void {
 }
 
 function writeMap(map: Fields): void {
-  const names = Object.keys(map);
-  writeLength(names.length, 0x80, 15, 0, 0xde);
-  for (const name of names) {
+  // `for in` reads the fields by position, where `Object.keys` would have each looked up by name.
+  writeLength(Object.keys(map).length, 0x80, 15, 0, 0xde);
+  for (const name in map) {
+    if (!Object.prototype.hasOwnProperty.call(map, name)) continue;
     writeText(name);
     writeValue(map[name] as Value);
   }

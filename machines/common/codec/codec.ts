@@ -2,7 +2,7 @@
  * The canonical bytes of entries, commands, configurations and peer messages: MessagePack, read by msgpack-decode.ts.
  */
 import { Encoder } from '@msgpack/msgpack';
-import { EMPTY } from '../bytes.js';
+import { carve, carvedCopy, EMPTY, putUint32, takeUint32 } from '../bytes.js';
 import { commandFromTuple, commandToTuple } from './command-codec.js';
 import type { Command } from '../commands.js';
 import { invariant } from '../invariant.js';
@@ -22,30 +22,11 @@ const PEER_VERSION = 1;
  */
 const encoder = new Encoder({ useBigInt64: true, maxDepth: 256 });
 
-/** Small arrays are carved from one slab: an ArrayBuffer each would cost more than filling it. */
-const SLAB = 32 * 1024;
-let slab = new Uint8Array(SLAB);
-let slabUsed = 0;
-
-function carve(length: number): Uint8Array {
-  if (length > SLAB / 8) return new Uint8Array(length);
-  if (slabUsed + length > SLAB) {
-    slab = new Uint8Array(SLAB);
-    slabUsed = 0;
-  }
-  const piece = slab.subarray(slabUsed, slabUsed + length);
-  slabUsed += length;
-  return piece;
-}
-
 /**
  * MessagePack: Uint8Array as bin, bigint as 64 bits, number as short as it goes. A fresh array that the caller owns.
  */
 export function pack(value: unknown): Uint8Array {
-  const shared = encoder.encodeSharedRef(value);
-  const own = carve(shared.length);
-  own.set(shared);
-  return own;
+  return carvedCopy(encoder.encodeSharedRef(value));
 }
 
 /**
@@ -108,58 +89,45 @@ const ENTRY_HEAD = 25;
 const entryKinds = ['empty', 'command', 'configuration'] as const;
 const TWO_32 = 0x1_0000_0000;
 
-/**
- * An entry carries its encoding under a hidden symbol: copies and comparisons do not see it. (A WeakMap of the
- * thousands of entries that a log holds costs five times as much, most of it at each garbage collection.)
- */
-const ENCODING = Symbol('encoding');
+export const encodedEntryBytes = (entry: Entry): number => ENTRY_HEAD + dataOf(entry).length;
 
-function remember(entry: Entry, bytes: Uint8Array): void {
-  if (Object.isExtensible(entry)) Object.defineProperty(entry, ENCODING, { value: bytes });
-}
-
-/** Remembered for as long as the entry lives: one encoding serves the log record and every append frame. */
 export function encodeEntry(entry: Entry): Uint8Array {
-  const known = (entry as { readonly [ENCODING]?: Uint8Array })[ENCODING];
-  if (known !== undefined) return known;
-  const data = dataOf(entry);
-  const bytes = carve(ENTRY_HEAD + data.length);
-  const view = new DataView(bytes.buffer, bytes.byteOffset);
-  bytes[0] = 0x94;
-  bytes[1] = entryKinds.indexOf(entry.kind);
-  putNumber(view, 2, entry.index);
-  putNumber(view, 11, entry.term);
-  bytes[20] = 0xc6;
-  view.setUint32(21, data.length);
-  bytes.set(data, ENTRY_HEAD);
-  remember(entry, bytes);
+  const bytes = carve(encodedEntryBytes(entry));
+  writeEntry(entry, bytes, 0);
   return bytes;
 }
 
+export function writeEntry(entry: Entry, bytes: Uint8Array, at: number): void {
+  const data = dataOf(entry);
+  bytes[at] = 0x94;
+  bytes[at + 1] = entryKinds.indexOf(entry.kind);
+  putNumber(bytes, at + 2, entry.index);
+  putNumber(bytes, at + 11, entry.term);
+  bytes[at + 20] = 0xc6;
+  putUint32(bytes, at + 21, data.length);
+  bytes.set(data, at + ENTRY_HEAD);
+}
+
 /**
- * The entry's data is a view of `bytes`, and `bytes` are remembered as its encoding: both live as long as the entry
- * does. A caller whose `bytes` lie in a much larger buffer copies them first; a frame of entries or a log record is
- * fine.
+ * The entry's data is a view of `bytes`, which live as long as the entry does. A caller whose `bytes` lie in a much
+ * larger buffer copies them first; a frame of entries or a log record is fine.
  */
 export function decodeEntry(bytes: Uint8Array): Entry {
   const whole = plain(bytes);
   if (whole.length < ENTRY_HEAD)
     throw new DecodeError(`entry: expected at least ${ENTRY_HEAD} bytes, got ${whole.length}`);
-  const view = new DataView(whole.buffer, whole.byteOffset, whole.length);
   if (whole[0] !== 0x94 || whole[2] !== 0xcf || whole[11] !== 0xcf || whole[20] !== 0xc6) {
     throw new DecodeError('entry: its head is not that of an entry');
   }
-  if (view.getUint32(21) !== whole.length - ENTRY_HEAD) {
-    throw new DecodeError(`entry: says ${view.getUint32(21)} bytes of data, has ${whole.length - ENTRY_HEAD}`);
+  if (takeUint32(whole, 21) !== whole.length - ENTRY_HEAD) {
+    throw new DecodeError(`entry: says ${takeUint32(whole, 21)} bytes of data, has ${whole.length - ENTRY_HEAD}`);
   }
-  const entry = entryOf(
+  return entryOf(
     whole[1] as number,
-    takeNumber(view, 2, 'entry.index') as Index,
-    takeNumber(view, 11, 'entry.term') as Term,
+    takeNumber(whole, 2, 'entry.index') as Index,
+    takeNumber(whole, 11, 'entry.term') as Term,
     whole.subarray(ENTRY_HEAD),
   );
-  remember(entry, whole);
-  return entry;
 }
 
 function dataOf(entry: Entry): Uint8Array {
@@ -177,16 +145,15 @@ function entryOf(number: number, index: Index, term: Term, data: Uint8Array): En
   return { index, term, kind };
 }
 
-function putNumber(view: DataView, at: number, value: number): void {
+function putNumber(bytes: Uint8Array, at: number, value: number): void {
   invariant(Number.isSafeInteger(value) && value > 0, 'an index or term is a positive whole number', { value });
-  view.setUint8(at, 0xcf);
-  view.setUint32(at + 1, Math.floor(value / TWO_32));
-  view.setUint32(at + 5, value % TWO_32);
+  bytes[at] = 0xcf;
+  putUint32(bytes, at + 1, Math.floor(value / TWO_32));
+  putUint32(bytes, at + 5, value % TWO_32);
 }
 
-function takeNumber(view: DataView, at: number, what: string): number {
-  return count(view.getUint32(at + 1) * TWO_32 + view.getUint32(at + 5), what);
-}
+const takeNumber = (bytes: Uint8Array, at: number, what: string): number =>
+  count(takeUint32(bytes, at + 1) * TWO_32 + takeUint32(bytes, at + 5), what);
 
 /* ---- peer messages ----------------------------------------------------------------------------------------------- */
 

@@ -3,6 +3,7 @@
  * replaces a library because every message passes through it: a general decoder costs several times as much, and one
  * that trusts an array's length can be made to fill the memory with a few bytes.
  */
+import { fromText } from '../bytes.js';
 
 export type Value = null | boolean | number | bigint | string | Uint8Array | readonly Value[] | Fields;
 export interface Fields {
@@ -18,7 +19,8 @@ const DEPTH_MAX = 256;
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 let bytes: Uint8Array = new Uint8Array(0);
-let view = new DataView(bytes.buffer);
+let { buffer, byteOffset: offset } = bytes;
+let view = new DataView(buffer);
 let at = 0;
 let depth = 0;
 let wide: Wide = 'short';
@@ -30,7 +32,8 @@ type Wide = 'short' | 'bigint';
 export function unpack(message: Uint8Array, integers64: Wide = 'short'): Value {
   bytes = message;
   wide = integers64;
-  view = new DataView(message.buffer, message.byteOffset, message.byteLength);
+  ({ buffer, byteOffset: offset } = message);
+  view = new DataView(buffer, offset, message.length);
   at = 0;
   depth = 0;
   const value = readValue();
@@ -49,7 +52,7 @@ function take(count: number): number {
 function readValue(): Value {
   const type = bytes[take(1)] as number;
   if (type < 0x80) return type;
-  if (type < 0x90) return readMap(type & 0x0f);
+  if (type < 0x90) return (type === PAIR_TYPE && readPair()) || readMap(type & 0x0f);
   if (type < 0xa0) return readList(type & 0x0f);
   if (type < 0xc0) return readShortText(type & 0x1f);
   if (type >= 0xe0) return type - 0x100;
@@ -98,7 +101,7 @@ function readNumber(type: number): number | bigint {
     case 0xce:
       return view.getUint32(take(4));
     case 0xcf:
-      return safeOrBig(view.getBigUint64(take(8)));
+      return readUint64(take(8));
     case 0xd0:
       return view.getInt8(take(1));
     case 0xd1:
@@ -112,6 +115,12 @@ function readNumber(type: number): number | bigint {
   }
 }
 
+function readUint64(start: number): number | bigint {
+  const high = view.getUint32(start);
+  if (wide === 'bigint' || high >= 2 ** 21) return view.getBigUint64(start);
+  return high * 2 ** 32 + view.getUint32(start + 4);
+}
+
 /** `short`: readers need not care in how many bytes a small integer came. */
 function safeOrBig(value: bigint): number | bigint {
   if (wide === 'bigint') return value;
@@ -121,7 +130,8 @@ function safeOrBig(value: bigint): number | bigint {
 
 function readBytes(length: number): Uint8Array {
   const start = take(length);
-  return bytes.subarray(start, start + length);
+  // Not `subarray`, which first looks up the constructor to use.
+  return new Uint8Array(buffer, offset + start, length);
 }
 
 function readText(length: number): string {
@@ -150,6 +160,29 @@ function readMap(length: number): Fields {
   }
   depth--;
   return map;
+}
+
+const PAIR_FIELDS = ['key', 'create_revision', 'mod_revision', 'version', 'value', 'lease'];
+const PAIR_TYPE = 0x80 | PAIR_FIELDS.length;
+const pairNames = PAIR_FIELDS.map((name) => Uint8Array.of(0xa0 | name.length, ...fromText(name)));
+const pairValues: Value[] = [];
+
+/** Most maps of a long answer are key-value pairs, and a literal is much cheaper than one field after the other. */
+function readPair(): Fields | null {
+  const start = at;
+  for (let n = 0; n < pairNames.length; n++) {
+    const name = pairNames[n] as Uint8Array;
+    const type = bytes[at + name.length] ?? 0;
+    // Nothing nested is read here: it would be read again if a later name differs, at each level.
+    if (!sameBytes(name, at, name.length) || (type >= 0x80 && type < 0xa0) || type >= 0xdc || depth === DEPTH_MAX) {
+      at = start;
+      return null;
+    }
+    at += name.length;
+    pairValues[n] = readValue();
+  }
+  const [key = 0, create_revision = 0, mod_revision = 0, version = 0, value = 0, lease = 0] = pairValues;
+  return { key, create_revision, mod_revision, version, value, lease };
 }
 
 /** A container cannot hold more values than bytes are left: nothing is allocated on a forged length. */
