@@ -1,5 +1,5 @@
 /** The revision store: a member's replicated state on an Engine. It joins apply/, read/, state/ and snapshot/. */
-import type { HashKvResult, RangeRequest, RangeResult, TxnRequest, TxnResult } from '../machines/common/commands.js';
+import type { HashKvResult } from '../machines/common/commands.js';
 import { invariant } from '../machines/common/invariant.js';
 import { limits } from '../machines/common/limits.js';
 import type { Clock } from '../machines/common/clock.js';
@@ -157,23 +157,14 @@ export class MvccStore implements KvStore {
     };
   }
 
-  range(request: RangeRequest): Promise<RangeResult> {
-    return this.#read((state) => readRange(state, this.clock, request));
-  }
-
-  rangeCached(request: RangeRequest): RangeResult | null {
-    return readCached(this.#open(), request);
-  }
-
-  readonly rangeApplied: KvStore['rangeApplied'] = (request) => readApplied(this.#open(), request);
-
-  read(txn: TxnRequest): Promise<TxnResult> {
-    return this.#read((state) => readTxn(state, txn));
-  }
-
   get leases(): LeaseView {
     return viewOf(this.#open().leases);
   }
+
+  readonly range: KvStore['range'] = (request) => this.#read((state) => readRange(state, this.clock, request));
+  readonly rangeCached: KvStore['rangeCached'] = (request) => readCached(this.#open(), request);
+  readonly rangeApplied: KvStore['rangeApplied'] = (request) => readApplied(this.#open(), request);
+  readonly read: KvStore['read'] = (txn) => this.#read((state) => readTxn(state, txn));
   readonly history: KvStore['history'] = (request) => this.#read((state) => readHistory(state, request));
   readonly keyChanges: KvStore['keyChanges'] = (request) => this.#read((state) => readKeyChanges(state, request));
   readonly previous: KvStore['previous'] = (events) => this.#read((state) => readPrevious(state, events));

@@ -18,7 +18,7 @@ export function locateApplied(
     if (location !== undefined && located.length < rows_max) located.push({ key, location });
     return location !== undefined;
   };
-  if (single) return { count: Number(take(from, index.get(from))), located };
+  if (single) return { count: Number(take(from, index.get(from, revision))), located };
 
   const unflushed = [...overlay.keys()].filter((key) => key >= from && key < to).sort();
   let merged = 0;

@@ -101,7 +101,7 @@ export function makeOverlay(
     visibleRevision() {
       return changes.length > 0 ? this.revision + 1 : this.revision;
     },
-    metadataOf: (key) => metadataOf(overlay.get(key), index.get(key)),
+    metadataOf: (key) => metadataOf(overlay.get(key), index.get(key, Infinity)),
     hasChanged: (key) => overlay.size > 0 && overlay.has(key),
     locate: (range, revision, rows_max) => locateApplied(index, overlay, range, revision, rows_max),
     cachedRecordOf(key, location) {

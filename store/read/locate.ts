@@ -12,7 +12,7 @@ import { type Found, type Located, needsLastRows, needsValues, rowsWanted } from
 const NOTHING_FOUND: Found = { count: 0, located: [] };
 
 export function locateOne(state: StoreState, key: string, revision: number, rows_max: number): Found {
-  const history = state.index.get(key);
+  const history = state.index.get(key, revision);
   const location = history === undefined ? undefined : locationAt(history, revision);
   if (location === undefined) return NOTHING_FOUND;
   return { count: 1, located: rows_max > 0 ? [{ key, location }] : [] };
@@ -38,7 +38,9 @@ export async function locate(state: StoreState, clock: Clock, request: RangeRequ
   for (let step = rows_max; next !== undefined && located.length < rows_max; step *= 2) {
     if (step >= limits.keys_per_turn_max && next !== (backward ? to : from)) await nextTurn(clock);
     const keys = Math.min(step, limits.keys_per_turn_max);
-    next = backward ? index.visitBackward(from, next, keys, take) : index.visit(next, to, keys, take);
+    next = backward
+      ? index.visitBackward(from, next, keys, take, revision)
+      : index.visit(next, to, keys, take, revision);
   }
   if (backward) located.reverse();
   if (located.length < rows_max) return { count: located.length, located };

@@ -46,8 +46,8 @@ export class Branch {
     return low;
   }
 
-  get(key: string): KeyHistory | undefined {
-    return this.child(this.slotOf(key)).get(key);
+  get(key: string, since: number): KeyHistory | undefined {
+    return this.child(this.slotOf(key)).get(key, since);
   }
 
   /** Splits a child that has become full, and drops one that has become empty. */

@@ -2,9 +2,19 @@
  * A leaf of the key index: neighbouring keys and their histories, packed into one buffer. The garbage collector thus
  * sees a few objects for a hundred keys. The entries lie in key order, and their numbers are varints:
  *
- *     key length | key | n | the n numbers of its history      n is 0 for a long history, which stays an array
+ *     key length | key | n | the n numbers of its history
+ *
+ * A long history stays an array. Then n is 0 and only its newest change follows, which is all that most lookups need.
  */
-import { isAliveAt, isDeleted, type KeyHistory, stableFrom } from './key-history.js';
+import {
+  isAliveAt,
+  isDeleted,
+  type KeyHistory,
+  NEWEST_NUMBERS,
+  newestMain,
+  newestOnly,
+  stableFrom,
+} from './key-history.js';
 import { readLatin1, writeLatin1 } from './keys.js';
 import { readVarint, varintBytes, writeVarint } from './varint.js';
 
@@ -50,9 +60,9 @@ export class Leaf {
     return slot < 0 ? ~slot : slot;
   }
 
-  get(key: string): KeyHistory | undefined {
+  get(key: string, since: number): KeyHistory | undefined {
     const slot = this.#search(key);
-    return slot < 0 ? undefined : this.historyAt(slot);
+    return slot < 0 ? undefined : this.historyAt(slot, since);
   }
 
   keyAt(slot: number): string {
@@ -60,22 +70,23 @@ export class Leaf {
     return readLatin1(this.#bytes, end - readVarint(this.#bytes, this.#start(slot)), end);
   }
 
-  historyAt(slot: number): KeyHistory {
+  /** Changes that were overwritten at or before revision `since` may be left out. */
+  historyAt(slot: number, since = 0): KeyHistory {
     const bytes = this.#bytes;
     let at = this.#keyEnd(slot);
     const length = bytes[at++] as number;
-    if (length === 0) return this.#long[slot] as KeyHistory;
     if (length === 1) return readVarint(bytes, at);
-    const history = new Array<number>(length);
-    for (let n = 0; n < length; n++) at += varintBytes((history[n] = readVarint(bytes, at)));
-    return history;
+    if (length === 0 && since === 0) return this.#long[slot] as KeyHistory;
+    const history = new Array<number>(length === 0 ? NEWEST_NUMBERS : length);
+    for (let n = 0; n < history.length; n++) at += varintBytes((history[n] = readVarint(bytes, at)));
+    return length > 0 || newestMain(history) <= since ? history : (this.#long[slot] as KeyHistory);
   }
 
   /** Counts the keys in slots from ≤ slot < to that exist at `revision`. */
   countSlots(from: number, to: number, revision: number): number {
     if (revision >= this.stable_from && this.alive === this.length) return to - from;
     let count = 0;
-    for (let slot = from; slot < to; slot++) if (isAliveAt(this.historyAt(slot), revision)) count++;
+    for (let slot = from; slot < to; slot++) if (isAliveAt(this.historyAt(slot, revision), revision)) count++;
     return count;
   }
 
@@ -165,16 +176,17 @@ export class Leaf {
   }
 
   #write(slot: number, key: string, history: KeyHistory): void {
-    const numbers = typeof history === 'number' ? [history] : history;
-    const length = numbers.length > PACKED_NUMBERS_MAX ? 0 : numbers.length;
+    const isLong = typeof history !== 'number' && history.length > PACKED_NUMBERS_MAX;
+    const numbers = typeof history === 'number' ? [history] : isLong ? newestOnly(history) : history;
+    const { length } = numbers;
     let size = varintBytes(key.length) + key.length + 1;
     for (let n = 0; n < length; n++) size += varintBytes(numbers[n] as number);
     this.#resize(slot, size);
     const bytes = this.#bytes;
     let at = writeLatin1(bytes, writeVarint(bytes, this.#start(slot), key.length), key);
-    bytes[at++] = length;
+    bytes[at++] = isLong ? 0 : length;
     for (let n = 0; n < length; n++) at = writeVarint(bytes, at, numbers[n] as number);
-    if (length === 0) this.#long[slot] = history;
+    if (isLong) this.#long[slot] = history;
     else if (slot < this.#long.length) this.#long[slot] = undefined;
     this.#count(history);
   }

@@ -25,7 +25,13 @@ export interface RevisionLocation {
 
 const HEAD = 2;
 
-const newestMain = (history: KeyHistory): number =>
+export const NEWEST_NUMBERS = HEAD + 2;
+
+/** The history without all but its newest change. */
+export const newestOnly = (history: readonly number[]): number[] =>
+  [history[0], history[1], history[history.length - 2], history[history.length - 1]] as number[];
+
+export const newestMain = (history: KeyHistory): number =>
   typeof history === 'number' ? history : (history[history.length - 2] as number);
 
 export const isDeleted = (history: KeyHistory): boolean => typeof history !== 'number' && history[0] === 0;

@@ -38,6 +38,8 @@ interface Slice {
   left: number;
   /** Where the next slice begins; set when this one stops before the end of the range. */
   next: string | undefined;
+  /** As in `get`. */
+  readonly since: number;
 }
 
 export class KeyIndex {
@@ -52,8 +54,9 @@ export class KeyIndex {
     return this.#root.alive;
   }
 
-  get(key: string): KeyHistory | undefined {
-    return this.#root.get(key);
+  /** Changes that were overwritten at or before revision `since` may be left out, which makes it cheaper. */
+  get(key: string, since = 0): KeyHistory | undefined {
+    return this.#root.get(key, since);
   }
 
   /** [safety] Counts at earlier revisions are remembered: of the past, `update` may alter only what is compacted. */
@@ -76,15 +79,15 @@ export class KeyIndex {
   }
 
   /** Visits at most `keys_max` keys from ≤ key < to, in order. Returns the next `from`, or undefined at the end. */
-  visit(from: string, to: string, keys_max: number, visitor: Visitor): string | undefined {
-    const slice: Slice = { left: keys_max, next: undefined };
+  visit(from: string, to: string, keys_max: number, visitor: Visitor, since = 0): string | undefined {
+    const slice: Slice = { left: keys_max, next: undefined, since };
     if (from < to) visitNode(this.#root, from, to, slice, visitor, false);
     return slice.next;
   }
 
   /** The same from the last key to the first. Returns the next `to`. */
-  visitBackward(from: string, to: string, keys_max: number, visitor: Visitor): string | undefined {
-    const slice: Slice = { left: keys_max, next: undefined };
+  visitBackward(from: string, to: string, keys_max: number, visitor: Visitor, since = 0): string | undefined {
+    const slice: Slice = { left: keys_max, next: undefined, since };
     if (from < to) visitNode(this.#root, from, to, slice, visitor, true);
     return slice.next === undefined ? undefined : `${slice.next}\0`;
   }
@@ -94,7 +97,7 @@ export class KeyIndex {
    * `keys_max` keys it stops: the count then covers only the keys below `next`.
    */
   count(from: string, to: string, revision: number, keys_max: number): { count: number; next: string | undefined } {
-    const slice: Slice = { left: keys_max, next: undefined };
+    const slice: Slice = { left: keys_max, next: undefined, since: revision };
     const count = from < to ? countNode(this.#root, from, to, slice, revision) : 0;
     return { count, next: slice.next };
   }
@@ -116,7 +119,7 @@ function visitNode(node: IndexNode, from: End, to: End, slice: Slice, visitor: V
     const slot = backward ? end - 1 - n : first + n;
     if (node instanceof Branch) {
       visitNode(node.child(slot), slot === first ? from : null, slot === end - 1 ? to : null, slice, visitor, backward);
-    } else if (slice.left-- > 0) visitor(node.keyAt(slot), node.historyAt(slot));
+    } else if (slice.left-- > 0) visitor(node.keyAt(slot), node.historyAt(slot, slice.since));
     else slice.next = node.keyAt(slot);
   }
 }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { page, readPage } from '../../store/state/index-journal.js';
-import { append, compactHistory, createOf, isAliveAt, versionOf } from '../../store/state/key-history.js';
+import { append, compactHistory, createOf, isAliveAt, locationAt, versionOf } from '../../store/state/key-history.js';
 import type { KeyHistory } from '../../store/state/key-history.js';
 import { FIRST_KEY, type KeyIndex, makeIndexLoader, PAST_LAST_KEY } from '../../store/state/key-index.js';
 import { makeRandom } from './random-operations.js';
@@ -96,7 +96,15 @@ function run(seed: number, first_revision: number, padding: number): void {
       }
       if (round % 5 === 0) checkVisits(pair, from, to, 1 + random(100));
     }
-    for (const key of Array.from({ length: 20 }, anyKey)) assert.deepEqual(pair.index.get(key), pair.model.get(key));
+    for (const key of Array.from({ length: 20 }, anyKey)) {
+      const whole = pair.model.get(key);
+      assert.deepEqual(pair.index.get(key), whole);
+      for (const since of [pair.revision, anyRevision()]) {
+        const facts = (history?: KeyHistory) =>
+          history && [locationAt(history, since), createOf(history), versionOf(history)];
+        assert.deepEqual(facts(pair.index.get(key, since)), facts(whole));
+      }
+    }
   }
   for (const key of pair.model.keys()) pair.write(key, true);
   pair.compact(++pair.revision);

@@ -57,6 +57,16 @@ async function run(seed: number, operations: number): Promise<void> {
       const { operation } = log[index - 1] as { operation: Operation };
       assert.deepEqual(plain(decision), plain(step(modelAt(index - 1), operation).decision), `decision at ${index}`);
     }
+    const unflushed = store.unflushed(store.status.revision);
+    const { revision } = modelAt(lastApplied + batch.length);
+    assert.deepEqual(
+      [unflushed.applied, unflushed.revision, unflushed.events.map((each) => each.revision)],
+      [
+        lastApplied + batch.length,
+        revision,
+        Array.from({ length: revision - store.status.revision }, (_, n) => store.status.revision + 1 + n),
+      ],
+    );
     if (writing !== null) written = (await writing).applied;
     lastApplied += batch.length;
     if (random(3) === 0) {
@@ -67,6 +77,10 @@ async function run(seed: number, operations: number): Promise<void> {
     for (let n = 0; n < 3; n++) {
       const model = modelAt(written);
       await compareRange(store, model, randomRange(random, model.revision));
+      const request = { ...randomRange(random, model.revision), range_end: new Uint8Array(0), revision: 0 };
+      const found = store.rangeApplied(request);
+      if (found !== null)
+        assert.deepEqual(plain(found), { index: lastApplied, result: plain(range(modelAt(lastApplied), request)) });
     }
     assert.equal(store.status.keys, (modelAt(written).contents.at(-1) as ReadonlyMap<string, unknown>).size);
     const fate = random(12);
