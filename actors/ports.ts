@@ -36,6 +36,8 @@ export interface Faults {
 export interface RuntimeStats {
   /** Starts timing. Call the returned function when the work ends, even if it fails. */
   begin(work: Work): () => void;
+  /** A timer fired this much too late. */
+  noteDelay(late_ms: number): void;
   read(): VitalSigns;
   /** Incremented by the actors, read by metrics. */
   readonly counts: Counts;

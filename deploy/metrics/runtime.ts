@@ -1,65 +1,52 @@
 /** Measures a node's event loop delay and write latency. */
-import { createHistogram, monitorEventLoopDelay } from 'node:perf_hooks';
+import { createHistogram } from 'node:perf_hooks';
 import { newCounts } from '../../actors/metric-counters.js';
 import type { Counts, RuntimeStats } from '../../actors/ports.js';
 import { count, type Buckets } from '../../machines/common/histogram.js';
 import { every } from '../clock.js';
 
 const WINDOW_MS = 30_000;
-const LOOP_RESOLUTION_MS = 20;
 /** About 30 KB each, and true to 1 %. */
-const writeHistogram = () => createHistogram({ lowest: 1, highest: 3_600_000_000, figures: 2 });
+const newHistogram = () => createHistogram({ lowest: 1, highest: 3_600_000_000, figures: 2 });
 
-interface Histogram {
-  percentile(of: number): number;
-  readonly max: number;
-  reset(): void;
-}
-
-/** Two overlapping histograms: the older one covers at least one window, and at most two. */
-interface Overlapping<H extends Histogram> {
-  older: H;
-  newer: H;
-}
-
-function turn<H extends Histogram>(pair: Overlapping<H>): void {
-  const { older, newer } = pair;
-  older.reset();
-  pair.older = newer;
-  pair.newer = older;
-}
-
-/** All nodes of a process share its event loop. Each delay is measured with the resolution in it. */
-let loopDelay: Overlapping<Histogram> | null = null;
-
-function watchLoop(): Overlapping<Histogram> {
-  if (loopDelay !== null) return loopDelay;
-  const watch = () => {
-    const monitor = monitorEventLoopDelay({ resolution: LOOP_RESOLUTION_MS });
-    monitor.enable();
-    return monitor;
+/** Durations of the last one or two windows. */
+function recentDurations() {
+  const pair = { older: newHistogram(), newer: newHistogram() };
+  every(WINDOW_MS, () => {
+    pair.older.reset();
+    [pair.older, pair.newer] = [pair.newer, pair.older];
+  });
+  return {
+    record: (took_ms: number): void => {
+      const took_us = Math.max(1, Math.round(took_ms * 1_000));
+      pair.older.record(took_us);
+      pair.newer.record(took_us);
+    },
+    read: () => ({
+      p50_ms: rounded(pair.older.percentile(50) / 1_000),
+      p99_ms: rounded(pair.older.percentile(99) / 1_000),
+      max_ms: rounded(pair.older.max / 1_000),
+    }),
   };
-  const watched = { older: watch(), newer: watch() };
-  every(WINDOW_MS, () => turn(watched));
-  return (loopDelay = watched);
 }
 
 export function openRuntimeStats(): RuntimeStats {
-  const loop = watchLoop();
+  const delays = recentDurations();
   const counts = newCounts();
   const { took } = counts;
   const writes = { log: timeWrites(took.log), store: timeWrites(took.store) };
   return {
     counts,
+    noteDelay: delays.record,
     begin: (work) => (work === 'apply' ? timeApply(counts) : writes[work].begin()),
     read: () => {
-      const late_ms = (ns: number) => rounded(Math.max(0, ns / 1e6 - LOOP_RESOLUTION_MS));
+      const loop = delays.read();
       const log = writes.log.read();
       const store = writes.store.read();
       return {
-        event_loop_delay_p50_ms: late_ms(loop.older.percentile(50)),
-        event_loop_delay_p99_ms: late_ms(loop.older.percentile(99)),
-        event_loop_delay_max_ms: late_ms(loop.older.max),
+        event_loop_delay_p50_ms: loop.p50_ms,
+        event_loop_delay_p99_ms: loop.p99_ms,
+        event_loop_delay_max_ms: loop.max_ms,
         log_sync_p50_ms: log.p50_ms,
         log_sync_p99_ms: log.p99_ms,
         log_sync_max_ms: log.max_ms,
@@ -88,8 +75,7 @@ function timeApply(counts: Counts): () => void {
 
 /** Writes that come one at a time. */
 function timeWrites(took: Buckets) {
-  const pair = { older: writeHistogram(), newer: writeHistogram() };
-  every(WINDOW_MS, () => turn(pair));
+  const recent = recentDurations();
   let began_ms: number | null = null;
   return {
     begin: () => {
@@ -99,15 +85,11 @@ function timeWrites(took: Buckets) {
         began_ms = null;
         const took_ms = performance.now() - began;
         count(took, took_ms / 1_000);
-        const took_us = Math.max(1, Math.round(took_ms * 1_000));
-        pair.older.record(took_us);
-        pair.newer.record(took_us);
+        recent.record(took_ms);
       };
     },
     read: () => ({
-      p50_ms: rounded(pair.older.percentile(50) / 1_000),
-      p99_ms: rounded(pair.older.percentile(99) / 1_000),
-      max_ms: rounded(pair.older.max / 1_000),
+      ...recent.read(),
       under_way_ms: began_ms === null ? 0 : rounded(performance.now() - began_ms),
     }),
   };

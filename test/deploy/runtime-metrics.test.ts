@@ -1,8 +1,10 @@
 /** A node's measurements of its own event loop and writes. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { pause } from '../../deploy/clock.js';
+import { createActor } from 'xstate';
+import { realClock } from '../../deploy/clock.js';
 import { openRuntimeStats } from '../../deploy/metrics/runtime.js';
+import { tickerActor } from '../../actors/ticker.js';
 
 const blockFor = (duration_ms: number): void => {
   const until_ms = performance.now() + duration_ms;
@@ -28,8 +30,13 @@ test('a write that is under way has an age, and one that has ended a time', () =
 
 test('an event loop that stood still shows', async () => {
   const vitals = openRuntimeStats();
-  await pause(50);
+  let ticked = (): void => undefined;
+  const system = { get: () => ({ send: () => ticked() }) };
+  const ticker = createActor(tickerActor, { input: { clock: realClock, tick_ms: 50, vitals } });
+  Object.assign(ticker.system, system);
+  ticker.start();
   blockFor(200);
-  await pause(50);
-  assert.ok(vitals.read().event_loop_delay_max_ms >= 150, JSON.stringify(vitals.read()));
+  await new Promise<void>((resolve) => (ticked = resolve));
+  ticker.stop();
+  assert.ok(vitals.read().event_loop_delay_max_ms >= 149, JSON.stringify(vitals.read()));
 });

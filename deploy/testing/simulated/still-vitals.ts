@@ -18,4 +18,9 @@ export const stillSigns: VitalSigns = {
   resident_memory_bytes: 0,
 };
 
-export const stillVitals: RuntimeStats = { begin: () => () => undefined, read: () => stillSigns, counts: newCounts() };
+export const stillVitals: RuntimeStats = {
+  begin: () => () => undefined,
+  noteDelay: () => undefined,
+  read: () => stillSigns,
+  counts: newCounts(),
+};
