@@ -14,6 +14,8 @@ import type { RuntimeStats } from '../ports.js';
  */
 export interface FlushBarrier {
   nextWrite(): Promise<void>;
+  /** Whether the state writer knows of a batch that its next flush has to take. */
+  isOrdered: boolean;
   /** Counts an applied batch that awaits a flush. */
   ordered(): void;
   /** Counts this many batches as flushed. */
@@ -28,7 +30,11 @@ export function createFlushBarrier(): FlushBarrier {
   const nextWrite = (): Promise<void> => new Promise((resolve) => waiting.push(resolve));
   return {
     nextWrite,
-    ordered: () => void open++,
+    isOrdered: false,
+    ordered() {
+      this.isOrdered = true;
+      open++;
+    },
     allWritten: async () => {
       while (open > 0) await nextWrite();
     },
@@ -106,6 +112,8 @@ export const applyActor = (kv: KvStore, snapshots: SnapshotStore, barrier: Flush
       post(system, 'leaseTicker', { type: 'decided', term: last.term, leases });
       post(system, 'watchHub', { type: 'decided', index: last.index });
       post(system, 'requests', { type: 'decided', decided });
+      // A flush takes all that is applied, so only the first batch is news, or one that makes the flush urgent.
+      if (barrier.isOrdered && kv.unwritten_bytes < limits.unwritten_bytes_before_flush) return;
       barrier.ordered();
       post(system, 'state', { type: 'decided', unwritten_bytes: kv.unwritten_bytes });
     },

@@ -9,7 +9,10 @@ import { timed } from '../metric-counters.js';
 export const stateWriterActor = (kv: KvStore, barrier: FlushBarrier, vitals: RuntimeStats) =>
   writeBehindMachine<FlushResult>().provide({
     actors: {
-      writer: writer(() => timed(vitals, 'store', () => kv.flush())),
+      writer: writer(() => {
+        barrier.isOrdered = false;
+        return timed(vitals, 'store', () => kv.flush());
+      }),
     },
     actions: {
       written: ({ system }, { batches, outcome }) => {
