@@ -68,7 +68,7 @@ export type RequestsMessage =
   | { readonly type: 'decided'; readonly decided: readonly AppliedEntry[] }
   | { readonly type: 'written'; readonly written: FlushResult }
   /** Watchers were sent the events up to this index, which may not be flushed yet. */
-  | { readonly type: 'delivered'; readonly index: Index }
+  | { readonly type: 'delivered'; readonly index: Index; readonly revision: number }
   | { readonly type: 'drain' }
   /** An update of the member state from another actor. */
   | {

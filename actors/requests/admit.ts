@@ -72,8 +72,8 @@ function propose(state: RequestsState, pending: PendingRequest, full: boolean, n
 }
 
 function answerApplied(state: RequestsState, pending: PendingRequest, entry: AppliedEntry): void {
-  noteShown(state.reads, entry.index);
   const answer = toAnswer(state.cluster, state.self.member.id, entry);
+  noteShown(state.reads, entry.index, answer.ok ? answer.header.revision : 0);
   const { request } = pending;
   if (request.op !== 'kv.compact' || !request.body.physical || !answer.ok) return pending.answer(answer);
   state.ports.kv.compacted(request.body.revision).then(() => pending.answer(answer), failIn(state.system, 'requests'));

@@ -121,8 +121,10 @@ export function voidReads(reads: Reads, ids: readonly ReadId[]): void {
 }
 
 /** [safety] No later read of this member is answered from before this index. */
-export function noteShown(reads: Reads, at: Index): void {
+export function noteShown(reads: Reads, at: Index, revision: number): void {
+  const { memberState } = reads.of;
   if (at > reads.answered) reads.answered = at;
+  if (revision > memberState.shown_revision) memberState.shown_revision = revision;
 }
 
 export function serveDecided(reads: Reads, upTo: Index): void {
@@ -179,7 +181,7 @@ function serveFromMemory(reads: Reads, read: PendingRead): boolean {
   const { request } = read.pending;
   const found = request.op === 'kv.range' ? reads.of.ports.kv.rangeApplied(request.body) : null;
   if (found === null) return false;
-  noteShown(reads, found.index);
+  noteShown(reads, found.index, found.result.revision);
   answerAt(reads, read, found.index, { op: 'kv.range', body: found.result });
   return true;
 }

@@ -124,7 +124,7 @@ function handle(state: RequestsState, message: RequestsMessage): void {
       serveDecided(reads, message.decided.at(-1)?.index ?? reads.decided);
       return flushSoon(state);
     case 'delivered':
-      return noteShown(reads, message.index);
+      return noteShown(reads, message.index, message.revision);
     case 'answerRead':
       serveIndexed(reads, message.id, message.index);
       return flushSoon(state);

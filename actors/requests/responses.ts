@@ -3,7 +3,14 @@ import type { Header, Operation } from '../../machines/common/commands.js';
 import { errorOf, QuorateError } from '../../machines/common/errors.js';
 import { invariant } from '../../machines/common/invariant.js';
 import { hasNoSpace, type StatusResult, type VitalSigns } from '../../machines/common/status.js';
-import type { ClusterId, Index, MemberId, RefusalReason, Term } from '../../machines/common/raft-types.js';
+import {
+  type ClusterId,
+  type Index,
+  type MemberId,
+  type RefusalReason,
+  revision,
+  type Term,
+} from '../../machines/common/raft-types.js';
 import type { AppliedEntry } from '../../store/ports.js';
 import type { Answer, Request } from '../../transport/ports.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
@@ -118,7 +125,7 @@ export function statusOf(of: {
     ],
     backup_error: of.memberState.backup?.error ?? '',
     role: of.memberState.joining ? 'learner' : of.memberState.role,
-    revision: kv.status.revision,
+    revision: revision(Math.max(kv.status.revision, of.memberState.shown_revision)),
     vitals,
   };
 }

@@ -148,7 +148,7 @@ function deliverApplied(hub: Hub): void {
   if ((unflushed.events[0]?.revision ?? unflushed.revision + 1) !== hub.plain.delivered + 1) return;
   hub.ahead = { applied: unflushed.applied, revision: unflushed.revision };
   // [safety] First, so that a watcher that reads what it was sent finds it.
-  post(hub.system, 'requests', { type: 'delivered', index: unflushed.applied });
+  post(hub.system, 'requests', { type: 'delivered', index: unflushed.applied, revision: unflushed.revision });
   receiveWrites(hub, unflushed);
 }
 

@@ -35,8 +35,13 @@ async function openHub() {
   const input = { ports, settings, self, inbound, cluster: 1n as ClusterId, raft: { applied: 0 } };
   let flushRequested = 0;
   const state = fromCallback(({ receive }) => receive(() => void flushRequested++));
-  const actors = setup({ actors: { watchHub: watchHubActor, state } }).createMachine({
+  const shown: number[] = [];
+  const requests = fromCallback<{ type: string; index: number }>(({ receive }) =>
+    receive(({ index }) => shown.push(index)),
+  );
+  const actors = setup({ actors: { watchHub: watchHubActor, state, requests } }).createMachine({
     invoke: [
+      { src: 'requests', systemId: 'requests' },
       { src: 'state', systemId: 'state' },
       { src: 'watchHub', systemId: 'watchHub', input: input as never },
     ],
@@ -94,6 +99,14 @@ async function openHub() {
   return {
     kv,
     flushRequested: () => flushRequested,
+    /** The indexes that reads were told not to fall behind. */
+    shown,
+    /** Applies without a flush. */
+    apply: async (...operations: Operation[]) => {
+      await driver.apply(...operations);
+      deliver({ type: 'decided', index: driver.index as Index });
+    },
+    flush: async () => deliver({ type: 'written', written: await kv.flush() }),
     run,
     write,
     deliver,
@@ -191,8 +204,60 @@ test('now is not before what this member has answered: a watcher waits for it to
   assert.deepEqual([first?.created, first?.revision], [true, 2]);
   assert.equal(second?.created, true);
   assert.deepEqual(watch.revisions(), ['2'], 'the one from now on does not see it');
-  hub.deliver({ type: 'decided', index: 2 as Index });
-  assert.equal(hub.flushRequested(), 3, 'events are not to wait for the beat');
+  await hub.kv.close();
+});
+
+test('[safety] events leave before their flush and not again after it, and reads do not fall behind them', async () => {
+  const hub = await openHub();
+  const watch = hub.open(create());
+  await hub.apply(put('a', '1'), put('b', '1'));
+  assert.deepEqual([watch.revisions(), hub.shown, hub.flushRequested()], [['2', '3'], [2], 0]);
+  const { revision, raft_index } = watch.said.at(-1)?.header ?? {};
+  assert.deepEqual([revision, raft_index], [3, 2]);
+  const flushed = await hub.kv.flush();
+  await hub.apply(remove('a'));
+  hub.deliver({ type: 'written', written: flushed });
+  await hub.flush();
+  assert.deepEqual(watch.revisions(), ['2', '3', '4']);
+  await hub.kv.close();
+});
+
+test('[safety] events in memory do not overtake those of a flush that is not reported yet', async () => {
+  const hub = await openHub();
+  const watch = hub.open(create());
+  const first = await hub.write(put('a', '1'));
+  await hub.apply(put('a', '2'));
+  assert.deepEqual(watch.revisions(), []);
+  first.told();
+  assert.deepEqual(watch.revisions(), ['2', '3']);
+  await hub.kv.close();
+});
+
+test('[safety] a watcher that fell behind reads from the store only once that has all that was delivered', async () => {
+  const hub = await openHub();
+  const watch = hub.open(create(), 15);
+  watch.pending({ type: 'acknowledge', number: 1 });
+  for (let n = 0; n < 4; n++) await hub.apply(put('a', String(n)));
+  watch.pending({ type: 'acknowledge', number: 3 });
+  await hub.apply(put('a', '4'));
+  await hub.settle();
+  assert.deepEqual(watch.revisions(), ['2', '3']);
+  assert.ok(hub.flushRequested() > 0);
+  await hub.flush();
+  await hub.settle();
+  assert.deepEqual(watch.revisions(), ['2', '3', '4', '5', '6']);
+  await hub.kv.close();
+});
+
+test('a watcher that wants previous values has the flush requested, and does not wait for the tick', async () => {
+  const hub = await openHub();
+  await hub.run(put('a', '1'));
+  const watch = hub.open(create({ prev_kv: true }));
+  await hub.apply(put('a', '2'));
+  assert.deepEqual([watch.revisions(), hub.flushRequested()], [[], 1]);
+  await hub.flush();
+  await hub.settle();
+  assert.deepEqual(watch.revisions(), ['3[2]']);
   await hub.kv.close();
 });
 
@@ -226,22 +291,25 @@ test('watchers of a session that see the same share one response', async () => {
   await hub.kv.close();
 });
 
-test('after a write that was sent to many, the next flush waits for more, and is requested once', async () => {
+test('after a write that was sent to many, the next ones wait and leave together', async () => {
   const hub = await openHub();
   const watch = hub.open(create());
   for (let n = 0; n < 100; n++) watch.pending({ type: 'create', create: create() });
-  hub.deliver({ type: 'decided', index: 1 as Index });
-  const before = hub.flushRequested();
-  await hub.run(put('a', '1'));
-  for (const index of [2, 3]) hub.deliver({ type: 'decided', index: index as Index });
+  for (const value of ['1', '2', '3']) await hub.apply(put('a', value));
   await hub.settle();
-  assert.equal(hub.flushRequested(), before);
+  assert.deepEqual([watch.revisions(), hub.shown], [['2'], [1]]);
   hub.tick(limits.watch_rest_ms_max);
   await hub.settle();
-  assert.equal(hub.flushRequested(), before + 1);
+  assert.deepEqual(
+    [watch.revisions(), hub.shown],
+    [
+      ['2', '3', '4'],
+      [1, 3],
+    ],
+  );
   hub.tick(limits.watch_rest_ms_max);
-  hub.deliver({ type: 'decided', index: 4 as Index });
-  assert.equal(hub.flushRequested(), before + 2, 'it has rested');
+  await hub.apply(put('a', '4'));
+  assert.equal(watch.revisions().at(-1), '5', 'it has rested');
   await hub.kv.close();
 });
 

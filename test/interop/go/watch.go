@@ -282,6 +282,11 @@ func tellWatchRaw(t *teller) {
 	hear("cancel of a chosen id")
 	t.puts("a")
 	hear("event")
+	// etcd sends an event just before it counts its revision. A read at each member comes after that.
+	for range t.client.Endpoints() {
+		_, err := t.client.Get(t.ctx, string(a))
+		t.must("get", err)
+	}
 	create(&pb.WatchCreateRequest{Key: a, WatchId: 1, StartRevision: t.base + 1, PrevKv: true})
 	hear("an id that was free again")
 	hear("its past")

@@ -70,8 +70,11 @@ test('what was done is counted, at each member what it did', async () => {
   await client.kv.delete('a');
   await client.lease.keepAliveOnce(id);
   await client.lease.revoke(id);
-  // A linearizable read of each member comes after all of it is written there.
-  for (const name of names) assert.equal((await of(name, '/readyz')).status, 200);
+  // A linearizable read of each member comes after all of it is applied there, and a hash after it is written.
+  for (const name of names) {
+    assert.equal((await of(name, '/readyz')).status, 200);
+    await client.maintenance.hashKv(name);
+  }
   const scrapes = await scrapeAll();
   const grown = (sample: string) =>
     scrapes.map((values, index) => (values.get(sample) ?? 0) - (before[index]?.get(sample) ?? 0));

@@ -1,0 +1,68 @@
+/** Which reads wait for a flush, on a real store. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { initialState } from '../../actors/member-state.js';
+import { addRead, openReads, type Reads, serveDecided, serveWritten } from '../../actors/requests/reads.js';
+import { stillVitals } from '../../deploy/testing/simulated/still-vitals.js';
+import type { RangeRequest } from '../../machines/common/commands.js';
+import { index } from '../../machines/common/raft-types.js';
+import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
+import { MvccStore } from '../../store/mvcc.js';
+import type { Answer } from '../../transport/ports.js';
+import { bytesOf, Driver, eagerClock, memberOf, put, rangeRequest } from '../store/kv-steps.js';
+
+async function openMember() {
+  const kv = new MvccStore(new MemoryEngineFactory(), eagerClock);
+  await kv.open('store/0');
+  const driver = new Driver(kv);
+  const counts = { flushes: 0 };
+  const reads = openReads({
+    self: { epoch: 1, member: memberOf(1n, 'n1') },
+    applied: 0,
+    committed: 0,
+    ports: { kv, vitals: stillVitals },
+    memberState: initialState(),
+    requestFlush: () => counts.flushes++,
+  } as unknown as Reads['of']);
+  return {
+    counts,
+    /** A serializable read by a client that has seen `after_index`. Resolves to its revision and index. */
+    read: (body: RangeRequest, after_index: number) =>
+      new Promise<Answer>((answer) => {
+        const request = { op: 'kv.range', body } as const;
+        addRead(reads, { request, id: null, timeout_ms: 1, term: null, after_index, answer }, 'local', 0, {
+          last: null,
+        });
+      }).then((answer) => answer.ok && [answer.header.revision, answer.header.raft_index]),
+    put: async (key: string) => {
+      await driver.apply(put(key, 'v'));
+      serveDecided(reads, index(driver.index));
+    },
+    flush: async () => serveWritten(reads, (await kv.flush()).applied),
+  };
+}
+
+const all = rangeRequest('a', { range_end: bytesOf('z') });
+
+test('[safety] a single key waits for its entry but for no flush, and no later read is older', async () => {
+  const member = await openMember();
+  const single = member.read(rangeRequest('a'), 2);
+  await member.put('a');
+  await member.put('a');
+  assert.deepEqual([await single, member.counts.flushes], [[3, 2], 0]);
+  const range = member.read(all, 0);
+  assert.equal(member.counts.flushes, 1);
+  await member.flush();
+  assert.deepEqual(await range, [3, 2]);
+});
+
+test('a range, and a key at a revision, have the flush requested once their entry is applied', async () => {
+  for (const body of [all, rangeRequest('a', { revision: 2 })]) {
+    const member = await openMember();
+    const read = member.read(body, 1);
+    await member.put('a');
+    assert.equal(member.counts.flushes, 1);
+    await member.flush();
+    assert.deepEqual(await read, [2, 1]);
+  }
+});
