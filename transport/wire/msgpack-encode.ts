@@ -1,6 +1,7 @@
 /** A MessagePack encoder that writes into one growing buffer: the counterpart of msgpack-decode.ts. */
 import type { Fields, Value } from '../../machines/common/codec/msgpack-decode.js';
 import { CARVED_BYTES_MAX, carvedCopy } from '../../machines/common/bytes.js';
+import { type PackedName, PAIR_FIELDS, pairNames } from '../../machines/common/codec/msgpack-pair.js';
 
 const TWO_32 = 2 ** 32;
 const KEPT_BYTES = 64 * 1024;
@@ -134,13 +135,21 @@ function writeList(list: readonly Value[]): void {
 }
 
 function writeMap(map: Fields): void {
-  // `for in` reads the fields by position, where `Object.keys` would have each looked up by name.
-  writeLength(Object.keys(map).length, 0x80, 15, 0, 0xde);
+  const { length } = Object.keys(map);
+  writeLength(length, 0x80, 15, 0, 0xde);
+  let position = 0;
+  // `for in` reads the fields by position, where a loop over the keys would look each up by name.
   for (const name in map) {
     if (!Object.prototype.hasOwnProperty.call(map, name)) continue;
-    writeText(name);
+    if (length === PAIR_FIELDS.length && name === PAIR_FIELDS[position]) writeName(pairNames[position++] as PackedName);
+    else writeText(name);
     writeValue(map[name] as Value);
   }
+}
+
+function writeName(name: PackedName): void {
+  const start = reserve(name.length);
+  name.write(outView, start);
 }
 
 function writeNumber(value: number): void {

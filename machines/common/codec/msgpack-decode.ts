@@ -3,7 +3,7 @@
  * replaces a library because every message passes through it: a general decoder costs several times as much, and one
  * that trusts an array's length can be made to fill the memory with a few bytes.
  */
-import { fromText } from '../bytes.js';
+import { type PackedName, PAIR_TYPE, pairNames } from './msgpack-pair.js';
 
 export type Value = null | boolean | number | bigint | string | Uint8Array | readonly Value[] | Fields;
 export interface Fields {
@@ -162,19 +162,17 @@ function readMap(length: number): Fields {
   return map;
 }
 
-const PAIR_FIELDS = ['key', 'create_revision', 'mod_revision', 'version', 'value', 'lease'];
-const PAIR_TYPE = 0x80 | PAIR_FIELDS.length;
-const pairNames = PAIR_FIELDS.map((name) => Uint8Array.of(0xa0 | name.length, ...fromText(name)));
 const pairValues: Value[] = [];
 
-/** Most maps of a long answer are key-value pairs, and a literal is much cheaper than one field after the other. */
+/** A literal is much cheaper than one field after the other. Null, with nothing read, for any other map. */
 function readPair(): Fields | null {
   const start = at;
   for (let n = 0; n < pairNames.length; n++) {
-    const name = pairNames[n] as Uint8Array;
-    const type = bytes[at + name.length] ?? 0;
+    const name = pairNames[n] as PackedName;
+    const type = bytes[at + name.length];
     // Nothing nested is read here: it would be read again if a later name differs, at each level.
-    if (!sameBytes(name, at, name.length) || (type >= 0x80 && type < 0xa0) || type >= 0xdc || depth === DEPTH_MAX) {
+    const isPlain = type !== undefined && (type < 0x80 || (type >= 0xa0 && type < 0xdc));
+    if (!isPlain || !name.isAt(view, at) || depth === DEPTH_MAX) {
       at = start;
       return null;
     }

@@ -18,6 +18,10 @@ export const writeKeyValue = (kv: KeyValue): Fields => ({
 
 export function readKeyValue(value: Value | undefined): KeyValue {
   const kv = readMap('kv', value);
+  if (isUsualPair(kv)) {
+    const { key, create_revision, mod_revision, version } = kv;
+    return { key, create_revision, mod_revision, version, value: kv.value, lease: 0n };
+  }
   return {
     key: readBytes('kv', kv, 'key'),
     create_revision: readInteger('kv', kv, 'create_revision'),
@@ -27,6 +31,15 @@ export function readKeyValue(value: Value | undefined): KeyValue {
     lease: readId('kv', kv, 'lease', 'signed'),
   };
 }
+
+/** A pair without a lease as MessagePack gives it. Naming the fields here is much faster than the general readers. */
+const isUsualPair = (kv: Fields): kv is Fields & Omit<KeyValue, 'lease'> =>
+  kv['lease'] === 0 &&
+  kv['key'] instanceof Uint8Array &&
+  kv['value'] instanceof Uint8Array &&
+  Number.isSafeInteger(kv['create_revision']) &&
+  Number.isSafeInteger(kv['mod_revision']) &&
+  Number.isSafeInteger(kv['version']);
 
 export const keyValue = valueField({ type: 'object' }, (_, fields, name) => readKeyValue(fields[name]), writeKeyValue);
 
