@@ -96,7 +96,7 @@ export function nodeActorsMachine(ports: NodePorts, raft: typeof raftActor, chan
       {
         src: 'beat',
         systemId: 'beat',
-        input: ({ context }) => ({ ...context.ports, tick_ms: context.settings.tick_ms }),
+        input: ({ context }) => ({ ...context.ports, settings: context.settings, barrier }),
       },
     ],
   });

@@ -1,50 +1,58 @@
-/** The actor that sends a periodic tick to every actor that keeps time. */
+/** The actor that sends a periodic tick to the actors that keep time. */
 import { fromCallback } from 'xstate';
 import type { Clock } from '../machines/common/clock.js';
+import type { FlushBarrier } from './consensus/apply.js';
 import { post } from './dispatch.js';
 import type { Tick } from './messages.js';
-import type { RuntimeStats } from './ports.js';
+import type { NodeSettings, RuntimeStats } from './ports.js';
 
 export interface TickerInput {
   readonly clock: Clock;
-  readonly tick_ms: number;
   readonly vitals: Pick<RuntimeStats, 'noteDelay'>;
+  readonly settings: Pick<NodeSettings, 'tick_ms' | 'event_feed' | 'backup_schedule'>;
+  readonly barrier: Pick<FlushBarrier, 'hasUnwritten'>;
 }
 
-export const tickerActor = fromCallback<Tick, TickerInput>(({ input: { clock, tick_ms, vitals }, system }) => {
+/** Actors whose deadlines are seconds or hours away get one tick in this many. */
+const SLOW_TICKS = 4;
+
+/** Ticks are most of an idle node's work, so none goes to an actor that has nothing to wait for. */
+function receiversOf({ settings, barrier }: TickerInput, number: number) {
+  return [
+    'raft',
+    barrier.hasUnwritten() && 'state',
+    'requests',
+    'peers',
+    'members',
+    ...(number % SLOW_TICKS === 0 ? (['snapshot', 'compactor', 'hashCheck'] as const) : []),
+    settings.backup_schedule !== undefined && 'backupSchedule',
+    'leaseTicker',
+    'coordination',
+    'watchHub',
+    settings.event_feed && 'eventFeed',
+  ] as const;
+}
+
+export const tickerActor = fromCallback<Tick, TickerInput>(({ input, system }) => {
+  const { clock, vitals, settings } = input;
   let timer: unknown;
+  let ticks = 0;
   let stopped = false;
 
   /** Ticks missed in a stall are not made up for. Messages that arrived during it are handled first. */
   const arm = (): void => {
-    const due_ms = clock.now_ms() + tick_ms;
+    const due_ms = clock.now_ms() + settings.tick_ms;
     timer = clock.setTimeout(() => {
       // Measured here because a timer of its own would wake an idle node more often than all its work does.
       vitals.noteDelay(clock.now_ms() - due_ms);
       clock.soon(sendTick);
-    }, tick_ms);
+    }, settings.tick_ms);
   };
   const sendTick = (): void => {
     if (stopped) return;
     arm();
     const tick: Tick = { type: 'tick', now_ms: clock.now_ms() };
-    for (const address of [
-      'raft',
-      'state',
-      'requests',
-      'peers',
-      'members',
-      'snapshot',
-      'backupSchedule',
-      'compactor',
-      'hashCheck',
-      'leaseTicker',
-      'coordination',
-      'watchHub',
-      'eventFeed',
-    ] as const) {
-      if (!stopped) post(system, address, tick);
-    }
+    for (const address of receiversOf(input, ticks++)) if (address !== false && !stopped) post(system, address, tick);
   };
 
   arm();

@@ -20,6 +20,7 @@ export interface FlushBarrier {
   ordered(): void;
   /** Counts this many batches as flushed. */
   written(batches: number): void;
+  hasUnwritten(): boolean;
   /** Resolves once every applied batch is flushed. */
   allWritten(): Promise<void>;
 }
@@ -35,6 +36,7 @@ export function createFlushBarrier(): FlushBarrier {
       this.isOrdered = true;
       open++;
     },
+    hasUnwritten: () => open > 0,
     allWritten: async () => {
       while (open > 0) await nextWrite();
     },

@@ -32,7 +32,9 @@ test('an event loop that stood still shows', async () => {
   const vitals = openRuntimeStats();
   let ticked = (): void => undefined;
   const system = { get: () => ({ send: () => ticked() }) };
-  const ticker = createActor(tickerActor, { input: { clock: realClock, tick_ms: 50, vitals } });
+  const settings = { tick_ms: 50, event_feed: false };
+  const barrier = { hasUnwritten: () => false };
+  const ticker = createActor(tickerActor, { input: { clock: realClock, vitals, settings, barrier } });
   Object.assign(ticker.system, system);
   ticker.start();
   blockFor(200);
