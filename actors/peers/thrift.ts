@@ -11,10 +11,54 @@ import { entryBytes } from '../../machines/raft/context.js';
 import { quorumSize } from '../../machines/raft/quorum.js';
 import { type Outgoing, WATCHING_INTERVAL_MS } from './commit-notices.js';
 
-/** One kind of message to one voter. */
-interface Lane {
-  readonly to: MemberId;
-  /** The highest index or round that the voter has answered. */
+type Send = (envelopes: readonly Outgoing[]) => void;
+
+export class Thrift {
+  readonly #appends: Rounds;
+  readonly #heartbeats: Rounds;
+
+  /** `send` takes the messages that have waited for long enough. */
+  constructor(clock: Clock, send: Send) {
+    this.#appends = new Rounds(clock, send);
+    this.#heartbeats = new Rounds(clock, send);
+  }
+
+  /** Starts anew, at each change of role, term or membership. */
+  reset(self: MemberId, { voters }: Configuration): void {
+    const others = voters.map(({ id }) => id).filter((id) => id !== self);
+    const needed = quorumSize(voters.length) - (voters.length - others.length);
+    this.#appends.reset(others, needed);
+    this.#heartbeats.reset(others, needed);
+  }
+
+  received(message: PeerMessage): void {
+    if (message.type === 'append.accepted') this.#appends.noteAnswer(message.from, message.upTo);
+    else if (message.type === 'heartbeat.answered') this.#heartbeats.noteAnswer(message.from, message.round);
+    else if (message.type === 'readIndex.asked') this.#appends.noteReader(message.from);
+  }
+
+  /** Returns the messages to send now. */
+  sift(envelopes: readonly Outgoing[]): readonly Outgoing[] {
+    const leaving: Outgoing[] = [];
+    for (const envelope of envelopes) {
+      if (envelope.message.type === 'append.sent') this.#appends.add(envelope, leaving);
+      else if (envelope.message.type === 'heartbeat.sent') this.#heartbeats.add(envelope, leaving);
+      else leaving.push(envelope);
+    }
+    this.#appends.takeDue(leaving);
+    this.#heartbeats.takeDue(leaving);
+    return leaving;
+  }
+
+  close(): void {
+    this.#appends.close();
+    this.#heartbeats.close();
+  }
+}
+
+interface Voter {
+  readonly id: MemberId;
+  /** The highest index or round that it has answered. */
   answered: number;
   sent_ms: number;
   held: PeerMessage | null;
@@ -23,127 +67,117 @@ interface Lane {
   awaitedUntil_ms: number;
 }
 
-const newLane = (to: MemberId): Lane => ({
-  to,
-  answered: 0,
-  sent_ms: -Infinity,
-  held: null,
-  held_bytes: 0,
-  awaitedUntil_ms: -Infinity,
-});
-
-export class Thrift {
-  /** Both lists are ranked: the voter that was the first to answer the latest message comes first. */
-  #appends: Lane[] = [];
-  #heartbeats: Lane[] = [];
-  /** The number of other voters that make a quorum with the leader. */
+/** The messages of one kind, appends or heartbeats, to the other voters. */
+class Rounds {
+  /** Ranked: the voter that was the first to answer the latest message comes first. */
+  #voters: Voter[] = [];
+  /** So many of them make a quorum with the leader. */
   #needed = 0;
+  #hasNewRound = false;
   #timer: unknown = null;
 
-  /** `send` takes the messages that have waited for long enough. */
   constructor(
     private readonly clock: Clock,
-    private readonly send: (envelopes: readonly Outgoing[]) => void,
+    private readonly send: Send,
   ) {}
 
-  /** Starts anew, at each change of role, term or membership. */
-  reset(self: MemberId, { voters }: Configuration): void {
-    this.#release();
-    const others = voters.map(({ id }) => id).filter((id) => id !== self);
-    this.#appends = others.map(newLane);
-    this.#heartbeats = others.map(newLane);
-    this.#needed = quorumSize(voters.length) - (voters.length - others.length);
+  reset(others: readonly MemberId[], needed: number): void {
+    this.#release(this.#voters);
+    this.#needed = needed;
+    this.#voters = others.map((id) => ({
+      id,
+      answered: 0,
+      sent_ms: -Infinity,
+      held: null,
+      held_bytes: 0,
+      awaitedUntil_ms: -Infinity,
+    }));
   }
 
-  received(message: PeerMessage): void {
-    if (message.type === 'append.accepted') rank(this.#appends, message.from, message.upTo);
-    else if (message.type === 'heartbeat.answered') rank(this.#heartbeats, message.from, message.round);
-    else if (message.type === 'readIndex.asked') this.#noteReader(message.from);
+  noteAnswer(from: MemberId, answered: number): void {
+    const voter = this.#find(from);
+    if (voter === undefined || answered <= voter.answered) return;
+    voter.answered = answered;
+    // The sort is stable, so of two voters that have answered the same message, the earlier stays ahead.
+    if (voter !== this.#voters[0]) this.#voters.sort((a, b) => b.answered - a.answered);
   }
 
-  /** Returns the messages to send now. */
-  sift(envelopes: readonly Outgoing[]): readonly Outgoing[] {
-    const leaving: Outgoing[] = [];
-    let isRound = false;
-    for (const envelope of envelopes) {
-      const { type } = envelope.message;
-      const lanes = type === 'append.sent' ? this.#appends : type === 'heartbeat.sent' ? this.#heartbeats : null;
-      const place = lanes === null ? -1 : lanes.findIndex(({ to }) => to === envelope.to);
-      const lane = lanes?.[place];
-      if (lane === undefined) leaving.push(envelope);
-      else isRound = this.#pass(lane, place >= this.#needed, envelope.message, leaving) || isRound;
+  noteReader(from: MemberId): void {
+    const voter = this.#find(from);
+    if (voter === undefined) return;
+    voter.awaitedUntil_ms = this.clock.now_ms() + 2 * WATCHING_INTERVAL_MS;
+    if (voter.held !== null) this.#release([voter]);
+  }
+
+  /** Holds a message to a voter until `takeDue`. A heartbeat replaces the one before; an append is joined to it. */
+  add(envelope: Outgoing, leaving: Outgoing[]): void {
+    const { message } = envelope;
+    const voter = this.#find(envelope.to);
+    if (voter === undefined) return void leaving.push(envelope);
+    if (message.type === 'append.sent') {
+      const bytes = message.entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
+      const fits = voter.held_bytes + bytes <= limits.bytes_per_append_max;
+      const earlier = fits && voter.held?.type === 'append.sent' && canJoin(voter.held, message) ? voter.held : null;
+      if (earlier === null) take(voter, leaving);
+      // A commit notice begins no round, and commit-notices.ts decides when it leaves.
+      if (earlier === null && message.entries.length === 0) return void leaving.push(envelope);
+      voter.held = earlier === null ? message : joined(earlier, message);
+      voter.held_bytes += bytes;
+      this.#hasNewRound ||= message.entries.length > 0;
+    } else {
+      voter.held = message;
+      this.#hasNewRound = true;
     }
-    if (isRound) this.#restartTimer();
-    return leaving;
+  }
+
+  /** After a new round, takes all that may not wait. */
+  takeDue(leaving: Outgoing[]): void {
+    if (!this.#hasNewRound) return;
+    this.#hasNewRound = false;
+    const now_ms = this.clock.now_ms();
+    for (const [place, voter] of this.#voters.entries()) {
+      const mayWait =
+        place >= this.#needed &&
+        now_ms - voter.sent_ms < limits.spare_interval_ms &&
+        now_ms >= voter.awaitedUntil_ms &&
+        voter.held_bytes < limits.spare_bytes_max;
+      if (mayWait || voter.held === null) continue;
+      voter.sent_ms = now_ms;
+      take(voter, leaving);
+    }
+    this.close();
+    if (this.#voters.every(({ held }) => held === null)) return;
+    // If no round follows, the clients are done or a chosen voter is late. Either way the spare ones are due.
+    this.#timer = this.clock.setTimeout(() => this.#release(this.#voters), limits.spare_patience_ms);
   }
 
   close(): void {
-    this.clock.clearTimeout(this.#timer);
+    if (this.#timer !== null) this.clock.clearTimeout(this.#timer);
+    this.#timer = null;
   }
 
-  /** Holds the message, or adds it to `leaving`. False for a commit notice, which begins no round. */
-  #pass(lane: Lane, isSpare: boolean, message: PeerMessage, leaving: Outgoing[]): boolean {
-    const isNotice = message.type === 'append.sent' && message.entries.length === 0;
-    if (lane.held?.type === 'append.sent' && message.type === 'append.sent') {
-      if (continues(lane.held, message)) lane.held = joined(lane.held, message);
-      else leaving.push(take(lane, lane.held));
-    }
-    if (isNotice && lane.held === null) leaving.push({ to: lane.to, message });
-    if (isNotice) return false;
-    if (message.type === 'append.sent') for (const entry of message.entries) lane.held_bytes += entryBytes(entry);
-    if (lane.held?.type !== 'append.sent') lane.held = message;
-    const now_ms = this.clock.now_ms();
-    const mayWait =
-      isSpare &&
-      now_ms - lane.sent_ms < limits.spare_interval_ms &&
-      now_ms >= lane.awaitedUntil_ms &&
-      lane.held_bytes < limits.spare_bytes_max;
-    if (mayWait) return true;
-    lane.sent_ms = now_ms;
-    leaving.push(take(lane, lane.held));
-    return true;
+  #find(member: MemberId): Voter | undefined {
+    return this.#voters.find(({ id }) => id === member);
   }
 
-  #noteReader(member: MemberId): void {
-    const lane = this.#appends.find(({ to }) => to === member);
-    if (lane === undefined) return;
-    lane.awaitedUntil_ms = this.clock.now_ms() + 2 * WATCHING_INTERVAL_MS;
-    if (lane.held !== null) this.send([take(lane, lane.held)]);
-  }
-
-  /** If no round follows, the writers are done or a chosen voter is late. Either way the spare ones are due. */
-  #restartTimer(): void {
-    this.close();
-    const isHolding = this.#appends.some(holds) || this.#heartbeats.some(holds);
-    this.#timer = isHolding ? this.clock.setTimeout(() => this.#release(), limits.spare_patience_ms) : null;
-  }
-
-  #release(): void {
-    const lanes = [...this.#appends, ...this.#heartbeats];
-    const due = lanes.flatMap((lane) => (lane.held === null ? [] : [take(lane, lane.held)]));
+  #release(voters: readonly Voter[]): void {
+    const due: Outgoing[] = [];
+    for (const voter of voters) take(voter, due);
     if (due.length > 0) this.send(due);
   }
 }
 
-const holds = (lane: Lane): boolean => lane.held !== null;
-
-function take(lane: Lane, message: PeerMessage): Outgoing {
-  lane.held = null;
-  lane.held_bytes = 0;
-  return { to: lane.to, message };
-}
-
-/** The sort is stable, so of two voters that have answered the same message, the earlier stays ahead. */
-function rank(lanes: Lane[], member: MemberId, answered: number): void {
-  const lane = lanes.find(({ to }) => to === member);
-  if (lane === undefined || answered <= lane.answered) return;
-  lane.answered = answered;
-  if (lane !== lanes[0]) lanes.sort((a, b) => b.answered - a.answered);
+function take(voter: Voter, leaving: Outgoing[]): void {
+  if (voter.held !== null) leaving.push({ to: voter.id, message: voter.held });
+  voter.held = null;
+  voter.held_bytes = 0;
 }
 
 /** [safety] Within a term a leader's log only grows, so two appends that meet are one run of its entries. */
-const continues = (first: AppendSent, second: AppendSent): boolean =>
-  second.term === first.term && second.previous.index === first.previous.index + first.entries.length;
+const canJoin = (first: AppendSent, second: AppendSent): boolean =>
+  second.term === first.term &&
+  second.previous.index === first.previous.index + first.entries.length &&
+  first.entries.length + second.entries.length <= limits.entries_per_append_max;
 
 const joined = (first: AppendSent, second: AppendSent): AppendSent => ({
   ...second,

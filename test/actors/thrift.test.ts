@@ -121,3 +121,25 @@ test('no entries are held for a voter that serves reads or watchers, nor many by
   assert.deepEqual(leader.released, ['3: 3 commit 2']);
   assert.equal(leader.send(append(4)).length, 2);
 });
+
+test('a held append does not wait on while only reads, or appends to others, go on', () => {
+  const reading = openLeader();
+  reading.send(append(2));
+  for (let ms = 0; ms < limits.spare_patience_ms; ms++) (reading.send(heartbeat(2 + ms)), reading.pass(1));
+  assert.deepEqual(reading.released, ['3: 2 commit 1']);
+
+  const writing = openLeader();
+  writing.send(append(2));
+  for (let ms = 1; ms < limits.spare_interval_ms; ms++) (writing.pass(1), writing.send(append(2 + ms), [2n]));
+  writing.pass(1);
+  assert.equal(writing.send(append(2 + limits.spare_interval_ms), [2n]).at(-1), '3: 2 commit 1');
+});
+
+test('a joined append stays within the bounds of an append', () => {
+  const leader = openLeader();
+  const many = limits.entries_per_append_max;
+  leader.send(append(2, many));
+  assert.equal(leader.send(append(2 + many), [3n]).length, 1);
+  const bytes = limits.bytes_per_append_max;
+  assert.equal(leader.send(append(3 + many, 1, { bytes }), [3n]).length, 2);
+});
