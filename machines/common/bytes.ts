@@ -75,29 +75,6 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   return whole;
 }
 
-/** Small arrays are carved from one slab: an ArrayBuffer each would cost more than filling it. */
-const SLAB = 32 * 1024;
-export const CARVED_BYTES_MAX = SLAB / 8;
-let slab = new Uint8Array(SLAB);
-let slabUsed = 0;
-
-export function carve(length: number): Uint8Array {
-  if (length > CARVED_BYTES_MAX) return new Uint8Array(length);
-  if (slabUsed + length > SLAB) {
-    slab = new Uint8Array(SLAB);
-    slabUsed = 0;
-  }
-  const piece = slab.subarray(slabUsed, slabUsed + length);
-  slabUsed += length;
-  return piece;
-}
-
-export function carvedCopy(bytes: Uint8Array): Uint8Array {
-  const copy = carve(bytes.length);
-  copy.set(bytes);
-  return copy;
-}
-
 /** Big-endian. A DataView, made for a few numbers, costs more than they do. */
 export function putUint32(bytes: Uint8Array, at: number, value: number): void {
   for (let n = 0; n < 4; n++) bytes[at + n] = value >>> (24 - 8 * n);

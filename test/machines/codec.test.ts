@@ -33,12 +33,12 @@ describe('round trips', () => {
     }
   });
 
-  test('the node that encoded a command gets it back undecoded, once', () => {
-    const command = commandOf(chanceFrom(2));
-    const bytes = encodeCommand(command);
-    assert.equal(decodeCommand(bytes), command);
-    assert.notEqual(decodeCommand(bytes), command);
-    assert.deepEqual(decodeCommand(bytes), command);
+  test('a command, which is kept, shares no buffer with frames, which are not', () => {
+    const c = chanceFrom(2);
+    const command = encodeCommand({ request: null, refused: null, operation: { type: 'compact', revision: 1 } });
+    for (const bytes of [encodePeerMessages(messagesOf(c)), encodeEntry(entryOf(c))]) {
+      assert.notEqual(bytes.buffer, command.buffer);
+    }
   });
 
   test('entries', () => {

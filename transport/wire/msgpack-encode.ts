@@ -1,6 +1,6 @@
 /** A MessagePack encoder that writes into one growing buffer: the counterpart of msgpack-decode.ts. */
 import type { Fields, Value } from '../../machines/common/codec/msgpack-decode.js';
-import { CARVED_BYTES_MAX, carvedCopy } from '../../machines/common/bytes.js';
+import { Slab } from '../../machines/common/slab.js';
 import { type PackedName, PAIR_FIELDS, pairNames } from '../../machines/common/codec/msgpack-pair.js';
 
 const TWO_32 = 2 ** 32;
@@ -11,6 +11,7 @@ const toUtf8 = new TextEncoder();
 let out = new Uint8Array(KEPT_BYTES);
 let outView = new DataView(out.buffer);
 let end = 0;
+const slab = new Slab();
 
 /** `bigint` always takes 8 bytes, a `number` as few as it can. */
 export function pack(value: Value): Uint8Array {
@@ -20,7 +21,7 @@ export function pack(value: Value): Uint8Array {
 }
 
 function take(): Uint8Array {
-  const packed = end <= CARVED_BYTES_MAX ? carvedCopy(out.subarray(0, end)) : out.slice(0, end);
+  const packed = slab.copy(out.subarray(0, end));
   if (out.length > KEPT_BYTES_MAX) reserveBuffer(KEPT_BYTES);
   return packed;
 }

@@ -2,7 +2,7 @@
  * The canonical bytes of entries, commands, configurations and peer messages: MessagePack, read by msgpack-decode.ts.
  */
 import { Encoder } from '@msgpack/msgpack';
-import { carve, carvedCopy, EMPTY, putUint32, takeUint32 } from '../bytes.js';
+import { EMPTY, putUint32, takeUint32 } from '../bytes.js';
 import { commandFromTuple, commandToTuple } from './command-codec.js';
 import type { Command } from '../commands.js';
 import { invariant } from '../invariant.js';
@@ -11,6 +11,7 @@ import { messageFromTuple, messageToTuple } from './peer-codec.js';
 import { count, DecodeError, list, tuple, UnknownVersionError } from './decode-checks.js';
 import { MalformedError, unpack as unpackValue } from './msgpack-decode.js';
 import type { Configuration, Entry, Index, PeerMessage, Term } from '../raft-types.js';
+import { Slab } from '../slab.js';
 
 export { DecodeError, UnknownVersionError } from './decode-checks.js';
 
@@ -22,11 +23,14 @@ const PEER_VERSION = 1;
  */
 const encoder = new Encoder({ useBigInt64: true, maxDepth: 256 });
 
+/** Commands and recorded results live long; frames are sent and forgotten. */
+const [kept, transient] = [new Slab(), new Slab()];
+
 /**
  * MessagePack: Uint8Array as bin, bigint as 64 bits, number as short as it goes. A fresh array that the caller owns.
  */
 export function pack(value: unknown): Uint8Array {
-  return carvedCopy(encoder.encodeSharedRef(value));
+  return kept.copy(encoder.encodeSharedRef(value));
 }
 
 /**
@@ -48,27 +52,11 @@ const plain = (bytes: Uint8Array): Uint8Array =>
 
 /* ---- commands ---------------------------------------------------------------------------------------------------- */
 
-/** Commands that this node encoded and has not decoded yet, so that the proposer can apply them without decoding. */
-const encoded = new WeakMap<Uint8Array, Command>();
+/** Canonical: equal commands are equal bytes. */
+export const encodeCommand = (command: Command): Uint8Array => pack(commandToTuple(command));
 
-/** Canonical: equal commands are equal bytes. The command must not be changed afterwards. */
-export function encodeCommand(command: Command): Uint8Array {
-  const bytes = pack(commandToTuple(command));
-  encoded.set(bytes, command);
-  return bytes;
-}
-
-/**
- * Keys and values are views of `bytes`, so a caller that keeps one longer than the entry must copy it. The first call
- * with the array that encodeCommand returned gives back the command itself and then forgets it, so that a retained log
- * does not hold every command twice.
- */
-export function decodeCommand(bytes: Uint8Array): Command {
-  const known = encoded.get(bytes);
-  if (known === undefined) return commandFromTuple(unpack(bytes));
-  encoded.delete(bytes);
-  return known;
-}
+/** Keys and values are views of `bytes`, so a caller that keeps one longer than the entry must copy it. */
+export const decodeCommand = (bytes: Uint8Array): Command => commandFromTuple(unpack(bytes));
 
 /* ---- configurations ---------------------------------------------------------------------------------------------- */
 
@@ -92,7 +80,7 @@ const TWO_32 = 0x1_0000_0000;
 export const encodedEntryBytes = (entry: Entry): number => ENTRY_HEAD + dataOf(entry).length;
 
 export function encodeEntry(entry: Entry): Uint8Array {
-  const bytes = carve(encodedEntryBytes(entry));
+  const bytes = transient.carve(encodedEntryBytes(entry));
   writeEntry(entry, bytes, 0);
   return bytes;
 }
@@ -159,7 +147,8 @@ const takeNumber = (bytes: Uint8Array, at: number, what: string): number =>
 
 /** The payload of one frame. */
 export function encodePeerMessages(messages: readonly PeerMessage[]): Uint8Array {
-  return pack([PEER_VERSION, messages.map((message) => messageToTuple(message, encodeEntry))]);
+  const tuples = messages.map((message) => messageToTuple(message, encodeEntry));
+  return transient.copy(encoder.encodeSharedRef([PEER_VERSION, tuples]));
 }
 
 /** Entries are views of `bytes` and keep them alive. */
