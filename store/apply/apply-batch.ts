@@ -113,7 +113,8 @@ function applyCommand(state: StoreState, index: number, command: Command): Step 
   // The leader records a quota refusal in the command, so that every member reaches the same result.
   const decision = command.refused === null ? applyOperation(overlay, operation) : refuse(overlay, command.refused);
   const { changes, leases } = overlay.commit();
-  if (request === null) return { decision, changes, leases, record: null };
+  // A negative number, which only earlier versions logged, cannot be recorded.
+  if (request === null || request.number < 0) return { decision, changes, leases, record: null };
   const record: RequestRecord = {
     index,
     client: clientName(request.client),

@@ -187,7 +187,10 @@ const valid: readonly Words[] = [
     endpoint: 'kv.txn',
     body: text('{"compare":[{"key":"k","target":"mod"}],"success":[{"put":{"key":"k"}}],"failure":[]}'),
   },
-  { endpoint: 'batch', body: pack({ since: 1, requests: [{ number: 1, op: 'kv.put', body: { key: 'k' } }] }) },
+  {
+    endpoint: 'batch',
+    body: pack({ client: new Uint8Array(16), since: 1, requests: [{ number: 1, op: 'kv.put', body: { key: 'k' } }] }),
+  },
   { endpoint: 'maintenance.hashkv', body: text('{"revision":0}') },
   { endpoint: 'maintenance.moveleader', body: text('{"target":"7"}') },
 ];

@@ -152,7 +152,7 @@ describe('what is not ours is refused', () => {
       [pack([1, null, null, [9]]), /operation: expected a put, delete, txn, compact or a word on leases, got 9/],
       [pack([1, null, 'NoSuchError', [3, 1]]), /command.refused: expected the name of an error/],
       [pack([1, null, null, [3, 1.5]]), /compact.revision: expected a whole number/],
-      [pack([1, [key, -1, 0], null, [3, 1]]), /request.number/],
+      [pack([1, [key, 1.5, 0], null, [3, 1]]), /request.number/],
       [pack({}), /command: expected an array/],
     ] as const) {
       assert.throws(() => decodeCommand(bytes), text);

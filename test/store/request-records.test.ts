@@ -37,6 +37,13 @@ test('a known id with the same command gets the kept decision and does nothing',
   );
 });
 
+test('a logged id with a negative number is applied, and one with a negative since has expired', async () => {
+  const { store, driver } = await open();
+  await driver.run({ operation: put('a', '1'), request: id(-1) });
+  const expired = await driver.run({ operation: put('a', '2'), request: id(1, -1) });
+  assert.deepEqual([store.status.revision, expired], [2, { type: 'error', error: 'RequestExpired', revision: 2 }]);
+});
+
 test('a request repeated within one batch, and within one not yet written, is done once', async () => {
   const { store, driver } = await open();
   const request = { operation: put('a', '1', { prev_kv: true }), request: id(1) };

@@ -364,6 +364,24 @@ test('a malformed request in a batch has an error of its own and the others are 
   );
 });
 
+test('[safety] a write with a negative number or since is refused, and a read with one is not', () => {
+  const [put, range] = [{ op: 'kv.put' }, { op: 'kv.range' }];
+  const requests = [
+    { ...put, number: -1, since: 0 },
+    { ...put, number: 1 },
+    { ...put, number: 2, since: -3 },
+    { ...put, number: 0, since: 0 },
+    { ...range, number: -2 },
+  ];
+  const { items } = decodeBatch(text(JSON.stringify({ client: 'c'.repeat(16), since: -2, requests })));
+  const refusal = (name: string, given: number) =>
+    `quorate: batch: field "${name}": ${given} given; for a write it must be 0 or more`;
+  assert.deepEqual(
+    items.map((item) => ('error' in item ? item.error.message : item.request.op)),
+    [refusal('number', -1), refusal('since', -2), refusal('since', -3), 'kv.put', 'kv.range'],
+  );
+});
+
 test('a batch with two requests of one number, or a client that is not 16 bytes, is refused as a whole', () => {
   assert.throws(
     () => decodeBatch(text('{"requests":[{"number":1},{"number":1}]}')),

@@ -14,7 +14,7 @@ import {
 import { field } from '../../machines/common/operations/field.js';
 import { type WriteList, propertiesOf } from '../../machines/common/operations/message.js';
 import { writeLater } from './long-lists.js';
-import type { Answer, Operation, Request } from '../ports.js';
+import { type Answer, isWrite, type Operation, type Request } from '../ports.js';
 import type { LateFields } from './sliced-encoding.js';
 import { OPERATIONS } from '../subjects.js';
 import { readAnswer, readError, writeAnswer } from './responses.js';
@@ -74,14 +74,14 @@ export function decodeBatch(body: Uint8Array): {
     throw badRequest(`batch: field "client": ${client.length} bytes given; it must be ${CLIENT_BYTES}`);
   }
   const since = readInteger('batch', fields, 'since');
-  const items = readList('batch', fields, 'requests').map((value) => readItem(value, since));
+  const items = readList('batch', fields, 'requests').map((value) => readItem(value, since, client.length > 0));
   if (new Set(items.map((item) => item.number)).size !== items.length) {
     throw badRequest('batch: two requests have the same number');
   }
   return { client: client.length === 0 ? null : client, items, encoding: encodingOf(body) };
 }
 
-function readItem(value: Value, since: number): BatchItem {
+function readItem(value: Value, since: number, hasClient: boolean): BatchItem {
   if (!isMap(value)) throw badRequest(`batch: ${describe(value)} given where a request should be`);
   const number = readInteger('batch', value, 'number');
   try {
@@ -90,11 +90,19 @@ function readItem(value: Value, since: number): BatchItem {
     if (!isOperation(op))
       throw badRequest(`batch: unknown op ${describe(op ?? null)}; known: ${OPERATIONS.join(', ')}`);
     const own = value['since'] === undefined ? since : readInteger('batch', value, 'since');
-    return { number, since: own, request: readRequest(op, value['body']) };
+    const request = readRequest(op, value['body']);
+    if (hasClient && isWrite(request)) checkRequestId({ number, since: own });
+    return { number, since: own, request };
   } catch (error) {
     if (error instanceof QuorateError) return { number, error };
     throw error;
   }
+}
+
+/** [safety] The id of a write goes into the log, where members of earlier versions stop at a negative number. */
+function checkRequestId(id: Pick<BatchRequest, 'number' | 'since'>): void {
+  const name = id.number < 0 ? 'number' : 'since';
+  if (id[name] < 0) throw badRequest(`batch: field "${name}": ${id[name]} given; for a write it must be 0 or more`);
 }
 
 const isOperation = (op: Value | undefined): op is Operation => typeof op === 'string' && OPERATION_SET.has(op);

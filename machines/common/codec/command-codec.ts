@@ -62,8 +62,9 @@ function requestFromTuple(value: unknown): RequestId | null {
   const [client, number, since] = tuple(value, 3, 'request');
   return {
     client: bytes(client, 'request.client'),
-    number: count(number, 'request.number'),
-    since: count(since, 'request.since'),
+    // Earlier versions logged negative ones, and such a log must open.
+    number: integer(number, 'request.number'),
+    since: integer(since, 'request.since'),
   };
 }
 
