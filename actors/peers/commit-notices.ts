@@ -4,14 +4,21 @@
  */
 import { limits } from '../../machines/common/limits.js';
 import type { Clock } from '../../machines/common/clock.js';
-import type { MemberId, PeerMessage, ReadId } from '../../machines/common/raft-types.js';
+import type { MemberId, PeerMessage, ReadId, Term } from '../../machines/common/raft-types.js';
+import { postIfOpen, type System } from '../dispatch.js';
 
 /**
- * No read has this id. A member with watchers requests a read index with it at an interval, to get its notices at once.
- * A leader that does not know this answers as usual, and Raft ignores the answer.
+ * No read has this id. A member with watchers, or with serializable reads that wait, requests a read index with it at
+ * an interval, to get its entries and notices at once. A leader that does not know this answers as usual, and Raft
+ * ignores the answer.
  */
 export const WATCHING = 0 as ReadId;
 export const WATCHING_INTERVAL_MS = 1_000;
+
+export function reportWaiting(system: System, from: MemberId, term: Term, leader: MemberId): void {
+  const message = { type: 'readIndex.asked', from, term, id: WATCHING } as const;
+  postIfOpen(system, 'peers', { type: 'send', letters: [{ to: leader, message }] });
+}
 
 /** A message to another member. */
 export interface Outgoing {

@@ -8,6 +8,7 @@ import { countRead } from '../metric-counters.js';
 import type { Group } from './writes.js';
 import { handleRead, type ReadContext } from './read-handlers.js';
 import { TransientMap } from '../../machines/common/transient-map.js';
+import { reportWaiting, WATCHING_INTERVAL_MS } from '../peers/commit-notices.js';
 
 interface PendingRead {
   readonly pending: PendingRequest;
@@ -38,6 +39,7 @@ export interface Reads {
   header: Header | null;
   /** The number of reads whose handlers are running. */
   serving: number;
+  hurried_ms: number;
 }
 
 export const openReads = (of: Reads['of']): Reads => ({
@@ -53,6 +55,7 @@ export const openReads = (of: Reads['of']): Reads => ({
   waiting: [],
   header: null,
   serving: 0,
+  hurried_ms: -Infinity,
 });
 
 export function readsWaiting({ asked, gathered, waiting, serving }: Reads): number {
@@ -72,9 +75,19 @@ export function addRead(
   group: Group,
 ): void {
   const read: PendingRead = { pending, deadline_ms: now_ms + pending.timeout_ms, after: group.last, index: index(0) };
-  if (route === 'readIndex') reads.gathered.push(read);
+  if (route === 'readIndex') return void reads.gathered.push(read);
   // [safety] No read is older than this member's earlier answers, or than the index that the client has seen.
-  else serveWhenApplied(reads, read, withoutState.has(pending.request.op) ? index(0) : seenBefore(reads, pending));
+  serveWhenApplied(reads, read, withoutState.has(pending.request.op) ? index(0) : seenBefore(reads, pending));
+  if (read.index > reads.decided) hurryLeader(reads, now_ms);
+}
+
+/** The leader may be holding back the entries that a local read waits for, or their commit index. */
+function hurryLeader(reads: Reads, now_ms: number): void {
+  const { system, self, memberState } = reads.of;
+  const leader = memberState.announcement?.leader ?? self.member.id;
+  if (leader === self.member.id || now_ms - reads.hurried_ms < WATCHING_INTERVAL_MS) return;
+  reads.hurried_ms = now_ms;
+  reportWaiting(system, self.member.id, memberState.term, leader);
 }
 
 const seenBefore = ({ answered }: Reads, { after_index = 0 }: PendingRequest): Index =>

@@ -1,7 +1,7 @@
 /** Paces deliveries: sending to thousands of watchers is costly, so the next one waits a little and carries more. */
 import { limits } from '../../machines/common/limits.js';
 import { postIfOpen } from '../dispatch.js';
-import { WATCHING, WATCHING_INTERVAL_MS } from '../peers/commit-notices.js';
+import { reportWaiting, WATCHING_INTERVAL_MS } from '../peers/commit-notices.js';
 import type { Hub, WatchPace } from './hub-state.js';
 
 export const newPace = (): WatchPace => ({
@@ -31,8 +31,7 @@ export function reportWatching({ pace, system, member, term, sessions }: Hub, no
   if (sessions.size === 0 || pace.leader === null || pace.leader === member) return;
   if (now_ms - pace.reported_ms < WATCHING_INTERVAL_MS) return;
   pace.reported_ms = now_ms;
-  const message = { type: 'readIndex.asked', from: member, term, id: WATCHING } as const;
-  postIfOpen(system, 'peers', { type: 'send', letters: [{ to: pace.leader, message }] });
+  reportWaiting(system, member, term, pace.leader);
 }
 
 /** Restarts the count of receivers at each delivery. */

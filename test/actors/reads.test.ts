@@ -15,13 +15,14 @@ async function openMember() {
   const kv = new MvccStore(new MemoryEngineFactory(), eagerClock);
   await kv.open('store/0');
   const driver = new Driver(kv);
-  const counts = { flushes: 0 };
+  const counts = { flushes: 0, reports: 0 };
   const reads = openReads({
     self: { epoch: 1, member: memberOf(1n, 'n1') },
     applied: 0,
     committed: 0,
     ports: { kv, vitals: stillVitals },
-    memberState: initialState(),
+    memberState: { ...initialState(), announcement: { leader: 2n } },
+    system: { get: () => ({ send: () => counts.reports++ }) },
     requestFlush: () => counts.flushes++,
   } as unknown as Reads['of']);
   return {
@@ -65,4 +66,12 @@ test('a range, and a key at a revision, have the flush requested once their entr
     await member.flush();
     assert.deepEqual(await read, [2, 1]);
   }
+});
+
+test('reads that wait for entries are reported to the leader once, and others are not', async () => {
+  const member = await openMember();
+  await member.read(all, 0);
+  assert.equal(member.counts.reports, 0);
+  for (const seen of [1, 2]) void member.read(all, seen);
+  assert.equal(member.counts.reports, 1);
 });
