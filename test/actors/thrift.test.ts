@@ -125,12 +125,18 @@ test('no entries are held for a voter that serves reads or watchers, nor many by
 test('a held append does not wait on while only reads, or appends to others, go on', () => {
   const reading = openLeader();
   reading.send(append(2));
-  for (let ms = 0; ms < limits.spare_patience_ms; ms++) (reading.send(heartbeat(2 + ms)), reading.pass(1));
+  for (let ms = 0; ms < limits.spare_patience_ms; ms++) {
+    reading.send(heartbeat(2 + ms));
+    reading.pass(1);
+  }
   assert.deepEqual(reading.released, ['3: 2 commit 1']);
 
   const writing = openLeader();
   writing.send(append(2));
-  for (let ms = 1; ms < limits.spare_interval_ms; ms++) (writing.pass(1), writing.send(append(2 + ms), [2n]));
+  for (let ms = 1; ms < limits.spare_interval_ms; ms++) {
+    writing.pass(1);
+    writing.send(append(2 + ms), [2n]);
+  }
   writing.pass(1);
   assert.equal(writing.send(append(2 + limits.spare_interval_ms), [2n]).at(-1), '3: 2 commit 1');
 });
