@@ -1,4 +1,4 @@
-/** The field names of a key-value pair in MessagePack. Long answers consist of pairs, so both codecs have a shortcut. */
+/** The field names of a key-value pair in MessagePack. Long answers are made of pairs, so they have a shortcut. */
 import { fromText } from '../bytes.js';
 
 export const PAIR_FIELDS = ['key', 'create_revision', 'mod_revision', 'version', 'value', 'lease'] as const;
