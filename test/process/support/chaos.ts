@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { connect } from '../../../client/index.js';
 import type { Client } from '../../../client/index.js';
-import { pause, within } from '../../../deploy/clock.js';
+import { within } from '../../../deploy/clock.js';
 import { createChance } from '../../../deploy/testing/simulated/random.js';
 import type { Recorded } from '../../simulation/checks/checker.js';
 import { startChaosClients } from './chaos-clients.js';
@@ -12,6 +12,7 @@ import { trouble, troubles } from './chaos-nemesis.js';
 import type { Nemesis, Trouble } from './chaos-nemesis.js';
 import { startTestCluster } from './cluster.js';
 import type { TestCluster } from './cluster.js';
+import { leaderOf } from './leader-of.js';
 
 export interface ChaosPlan {
   readonly seed: number;
@@ -89,17 +90,6 @@ function countsOf({ history, failures }: ChaosClients): Pick<ChaosReport, 'calls
 
 const outputsOf = (cluster: TestCluster): ChaosReport['output'] =>
   new Map(cluster.launched().map((name) => [name, cluster.output(name)]));
-
-/** By name, as soon as a member names its leader. */
-async function leaderOf(client: Client, members: readonly string[]): Promise<string> {
-  for (;;) {
-    for (const name of members) {
-      const status = await client.maintenance.status(name, { timeoutMs: 1_000 }).catch(() => undefined);
-      if (status?.role === 'leader') return name;
-    }
-    await pause(50);
-  }
-}
 
 /** In MiB; 0 where the system does not show it. */
 function memoryOf(pid: number): number {

@@ -24,7 +24,7 @@ interface Beat {
   readonly revision: number;
   readonly unsent_revision: number;
 }
-interface History {
+export interface History {
   readonly header: { readonly revision: number };
   readonly events: readonly { readonly type: string; readonly kv: Pair }[];
   readonly more: boolean;

@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { connect as connectNats } from 'nats';
-import { describeEvent, follow, type Follower } from '../../support/event-feed-follower.js';
+import { describeEvent, follow, type Follower, type History } from '../../support/event-feed-follower.js';
 import { withCluster } from '../../support/with-cluster.js';
+import { leaderOf } from '../../support/leader-of.js';
 
 const cluster = await withCluster({ flags: { 'event-feed': 'true' } });
 const client = await cluster.connect({ timeoutMs: 20_000 });
@@ -13,12 +14,6 @@ async function start(t: TestContext, prefix: string, loses?: (count: number) => 
   const follower = await follow({ ...names, ...(loses === undefined ? {} : { loses }) });
   t.after(() => follower.close());
   return follower;
-}
-
-async function leaderName(): Promise<string> {
-  const { leader } = await client.maintenance.status();
-  const { members } = await client.cluster.memberList();
-  return members.find((member) => member.id === leader)?.name ?? '';
 }
 
 /** Puts under two prefixes and deletes of both at once; the last revision. */
@@ -55,7 +50,10 @@ async function truth(prefix: string): Promise<readonly string[]> {
   for (let from = 1, more = true; more;) {
     const query = { key: prefix, range_end: `${prefix.slice(0, -1)}0`, start_revision: from };
     const answer = await connection.request('test.watch.history', JSON.stringify(query), { timeout: 10_000 });
-    const reported = answer.json<{ events: { type: string; kv: never }[]; more: boolean; next_revision: number }>();
+    const reported = answer.json<History>();
+    // A member that was paused may take the request before it learns of its successor.
+    if (/no leader|leader changed/.test(reported.error?.message ?? '')) continue;
+    assert.equal(reported.error, undefined);
     events.push(...reported.events.map(({ type, kv }) => describeEvent(type, kv)));
     ({ more, next_revision: from } = reported);
   }
@@ -91,7 +89,7 @@ test('messages that are lost show as gaps in the number of the prefix, and are f
 
 test('a leader that is killed under load leaves nothing out that a follower does not find', async (t) => {
   const follower = await start(t, 'kill/');
-  const leader = await leaderName();
+  const leader = await leaderOf(client, cluster.names);
   await writeThrough(follower, 'kill/', () => cluster.kill(leader));
   await assertMissedNothing(follower, 'kill/');
   assert.ok(follower.asked.filter((why) => why === 'new term').length > 1, follower.asked.join());
@@ -100,7 +98,7 @@ test('a leader that is killed under load leaves nothing out that a follower does
 
 test('a paused leader publishes old events with its old term, and followers ignore them', async (t) => {
   const follower = await start(t, 'pause/');
-  const leader = await leaderName();
+  const leader = await leaderOf(client, cluster.names);
   await writeThrough(follower, 'pause/', () => cluster.kill(leader, 'SIGSTOP'));
   await cluster.kill(leader, 'SIGCONT');
   await assertMissedNothing(follower, 'pause/');

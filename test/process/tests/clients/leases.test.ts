@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { withCluster } from '../../support/with-cluster.js';
+import { leaderOf } from '../../support/leader-of.js';
 
 /** Far above what a slow machine needs for elections and a tick. */
 const LATE_MS = 60_000;
@@ -27,12 +28,6 @@ async function goneAt(key: string): Promise<{ readonly had_ms: number; readonly 
 let begun_ms = 0;
 
 const pause = (delay_ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, delay_ms));
-
-async function leaderName(): Promise<string> {
-  const { leader } = await client.maintenance.status();
-  const { members } = await client.cluster.memberList();
-  return members.find((member) => member.id === leader)?.name ?? pause(50).then(leaderName);
-}
 
 test('a lease that nobody renews is over, not before its TTL, and its keys go in one revision', async () => {
   begun_ms = performance.now();
@@ -58,9 +53,12 @@ test('a leader killed twice within one TTL: what was noted counts on, and nothin
   // Past half of it, so that something is noted; each kill would else begin it anew.
   for (const part of [0.55, 0.7]) {
     await pause(Math.max(0, renewed_ms + part * ttl - performance.now()));
-    const leader = await leaderName();
+    const leader = await leaderOf(client, cluster.names);
     await cluster.kill(leader);
-    await leaderName();
+    await leaderOf(
+      client,
+      cluster.names.filter((name) => name !== leader),
+    );
     await cluster.start(leader);
   }
   const { gone_ms } = await goneAt('noted');
@@ -73,7 +71,7 @@ test('a leader paused for longer than the TTL ends no lease that the next one re
   const { id, ttlMs } = await client.lease.grant(6_000);
   await client.kv.put('paused', '1', { lease: id });
   const kept = client.lease.keepAlive(id, { ttlMs });
-  const leader = await leaderName();
+  const leader = await leaderOf(client, cluster.names);
   await cluster.kill(leader, 'SIGSTOP');
   const stopped_ms = performance.now();
   let renewals = 0;
@@ -110,7 +108,7 @@ test('a lease is kept over a kill -9 of the leader', async () => {
       });
     });
   await renewal();
-  const leader = await leaderName();
+  const leader = await leaderOf(client, cluster.names);
   await cluster.kill(leader);
   await renewal();
   await renewal();

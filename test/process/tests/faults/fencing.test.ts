@@ -9,13 +9,13 @@ import { once } from 'node:events';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { type Client, type WatchEvent } from '../../../../client/index.js';
-import { pause } from '../../../../deploy/clock.js';
 import { hasEnded } from '../../../../deploy/process-control.js';
 import type { TestCluster } from '../../support/cluster.js';
 import { type Acknowledged, COUNTER, judgeFencing, LOOSE } from '../../support/fencing-judge.js';
 import type { ContenderNews, ContenderTask } from '../../support/lock-contender.js';
 import { type Seen, follow } from '../../support/watch-checker.js';
 import { shortLivedFlags, withCluster } from '../../support/with-cluster.js';
+import { leaderOf } from '../../support/leader-of.js';
 
 const program = fileURLToPath(new URL('../../support/lock-contender.js', import.meta.url));
 const TTL_MS = 1_000;
@@ -95,31 +95,23 @@ async function openStage(cluster: TestCluster, client: Client): Promise<Stage> {
 
 /* ---- troubles --------------------------------------------------------------------------------------------------- */
 
-async function leaderOf({ client, cluster }: Stage, other = ''): Promise<string> {
-  for (;;) {
-    for (const name of cluster.names) {
-      if (name === other) continue;
-      const reported = await client.maintenance.status(name, { timeoutMs: 1_000 }).catch(() => undefined);
-      if (reported?.leader === reported?.header.memberId && reported !== undefined) return name;
-    }
-    await pause(50);
-  }
-}
-
 type Trouble = (stage: Stage, meanwhile: () => Promise<void>) => Promise<void>;
 
 const troubles = {
   none: (_, meanwhile) => meanwhile(),
   'the leader is killed': async (stage, meanwhile) => {
-    const leader = await leaderOf(stage);
+    const leader = await leaderOf(stage.client, stage.cluster.names);
     await stage.cluster.kill(leader);
     await meanwhile();
     await stage.cluster.start(leader);
   },
   'the leader is paused': async (stage, meanwhile) => {
-    const leader = await leaderOf(stage);
+    const leader = await leaderOf(stage.client, stage.cluster.names);
     await stage.cluster.kill(leader, 'SIGSTOP');
-    await leaderOf(stage, leader);
+    await leaderOf(
+      stage.client,
+      stage.cluster.names.filter((name) => name !== leader),
+    );
     await meanwhile();
     await stage.cluster.kill(leader, 'SIGCONT');
   },

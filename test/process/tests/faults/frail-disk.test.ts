@@ -8,6 +8,7 @@ import type { TestCluster } from '../../support/cluster.js';
 import type { DiskOrder } from '../../support/frail-node.js';
 import { assertKept, assertSameState, startLoad } from '../../support/load.js';
 import { withCluster } from '../../support/with-cluster.js';
+import { leaderOf } from '../../support/leader-of.js';
 
 const frailNode = fileURLToPath(new URL('../../support/frail-node.js', import.meta.url));
 const quoratectl = fileURLToPath(new URL('../../../../../deploy/bin/quoratectl', import.meta.url));
@@ -16,12 +17,6 @@ const cluster = await withCluster({ program: frailNode });
 const client = await cluster.connect();
 
 const order = (name: string, what: DiskOrder): void => cluster.send(name, what);
-
-async function leaderOf(): Promise<string> {
-  for (;;) {
-    for (const name of cluster.names) if ((await client.maintenance.status(name)).role === 'leader') return name;
-  }
-}
 
 /** Not synchronous: that would hold up the test's writers until their calls time out. */
 function endpointHealth({ servers, clusterName }: TestCluster) {
@@ -36,7 +31,7 @@ function endpointHealth({ servers, clusterName }: TestCluster) {
 test('a stalled log write turns health red, the leader steps down, and no call fails; then it recovers', async () => {
   const load = startLoad(client);
   await load.more(80);
-  const stalled = await leaderOf();
+  const stalled = await leaderOf(client, cluster.names);
   const others = cluster.names.filter((name) => name !== stalled);
   const leads = /this member leads/g;
   const before = others.map((name) => cluster.output(name).match(leads)?.length ?? 0);
@@ -68,7 +63,7 @@ test('a stalled log write turns health red, the leader steps down, and no call f
 test('a failed write or sync ends the leader with exit code 3 and the reason, and no call fails', async () => {
   const load = startLoad(client, 8, 'failed');
   await load.more(80);
-  const failed = await leaderOf();
+  const failed = await leaderOf(client, cluster.names);
   order(failed, 'fail');
   assert.deepEqual(await cluster.ended(failed), { code: 3, signal: null }, cluster.output(failed));
   assert.match(cluster.output(failed), /raft log: write failed: EIO: i\/o error.*; nothing more can be kept/);

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { assertKept, assertSameState, startLoad } from '../../support/load.js';
 import { withCluster } from '../../support/with-cluster.js';
+import { leaderOf } from '../../support/leader-of.js';
 
 const cluster = await withCluster();
 const client = await cluster.connect({ timeoutMs: 20_000 });
@@ -47,7 +48,7 @@ test('kill -9 of the NATS server under load: the cluster comes back, and nothing
 
 test('a paused leader is replaced, and does not answer with an old state when it goes on', async () => {
   const { header } = await client.kv.put('paused', 'before');
-  const leader = await leaderName();
+  const leader = await leaderOf(client, cluster.names);
   await cluster.kill(leader, 'SIGSTOP');
   await client.kv.put('paused', 'after');
   await cluster.kill(leader, 'SIGCONT');
@@ -55,11 +56,3 @@ test('a paused leader is replaced, and does not answer with an old state when it
   assert.equal(new TextDecoder().decode(kvs[0]?.value), 'after');
   assert.ok((kvs[0]?.modRevision ?? 0) > header.revision);
 });
-
-async function leaderName(): Promise<string> {
-  const { leader } = await client.maintenance.status();
-  const { members } = await client.cluster.memberList();
-  const name = members.find((member) => member.id === leader)?.name;
-  assert.ok(name !== undefined, 'the leader is a member');
-  return name;
-}

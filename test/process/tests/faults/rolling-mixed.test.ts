@@ -2,29 +2,18 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { test } from 'node:test';
-import { connect } from '../../../../client/index.js';
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { endChild } from '../../../../deploy/process-control.js';
 import { freePorts, startNatsServers } from '../../../../deploy/up/nats-server.js';
-import type { TestCluster } from '../../support/cluster.js';
 import { startMixedLoad } from '../../support/mixed-load.js';
 import { makeRealDirectory } from '../../support/real-directory.js';
 import { withCluster } from '../../support/with-cluster.js';
-
-async function leaderOf(cluster: TestCluster): Promise<string> {
-  const client = await connect(cluster);
-  try {
-    for (;;) {
-      for (const name of cluster.names) if ((await client.maintenance.status(name)).role === 'leader') return name;
-    }
-  } finally {
-    await client.close();
-  }
-}
+import { leaderOf } from '../../support/leader-of.js';
 
 test('SIGTERM of each node, the leader twice, under calls of every kind: none fails', async (t) => {
   const cluster = await withCluster({}, t);
+  const client = await cluster.connect();
   const load = await startMixedLoad(cluster);
   const restart = async (name: string) => {
     await load.more(5);
@@ -33,9 +22,9 @@ test('SIGTERM of each node, the leader twice, under calls of every kind: none fa
     await load.more(5);
     await cluster.start(name);
   };
-  await restart(await leaderOf(cluster));
+  await restart(await leaderOf(client, cluster.names));
   for (const name of cluster.names) await restart(name);
-  await restart(await leaderOf(cluster));
+  await restart(await leaderOf(client, cluster.names));
   assert.deepEqual(await load.stop(), []);
 });
 

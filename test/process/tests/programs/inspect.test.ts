@@ -8,6 +8,7 @@ import type { FeedMessage } from '../../../../deploy/inspector/feed.js';
 import type { Inspected, InspectionFrame } from '../../../../machines/common/inspection.js';
 import { type Inspecting, spawnInspect, startInspect } from '../../support/inspecting.js';
 import { withCluster } from '../../support/with-cluster.js';
+import { leaderOf } from '../../support/leader-of.js';
 
 const SECRET = 'correct-horse-battery-staple';
 
@@ -42,15 +43,6 @@ function look(member: string) {
     },
     close: () => inbox.unsubscribe(),
   };
-}
-
-async function leaderOf(): Promise<string> {
-  for (;;) {
-    for (const name of cluster.names) {
-      const status = await client.maintenance.status(name);
-      if (status.role === 'leader') return name;
-    }
-  }
 }
 
 /** The outermost states that a member's raft chart was in, one after another. */
@@ -94,7 +86,7 @@ test('every actor is reported, a put can be followed through them, and its value
 });
 
 test('a leader that is killed: another chart goes follower, preCandidate, candidate, leader', async () => {
-  const leader = await leaderOf();
+  const leader = await leaderOf(client, cluster.names);
   const looks = cluster.names.filter((name) => name !== leader).map(look);
   for (const each of looks) await each.until(() => each.events.length > 0);
   await cluster.kill(leader);
@@ -142,7 +134,7 @@ describe('quorate inspect', () => {
   });
 
   test('a drill moves the leadership, and a second one at the same member is refused in words', async () => {
-    const leader = await leaderOf();
+    const leader = await leaderOf(client, cluster.names);
     const feed = openFeed(url);
     assert.deepEqual(await drill(url, { member: leader, drill: 'transfer' }), {
       ok: true,
