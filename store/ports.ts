@@ -369,9 +369,9 @@ export interface KvStore {
   readonly status: KvStatus;
   /** The state as written, durable and visible. Throws QuorateError (Compacted, FutureRev). */
   range(request: RangeRequest): Promise<RangeResult>;
-  /** A synchronous `range` for a single key whose record is cached; otherwise null. */
+  /** A synchronous `range` for a single key or a short range whose records are cached; otherwise null. */
   rangeCached(request: RangeRequest): RangeResult | null;
-  /** The same on the applied state, which is at `index`, and only for the current revision. */
+  /** The same on the applied state, which is at `index`, and only for a single key at the current revision. */
   rangeApplied(request: RangeRequest): { readonly index: Index; readonly result: RangeResult } | null;
   /** A transaction that only reads (B-17), all of it at one revision of the state as written. */
   read(txn: TxnRequest): Promise<TxnResult>;

@@ -66,6 +66,8 @@ export const limits = {
   compaction_pause_ms: 10,
   /** Records kept in memory beside the engine's own cache, by bytes of key and value. */
   value_cache_bytes: 32 * MiB,
+  /** Copies of the records that short ranges have read. */
+  range_cache_bytes: 16 * MiB,
   /** Keys looked at before the event loop gets its turn. */
   keys_per_turn_max: 10_000,
   /** Bytes of the store's journal before it is folded into pages of the key index, when the pages are not larger. */

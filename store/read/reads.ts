@@ -9,14 +9,15 @@ import type { Index, Revision } from '../../machines/common/raft-types.js';
 import { applyOperation } from '../apply/apply-command.js';
 import { makeOverlay } from '../apply/state-overlay.js';
 import type { RevisionLocation } from '../state/key-history.js';
-import { keyRange } from '../state/key-index.js';
+import { type KeyRange, keyRange } from '../state/key-index.js';
 import { DamagedStateError, type KvStore } from '../ports.js';
 import { locate, locateOne, rowsOfMetadata } from './locate.js';
 import type { Share } from './read-budget.js';
-import { finishLongRange, finishRange, type Located, needsValues, rowsWanted } from './range.js';
+import { finishLongRange, finishRange, type Located, needsLastRows, needsValues, rowsWanted } from './range.js';
 import { fetchPairs, fetchShared } from './shared-fetches.js';
 import type { StoreState } from '../state/store-state.js';
 import { toLatin1 } from '../state/keys.js';
+import { SHORT_RANGE_KEYS } from '../state/range-cache.js';
 
 /** Records fetched in one call: few at first, then as many as their size allows. */
 const RECORDS_AT_FIRST = 32;
@@ -46,10 +47,10 @@ export async function readRange(state: StoreState, clock: Clock, request: RangeR
   }
 }
 
-/** Reads one cached key synchronously; null for a range or a cache miss. */
+/** Reads one key, or a short range at the current revision, synchronously; null unless all of it is cached. */
 export function readCached(state: StoreState, request: RangeRequest): RangeResult | null {
   const range = keyRange(request.key, request.range_end);
-  if (!range.single) return null;
+  if (!range.single) return readCachedRange(state, request, range);
   const revision = state.written.revision as Revision;
   const found = locateOne(state, range.from, resolveRevision(state, request.revision), rowsWanted(request));
   const rows: KeyValue[] = [];
@@ -61,7 +62,17 @@ export function readCached(state: StoreState, request: RangeRequest): RangeResul
   return finishRange(request, revision, found.count, rows);
 }
 
-/** The same on the applied state; null also for a request that names a revision. */
+function readCachedRange(state: StoreState, request: RangeRequest, range: KeyRange): RangeResult | null {
+  const revision = state.written.revision as Revision;
+  if (resolveRevision(state, request.revision) !== revision) return null;
+  if (!needsValues(request) || needsLastRows(request)) return null;
+  const { count } = state.index.count(range.from, range.to, revision, Infinity);
+  const wanted = Math.min(count, rowsWanted(request));
+  const rows = wanted <= SHORT_RANGE_KEYS ? state.ranges.rows(range, wanted) : null;
+  return rows && finishRange(request, revision, count, rows);
+}
+
+/** Reads one cached key of the applied state; null also for a request that names a revision. */
 export function readApplied(state: StoreState, request: RangeRequest): ReturnType<KvStore['rangeApplied']> {
   if (request.range_end.length > 0 || request.revision > 0) return null;
   const { overlay } = state;

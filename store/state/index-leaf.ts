@@ -6,6 +6,7 @@
  *
  * A long history stays an array. Then n is 0 and only its newest change follows, which is all that most lookups need.
  */
+import type { KeyValue } from '../../machines/common/commands.js';
 import {
   isAliveAt,
   isDeleted,
@@ -34,6 +35,8 @@ export class Leaf {
   stable_from = 0;
   /** The last count at an earlier revision. Writes cannot change it, and the next page of a list asks for it again. */
   counted: { readonly revision: number; readonly alive: number } | null = null;
+  /** The newest records by slot, as far as the range cache keeps them. [safety] A change of a key drops its record. */
+  records: (KeyValue | undefined)[] | null = null;
 
   #bytes = Buffer.allocUnsafeSlow(BUFFER_BYTES);
   /** Where each entry begins, and where the last one ends. */
@@ -96,6 +99,7 @@ export class Leaf {
     // Before the update, which may change a long history in place.
     if (before !== undefined && !isDeleted(before)) this.alive--;
     const after = update(before);
+    if (this.records !== null && slot >= 0) this.records[slot] = undefined;
     if (after === undefined) {
       if (slot >= 0) this.#remove(slot);
     } else if (slot < 0) this.insert(~slot, key, after);
@@ -107,6 +111,7 @@ export class Leaf {
     const starts = this.#starts;
     for (let n = starts.push(0) - 1; n > slot; n--) starts[n] = starts[n - 1] as number;
     if (slot < this.#long.length) this.#long.splice(slot, 0, undefined);
+    this.records?.splice(slot, 0, undefined);
     this.#write(slot, key, history);
   }
 
@@ -122,7 +127,7 @@ export class Leaf {
     for (let n = 0; n < right.length; n++) right.#count(right.historyAt(n));
     this.#starts = this.#starts.slice(0, slot + 1);
     this.alive -= right.alive;
-    this.counted = null;
+    this.counted = this.records = null;
     if (this.#bytes.length > BUFFER_BYTES) this.#reallocate(Math.max(BUFFER_BYTES, from));
     return { bound: this.boundTo(right), right };
   }
@@ -201,6 +206,7 @@ export class Leaf {
     this.#resize(slot, 0);
     this.#starts.splice(slot, 1);
     this.#long.splice(slot, 1);
+    this.records?.splice(slot, 1);
     const used = this.#start(this.length);
     if (used < this.#bytes.length / 4) this.#reallocate(used);
   }

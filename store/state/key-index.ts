@@ -32,6 +32,9 @@ export function keyRange(key: Uint8Array, range_end: Uint8Array): KeyRange {
 /** Must not change the index. */
 type Visitor = (key: string, history: KeyHistory) => void;
 
+/** The range covers the leaf's slots first ≤ slot < end. */
+type LeafVisitor = (leaf: Leaf, first: number, end: number) => boolean;
+
 /** One slice of a pass over a range. */
 interface Slice {
   /** Keys that it may still read. */
@@ -92,6 +95,11 @@ export class KeyIndex {
     return slice.next === undefined ? undefined : `${slice.next}\0`;
   }
 
+  /** Visits the leaves that the range touches, in order, until the visitor returns false. */
+  visitLeaves(from: string, to: string, visitor: LeafVisitor): void {
+    if (from < to) visitLeavesOf(this.#root, from, to, visitor);
+  }
+
   /**
    * Counts the keys from ≤ key < to that exist at `revision`, which must not be compacted. After reading about
    * `keys_max` keys it stops: the count then covers only the keys below `next`.
@@ -122,6 +130,16 @@ function visitNode(node: IndexNode, from: End, to: End, slice: Slice, visitor: V
     } else if (slice.left-- > 0) visitor(node.keyAt(slot), node.historyAt(slot, slice.since));
     else slice.next = node.keyAt(slot);
   }
+}
+
+function visitLeavesOf(node: IndexNode, from: End, to: End, visitor: LeafVisitor): boolean {
+  const { first, end } = slotsOf(node, from, to);
+  if (node instanceof Leaf) return visitor(node, first, end);
+  for (let slot = first; slot < end; slot++) {
+    if (!visitLeavesOf(node.child(slot), slot === first ? from : null, slot === end - 1 ? to : null, visitor))
+      return false;
+  }
+  return true;
 }
 
 function countNode(node: IndexNode, from: End, to: End, slice: Slice, revision: number): number {

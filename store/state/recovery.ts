@@ -35,6 +35,7 @@ import {
 } from './store-state.js';
 import { makeReadBudget } from '../read/read-budget.js';
 import { makeValueCache } from './value-cache.js';
+import { RangeCache } from './range-cache.js';
 
 const PAGE_BYTES = 1024 * 1024;
 
@@ -61,6 +62,7 @@ export async function recoverState(
     applied_index: written.index,
     requests,
     cache,
+    ranges: new RangeCache(index, cache, limits.range_cache_bytes),
     budget,
     fetches: new Map(),
     written,

@@ -12,6 +12,7 @@ import type { Engine } from '../ports.js';
 import type { ReadBudget } from '../read/read-budget.js';
 import type { RequestTable } from '../apply/request-dedup.js';
 import type { ValueCache } from './value-cache.js';
+import type { RangeCache } from './range-cache.js';
 
 /** Where the chain begins: everything up to `mark` is in the pages of `generation`. */
 export interface Base {
@@ -42,6 +43,7 @@ export interface StoreState {
   /** The leases as applied, including changes that are not flushed yet. */
   readonly leases: LeaseTable;
   readonly cache: ValueCache;
+  readonly ranges: RangeCache;
   readonly budget: ReadBudget;
   /** The fetches of small reads that are under way, by their locations. */
   readonly fetches: Map<string, Promise<readonly (KeyValue | undefined)[]>>;

@@ -22,7 +22,10 @@ async function compareRange(store: MvccStore, model: KvModel, request: RangeRequ
       assert.equal(error.message, errors[expected].message);
       return true;
     });
-  } else assert.deepEqual(plain(await store.range(request)), plain(expected));
+    return;
+  }
+  assert.deepEqual(plain(await store.range(request)), plain(expected));
+  assert.deepEqual(plain(store.rangeCached(request) ?? expected), plain(expected));
 }
 
 function openStore(disk: MemoryEngineFactory): MvccStore {

@@ -1,0 +1,72 @@
+/**
+ * The newest records of the keys that short ranges have read, kept with the leaves of the key index. A range that is
+ * read again finds them side by side, where the value cache would be searched for each key.
+ */
+import type { KeyValue } from '../../machines/common/commands.js';
+import { pairBytes } from '../../machines/common/sizes.js';
+import { Slab } from '../../machines/common/slab.js';
+import type { Leaf } from './index-leaf.js';
+import { locationAt } from './key-history.js';
+import type { KeyIndex, KeyRange } from './key-index.js';
+import type { ValueCache } from './value-cache.js';
+
+/** A range is short up to this many keys, deleted ones included, and this many bytes. */
+export const SHORT_RANGE_KEYS = 1_000;
+const SHORT_RANGE_BYTES = 1024 * 1024;
+const RECORD_OVERHEAD = 256;
+const SLOT_BYTES = 8;
+
+export class RangeCache {
+  #leaves: Leaf[] = [];
+  /** Of all that was kept since the cache was last emptied, whether or not it is still current. */
+  #bytes = 0;
+  readonly #slab = new Slab();
+
+  constructor(
+    private readonly index: KeyIndex,
+    private readonly values: ValueCache,
+    private readonly bytes_max: number,
+  ) {}
+
+  /** The first `wanted` records of the range as it is now. Null unless that is short, and all of it in memory. */
+  rows({ from, to }: KeyRange, wanted: number): readonly KeyValue[] | null {
+    if (this.#bytes > this.bytes_max) this.#empty();
+    const rows: KeyValue[] = [];
+    let [keys, bytes] = [0, 0];
+    this.index.visitLeaves(from, to, (leaf, first, end) => {
+      for (let slot = first; slot < end && rows.length < wanted; slot++) {
+        const kv = leaf.records?.[slot] ?? this.#keep(leaf, slot);
+        if (kv === undefined || ++keys > SHORT_RANGE_KEYS) return false;
+        if (kv === null) continue;
+        if ((bytes += pairBytes(kv)) > SHORT_RANGE_BYTES) return false;
+        rows.push(kv);
+      }
+      return rows.length < wanted;
+    });
+    return rows.length === wanted ? rows : null;
+  }
+
+  /** Null for a deleted key, and undefined for a record that the value cache does not have. */
+  #keep(leaf: Leaf, slot: number): KeyValue | null | undefined {
+    const location = locationAt(leaf.historyAt(slot, Infinity), Infinity);
+    if (location === undefined) return null;
+    const kv = this.values.get(leaf.keyAt(slot), location);
+    if (kv === undefined) return undefined;
+    if (leaf.records === null) {
+      leaf.records = new Array<KeyValue | undefined>(leaf.length);
+      this.#leaves.push(leaf);
+      this.#bytes += SLOT_BYTES * leaf.length;
+    }
+    this.#bytes += pairBytes(kv) + RECORD_OVERHEAD;
+    // Copied: the original keeps the whole message alive that it came in.
+    const { create_revision, mod_revision, version, lease } = kv;
+    const [key, value] = [this.#slab.copy(kv.key), this.#slab.copy(kv.value)];
+    return (leaf.records[slot] = { key, create_revision, mod_revision, version, value, lease });
+  }
+
+  #empty(): void {
+    for (const leaf of this.#leaves) leaf.records = null;
+    this.#leaves = [];
+    this.#bytes = 0;
+  }
+}

@@ -1,0 +1,63 @@
+/** Short ranges from the range cache are those that the store reads, whatever happens to the leaves of the index. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { KeyValue } from '../../machines/common/commands.js';
+import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
+import { keyRange, makeIndexLoader } from '../../store/state/key-index.js';
+import { RangeCache } from '../../store/state/range-cache.js';
+import { makeValueCache } from '../../store/state/value-cache.js';
+import { openKvFixture } from '../compliance/kv-fixture.js';
+import { ALL, bytesOf, compact, plain, put, rangeRequest, remove } from './kv-steps.js';
+import { makeRandom } from './random-operations.js';
+
+/** Long, so that a leaf holds few. */
+const keyOf = (n: number): string => String(n).padStart(4, '0').padEnd(200, '.');
+const open = () => openKvFixture(new MemoryEngineFactory());
+
+test('[safety] a cached range follows puts, deletes, splits and compactions', async () => {
+  const random = makeRandom(1);
+  const { store, run } = await open();
+  for (let step = 0; step < 1_500; step++) {
+    const [key, kind] = [random(300), random(20)];
+    if (kind === 0) await run(compact(store.status.revision));
+    else if (kind < 4) await run(remove(keyOf(key), { range_end: keyOf(key + random(6)) }));
+    else await run(put(keyOf(key), `${step}`));
+    const from = random(300);
+    const request = rangeRequest(keyOf(from), { range_end: keyOf(from + random(150)), limit: random(3) * random(40) });
+    assert.deepEqual(plain(store.rangeCached(request)), plain(await store.range(request)), `step ${step}`);
+  }
+  await store.close();
+});
+
+test('earlier revisions, long ranges and records that are not in memory are left to the store', async () => {
+  const { store, run, reopen } = await open();
+  await run(...Array.from({ length: 1_001 }, (_, n) => put(keyOf(n), 'small')));
+  const cached = (given: object) => store.rangeCached(rangeRequest(ALL, { range_end: ALL, ...given }))?.kvs.length;
+  assert.equal(cached({ limit: 1_000 }), 1_000);
+  assert.equal(cached({}), undefined);
+  assert.equal(cached({ limit: 5, revision: 100 }), undefined);
+  await run(put(keyOf(0), new Uint8Array(600_000)), put(keyOf(1), new Uint8Array(600_000)));
+  assert.deepEqual([cached({ limit: 1 }), cached({ limit: 2 })], [1, undefined]);
+  await run(remove(ALL, { range_end: keyOf(1_000) }));
+  assert.equal(cached({ limit: 1 }), undefined, 'deleted keys count as visited');
+  const reopened = (await reopen()).store;
+  assert.equal(reopened.rangeCached(rangeRequest(keyOf(1_000), { range_end: ALL })), null);
+  await reopened.close();
+});
+
+test('the cache holds no more than its limit and one range', () => {
+  const index = makeIndexLoader().finish();
+  const values = makeValueCache(Infinity);
+  for (let n = 0; n < 1_000; n++) {
+    const kv = { key: bytesOf(keyOf(n)), mod_revision: n + 2, value: new Uint8Array(800) } as KeyValue;
+    index.add({ key: keyOf(n), main: n + 2, sub: 0, tombstone: false }, n + 2, 1);
+    values.setNewest(keyOf(n), kv);
+  }
+  const cache = new RangeCache(index, values, 100_000);
+  for (let n = 0; n < 1_000; n += 10) {
+    assert.equal(cache.rows(keyRange(bytesOf(keyOf(n)), ALL), 10)?.length, 10);
+    let held = 0;
+    index.visitLeaves('', '9', (leaf) => (held += leaf.records?.filter(Boolean).length ?? 0) >= 0);
+    assert.ok(held >= 10 && held <= 110, `${held} records of 1,000 bytes`);
+  }
+});
