@@ -1,7 +1,7 @@
 /** A MessagePack encoder that writes into one growing buffer: the counterpart of msgpack-decode.ts. */
 import type { Fields, Value } from '../../machines/common/codec/msgpack-decode.js';
 import { Slab } from '../../machines/common/slab.js';
-import { type PackedName, PAIR_FIELDS, pairNames } from '../../machines/common/codec/msgpack-pair.js';
+import { type PackedName, PAIR_TYPE, PairFields, pairNames } from '../../machines/common/codec/msgpack-pair.js';
 
 const TWO_32 = 2 ** 32;
 const KEPT_BYTES = 64 * 1024;
@@ -78,6 +78,7 @@ function writeValue(value: Value): void {
   else if (typeof value === 'bigint') writeBig(value);
   else if (value === null) writeByte(0xc0);
   else if (value instanceof Uint8Array) writeBytes(value);
+  else if (value instanceof PairFields) writePair(value);
   else if (isList(value)) writeList(value);
   else writeMap(value);
 }
@@ -136,19 +137,33 @@ function writeList(list: readonly Value[]): void {
 }
 
 function writeMap(map: Fields): void {
-  const { length } = Object.keys(map);
-  writeLength(length, 0x80, 15, 0, 0xde);
-  let position = 0;
+  writeLength(Object.keys(map).length, 0x80, 15, 0, 0xde);
   // `for in` reads the fields by position, where a loop over the keys would look each up by name.
   for (const name in map) {
     if (!Object.prototype.hasOwnProperty.call(map, name)) continue;
-    if (length === PAIR_FIELDS.length && name === PAIR_FIELDS[position]) writeName(pairNames[position++] as PackedName);
-    else writeText(name);
+    writeText(name);
     writeValue(map[name] as Value);
   }
 }
 
-function writeName(name: PackedName): void {
+function writePair(pair: PairFields): void {
+  writeByte(PAIR_TYPE);
+  writePairName(0);
+  writeBytes(pair.key);
+  writePairName(1);
+  writeNumber(pair.create_revision);
+  writePairName(2);
+  writeNumber(pair.mod_revision);
+  writePairName(3);
+  writeNumber(pair.version);
+  writePairName(4);
+  writeBytes(pair.value);
+  writePairName(5);
+  writeBig(pair.lease);
+}
+
+function writePairName(position: number): void {
+  const name = pairNames[position] as PackedName;
   const start = reserve(name.length);
   name.write(outView, start);
 }
@@ -187,6 +202,7 @@ function writeWhole(value: number): void {
 function writeBig(value: bigint): void {
   const start = reserve(9);
   out[start] = value < 0n ? 0xd3 : 0xcf;
-  if (value < 0n) outView.setBigInt64(start + 1, value);
+  if (value === 0n) outView.setFloat64(start + 1, 0);
+  else if (value < 0n) outView.setBigInt64(start + 1, value);
   else outView.setBigUint64(start + 1, value);
 }

@@ -162,25 +162,30 @@ function readMap(length: number): Fields {
   return map;
 }
 
-const pairValues: Value[] = [];
-
 /** A literal is much cheaper than one field after the other. Null, with nothing read, for any other map. */
 function readPair(): Fields | null {
   const start = at;
-  for (let n = 0; n < pairNames.length; n++) {
-    const name = pairNames[n] as PackedName;
-    const type = bytes[at + name.length];
-    // Nothing nested is read here: it would be read again if a later name differs, at each level.
-    const isPlain = type !== undefined && (type < 0x80 || (type >= 0xa0 && type < 0xdc));
-    if (!isPlain || !name.isAt(view, at) || depth === DEPTH_MAX) {
-      at = start;
-      return null;
-    }
-    at += name.length;
-    pairValues[n] = readValue();
-  }
-  const [key = 0, create_revision = 0, mod_revision = 0, version = 0, value = 0, lease = 0] = pairValues;
-  return { key, create_revision, mod_revision, version, value, lease };
+  const key = depth < DEPTH_MAX ? readPairField(0) : null;
+  const create_revision = key === null ? null : readPairField(1);
+  const mod_revision = create_revision === null ? null : readPairField(2);
+  const version = mod_revision === null ? null : readPairField(3);
+  const value = version === null ? null : readPairField(4);
+  const lease = value === null ? null : readPairField(5);
+  if (lease !== null) return { key, create_revision, mod_revision, version, value, lease };
+  at = start;
+  return null;
+}
+
+/** Null if another name is there. Nothing nested is read: it would be read again if a later name differs. */
+function readPairField(position: number): Value {
+  const name = pairNames[position] as PackedName;
+  const type = bytes[at + name.length];
+  if (type === undefined || !name.isAt(view, at)) return null;
+  at += name.length + 1;
+  if (type < 0x80) return type;
+  if (type === 0xc4) return readBytes(view.getUint8(take(1)));
+  if (type === 0xc5) return readBytes(view.getUint16(take(2)));
+  return type >= 0xcc && type <= 0xd3 ? readNumber(type) : null;
 }
 
 /** A container cannot hold more values than bytes are left: nothing is allocated on a forged length. */
