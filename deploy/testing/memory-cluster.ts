@@ -64,7 +64,14 @@ export class MemoryCluster {
     this.members = names.map((name) => {
       const settings = { ...defaultSettings(name, names), ...options.settings };
       const ticks = { usual_ms: settings.tick_ms, next_ms: () => Math.max(settings.tick_ms, this.#longTick_ms()) };
-      return new Member({ scheduler, network, settings, ticks, logger: options.logger?.(name) ?? silent });
+      // A member's clock knows a tick by its length.
+      return new Member({
+        scheduler,
+        network,
+        settings: { ...settings, single_ticks: true },
+        ticks,
+        logger: options.logger?.(name) ?? silent,
+      });
     });
     for (const member of this.members) this.#hosts.set(member.name, member);
   }

@@ -32,9 +32,10 @@ test('an event loop that stood still shows', async () => {
   const vitals = openRuntimeStats();
   let ticked = (): void => undefined;
   const system = { get: () => ({ send: () => ticked() }) };
-  const settings = { tick_ms: 50, event_feed: false };
+  const settings = { tick_ms: 50, heartbeat_ticks: 2, event_feed: false };
   const barrier = { hasUnwritten: () => false };
-  const ticker = createActor(tickerActor, { input: { clock: realClock, vitals, settings, barrier } });
+  const kv = { leases: { size: 0 } };
+  const ticker = createActor(tickerActor, { input: { clock: realClock, vitals, settings, barrier, kv } });
   Object.assign(ticker.system, system);
   ticker.start();
   blockFor(200);
