@@ -42,8 +42,8 @@ function receiversOf({ settings, barrier }: TickerInput, number: number) {
 }
 
 /**
- * Whether nothing here needs a tick before the next heartbeat. Being woken costs an idle node more than the ticks do, so
- * it then gets those of one heartbeat interval together. A follower that misses a heartbeat counts singly again.
+ * Whether nothing here needs a tick before the next heartbeat. Being woken costs an idle node more than the ticks do,
+ * so it then gets those of one heartbeat interval together. A follower that misses a heartbeat counts singly again.
  */
 function isIdle({ settings, barrier, kv }: TickerInput, system: System): boolean {
   const raft = raftNow(system)?.context;

@@ -10,9 +10,8 @@ import type { ChaosClients } from './chaos-clients.js';
 import { judge } from './chaos-judge.js';
 import { trouble, troubles } from './chaos-nemesis.js';
 import type { Nemesis, Trouble } from './chaos-nemesis.js';
-import { startTestCluster } from './cluster.js';
+import { leaderOf, startTestCluster } from './cluster.js';
 import type { TestCluster } from './cluster.js';
-import { leaderOf } from './leader-of.js';
 
 export interface ChaosPlan {
   readonly seed: number;

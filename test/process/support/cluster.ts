@@ -6,7 +6,8 @@ import type { ChildProcess } from 'node:child_process';
 import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { within } from '../../../deploy/clock.js';
+import type { Client } from '../../../client/index.js';
+import { pause, within } from '../../../deploy/clock.js';
 import { freePorts, startNatsServers } from '../../../deploy/up/nats-server.js';
 import type { NatsServer } from '../../../deploy/up/nats-server.js';
 import { program, runtimeFlags } from '../../../deploy/up/node-process.js';
@@ -91,7 +92,18 @@ export async function startTestCluster(options: TestClusterOptions = {}): Promis
   return cluster;
 }
 
-/** The same with no node started. */
+/** The first of these members to say that it leads. Waits out an election, and passes over those that do not answer. */
+export async function leaderOf(client: Client, names: readonly string[]): Promise<string> {
+  for (;;) {
+    for (const name of names) {
+      const status = await client.maintenance.status(name, { timeoutMs: 1_000 }).catch(() => undefined);
+      if (status?.role === 'leader') return name;
+    }
+    await pause(50);
+  }
+}
+
+/** Like `startTestCluster`, with no node started. */
 async function layOut(options: TestClusterOptions = {}): Promise<TestCluster> {
   const directory = makeRealDirectory('quorate-test-');
   const names = Array.from({ length: options.nodes ?? 3 }, (_, index) => `n${index + 1}`);

@@ -4,7 +4,7 @@ import { test, type TestContext } from 'node:test';
 import { connect as connectNats } from 'nats';
 import { describeEvent, follow, type Follower, type History } from '../../support/event-feed-follower.js';
 import { withCluster } from '../../support/with-cluster.js';
-import { leaderOf } from '../../support/leader-of.js';
+import { leaderOf } from '../../support/cluster.js';
 
 const cluster = await withCluster({ flags: { 'event-feed': 'true' } });
 const client = await cluster.connect({ timeoutMs: 20_000 });

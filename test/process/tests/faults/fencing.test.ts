@@ -10,12 +10,11 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { type Client, type WatchEvent } from '../../../../client/index.js';
 import { hasEnded } from '../../../../deploy/process-control.js';
-import type { TestCluster } from '../../support/cluster.js';
+import { leaderOf, type TestCluster } from '../../support/cluster.js';
 import { type Acknowledged, COUNTER, judgeFencing, LOOSE } from '../../support/fencing-judge.js';
 import type { ContenderNews, ContenderTask } from '../../support/lock-contender.js';
 import { type Seen, follow } from '../../support/watch-checker.js';
 import { shortLivedFlags, withCluster } from '../../support/with-cluster.js';
-import { leaderOf } from '../../support/leader-of.js';
 
 const program = fileURLToPath(new URL('../../support/lock-contender.js', import.meta.url));
 const TTL_MS = 1_000;

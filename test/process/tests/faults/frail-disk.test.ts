@@ -4,11 +4,10 @@ import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { test } from 'node:test';
 import { pause } from '../../../../deploy/clock.js';
-import type { TestCluster } from '../../support/cluster.js';
+import { leaderOf, type TestCluster } from '../../support/cluster.js';
 import type { DiskOrder } from '../../support/frail-node.js';
 import { assertKept, assertSameState, startLoad } from '../../support/load.js';
 import { withCluster } from '../../support/with-cluster.js';
-import { leaderOf } from '../../support/leader-of.js';
 
 const frailNode = fileURLToPath(new URL('../../support/frail-node.js', import.meta.url));
 const quoratectl = fileURLToPath(new URL('../../../../../deploy/bin/quoratectl', import.meta.url));

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { assertKept, assertSameState, startLoad } from '../../support/load.js';
 import { withCluster } from '../../support/with-cluster.js';
-import { leaderOf } from '../../support/leader-of.js';
+import { leaderOf } from '../../support/cluster.js';
 
 const cluster = await withCluster();
 const client = await cluster.connect({ timeoutMs: 20_000 });

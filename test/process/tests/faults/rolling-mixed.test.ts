@@ -9,7 +9,7 @@ import { freePorts, startNatsServers } from '../../../../deploy/up/nats-server.j
 import { startMixedLoad } from '../../support/mixed-load.js';
 import { makeRealDirectory } from '../../support/real-directory.js';
 import { withCluster } from '../../support/with-cluster.js';
-import { leaderOf } from '../../support/leader-of.js';
+import { leaderOf } from '../../support/cluster.js';
 
 test('SIGTERM of each node, the leader twice, under calls of every kind: none fails', async (t) => {
   const cluster = await withCluster({}, t);

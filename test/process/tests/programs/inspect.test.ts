@@ -8,7 +8,7 @@ import type { FeedMessage } from '../../../../deploy/inspector/feed.js';
 import type { Inspected, InspectionFrame } from '../../../../machines/common/inspection.js';
 import { type Inspecting, spawnInspect, startInspect } from '../../support/inspecting.js';
 import { withCluster } from '../../support/with-cluster.js';
-import { leaderOf } from '../../support/leader-of.js';
+import { leaderOf } from '../../support/cluster.js';
 
 const SECRET = 'correct-horse-battery-staple';
 
