@@ -88,6 +88,8 @@ export type PeersMessage =
   | EffectOf<'send' | 'announce'>
   /** All members whose removal is committed. */
   | { readonly type: 'removed'; readonly ids: readonly MemberId[] }
+  /** Watchers or serializable reads here wait for the leader's entries and its commit index. */
+  | { readonly type: 'waiting' }
   | Tick;
 
 export type MembersMessage =

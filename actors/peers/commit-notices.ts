@@ -4,8 +4,7 @@
  */
 import { limits } from '../../machines/common/limits.js';
 import type { Clock } from '../../machines/common/clock.js';
-import type { MemberId, PeerMessage, ReadId, Term } from '../../machines/common/raft-types.js';
-import { postIfOpen, type System } from '../dispatch.js';
+import type { EffectOf, MemberId, PeerMessage, ReadId } from '../../machines/common/raft-types.js';
 
 /**
  * No read has this id. A member with watchers, or with serializable reads that wait, requests a read index with it at
@@ -15,15 +14,35 @@ import { postIfOpen, type System } from '../dispatch.js';
 export const WATCHING = 0 as ReadId;
 export const WATCHING_INTERVAL_MS = 1_000;
 
-export function reportWaiting(system: System, from: MemberId, term: Term, leader: MemberId): void {
-  const message = { type: 'readIndex.asked', from, term, id: WATCHING } as const;
-  postIfOpen(system, 'peers', { type: 'send', letters: [{ to: leader, message }] });
-}
-
 /** A message to another member. */
 export interface Outgoing {
   readonly to: MemberId;
   readonly message: PeerMessage;
+}
+
+/** A member's reports to its leader that something here waits: one in each interval, and one for each new leader. */
+export class WaitingReports {
+  #report: Outgoing | null = null;
+  #sent_ms = -Infinity;
+
+  constructor(
+    private readonly self: MemberId,
+    private readonly clock: Clock,
+  ) {}
+
+  announced({ leader, term }: EffectOf<'announce'>): void {
+    const message = { type: 'readIndex.asked', from: this.self, term, id: WATCHING } as const;
+    this.#report = leader === null || leader === this.self ? null : { to: leader, message };
+    this.#sent_ms = -Infinity;
+  }
+
+  /** The report, if one is due. */
+  take(): readonly Outgoing[] {
+    const now_ms = this.clock.now_ms();
+    if (this.#report === null || now_ms - this.#sent_ms < WATCHING_INTERVAL_MS) return [];
+    this.#sent_ms = now_ms;
+    return [this.#report];
+  }
 }
 
 export interface Notices {

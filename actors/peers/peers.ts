@@ -19,7 +19,7 @@ import { linkChanged, type InboundHandlers } from '../inbound.js';
 import { failIn, post, type System } from '../dispatch.js';
 import type { PeersMessage } from '../messages.js';
 import { nameOf, logRoleChanges } from './role-log.js';
-import { holdNotices, type Notices, type Outgoing, WATCHING } from './commit-notices.js';
+import { holdNotices, type Notices, type Outgoing, WaitingReports, WATCHING } from './commit-notices.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import { findMember } from '../../machines/common/members.js';
 import { Thrift } from './thrift.js';
@@ -53,6 +53,7 @@ export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, inp
     if (leaving.length > 0) ports.peers.send(leaving);
   };
   const thrift = new Thrift(ports.clock, send);
+  const waiting = new WaitingReports(input.self.member.id, ports.clock);
 
   const clientUrls = gossipClientUrls({
     ...input,
@@ -69,7 +70,10 @@ export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, inp
     switch (message.type) {
       case 'send':
         return send(thrift.sift(deliverOwn(system, message.letters)));
+      case 'waiting':
+        return send(waiting.take());
       case 'announce':
+        waiting.announced(message);
         if (message.configuration !== known.configuration) {
           known.configuration = message.configuration;
           ports.peers.join(cluster, known.configuration);

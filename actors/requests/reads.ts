@@ -8,7 +8,7 @@ import { countRead } from '../metric-counters.js';
 import type { Group } from './writes.js';
 import { handleRead, type ReadContext } from './read-handlers.js';
 import { TransientMap } from '../../machines/common/transient-map.js';
-import { reportWaiting, WATCHING_INTERVAL_MS } from '../peers/commit-notices.js';
+import { postIfOpen } from '../dispatch.js';
 
 interface PendingRead {
   readonly pending: PendingRequest;
@@ -39,7 +39,6 @@ export interface Reads {
   header: Header | null;
   /** The number of reads whose handlers are running. */
   serving: number;
-  hurried_ms: number;
 }
 
 export const openReads = (of: Reads['of']): Reads => ({
@@ -55,7 +54,6 @@ export const openReads = (of: Reads['of']): Reads => ({
   waiting: [],
   header: null,
   serving: 0,
-  hurried_ms: -Infinity,
 });
 
 export function readsWaiting({ asked, gathered, waiting, serving }: Reads): number {
@@ -78,16 +76,7 @@ export function addRead(
   if (route === 'readIndex') return void reads.gathered.push(read);
   // [safety] No read is older than this member's earlier answers, or than the index that the client has seen.
   serveWhenApplied(reads, read, withoutState.has(pending.request.op) ? index(0) : seenBefore(reads, pending));
-  if (read.index > reads.decided) hurryLeader(reads, now_ms);
-}
-
-/** The leader may be holding back the entries that a local read waits for, or their commit index. */
-function hurryLeader(reads: Reads, now_ms: number): void {
-  const { system, self, memberState } = reads.of;
-  const leader = memberState.announcement?.leader ?? self.member.id;
-  if (leader === self.member.id || now_ms - reads.hurried_ms < WATCHING_INTERVAL_MS) return;
-  reads.hurried_ms = now_ms;
-  reportWaiting(system, self.member.id, memberState.term, leader);
+  if (read.index > reads.decided) postIfOpen(reads.of.system, 'peers', { type: 'waiting' });
 }
 
 const seenBefore = ({ answered }: Reads, { after_index = 0 }: PendingRequest): Index =>
@@ -176,8 +165,10 @@ function keepWaiting(batch: readonly PendingRead[], now_ms: number): PendingRead
 function serveWhenApplied(reads: Reads, read: PendingRead, upTo: Index): void {
   read.index = upTo;
   if (tryToServe(reads, read)) return;
+  // If the read before it waits for a flush, the end of that one asks for the next.
+  const isRequested = (reads.waiting.at(-1)?.index ?? Infinity) <= reads.decided;
   reads.waiting.push(read);
-  if (upTo <= reads.decided) reads.of.requestFlush();
+  if (upTo <= reads.decided && !isRequested) reads.of.requestFlush();
 }
 
 /**

@@ -20,9 +20,6 @@ export interface Channel {
 
 /** The state of throttle.ts. */
 export interface WatchPace {
-  /** The leader, and when it was last notified that this member has watchers. */
-  leader: MemberId | null;
-  reported_ms: number;
   /** How many watchers were sent the last delivery. */
   receivers: number;
   /** When the last delivery began, or when the flush for the next one was requested. */

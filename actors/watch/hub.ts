@@ -9,13 +9,13 @@ import { advance, hasBegun } from '../../machines/watchers.js';
 import type { FlushResult } from '../../store/ports.js';
 import type { Self, WatchOpening, WatchStream } from '../../transport/ports.js';
 import type { InboundHandlers } from '../inbound.js';
-import { post, type System } from '../dispatch.js';
+import { post, postIfOpen, type System } from '../dispatch.js';
 import type { WatchHubMessage } from '../messages.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import { answerWaiting, receiveRequest, sendProgress } from './requests.js';
 import { cancelCompacted, receiveHistory, startReads } from './catch-up.js';
 import { endSession, flushOrEnd, receivePrevious, receiveWrites, replaceState } from './delivery.js';
-import { endPace, hasRested, newPace, reportWatching } from './throttle.js';
+import { endPace, hasRested, newPace } from './throttle.js';
 import { newSession, type WatcherRecord, sendControl, type Session, enqueue } from './session.js';
 import { channelOf, headerNow, type Hub, indexNow, newChannel, watchStats } from './hub-state.js';
 import { isJoining } from '../../machines/common/members.js';
@@ -111,8 +111,6 @@ function handle(hub: Hub, message: WatchHubMessage): void {
     case 'announce':
       hub.term = message.term;
       hub.leader = message.leader !== null;
-      hub.pace.leader = message.leader;
-      hub.pace.reported_ms = -Infinity;
       hub.learner = message.role === 'learner';
       hub.joining = isJoining(message, hub.member);
       return undefined;
@@ -174,7 +172,7 @@ function opened(hub: Hub, stream: WatchStream, { create, window_bytes }: WatchOp
 }
 
 function tick(hub: Hub, now_ms: number): void {
-  reportWatching(hub, now_ms);
+  if (hub.sessions.size > 0) postIfOpen(hub.system, 'peers', { type: 'waiting' });
   for (const session of hub.sessions.values()) {
     sendProgress(hub, session);
     for (const watcher of session.notified) notify(hub, watcher, now_ms);

@@ -1,16 +1,9 @@
 /** Paces deliveries: sending to thousands of watchers is costly, so the next one waits a little and carries more. */
 import { limits } from '../../machines/common/limits.js';
 import { postIfOpen } from '../dispatch.js';
-import { reportWaiting, WATCHING_INTERVAL_MS } from '../peers/commit-notices.js';
 import type { Hub, WatchPace } from './hub-state.js';
 
-export const newPace = (): WatchPace => ({
-  receivers: 0,
-  since_ms: -Infinity,
-  timer: null,
-  leader: null,
-  reported_ms: -Infinity,
-});
+export const newPace = (): WatchPace => ({ receivers: 0, since_ms: -Infinity, timer: null });
 
 /** Whether the next delivery may begin. If not, the hub is sent `rested` when it may. */
 export function hasRested({ pace, ports, system }: Hub): boolean {
@@ -24,14 +17,6 @@ export function hasRested({ pace, ports, system }: Hub): boolean {
     postIfOpen(system, 'watchHub', { type: 'rested' });
   }, left_ms);
   return false;
-}
-
-/** Reports to the leader, once in each interval, that watchers here wait for its commit index. */
-export function reportWatching({ pace, system, member, term, sessions }: Hub, now_ms: number): void {
-  if (sessions.size === 0 || pace.leader === null || pace.leader === member) return;
-  if (now_ms - pace.reported_ms < WATCHING_INTERVAL_MS) return;
-  pace.reported_ms = now_ms;
-  reportWaiting(system, member, term, pace.leader);
 }
 
 /** Restarts the count of receivers at each delivery. */

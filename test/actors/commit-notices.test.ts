@@ -1,7 +1,7 @@
 /** A commit notice is dropped when an append follows it, and sent otherwise. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { holdNotices, type Outgoing, WATCHING_INTERVAL_MS } from '../../actors/peers/commit-notices.js';
+import { holdNotices, type Outgoing, WaitingReports, WATCHING_INTERVAL_MS } from '../../actors/peers/commit-notices.js';
 import type { Clock } from '../../machines/common/clock.js';
 import { type AppendSent, index, memberId, type ReadId, term } from '../../machines/common/raft-types.js';
 
@@ -73,4 +73,21 @@ test('a member gets its notices at once for as long as it reports watchers', () 
   assert.deepEqual(notices.sift([append(2n, 6, 0), append(3n, 6, 0)]), [append(2n, 6, 0)]);
   clock.now_ms = () => 2 * WATCHING_INTERVAL_MS;
   assert.deepEqual(notices.sift([append(2n, 7, 0)]), []);
+});
+
+test('a member reports that it waits once an interval, at once to a new leader, and never to itself or nobody', () => {
+  let now_ms = 0;
+  const reports = new WaitingReports(memberId(1n), { now_ms: () => now_ms } as Clock);
+  const announce = (leader: bigint | null) => reports.announced({ leader, term: 1 } as never);
+  const take = () => reports.take().map(({ to }) => to);
+  announce(2n);
+  assert.deepEqual([take(), take()], [[2n], []]);
+  now_ms += WATCHING_INTERVAL_MS;
+  assert.deepEqual(take(), [2n]);
+  announce(3n);
+  assert.deepEqual(take(), [3n]);
+  for (const leader of [1n, null]) {
+    announce(leader);
+    assert.deepEqual(take(), []);
+  }
 });

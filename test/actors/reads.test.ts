@@ -68,10 +68,24 @@ test('a range, and a key at a revision, have the flush requested once their entr
   }
 });
 
-test('reads that wait for entries are reported to the leader once, and others are not', async () => {
+test('reads that wait for entries are reported, and others are not', async () => {
   const member = await openMember();
   await member.read(all, 0);
   assert.equal(member.counts.reports, 0);
   for (const seen of [1, 2]) void member.read(all, seen);
-  assert.equal(member.counts.reports, 1);
+  assert.equal(member.counts.reports, 2);
+});
+
+test('reads that wait for a flush request it once, and the next one when that is over', async () => {
+  const member = await openMember();
+  await member.put('a');
+  const first = [member.read(all, 1), member.read(all, 1)];
+  assert.equal(member.counts.flushes, 1);
+  const flushing = member.flush();
+  const putting = member.put('b');
+  await Promise.all([flushing, putting, ...first]);
+  const last = member.read(all, 2);
+  assert.ok(member.counts.flushes > 1);
+  await member.flush();
+  assert.deepEqual(await last, [3, 2]);
 });
