@@ -11,6 +11,8 @@ const FEW_ROWS = 16;
 /** Of reads up to this size, one in `ADMITTED_EVERY` does: a repeated range soon gets in, and a scan evicts little. */
 const ROWS_MAX = 256;
 const ADMITTED_EVERY = 7;
+/** After this many writes without a read, further ones are not kept: many followers are never read. */
+const UNREAD_WRITES_MAX = 10_000;
 
 export interface ValueCache {
   get(key: string, location: RevisionLocation): KeyValue | undefined;
@@ -31,6 +33,7 @@ export function makeValueCache(bytes_max: number): ValueCache {
   let old = new Map<string, KeyValue>();
   let bytes = 0;
   let missed_ranges = 0;
+  let unread_writes = 0;
 
   const keep = (key: string, kv: KeyValue): void => {
     const size = pairBytes(kv) + OVERHEAD;
@@ -49,6 +52,7 @@ export function makeValueCache(bytes_max: number): ValueCache {
 
   return {
     get(key, location) {
+      unread_writes = 0;
       let kv = young.get(key);
       if (kv === undefined) {
         kv = old.get(key);
@@ -58,7 +62,9 @@ export function makeValueCache(bytes_max: number): ValueCache {
       return kv?.mod_revision === location.main ? kv : undefined;
     },
     admits: (rows) => rows <= FEW_ROWS || (rows <= ROWS_MAX && ++missed_ranges % ADMITTED_EVERY === 0),
-    setNewest: keep,
+    setNewest(key, kv) {
+      if (++unread_writes <= UNREAD_WRITES_MAX) keep(key, kv);
+    },
     set(key, kv) {
       const known = young.get(key) ?? old.get(key);
       if (known === undefined || known.mod_revision <= kv.mod_revision) keep(key, kv);
