@@ -82,7 +82,7 @@ function method({ plan, rounds, connections }: BenchOptions): string {
   return (
     `values of ${plan.value_bytes} B, ${plan.keys.toLocaleString('en')} keys, every write synced; clusters and load ` +
     `on one machine, the other clusters paused; each warmed up by ${warm.callers} callers for ` +
-    `${2 * warm.seconds} s, then ${plan.seconds} s a case after ${plan.warm_seconds} s` +
+    `${4 * warm.seconds} s in two turns, then ${plan.seconds} s a case after ${plan.warm_seconds} s` +
     (rounds > 1 ? `, medians of ${rounds} rounds` : '') +
     (connections === undefined ? '; as many connections as were the fastest in a trial' : '')
   );

@@ -13,8 +13,11 @@ export interface Row extends Case, Measured {
 }
 
 const TRIAL = { warm_seconds: 1, seconds: 1 };
-/** Servers that run for months are not measured in their first seconds: each serves gets, then puts, so long first. */
-export const warmUp = ({ seconds }: Plan) => ({ callers: 100, connections: 1, warm_seconds: 0, seconds: 4 * seconds });
+/**
+ * Servers that run for months are not measured in their first seconds: each serves gets, then puts, so long, in two
+ * turns. The pause between them brings the first reconnect and election, after which a node compiles much code anew.
+ */
+export const warmUp = ({ seconds }: Plan) => ({ callers: 100, connections: 1, warm_seconds: 0, seconds: 2 * seconds });
 
 /** The medians of all rounds. The clusters take turns in each case, so that a noisy minute falls on all of them. */
 export async function benchThroughput(
@@ -22,14 +25,18 @@ export async function benchThroughput(
   { cases, plan, rounds, connections }: BenchOptions,
 ): Promise<readonly Row[]> {
   const fastest = new Map<string, number>();
-  const prepare = async (system: System, cluster: Cluster): Promise<System> => {
+  const warm = async (system: System, cluster: Cluster): Promise<void> => {
     await perform(system, cluster, { mode: 'fill', keys: plan.keys, value_bytes: plan.value_bytes });
     for (const operation of ['get', 'put'] as const) {
       await perform(system, cluster, { mode: 'load', ...plan, ...warmUp(plan), operation });
     }
+  };
+  const prepare = async (system: System, cluster: Cluster): Promise<System> => {
+    await warm(system, cluster);
     if (connections === undefined) await findFastest(system, cluster, cases, plan, fastest);
     return system;
   };
+  await inTurns('first warm-up', running, () => true, warm);
   const prepared = await inTurns('warm-up', running, () => true, prepare);
   const taken = new Map<string, Row[]>();
   for (let round = 0; round < rounds; round++) {
