@@ -11,8 +11,9 @@ const FEW_ROWS = 16;
 /** Of reads up to this size, one in `ADMITTED_EVERY` does: a repeated range soon gets in, and a scan evicts little. */
 const ROWS_MAX = 256;
 const ADMITTED_EVERY = 7;
-/** After this many writes without a read, further ones are not kept: many followers are never read. */
-const UNREAD_WRITES_MAX = 10_000;
+/** So many writes are kept after the start, and after each read. Many followers are never read, and keep no more. */
+const WRITES_AFTER_START = 10_000;
+const WRITES_AFTER_READ = 1_000_000;
 
 export interface ValueCache {
   get(key: string, location: RevisionLocation): KeyValue | undefined;
@@ -33,7 +34,7 @@ export function makeValueCache(bytes_max: number): ValueCache {
   let old = new Map<string, KeyValue>();
   let bytes = 0;
   let missed_ranges = 0;
-  let unread_writes = 0;
+  let writes_left = WRITES_AFTER_START;
 
   const keep = (key: string, kv: KeyValue): void => {
     const size = pairBytes(kv) + OVERHEAD;
@@ -52,7 +53,7 @@ export function makeValueCache(bytes_max: number): ValueCache {
 
   return {
     get(key, location) {
-      unread_writes = 0;
+      writes_left = WRITES_AFTER_READ;
       let kv = young.get(key);
       if (kv === undefined) {
         kv = old.get(key);
@@ -63,7 +64,7 @@ export function makeValueCache(bytes_max: number): ValueCache {
     },
     admits: (rows) => rows <= FEW_ROWS || (rows <= ROWS_MAX && ++missed_ranges % ADMITTED_EVERY === 0),
     setNewest(key, kv) {
-      if (++unread_writes <= UNREAD_WRITES_MAX) keep(key, kv);
+      if (writes_left-- > 0) keep(key, kv);
     },
     set(key, kv) {
       const known = young.get(key) ?? old.get(key);

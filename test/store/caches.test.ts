@@ -68,6 +68,6 @@ test('the value cache stops keeping writes that nobody reads, shows no older rec
   const read = (main: number) => values.get('a', { main, sub: 0 })?.mod_revision;
   for (let main = 1; main <= 10_001; main++) write(main);
   assert.equal(read(10_001), undefined);
-  write(10_002);
-  assert.equal(read(10_002), 10_002);
+  for (let main = 10_002; main <= 30_000; main++) write(main);
+  assert.equal(read(30_000), 30_000);
 });
