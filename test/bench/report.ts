@@ -52,7 +52,8 @@ function goalTable(report: Report): string {
   const rows = goals.flatMap((goal) => {
     const [own, etcd] = [figureOf(goal, report, goal.system ?? 'Quorate'), besideOf(goal, report)];
     if (own === undefined) return [];
-    const ratio = etcd === undefined || etcd === 0 ? undefined : own / etcd;
+    // A ratio to a figure that is shown as 0.00 says nothing.
+    const ratio = etcd === undefined || etcd < 0.005 ? undefined : own / etcd;
     const [bound = '', met = ''] = verdict(goal, own, ratio);
     const figures = [inShort(own), etcd === undefined ? '' : inShort(etcd), ratio?.toFixed(2) ?? ''];
     return [
