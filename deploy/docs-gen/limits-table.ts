@@ -107,10 +107,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   },
   compaction_batch_keys: { bounds: 'keys that compaction cleans in one go', then: 'a pause' },
   compaction_pause_ms: { bounds: 'that pause', then: '' },
-  value_cache_bytes: {
-    bounds: 'records kept in memory; a member that is not read stops adding to them',
-    then: 'the oldest are dropped',
-  },
+  value_cache_bytes: { bounds: 'records kept in memory', then: 'the oldest are dropped' },
   range_cache_bytes: { bounds: 'copies of the records that short ranges have read', then: 'all are dropped' },
   keys_per_turn_max: { bounds: 'keys looked at in one turn of the event loop', then: 'others get their turn' },
   journal_bytes_before_fold: { bounds: 'the store’s journal', then: 'folded into pages of the key index' },

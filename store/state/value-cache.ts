@@ -11,9 +11,6 @@ const FEW_ROWS = 16;
 /** Of reads up to this size, one in `ADMITTED_EVERY` does: a repeated range soon gets in, and a scan evicts little. */
 const ROWS_MAX = 256;
 const ADMITTED_EVERY = 7;
-/** So many writes are kept after the start, and after each read. Many followers are never read, and keep no more. */
-const WRITES_AFTER_START = 10_000;
-const WRITES_AFTER_READ = 1_000_000;
 
 export interface ValueCache {
   get(key: string, location: RevisionLocation): KeyValue | undefined;
@@ -34,7 +31,6 @@ export function makeValueCache(bytes_max: number): ValueCache {
   let old = new Map<string, KeyValue>();
   let bytes = 0;
   let missed_ranges = 0;
-  let writes_left = WRITES_AFTER_START;
 
   const keep = (key: string, kv: KeyValue): void => {
     const size = pairBytes(kv) + OVERHEAD;
@@ -53,7 +49,6 @@ export function makeValueCache(bytes_max: number): ValueCache {
 
   return {
     get(key, location) {
-      writes_left = WRITES_AFTER_READ;
       let kv = young.get(key);
       if (kv === undefined) {
         kv = old.get(key);
@@ -63,9 +58,7 @@ export function makeValueCache(bytes_max: number): ValueCache {
       return kv?.mod_revision === location.main ? kv : undefined;
     },
     admits: (rows) => rows <= FEW_ROWS || (rows <= ROWS_MAX && ++missed_ranges % ADMITTED_EVERY === 0),
-    setNewest(key, kv) {
-      if (writes_left-- > 0) keep(key, kv);
-    },
+    setNewest: keep,
     set(key, kv) {
       const known = young.get(key) ?? old.get(key);
       if (known === undefined || known.mod_revision <= kv.mod_revision) keep(key, kv);

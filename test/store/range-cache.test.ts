@@ -1,4 +1,4 @@
-/** The caches of records give what the store reads, whatever happens to the leaves of the index, and stay small. */
+/** Short ranges from the range cache are those that the store reads, whatever happens to the leaves of the index. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { KeyValue } from '../../machines/common/commands.js';
@@ -60,14 +60,4 @@ test('the cache holds no more than its limit and one range', () => {
     index.visitLeaves('', '9', (leaf) => (held += leaf.records?.filter(Boolean).length ?? 0) >= 0);
     assert.ok(held >= 10 && held <= 110, `${held} records of 1,000 bytes`);
   }
-});
-
-test('the value cache stops keeping writes that nobody reads, shows no older record for them, and starts again', () => {
-  const values = makeValueCache(Infinity);
-  const write = (main: number) => values.setNewest('a', { key: ALL, value: ALL, mod_revision: main } as KeyValue);
-  const read = (main: number) => values.get('a', { main, sub: 0 })?.mod_revision;
-  for (let main = 1; main <= 10_001; main++) write(main);
-  assert.equal(read(10_001), undefined);
-  for (let main = 10_002; main <= 30_000; main++) write(main);
-  assert.equal(read(30_000), 30_000);
 });
