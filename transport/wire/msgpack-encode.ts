@@ -202,6 +202,7 @@ function writeWhole(value: number): void {
 function writeBig(value: bigint): void {
   const start = reserve(9);
   out[start] = value < 0n ? 0xd3 : 0xcf;
+  // Most leases are 0, and the same eight zero bytes cost less to write as a float.
   if (value === 0n) outView.setFloat64(start + 1, 0);
   else if (value < 0n) outView.setBigInt64(start + 1, value);
   else outView.setBigUint64(start + 1, value);
