@@ -72,12 +72,12 @@ export const admissionStateOf = (
   requests_waiting,
   unapplied_entries: of.writes.appended.size,
   unapplied_bytes: of.writes.bytes,
-  db_size: quotaUsed(of.ports),
+  db_size_in_use: quotaUsed(of.ports),
   quota_bytes: of.settings.quota_bytes,
 });
 
-/** Applied data counts against the quota before it is flushed. */
-export const quotaUsed = ({ kv }: Pick<NodePorts, 'kv'>): number => kv.status.db_size + kv.unwritten_bytes;
+/** Applied data counts against the quota before it is flushed. Free space does not: the store releases it. */
+export const quotaUsed = ({ kv }: Pick<NodePorts, 'kv'>): number => kv.status.db_size_in_use + kv.unwritten_bytes;
 
 /** Records the announcement. Returns true if it names a new leader. */
 export function updateLeader(memberState: MemberState, announcement: EffectOf<'announce'>): boolean {

@@ -1,4 +1,4 @@
-/** The client's maintenance methods: a member's status, its state hash, snapshots, and the transfer of leadership. */
+/** The client's maintenance methods: status, hash, defragmentation, snapshots, and the transfer of leadership. */
 import { badRequest } from '../machines/common/errors.js';
 import { memberId } from '../machines/common/raft-types.js';
 import { checkName } from '../transport/subjects.js';
@@ -27,6 +27,7 @@ export const maintenanceOf = (connection: Connection): Maintenance => ({
       }
       return send(connection, { op: 'maintenance.hashkv', body: { revision } }, at(member, options), readHash);
     }),
+  defragment: (member, options) => call(connection, 'maintenance.defragment', {}, at(member, options)),
   snapshot: (options) => openSnapshot(connection, options),
   moveLeader: (member, options) =>
     typeof member === 'bigint' ? moveToId(connection, member, options) : moveToName(connection, member, options),

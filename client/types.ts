@@ -301,6 +301,8 @@ export interface Maintenance {
   status(member?: string, options?: CallOptions): Promise<StatusResponse>;
   /** The hash of a member's revisions up to `revision`; 0 or none is the latest. */
   hashKv(member?: string, revision?: number, options?: CallOptions): Promise<HashKvResponse>;
+  /** Releases the free space in a member's files, and resolves when that is done. The member serves meanwhile. */
+  defragment(member?: string, options?: CallOptions): Promise<{ readonly header: ResponseHeader }>;
   /**
    * Transfers leadership, and resolves once the target leads. `member` is its name, or its id from
    * `cluster.memberList()`. Rejects with `leader transfer took too long` if it does not take over in time: it may be

@@ -19,7 +19,7 @@ export interface AdmissionState {
   readonly requests_waiting: number;
   readonly unapplied_entries: number;
   readonly unapplied_bytes: number;
-  readonly db_size: number;
+  readonly db_size_in_use: number;
   readonly quota_bytes: number;
 }
 
@@ -59,5 +59,5 @@ const notForLearner = (): QuorateError => errorOf('NotSupportedForLearner');
 export const overQuota = (state: AdmissionState, { op, body }: Request): boolean => {
   if (state.quota_bytes <= 0) return false;
   const cost = declarationOf(op).quotaCost?.(body) ?? 0;
-  return cost > 0 && state.db_size + cost > state.quota_bytes;
+  return cost > 0 && state.db_size_in_use + cost > state.quota_bytes;
 };

@@ -31,12 +31,7 @@ import { readApplied, readCached, readRange, readTxn } from './read/reads.js';
 import { recoverState } from './state/recovery.js';
 import type { StoreState } from './state/store-state.js';
 import { streamOf } from './snapshot/snapshot-stream.js';
-import {
-  initialBackgroundWork,
-  isBackgroundWorkDue,
-  runBackgroundWork,
-  type BackgroundWork,
-} from './state/background-work.js';
+import { initialBackgroundWork, isBackgroundWorkDue, runBackgroundWork, sizesOf } from './state/background-work.js';
 import { verifyState } from './state/verify.js';
 import { makeWaiters } from './state/compaction.js';
 
@@ -49,8 +44,8 @@ export class MvccStore implements KvStore {
   #background: Promise<void> | null = null;
   /** A failure of a flush or of background work. The next call throws it, which stops the node. */
   #failure: Error | null = null;
-  readonly #waiters = makeWaiters();
-  #backgroundWork: BackgroundWork = { size_bytes: 0, grown_bytes: 0, freedSpace: 'reclaimed' };
+  readonly #waiters = { swept: makeWaiters(), reclaimed: makeWaiters() };
+  #backgroundWork = initialBackgroundWork();
   /** Tests lower it to force an index checkpoint. */
   journal_bytes_before_fold: number = limits.journal_bytes_before_fold;
 
@@ -80,7 +75,7 @@ export class MvccStore implements KvStore {
       this.#fetched = fetched;
       this.#pending = emptyPending();
       this.#failure = null;
-      this.#backgroundWork = await initialBackgroundWork(engine);
+      this.#backgroundWork = initialBackgroundWork(await engine.size_bytes(), this.clock.now_ms());
       this.#state = state;
       // A sweep that a crash cut short left no trace in memory: it begins anew (B-25).
       state.finished_compaction = -1;
@@ -146,15 +141,10 @@ export class MvccStore implements KvStore {
   }
 
   get status(): KvStatus {
-    const { written, index } = this.#open();
-    const { size_bytes, grown_bytes } = this.#backgroundWork;
-    return {
-      revision: written.revision as Revision,
-      compact_revision: written.compact_revision,
-      db_size: size_bytes + grown_bytes,
-      db_size_in_use: written.record_bytes,
-      keys: index.alive,
-    };
+    const state = this.#open();
+    const { revision, compact_revision } = state.written;
+    const { db_size, db_size_in_use } = sizesOf(state, this.#backgroundWork);
+    return { revision: revision as Revision, compact_revision, db_size, db_size_in_use, keys: state.index.alive };
   }
 
   get leases(): LeaseView {
@@ -193,12 +183,18 @@ export class MvccStore implements KvStore {
   async compacted(revision: number): Promise<void> {
     const state = this.#open();
     if (state.finished_compaction >= revision) return;
-    await this.#waiters.wait(revision);
+    await this.#waiters.swept.wait(revision);
   }
 
-  reclaim(): void {
-    if (this.#backgroundWork.freedSpace === 'reclaimable') this.#backgroundWork.freedSpace = 'wanted';
+  noteAtQuota(isAtQuota: boolean): void {
+    this.#backgroundWork.is_at_quota = isAtQuota;
     this.#work();
+  }
+
+  async reclaim(): Promise<void> {
+    const done = this.#waiters.reclaimed.wait(this.#open().written.compact_revision);
+    this.#work();
+    await done;
   }
 
   verify(): Promise<void> {
@@ -216,7 +212,7 @@ export class MvccStore implements KvStore {
     if (state === null) return;
     this.#state = null;
     state.closed = true;
-    this.#waiters.rejectAll(new Error('the store was closed'));
+    for (const each of Object.values(this.#waiters)) each.rejectAll(new Error('the store was closed'));
     await state.inTurn(() => state.engine.close());
   }
 
@@ -231,13 +227,13 @@ export class MvccStore implements KvStore {
     const state = this.#state;
     if (state === null || this.#background !== null) return;
     const { clock, journal_bytes_before_fold } = this;
-    if (!isBackgroundWorkDue(state, this.#backgroundWork, journal_bytes_before_fold)) return;
-    const swept = (revision: number): void => this.#waiters.reached(revision);
-    this.#background = runBackgroundWork(state, this.#backgroundWork, { clock, journal_bytes_before_fold }, swept)
+    const context = { clock, journal_bytes_before_fold, waiters: this.#waiters };
+    if (!isBackgroundWorkDue(state, this.#backgroundWork, context)) return;
+    this.#background = runBackgroundWork(state, this.#backgroundWork, context)
       .catch((error: unknown) => {
         if (state.closed) return;
         this.#failure ??= asError(error);
-        this.#waiters.rejectAll(error);
+        for (const each of Object.values(this.#waiters)) each.rejectAll(error);
       })
       .finally(() => {
         this.#background = null;

@@ -291,6 +291,7 @@ export interface KvStatus {
   /** -1 before any compaction. */
   readonly compact_revision: number;
   readonly db_size: number;
+  /** The part of `db_size` that `reclaim` would leave. */
   readonly db_size_in_use: number;
   readonly keys: number;
 }
@@ -391,8 +392,10 @@ export interface KvStore {
   hashState(): Promise<{ readonly applied: Index; readonly hash: number }>;
   /** Resolves when the physical work of the compaction at `revision` is done. */
   compacted(revision: number): Promise<void>;
-  /** For a store that is out of space: releases, in the background, the disk space that compactions have freed. */
-  reclaim(): void;
+  /** Free disk space is released in the background when there is much of it; at the quota, when there is some. */
+  noteAtQuota(isAtQuota: boolean): void;
+  /** Releases it now, with all that the flushed compaction frees. Reads and writes go on meanwhile. */
+  reclaim(): Promise<void>;
   /** Reads everything. Throws DamagedStateError unless the state as written is whole. */
   verify(): Promise<void>;
   /** A consistent stream of the state as written. */

@@ -1,11 +1,11 @@
 /**
- * The actor that proposes automatic compactions while this member leads. On any member that is over its quota, it also
- * reclaims the disk space that compactions have freed.
+ * The actor that proposes automatic compactions while this member leads. On any member it also lets the store know when
+ * its files have the size of the quota.
  */
 import { fromCallback } from 'xstate';
 import { beginRetention, retain, type Retention } from '../../machines/auto-compaction.js';
 import { errorOf } from '../../machines/common/errors.js';
-import { hasNoSpace } from '../../machines/common/status.js';
+import { fillsQuota } from '../../machines/common/status.js';
 import type { Term } from '../../machines/common/raft-types.js';
 import { post } from '../dispatch.js';
 import type { CompactorMessage, Outcome } from '../messages.js';
@@ -18,7 +18,7 @@ export interface CompactorInput {
 
 export const compactorActor = fromCallback<CompactorMessage, CompactorInput>(({ receive, input, system }) => {
   const { kv, clock, logger } = input.ports;
-  const { auto_compaction: mode, quota_bytes: db_size_quota } = input.settings;
+  const { auto_compaction: mode, quota_bytes } = input.settings;
   let leading: Term | null = null;
   let retention: Retention | null = null;
 
@@ -44,7 +44,7 @@ export const compactorActor = fromCallback<CompactorMessage, CompactorInput>(({ 
       leading = term;
       return;
     }
-    if (hasNoSpace({ db_size: kv.status.db_size, db_size_quota })) kv.reclaim();
+    kv.noteAtQuota(fillsQuota(kv.status.db_size, quota_bytes));
     if (leading === null || retention === null) return;
     const [next, revision] = retain(mode, retention, message.now_ms, kv.status.revision);
     retention = next;

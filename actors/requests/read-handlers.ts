@@ -42,6 +42,7 @@ const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>
   'cluster.list': memberList,
   'maintenance.status': (_, node, applied) => statusOf({ ...node, applied }),
   'maintenance.hashkv': (body, { ports }) => ports.kv.hashKv(body.revision),
+  'maintenance.defragment': (_, { ports }) => ports.kv.reclaim().then(() => ({})),
   'snapshot.begin': async (_, { system, settings, memberState }) => ({
     id: await callBackup<string>(system, (reply) => ({ type: 'begin', reply })),
     member: settings.name,

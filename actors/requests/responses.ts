@@ -2,7 +2,7 @@
 import type { Header, Operation } from '../../machines/common/commands.js';
 import { errorOf, QuorateError } from '../../machines/common/errors.js';
 import { invariant } from '../../machines/common/invariant.js';
-import { hasNoSpace, type StatusResult, type VitalSigns } from '../../machines/common/status.js';
+import { fillsQuota, type StatusResult, type VitalSigns } from '../../machines/common/status.js';
 import {
   type ClusterId,
   type Index,
@@ -104,13 +104,14 @@ export function statusOf(of: {
   const { kv, log } = of.ports;
   const leader = of.memberState.announcement?.leader ?? null;
   const vitals = of.ports.vitals.read();
-  const size = { db_size: quotaUsed(of.ports), db_size_quota: of.settings.quota_bytes };
+  const db_size_in_use = quotaUsed(of.ports);
   return {
     name: of.settings.name,
     version: of.settings.version,
     storage_version: STORAGE_VERSION,
-    ...size,
-    db_size_in_use: kv.status.db_size_in_use,
+    db_size: kv.status.db_size + kv.unwritten_bytes,
+    db_size_quota: of.settings.quota_bytes,
+    db_size_in_use,
     leader: leader ?? 0n,
     leader_lost: leader === null && of.memberState.had_leader,
     raft_index: Math.max(log.last, of.applied),
@@ -119,7 +120,7 @@ export function statusOf(of: {
     is_learner: of.memberState.role === 'learner' || of.memberState.joining,
     errors: [
       ...(leader === null ? ['etcdserver: no leader'] : []),
-      ...(hasNoSpace(size) ? [`memberID:${of.self.member.id} alarm:NOSPACE`] : []),
+      ...(fillsQuota(db_size_in_use, of.settings.quota_bytes) ? [`memberID:${of.self.member.id} alarm:NOSPACE`] : []),
       ...(of.memberState.corrupt ? [`memberID:${of.self.member.id} alarm:CORRUPT`] : []),
       ...stalledWrites(vitals, of.settings),
     ],

@@ -5,6 +5,7 @@ import { findSubcommand, unknownCommandText } from './support/command-names.js';
 import { compactionCommand } from './commands/compaction.js';
 import { completionCommand } from './commands/completion.js';
 import { contextCommand } from './commands/context.js';
+import { defragCommand } from './commands/defrag.js';
 import { delCommand } from './commands/del.js';
 import { electCommand } from './commands/elect.js';
 import { endpointCommand } from './commands/endpoint/endpoint.js';
@@ -50,6 +51,7 @@ export function buildProgram(open: OpenContext): Command {
     makeMirrorCommand(open),
     checkCommand(open, showGroup('check')),
     endpointCommand(open, showGroup('endpoint')),
+    defragCommand(open),
     moveLeaderCommand(open),
     snapshotCommand(open, showGroup('snapshot')),
     versionCommand(open),

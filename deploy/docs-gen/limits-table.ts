@@ -101,10 +101,11 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
     then: 'they are written',
   },
   quota_bytes: {
-    bounds: 'the state on disk',
+    bounds: 'the bytes of the state that are in use',
     then: '`etcdserver: mvcc: database space exceeded` for what adds to it',
     flag: '--quota-backend-bytes',
   },
+  free_bytes_before_reclaim: { bounds: 'free space in the store', then: 'released, if it is a third of the store' },
   compaction_batch_keys: { bounds: 'keys that compaction cleans in one go', then: 'a pause' },
   compaction_pause_ms: { bounds: 'that pause', then: '' },
   value_cache_bytes: { bounds: 'records kept in memory', then: 'the oldest are dropped' },

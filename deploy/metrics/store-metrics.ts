@@ -25,7 +25,7 @@ export const storeMetrics: readonly Metric[] = [
   ),
   gauge(
     'etcd_mvcc_db_total_size_in_use_in_bytes',
-    'The part of the state on disk that is in use.',
+    'The part of the state on disk that is in use; the quota counts this.',
     fact(({ status }) => status.db_size_in_use),
   ),
   counter('etcd_mvcc_put_total', 'Puts that were applied here.', ({ counts }) => counts.puts),

@@ -58,7 +58,7 @@ groups:
           summary: 'the state of {{ $labels.instance }} is {{ $value }} entries behind its log'
           description: Reads from this member wait, and writes are refused once it is too much.
       - alert: QuorateStateNearQuota
-        expr: etcd_mvcc_db_total_size_in_bytes / (etcd_server_quota_backend_bytes > 0) > 0.8
+        expr: etcd_mvcc_db_total_size_in_use_in_bytes / (etcd_server_quota_backend_bytes > 0) > 0.8
         for: 10m
         labels: { severity: warning }
         annotations:

@@ -62,6 +62,8 @@ export const limits = {
   /** Applied changes are flushed at the latest when they reach this size. */
   unwritten_bytes_before_flush: 4 * MiB,
   quota_bytes: 2 * 1024 * MiB,
+  /** Free space in the store's files is released from this size on, once it is a third of them. */
+  free_bytes_before_reclaim: 16 * MiB,
   compaction_batch_keys: 1_000,
   compaction_pause_ms: 10,
   /** Records kept in memory beside the engine's own cache, by bytes of key and value. */

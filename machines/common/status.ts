@@ -28,9 +28,10 @@ export interface BackupReport {
 export const isCorrupt = ({ errors }: Pick<StatusResult, 'errors'>): boolean =>
   errors.some((error) => error.endsWith(' alarm:CORRUPT'));
 
-/**
- * Etcd's alarm NOSPACE. It holds while the largest request would be refused (B-76), or while less than an eighth of a
- * small quota is left.
- */
-export const hasNoSpace = ({ db_size, db_size_quota }: Pick<StatusResult, 'db_size' | 'db_size_quota'>): boolean =>
-  db_size_quota > 0 && db_size + Math.min(limits.request_bytes_max, db_size_quota / 8) > db_size_quota;
+/** Etcd's alarm NOSPACE: the bytes in use fill the quota. */
+export const hasNoSpace = ({ errors }: Pick<StatusResult, 'errors'>): boolean =>
+  errors.some((error) => error.endsWith(' alarm:NOSPACE'));
+
+/** Whether the largest request would not fit beside `bytes` (B-76), or less than an eighth of a small quota is left. */
+export const fillsQuota = (bytes: number, quota_bytes: number): boolean =>
+  quota_bytes > 0 && bytes + Math.min(limits.request_bytes_max, quota_bytes / 8) > quota_bytes;

@@ -36,6 +36,8 @@ export interface RequestTable {
   /** The records up to `applied` that a later entry could look up, oldest first. */
   remembered(applied: number): Iterable<RequestRecord>;
   readonly size: number;
+  /** About what the records take when they are stored. */
+  readonly bytes: number;
 }
 
 /** Records with an index at or below it are forgotten by the entry at `index`. */
@@ -50,20 +52,31 @@ export function clientName(client: Uint8Array): string {
   return isSame ? lastClient : (lastClient = toLatin1(client));
 }
 
+/** What `encodeRecords` makes of the numbers and lengths of a usual record. */
+const NUMBERS_BYTES = 16;
+
+const storedBytes = ({ client, outcome }: RequestRecord): number =>
+  NUMBERS_BYTES + client.length + (typeof outcome === 'number' ? 0 : outcome.length);
+
 export function makeRequestTable(): RequestTable {
   const clients = new Map<string, ClientRequests<RequestRecord>>();
   let order: RequestRecord[] = [];
   let dropped = 0;
+  let bytes = 0;
 
   const forget = (record: RequestRecord): void => {
     const numbers = clients.get(record.client);
     numbers?.remove(record);
+    bytes -= storedBytes(record);
     if (numbers?.isEmpty) clients.delete(record.client);
   };
 
   return {
     get size() {
       return order.length - dropped;
+    },
+    get bytes() {
+      return bytes;
     },
     lookup(request, digest, index, revision) {
       const oldest = oldestForgotten(index);
@@ -84,6 +97,7 @@ export function makeRequestTable(): RequestTable {
       }
       numbers.add(record);
       order.push(record);
+      bytes += storedBytes(record);
     },
     rollback(index) {
       while (order.length > dropped && (order.at(-1) as RequestRecord).index >= index) {

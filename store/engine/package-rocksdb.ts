@@ -19,6 +19,11 @@ const openOptions = {
 
 const FIRST_KEY = Buffer.from([0]);
 const PAST_LAST_KEY = Buffer.from([0xff]);
+/** Of keys that are never stored. */
+const DELETIONS_AT_BOTH_ENDS = ['\x00unused', '\xfeunused'].map((key): EngineWrite => ({
+  type: 'delete',
+  key: Buffer.from(key, 'latin1'),
+}));
 
 type Callback<T> = (error: Error | null | undefined, value: T) => void;
 
@@ -129,8 +134,16 @@ class Database implements RocksDatabase {
     return (Number.isFinite(files) ? files : 0) + (Number.isFinite(memory) ? memory : 0);
   }
 
-  compact(): Promise<void> {
-    return call((callback) => this.db.compactRange(FIRST_KEY, PAST_LAST_KEY, callback));
+  /**
+   * RocksDB rewrites only the files that newer ones overlap, so deletions at both ends make the newest overlap all. A
+   * database's first file has none below it: it is moved with its deletion marks, and takes a second round.
+   */
+  async compact(): Promise<void> {
+    const hasFiles = Number(this.db.getProperty('rocksdb.live-sst-files-size')) > 0;
+    for (let rounds = hasFiles ? 1 : 2; rounds > 0; rounds--) {
+      await this.write(DELETIONS_AT_BOTH_ENDS, false);
+      await call((callback) => this.db.compactRange(FIRST_KEY, PAST_LAST_KEY, callback));
+    }
   }
 
   /** close() runs in the background, and leaves what is in memory to the log. */

@@ -148,6 +148,7 @@ async function copyFiles(from: string, to: string): Promise<void> {
 
 class RocksEngine implements Engine {
   #closing: Promise<void> | null = null;
+  #reclaiming: Promise<void> | null = null;
 
   constructor(
     private readonly db: RocksDatabase,
@@ -183,10 +184,10 @@ class RocksEngine implements Engine {
     return this.db.size_bytes();
   }
 
-  /** RocksDB compacts by itself as writes arrive, but a full store accepts none. */
+  /** By itself RocksDB compacts only after hundreds of megabytes more were written. */
   async reclaim(): Promise<void> {
     this.#mustBeOpen();
-    await call('reclaim', () => this.db.compact());
+    await (this.#reclaiming = call('reclaim', () => this.db.compact()));
   }
 
   async close(): Promise<void> {
@@ -195,6 +196,8 @@ class RocksEngine implements Engine {
   }
 
   async #close(): Promise<void> {
+    // A rewrite cannot be cancelled. Its failure goes to its caller.
+    await this.#reclaiming?.catch(() => undefined);
     // If the flush fails, the data is still in RocksDB's write-ahead log.
     await this.db.flush().catch(() => undefined);
     await this.checksums.update();

@@ -1,56 +1,108 @@
 /** A store's background work: physical compaction, index checkpoints, reclaiming disk space and measuring its size. */
 import type { Clock } from '../../machines/common/clock.js';
-import { sweep } from './compaction.js';
+import { limits } from '../../machines/common/limits.js';
+import { sweep, type Waiters } from './compaction.js';
 import { checkpointIndex, isCheckpointDue } from './index-checkpoint.js';
-import type { Engine } from '../ports.js';
+import type { KvStatus } from '../ports.js';
 import type { StoreState } from './store-state.js';
+import { bytesInUse, recountRecords } from './usage.js';
 
-/** The engine is asked for its size again after this much was written. */
+/** The engine is asked for its size again after this much was written, or this time: it also compacts by itself. */
 const BYTES_BETWEEN_SIZES = 1024 * 1024;
+const MS_BETWEEN_SIZES = 10_000;
+
+/** A rewrite costs what is in use, so it waits until a share of that is free, and no less than `bytes`. */
+const WORTH_RECLAIMING = { share: 1 / 2, bytes: limits.free_bytes_before_reclaim };
+const WORTH_RECLAIMING_AT_QUOTA = { share: 1 / 16, bytes: 128 * 1024 };
+
+/**
+ * A rewrite leaves the engine's overhead, and what a backup or snapshot still reads. Any more than the overhead is
+ * tried again after `HELD_MS`.
+ */
+const OVERHEAD_SHARE_MAX = 1 / 4;
+const HELD_MS = 60_000;
 
 export interface BackgroundWork {
   /** The size on disk when it was last measured, and the bytes written since. */
   size_bytes: number;
   grown_bytes: number;
-  /** The status of the disk space that compactions have freed. */
-  freedSpace: 'reclaimable' | 'wanted' | 'reclaimed';
+  measured_ms: number;
+  /** What still seemed free after the last rewrite, and when that ended. Another one would not release it either. */
+  stuck_bytes: number;
+  reclaimed_ms: number;
+  is_at_quota: boolean;
 }
 
-export const initialBackgroundWork = async (engine: Engine): Promise<BackgroundWork> => ({
-  size_bytes: await engine.size_bytes(),
+export interface BackgroundContext {
+  readonly clock: Clock;
+  readonly journal_bytes_before_fold: number;
+  /** They wait for a compaction to be swept, and for the space that it has freed to be released. */
+  readonly waiters: { readonly swept: Waiters; readonly reclaimed: Waiters };
+}
+
+export const initialBackgroundWork = (size_bytes = 0, measured_ms = 0): BackgroundWork => ({
+  size_bytes,
   grown_bytes: 0,
-  freedSpace: 'reclaimable',
+  measured_ms,
+  stuck_bytes: 0,
+  reclaimed_ms: 0,
+  is_at_quota: false,
 });
 
-export const isBackgroundWorkDue = (
-  state: StoreState,
-  work: BackgroundWork,
-  journal_bytes_before_fold: number,
-): boolean =>
-  state.finished_compaction < state.written.compact_revision ||
-  isCheckpointDue(state, journal_bytes_before_fold) ||
-  work.freedSpace === 'wanted' ||
-  work.grown_bytes > BYTES_BETWEEN_SIZES;
+export function sizesOf(state: StoreState, work: BackgroundWork): Pick<KvStatus, 'db_size' | 'db_size_in_use'> {
+  const db_size = work.size_bytes + work.grown_bytes;
+  return { db_size, db_size_in_use: Math.min(db_size, bytesInUse(state)) };
+}
 
-/** Calls `swept` for each compaction whose physical work is done. */
+function isReclaimDue(state: StoreState, work: BackgroundWork, { waiters }: BackgroundContext): boolean {
+  const { db_size, db_size_in_use } = sizesOf(state, work);
+  const { share, bytes } = work.is_at_quota ? WORTH_RECLAIMING_AT_QUOTA : WORTH_RECLAIMING;
+  const free_bytes = db_size - db_size_in_use - work.stuck_bytes;
+  return waiters.reclaimed.size > 0 || free_bytes >= Math.max(bytes, share * db_size_in_use);
+}
+
+const isSweepDue = (state: StoreState): boolean => state.finished_compaction < state.written.compact_revision;
+
+export const isBackgroundWorkDue = (state: StoreState, work: BackgroundWork, context: BackgroundContext): boolean =>
+  isSweepDue(state) ||
+  isCheckpointDue(state, context.journal_bytes_before_fold) ||
+  isReclaimDue(state, work, context) ||
+  work.grown_bytes > BYTES_BETWEEN_SIZES ||
+  context.clock.now_ms() - work.measured_ms > MS_BETWEEN_SIZES;
+
+/** Does each kind of work once at most, so that compactions in quick succession hold up no other kind. */
 export async function runBackgroundWork(
   state: StoreState,
   work: BackgroundWork,
-  { clock, journal_bytes_before_fold }: { readonly clock: Clock; readonly journal_bytes_before_fold: number },
-  swept: (revision: number) => void,
+  context: BackgroundContext,
 ): Promise<void> {
-  await sweep(state, clock, (revision) => {
-    work.freedSpace = 'reclaimable';
-    swept(revision);
-  });
-  if (!state.closed && isCheckpointDue(state, journal_bytes_before_fold)) await checkpointIndex(state, clock);
-  const isWanted = work.freedSpace === 'wanted';
-  if (!state.closed && isWanted) {
-    work.freedSpace = 'reclaimed';
-    await state.engine.reclaim();
+  const { clock, waiters } = context;
+  if (!state.is_counted) await recountRecords(state);
+  if (!state.closed && isSweepDue(state)) {
+    await sweep(state, clock);
+    work.stuck_bytes = 0;
+    waiters.swept.reached(state.finished_compaction);
   }
-  if (!state.closed && (isWanted || work.grown_bytes > BYTES_BETWEEN_SIZES)) {
-    work.grown_bytes = 0;
-    work.size_bytes = await state.engine.size_bytes();
-  }
+  if (state.closed) return;
+  await measure(state, work, clock);
+  const isReclaiming = isReclaimDue(state, work, context);
+  // Only a checkpoint takes compacted keys out of the stored index.
+  if (isReclaiming || isCheckpointDue(state, context.journal_bytes_before_fold)) await checkpointIndex(state, clock);
+  if (state.closed || !isReclaiming) return;
+  await state.engine.reclaim();
+  work.stuck_bytes = Infinity;
+  work.reclaimed_ms = clock.now_ms();
+  await measure(state, work, clock);
+  waiters.reclaimed.reached(state.finished_compaction);
+}
+
+async function measure(state: StoreState, work: BackgroundWork, clock: Clock): Promise<void> {
+  const { grown_bytes } = work;
+  work.size_bytes = await state.engine.size_bytes();
+  work.grown_bytes -= grown_bytes;
+  work.measured_ms = clock.now_ms();
+  const used_bytes = bytesInUse(state);
+  const isStale = work.measured_ms - work.reclaimed_ms > HELD_MS;
+  const free_bytes = Math.max(0, work.size_bytes - used_bytes);
+  work.stuck_bytes = Math.min(work.stuck_bytes, free_bytes, isStale ? used_bytes * OVERHEAD_SHARE_MAX : Infinity);
 }

@@ -8,28 +8,23 @@ import { compactHistory, isCompactable, type RevisionLocation } from './key-hist
 import { FIRST_KEY, PAST_LAST_KEY } from './key-index.js';
 import type { EngineWrite } from '../ports.js';
 import { revisionKey } from './revision-record.js';
-import { compactionKey, encodeJson, type StoreState } from './store-state.js';
+import type { StoreState } from './store-state.js';
+import { compactionWrite, measureRecords, writeUncounting } from './usage.js';
 
 /** Deletes all that the flushed compaction allows. After a restart it starts over (B-25). */
-export async function sweep(state: StoreState, clock: Clock, finished: (revision: number) => void): Promise<void> {
-  while (!state.closed && state.finished_compaction < state.written.compact_revision) {
-    const revision = state.written.compact_revision;
-    if ([...state.sweepHolds].some((hold) => hold.revision < revision)) {
-      await pause(clock, limits.compaction_pause_ms);
-      continue;
-    }
-    let next: string | undefined = FIRST_KEY;
-    while (next !== undefined && !state.closed) {
-      next = await sweepSome(state, revision, next);
-      if (next !== undefined) await pause(clock, limits.compaction_pause_ms);
-    }
-    if (state.closed) return;
-    const row = encodeJson({ revision });
-    // Synced, because the caller of a physical compaction is promised that the data is gone.
-    await state.inTurn(() => state.engine.write([{ type: 'put', key: compactionKey, value: row }], true));
-    state.finished_compaction = revision;
-    finished(revision);
+export async function sweep(state: StoreState, clock: Clock): Promise<void> {
+  const isHeld = (): boolean => [...state.sweepHolds].some((hold) => hold.revision < state.written.compact_revision);
+  while (!state.closed && isHeld()) await pause(clock, limits.compaction_pause_ms);
+  const revision = state.written.compact_revision;
+  let next: string | undefined = FIRST_KEY;
+  while (next !== undefined && !state.closed) {
+    next = await sweepSome(state, revision, next);
+    if (next !== undefined) await pause(clock, limits.compaction_pause_ms);
   }
+  if (state.closed) return;
+  // Synced, because the caller of a physical compaction is promised that the data is gone.
+  await state.inTurn(() => state.engine.write([compactionWrite(revision, state.written)], true));
+  state.finished_compaction = revision;
 }
 
 /** Until the returned function is called, the key index loses nothing that the present compaction keeps. */
@@ -55,28 +50,21 @@ async function sweepSome(state: StoreState, revision: number, from: string): Pro
     visited += some;
   }
   if (keys.length === 0) return next;
-  const deletes = taken.map(({ main, sub }): EngineWrite => ({ type: 'delete', key: revisionKey(main, sub) }));
+  // One key may have any number of changes.
+  for (let at = 0; at < taken.length && !state.closed; at += limits.compaction_batch_keys) {
+    const rows = taken.slice(at, at + limits.compaction_batch_keys).map(({ main, sub }) => revisionKey(main, sub));
+    const gone = await measureRecords(state.engine, rows);
+    const deletes = rows.map((key): EngineWrite => ({ type: 'delete', key }));
+    await state.inTurn(() => writeUncounting(state, gone, deletes));
+  }
+  // The engine first: a later index checkpoint must not omit a record that still exists.
   await state.inTurn(async () => {
     if (state.closed) return;
-    // The engine first: a later index checkpoint must not omit a record that still exists.
-    await state.engine.write(deletes, false);
     for (const key of keys) {
       state.index.update(key, (history) => (history === undefined ? undefined : compactHistory(history, revision, [])));
     }
-    countTaken(state, taken.length);
   });
   return next;
-}
-
-/** Sizes are not known without reading what is deleted: the average will do for an estimate. */
-function countTaken(state: StoreState, taken: number): void {
-  const { records, record_bytes } = state.written;
-  const left = Math.max(0, records - taken);
-  state.written = {
-    ...state.written,
-    records: left,
-    record_bytes: records === 0 ? 0 : Math.round((record_bytes * left) / records),
-  };
 }
 
 export const pause = (clock: Clock, delay_ms: number): Promise<void> =>
@@ -88,8 +76,9 @@ interface Waiter {
   reject(error: unknown): void;
 }
 
-/** Callers that wait for physical compaction to reach a revision. */
+/** Callers that wait for background work to reach the revision of a compaction. */
 export interface Waiters {
+  readonly size: number;
   wait(revision: number): Promise<void>;
   reached(revision: number): void;
   rejectAll(error: unknown): void;
@@ -98,6 +87,9 @@ export interface Waiters {
 export function makeWaiters(): Waiters {
   let waiting: Waiter[] = [];
   return {
+    get size() {
+      return waiting.length;
+    },
     wait: (revision) => new Promise((resolve, reject) => void waiting.push({ revision, resolve, reject })),
     reached: (revision) => {
       const done = waiting.filter((waiter) => waiter.revision <= revision);

@@ -17,7 +17,7 @@ export interface Mark {
   readonly revision: number;
   /** -1 before any compaction. */
   readonly compact_revision: number;
-  /** Records in the engine and their bytes, estimated by the average after a compaction. Not replicated state. */
+  /** Records in the engine and their bytes (usage.ts). Not replicated state. */
   readonly records: number;
   readonly record_bytes: number;
 }

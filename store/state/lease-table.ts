@@ -25,6 +25,8 @@ export interface LeaseTable {
   keysOf(id: bigint): readonly string[];
   all(): Iterable<Lease>;
   readonly size: number;
+  /** The bytes of all attached keys, with `overhead` for each. */
+  attachedBytes(overhead: number): number;
   set(id: bigint, lease: Lease | null): void;
   move(key: string, to: bigint): void;
 }
@@ -39,6 +41,7 @@ function makeLeaseTable(): LeaseTable {
   const byKey = new Map<string, bigint>();
   /** Kept sorted: sorting a large lease's keys on demand would block the event loop. */
   const byLease = new Map<bigint, Tree<string, undefined>>();
+  let key_bytes = 0;
   return {
     get: (id) => leases.get(id),
     leaseOf: (key) => (byKey.size === 0 ? 0n : (byKey.get(key) ?? 0n)),
@@ -47,6 +50,7 @@ function makeLeaseTable(): LeaseTable {
     get size() {
       return leases.size;
     },
+    attachedBytes: (overhead) => key_bytes + byKey.size * overhead,
     set(id, lease) {
       if (lease === null) leases.delete(id);
       else leases.set(id, lease);
@@ -54,6 +58,7 @@ function makeLeaseTable(): LeaseTable {
     move(key, to) {
       const from = byKey.get(key);
       if (from !== undefined) {
+        key_bytes -= key.length;
         const keys = byLease.get(from);
         keys?.delete(key);
         if (keys?.size === 0) byLease.delete(from);
@@ -62,6 +67,7 @@ function makeLeaseTable(): LeaseTable {
         byKey.delete(key);
         return;
       }
+      key_bytes += key.length;
       byKey.set(key, to);
       const keys = byLease.get(to);
       if (keys === undefined) byLease.set(to, new BTree([[key, undefined]], order));

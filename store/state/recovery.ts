@@ -36,6 +36,7 @@ import {
 import { makeReadBudget } from '../read/read-budget.js';
 import { makeValueCache } from './value-cache.js';
 import { RangeCache } from './range-cache.js';
+import { readCompactionRow } from './usage.js';
 
 const PAGE_BYTES = 1024 * 1024;
 
@@ -65,15 +66,13 @@ export async function recoverState(
     ranges: new RangeCache(index, cache, limits.range_cache_bytes),
     budget,
     fetches: new Map(),
-    written,
+    ...readCompactionRow(compactionRow, written),
     configuration: configurationRow === undefined ? NOT_CONFIGURED : decodeStoredConfiguration(configurationRow),
     base,
     journal_bytes,
     request_rows,
     flushed_leases: leases.size,
     sweepHolds: new Set(),
-    finished_compaction:
-      compactionRow === undefined ? -1 : (decodeJson(compactionRow) as { revision: number }).revision,
     inTurn: makeTurns(),
     closed: false,
   };

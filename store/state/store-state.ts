@@ -60,6 +60,8 @@ export interface StoreState {
   readonly sweepHolds: Set<{ readonly revision: number }>;
   /** The compaction whose physical work is done. */
   finished_compaction: number;
+  /** False while the counts of records in `written` are an earlier version's estimates. */
+  is_counted: boolean;
   /** Serializes engine writes, and any work that needs the engine and memory to agree. */
   readonly inTurn: <T>(work: () => Promise<T>) => Promise<T>;
   closed: boolean;

@@ -60,7 +60,7 @@ test('reads that are with the store count as waiting: beyond the bound, another 
   );
   const ports = {
     clock: { now_ms: () => 0, soon: nothing },
-    kv: { rangeCached: () => null, range: () => stuck, status: { revision: 1, db_size: 0 } },
+    kv: { rangeCached: () => null, range: () => stuck, status: { revision: 1, db_size_in_use: 0 } },
     clientApi: {},
     vitals: stillVitals,
   } as unknown as NodePorts;
@@ -96,7 +96,7 @@ test('a put that just fits is not too large because there is no space for it', (
   const request_bytes_max = encodeCommand({ request: id, refused: null, operation: operationOf(request) }).length;
   const ports = {
     clock: { now_ms: () => 0, soon: nothing },
-    kv: { status: { revision: 1, db_size: 0 }, unwritten_bytes: 0 },
+    kv: { status: { revision: 1, db_size_in_use: 0 }, unwritten_bytes: 0 },
     log: { last: 0 },
     clientApi: { lead: nothing },
     vitals: stillVitals,

@@ -161,7 +161,13 @@ export function modelCluster(): ModelCluster {
       memberUpdate: notNeeded,
       memberReplace: notNeeded,
     },
-    maintenance: { status: notNeeded, hashKv: notNeeded, moveLeader: notNeeded, snapshot: notNeeded },
+    maintenance: {
+      status: notNeeded,
+      hashKv: notNeeded,
+      defragment: notNeeded,
+      moveLeader: notNeeded,
+      snapshot: notNeeded,
+    },
     namespace: () => {
       throw new Error('no recipe asks this');
     },

@@ -186,7 +186,7 @@ describe('/health', () => {
     );
     facts = { ...wellFacts, status: { ...wellFacts.status, leader: 0n } };
     assert.match((await get('/health')).body, /"reason":"RAFT NO LEADER"/);
-    facts = { ...wellFacts, status: { ...wellFacts.status, leader: 0n, db_size: 1_000 } };
+    facts = { ...wellFacts, status: { ...wellFacts.status, leader: 0n, errors: ['memberID:1 alarm:NOSPACE'] } };
     assert.match((await get('/health')).body, /"reason":"ALARM NOSPACE"/);
     assert.match((await get('/health?exclude=NOSPACE')).body, /"reason":"RAFT NO LEADER"/);
   });

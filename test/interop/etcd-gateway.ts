@@ -61,6 +61,7 @@ export function etcdAccess(address: string): ClusterAccess {
     status: async () => statusResponse(await ask('maintenance/status', {})),
     hashKv: async (_member, revision) => hashResponse(await ask('maintenance/hash', { revision })),
     snapshot: () => Promise.reject(new Error('snapshots are not compared through the gateway')),
+    defragment: notCompared,
     moveLeader: async (member) => ({
       header: header(await ask('maintenance/transfer-leadership', { targetID: String(member) })),
     }),

@@ -38,7 +38,7 @@ const randomWrites = (random: Random): Operation[] =>
   Array.from({ length: 1 + random(300) }, () => randomWrite(random));
 
 const open = (engine: StoreState['engine']): Promise<StoreState> => recoverState(engine, eagerClock, () => undefined);
-const sweepAll = (state: StoreState): Promise<void> => sweep(state, eagerClock, () => undefined);
+const sweepAll = (state: StoreState): Promise<void> => sweep(state, eagerClock);
 
 const write = (state: StoreState, operations: readonly Operation[]): Promise<void> =>
   state.inTurn(async () => {

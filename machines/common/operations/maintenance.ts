@@ -1,4 +1,4 @@
-/** The maintenance operations: a member's status, the hash of its state, and the transfer of leadership. */
+/** The maintenance operations: a member's status, its hash, releasing its free space, and transferring leadership. */
 import { field } from './field.js';
 import { message } from './message.js';
 import { operation } from './operation.js';
@@ -72,6 +72,15 @@ export const maintenanceOperations = [
     route: 'local',
     effect: 'read',
     grpc: { service: 'Maintenance', method: 'HashKV' },
+  }),
+  operation('maintenance.defragment', {
+    request: {},
+    response: {},
+    servedBy: 'member',
+    route: 'local',
+    // A repeated request waits for the rewrite that is under way.
+    effect: 'idempotent',
+    attempt_ms: 5_000,
   }),
   operation('maintenance.moveleader', {
     request: { target: field.memberId },

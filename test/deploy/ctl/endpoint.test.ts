@@ -119,6 +119,16 @@ test('hashkv that fails ends with the last error too', async () => {
   assert.equal(code, 1);
 });
 
+test('defrag goes on after a member that fails, and ends with 1', async () => {
+  const defragment = (member?: string) =>
+    member === 'n2' ? Promise.reject(errorOf('Timeout')) : Promise.resolve({ header });
+  const { stdout, stderr, code } = await runCtl(['defrag', '--members=n1', '--cluster'], { cluster: { defragment } });
+  assert.match(stdout, /^Finished defragmenting etcd member\[n1\]\. took \S+s\nFinished .*\[n3\]\. took \S+s\n$/);
+  assert.match(stderr, /^Failed to defragment etcd member\[n2\]\. took \S+s\. \(etcdserver: request timed out\)\n$/);
+  assert.equal(code, 1);
+  assert.match((await runCtl(['defrag', '--members=n2'])).stdout, /^Finished .*\[n2\].*\n$/);
+});
+
 test('health: healthy on stdout, unhealthy on stderr, exit code 1', async () => {
   const get = async (
     _key: Uint8Array,

@@ -63,6 +63,7 @@ export function fakeCluster(answers: Partial<ClusterAccess> = {}): ClusterAccess
     memberReplace: unexpected('member replace'),
     status: async () => status,
     hashKv: async () => ({ header, hash: 2064120424, compactRevision: -1, hashRevision: 13 }),
+    defragment: async () => ({ header }),
     snapshot: unexpected('snapshot'),
     moveLeader: unexpected('move-leader'),
     lease: {

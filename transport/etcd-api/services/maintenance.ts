@@ -19,6 +19,9 @@ const ALARM_NONE = 0;
 const ALARM_NOSPACE = 1;
 const ALARM_CORRUPT = 2;
 
+/** Rewriting a large store takes longer than other requests may. */
+const DEFRAGMENT_MS_MAX = 600_000;
+
 export const maintenanceService = (context: ServiceContext, snapshots: SnapshotOptions): Service => ({
   name: 'etcdserverpb.Maintenance',
   unary: {
@@ -62,9 +65,8 @@ export const maintenanceService = (context: ServiceContext, snapshots: SnapshotO
         .map((each) => ({ memberID: header['member_id'], alarm: each }));
       return alarms.length > 0 ? { header, alarms } : { header };
     },
-    /** There is nothing to do, because the store reclaims space by itself. */
     Defragment: async (_message, caller) => {
-      const answered = await context.request({ op: 'maintenance.status', body: {} }, caller);
+      const answered = await context.request({ op: 'maintenance.defragment', body: {} }, caller, DEFRAGMENT_MS_MAX);
       return { header: context.header(answered.header, 0) };
     },
     Downgrade: unbuilt('a downgrade'),

@@ -46,10 +46,10 @@ export const textOf = (error: unknown): string => (error instanceof Error ? erro
  */
 export async function endpoints(
   context: CommandContext,
-  what: 'status' | 'hash' | 'health',
+  what: 'status' | 'hash' | 'health' | 'defrag',
+  wantsAll = (context.globals as { readonly cluster?: boolean }).cluster === true,
 ): Promise<readonly string[]> {
   const chosen = namesIn(context.globals.members);
-  const wantsAll = (context.globals as { readonly cluster?: boolean }).cluster === true;
   if (chosen.length > 0 && !wantsAll) return chosen;
   const outcome = await settle((await context.cluster()).memberList({ linearizable: false }));
   if ('error' in outcome) {

@@ -14,7 +14,6 @@ import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { Client, credentials, status } from '@grpc/grpc-js';
 import { Etcd3 } from 'etcd3';
 import { connect } from '../../../../client/index.js';
-import { pause } from '../../../../deploy/clock.js';
 import { freePorts } from '../../../../deploy/up/nats-server.js';
 import { program } from '../../../../deploy/up/node-process.js';
 import { newAuthority } from '../../../access/certificates.js';
@@ -195,8 +194,11 @@ describe('a node', () => {
     assert.deepEqual(await alarms(), [{ memberID: header?.member_id, alarm: 'NOSPACE' }]);
     assert.match(await (await fetch(`${url}/health`)).text(), /ALARM NOSPACE/);
     await ask('kv/compaction', { revision: header?.revision, physical: true });
-    while ((await alarms()).length > 0) await pause(20);
+    assert.deepEqual(await alarms(), []);
     assert.equal((await ask('kv/put', put)).error, undefined);
+    await ask('maintenance/defragment', {});
+    const { dbSize, dbSizeInUse } = (await ask('maintenance/status', {})) as Record<string, string>;
+    assert.ok(128 * 1024 < Number(dbSizeInUse) && Number(dbSizeInUse) <= Number(dbSize) && Number(dbSize) < 140_000);
   });
 
   test('ends with code 2 where its port is taken, before it has opened its data', async () => {

@@ -1,0 +1,98 @@
+/** Counts the bytes of a state that are in use: what the engine would hold if it were rewritten now. */
+import type { Engine, EngineWrite } from '../ports.js';
+import type { Mark } from './index-journal.js';
+import { prefixRange, revisionPrefix } from './keys.js';
+import { compactionKey, decodeJson, encodeJson, type StoreState } from './store-state.js';
+
+export type RecordCounts = Pick<Mark, 'records' | 'record_bytes'>;
+
+/** About what a row takes in the engine beside its value: key, checksum, lengths, and its share of a filter. */
+const ROW_BYTES = 22;
+const LEASE_BYTES = 16 + ROW_BYTES;
+/** Rows are read in portions of about this size. */
+const READ_BYTES = 1024 * 1024;
+const FIRST_READ_ROWS = 8;
+const READ_ROWS_MAX = 256;
+
+export function bytesInUse({ written, base, journal_bytes, requests, request_rows, leases }: StoreState): number {
+  const records = written.record_bytes + written.records * ROW_BYTES;
+  const index = base.page_bytes + journal_bytes;
+  const requestIds = requests.bytes + request_rows.length * ROW_BYTES;
+  return records + index + requestIds + leases.size * LEASE_BYTES + leases.attachedBytes(ROW_BYTES);
+}
+
+/** Counts those of the records that exist: a sweep that is repeated after a restart names deleted ones too. */
+export async function measureRecords(engine: Engine, keys: readonly Uint8Array[]): Promise<RecordCounts> {
+  const counts = { records: 0, record_bytes: 0 };
+  for (let at = 0, portion = FIRST_READ_ROWS; at < keys.length;) {
+    let largest = 1;
+    for (const record of await engine.getMany(keys.slice(at, (at += portion)))) {
+      if (record === undefined) continue;
+      counts.records++;
+      counts.record_bytes += record.length;
+      largest = Math.max(largest, record.length);
+    }
+    portion = Math.min(2 * portion, READ_ROWS_MAX, Math.ceil(READ_BYTES / largest));
+  }
+  return counts;
+}
+
+/** Replaces the counts by true ones, while writes go on. No sweep may run meanwhile. */
+export async function recountRecords(state: StoreState): Promise<void> {
+  const { before, pages } = await state.inTurn(async () => ({
+    before: state.written,
+    pages: state.engine.iterate(...prefixRange(revisionPrefix)),
+  }));
+  let { records, record_bytes } = before;
+  for await (const page of pages) {
+    if (state.closed) return;
+    records -= page.length;
+    for (const [, record] of page) record_bytes -= record.length;
+  }
+  await state.inTurn(() => writeUncounting(state, { records, record_bytes }, []));
+  state.is_counted = true;
+}
+
+/** The row `m compaction`. */
+interface CompactionRow {
+  /** The compaction whose physical work is done. */
+  readonly revision: number;
+  /** They replace those of the mark at `index`. Earlier versions leave them out, and only estimate a mark's. */
+  readonly counts?: RecordCounts & Pick<Mark, 'index'>;
+}
+
+export function compactionWrite(revision: number, { index, records, record_bytes }: Mark): EngineWrite {
+  const row: CompactionRow = { revision, counts: { index, records, record_bytes } };
+  return { type: 'put', key: compactionKey, value: encodeJson(row) };
+}
+
+/** Takes `gone` off the counts in one batch with `deletes`, so that the two agree after a crash. Call it in turn. */
+export async function writeUncounting(
+  state: StoreState,
+  gone: RecordCounts,
+  deletes: readonly EngineWrite[],
+): Promise<void> {
+  if (state.closed) return;
+  const { written } = state;
+  // An earlier version that was stopped in a sweep may have left too low an estimate beside our row.
+  const left = {
+    ...written,
+    records: Math.max(0, written.records - gone.records),
+    record_bytes: Math.max(0, written.record_bytes - gone.record_bytes),
+  };
+  await state.engine.write([...deletes, compactionWrite(state.finished_compaction, left)], false);
+  state.written = left;
+}
+
+/** `last` is the mark at the end of the journal. */
+export function readCompactionRow(
+  row: Uint8Array | undefined,
+  last: Mark,
+): Pick<StoreState, 'written' | 'finished_compaction' | 'is_counted'> {
+  const { revision, counts }: CompactionRow = row === undefined ? { revision: -1 } : (decodeJson(row) as CompactionRow);
+  return {
+    written: counts?.index === last.index ? { ...last, ...counts } : last,
+    finished_compaction: revision,
+    is_counted: counts !== undefined || last.compact_revision < 0,
+  };
+}
