@@ -4,8 +4,8 @@
  */
 
 export class ClientRequests<Request extends { readonly number: number }> {
-  /** From `#first` on, in the order of their numbers. */
-  #rising: Request[] = [];
+  /** From `#first` on, in the order of their numbers. The slots before it are empty. */
+  #rising: (Request | undefined)[] = [];
   #first = 0;
   /** Those that came after a higher number. */
   #late: Map<number, Request> | null = null;
@@ -35,7 +35,7 @@ export class ClientRequests<Request extends { readonly number: number }> {
 
   /** `request` must be the oldest or the newest. */
   remove(request: Request): void {
-    if (this.#rising[this.#first] === request) this.#first++;
+    if (this.#rising[this.#first] === request) this.#rising[this.#first++] = undefined;
     else if (this.#rising.at(-1) === request) this.#rising.pop();
     else if (this.#late?.get(request.number) === request) this.#late.delete(request.number);
     if (2 * this.#first <= this.#rising.length) return;

@@ -16,18 +16,22 @@ import { unreachable } from '../../machines/common/invariant.js';
 import { limits } from '../../machines/common/limits.js';
 import type { Revision } from '../../machines/common/raft-types.js';
 import { pairBytes } from '../../machines/common/sizes.js';
+import { Slab } from '../../machines/common/slab.js';
 
 export type Outcome = number | Uint8Array;
 
 /** The overhead of a key-value pair, in addition to its key and value. */
 const KV_WEIGHT = 32;
 
+/** Outcomes outlive the log's commands, and in their slab would keep all of them alive. */
+const outcomes = new Slab();
+
 export function outcomeOf(decision: Decision): Outcome {
   if (decision.type === 'put' && decision.put.prev_kv === null && decision.put.lease === 0n)
     return decision.put.revision;
   // [safety] Replicated state: this bound and the weights below are part of command version 1.
   const kept = weightOf(decision) <= limits.outcome_bytes_max ? decision : truncated(decision);
-  return pack(toPlain(kept));
+  return pack(toPlain(kept), outcomes);
 }
 
 export function decisionOf(outcome: Outcome): Decision {

@@ -60,7 +60,8 @@ const storedBytes = ({ client, outcome }: RequestRecord): number =>
 
 export function makeRequestTable(): RequestTable {
   const clients = new Map<string, ClientRequests<RequestRecord>>();
-  let order: RequestRecord[] = [];
+  /** The first `dropped` slots are empty. */
+  let order: (RequestRecord | undefined)[] = [];
   let dropped = 0;
   let bytes = 0;
 
@@ -107,7 +108,8 @@ export function makeRequestTable(): RequestTable {
     trim(applied) {
       const oldest = oldestForgotten(applied);
       while (dropped < order.length && (order[dropped] as RequestRecord).index <= oldest) {
-        forget(order[dropped++] as RequestRecord);
+        forget(order[dropped] as RequestRecord);
+        order[dropped++] = undefined;
       }
       if (dropped < 1024 || dropped < order.length / 2) return;
       order = order.slice(dropped);

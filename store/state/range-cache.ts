@@ -8,7 +8,7 @@ import { Slab } from '../../machines/common/slab.js';
 import type { Leaf } from './index-leaf.js';
 import { locationAt } from './key-history.js';
 import type { KeyIndex, KeyRange } from './key-index.js';
-import type { ValueCache } from './value-cache.js';
+import { copyOf, type ValueCache } from './value-cache.js';
 
 /** A range is short up to this many keys, deleted ones included, and this many bytes. */
 export const SHORT_RANGE_KEYS = 1_000;
@@ -58,10 +58,7 @@ export class RangeCache {
       this.#bytes += SLOT_BYTES * leaf.length;
     }
     this.#bytes += pairBytes(kv) + RECORD_OVERHEAD;
-    // Copied: the original keeps the whole message alive that it came in.
-    const { create_revision, mod_revision, version, lease } = kv;
-    const [key, value] = [this.#slab.copy(kv.key), this.#slab.copy(kv.value)];
-    return (leaf.records[slot] = { key, create_revision, mod_revision, version, value, lease });
+    return (leaf.records[slot] = copyOf(kv, this.#slab));
   }
 
   #empty(): void {

@@ -1,6 +1,7 @@
 /** The newest records of keys that were lately written or read, bounded by bytes. */
 import type { KeyValue } from '../../machines/common/commands.js';
 import { pairBytes } from '../../machines/common/sizes.js';
+import { Slab } from '../../machines/common/slab.js';
 import type { RevisionLocation } from './key-history.js';
 
 /** A record larger than this share of the bound is not kept. */
@@ -22,6 +23,11 @@ export interface ValueCache {
   setNewest(key: string, kv: KeyValue): void;
 }
 
+/** A record's key and value are views, which keep alive the whole message or slab that they came in. */
+export function copyOf({ key, create_revision, mod_revision, version, value, lease }: KeyValue, slab: Slab): KeyValue {
+  return { key: slab.copy(key), create_revision, mod_revision, version, value: slab.copy(value), lease };
+}
+
 /**
  * Two generations approximate LRU without a list. When the young map holds half of the limit, it replaces the old one.
  * A hit in the old map is copied to the young one.
@@ -31,6 +37,7 @@ export function makeValueCache(bytes_max: number): ValueCache {
   let old = new Map<string, KeyValue>();
   let bytes = 0;
   let missed_ranges = 0;
+  const slab = new Slab();
 
   const keep = (key: string, kv: KeyValue): void => {
     const size = pairBytes(kv) + OVERHEAD;
@@ -44,7 +51,8 @@ export function makeValueCache(bytes_max: number): ValueCache {
       bytes = 0;
     }
     bytes += size;
-    young.set(key, kv);
+    const pinsLittle = Math.max(kv.key.buffer.byteLength, kv.value.buffer.byteLength) <= 2 * size;
+    young.set(key, pinsLittle ? kv : copyOf(kv, slab));
   };
 
   return {

@@ -23,14 +23,14 @@ const PEER_VERSION = 1;
  */
 const encoder = new Encoder({ useBigInt64: true, maxDepth: 256 });
 
-/** Commands and recorded results live long; frames are sent and forgotten. */
+/** Commands live as long as the log has them; frames are sent and forgotten. */
 const [kept, transient] = [new Slab(), new Slab()];
 
 /**
  * MessagePack: Uint8Array as bin, bigint as 64 bits, number as short as it goes. A fresh array that the caller owns.
  */
-export function pack(value: unknown): Uint8Array {
-  return kept.copy(encoder.encodeSharedRef(value));
+export function pack(value: unknown, slab = kept): Uint8Array {
+  return slab.copy(encoder.encodeSharedRef(value));
 }
 
 /**
