@@ -32,10 +32,12 @@ export interface Globals {
   readonly key: string;
 }
 
+export const DEFAULT_SERVERS = 'nats://127.0.0.1:4222';
+
 export const globalFlags = (): readonly Option[] => [
   nameFlag('--context', '', 'saved context with the settings that no flag or variable gives (see: context save)'),
   nameFlag('--nats-context', '', 'context of the NATS command line, for its servers and credentials'),
-  nameFlag('--servers', 'nats://127.0.0.1:4222', 'NATS servers, separated by commas'),
+  nameFlag('--servers', DEFAULT_SERVERS, 'NATS servers, separated by commas'),
   nameFlag('--cluster-name', 'quorate', 'name of the cluster: the first token of its subjects'),
   nameFlag('--members', '', 'members that endpoint and snapshot ask, by name, separated by commas (default: all)'),
   choiceFlag('-w, --write-out', 'simple', 'set the output format (fields, json, protobuf, simple, table)', formats),

@@ -1,11 +1,11 @@
 /** `context save | select | unselect | ls | show | rm | edit`: named settings, as the NATS command line has them. */
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
-import { savedContexts } from '../support/context-files.js';
+import { lackOf, savedContexts } from '../support/context-files.js';
 import type { Contexts } from '../support/context-files.js';
 import { badArguments, CommandFailure, exitCodes, wrongWords } from '../support/command-error.js';
 import { boolFlag, takesFile, textFlag } from '../support/flags.js';
-import { contextFlags, secretFlags, shownServers } from '../globals.js';
+import { contextFlags, DEFAULT_SERVERS, secretFlags, shownServers } from '../globals.js';
 import type { Settings } from '../globals.js';
 import type { Json } from '../go-format/json.js';
 import { tabular } from '../output/printer.js';
@@ -68,9 +68,14 @@ const save: Run<SaveFlags> = async (context, words, { description, select: isSel
   if (given.size === 0 && description === '' && !known) {
     throw wrongWords(`there is nothing to save in ${contexts.fileOf(name)}`, 'global flags', example);
   }
-  const settings = new Map([...(known ? besides(contexts.read(name), given) : []), ...given]);
+  const settings = new Map([...(known ? besides(contexts.readAsItIs(name), given) : []), ...given]);
   if (description !== '') settings.set('description', description);
-  contexts.save(name, new Map([...settings].filter(([, text]) => text !== '')));
+  for (const [flag, text] of settings) if (text === '') settings.delete(flag);
+  if (lackOf(settings) !== undefined) {
+    if (known && given.size === 0) contexts.read(name); // an emptied context is not repaired with defaults
+    settings.set('servers', DEFAULT_SERVERS);
+  }
+  contexts.save(name, settings);
   if (isSelected) contexts.select(name);
   await showContext(context, name);
 };
@@ -129,7 +134,7 @@ const shown = (flag: string, text: string): string =>
 
 const show: Run<unknown> = async (context, words) => {
   const name = words[0] ?? contextsOf(context).selected();
-  if (name === undefined) throw badArguments('no context is selected; it takes a name: quoratectl context ls has them');
+  if (!name) throw badArguments('no context is selected; it takes a name: quoratectl context ls has them');
   await showContext(context, name);
 };
 

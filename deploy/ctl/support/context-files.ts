@@ -9,17 +9,20 @@ import { loadYaml, readConfigFile } from '../../options/config-file.js';
 import { bare } from '../../options/spellings.js';
 import { badArguments } from './command-error.js';
 import type { CommandFailure } from './command-error.js';
-import { contextFlags } from '../globals.js';
+import { contextFlags, namesIn } from '../globals.js';
 import type { Environment, Settings } from '../globals.js';
 import { didYouMean, listed } from './suggestions.js';
 
 export interface Contexts {
   names(): readonly string[];
+  /** Empty if the file that holds the name was emptied. */
   selected(): string | undefined;
   /** Throws if the name is invalid. */
   fileOf(name: string): string;
-  /** Throws if the file is missing or invalid. */
+  /** Throws if the file is missing or invalid, or has lost the way to its cluster. */
   read(name: string): Settings;
+  /** The same, but a file that was emptied is returned too. */
+  readAsItIs(name: string): Settings;
   save(name: string, settings: Settings): void;
   remove(name: string): void;
   /** Undefined: none. */
@@ -44,22 +47,46 @@ export function savedContexts(environment: Environment): Contexts {
     if (isName(name)) return pathTo('context', `${name}.yaml`);
     throw badArguments(`a context cannot be called ${JSON.stringify(name)}: it takes a name such as prod or eu-west.2`);
   };
+  const readAsItIs = (name: string): Settings => {
+    const file = fileOf(name);
+    if (!names().includes(name)) throw noContext('context', name, file, names());
+    return readConfigFile(file, keys(), badArguments, `context ${JSON.stringify(name)}`);
+  };
   return {
     names,
     fileOf,
     selected: () => (directory === undefined ? undefined : selectedIn(pathTo('context.txt'))),
+    readAsItIs,
     read: (name) => {
-      const file = fileOf(name);
-      if (!names().includes(name)) throw noContext('context', name, file, names());
-      return readConfigFile(file, [...contextFlags(), 'description'], badArguments, `context ${JSON.stringify(name)}`);
+      const settings = readAsItIs(name);
+      const lack = lackOf(settings);
+      if (lack === undefined) return settings;
+      const repair = `quoratectl context save ${name} --servers …`;
+      throw badArguments(`context ${JSON.stringify(name)}: ${fileOf(name)} ${lack}; save it again: ${repair}`);
     },
-    save: (name, settings) => writePrivately(fileOf(name), loadYaml().stringify(Object.fromEntries(settings))),
+    save: (name, settings) => {
+      // Where the cluster is comes first, so that a file that is cut off still has it.
+      const ordered = Object.fromEntries(keys().map((key) => [key, settings.get(key)]));
+      writePrivately(fileOf(name), loadYaml().stringify(ordered));
+    },
     remove: (name) => rmSync(fileOf(name)),
     select: (name) => {
       if (name === undefined) rmSync(pathTo('context.txt'), { force: true });
       else writePrivately(pathTo('context.txt'), `${name}\n`);
     },
   };
+}
+
+const keys = (): readonly string[] => [...contextFlags(), 'description'];
+
+/** Defaults in place of what is lacking would lead to another cluster. Undefined: nothing is. */
+export function lackOf(settings: Settings): string | undefined {
+  const isEmpty = (flag: string): boolean => namesIn(bare(settings.get(flag) ?? '')).length === 0;
+  const isLost = (flag: string): boolean => settings.has(flag) && isEmpty(flag);
+  const places = ['servers', 'nats-context'];
+  const lost = [...(places.every(isEmpty) ? places : []), 'cluster-name'].find(isLost);
+  if (lost !== undefined) return `has no value for ${lost}`;
+  return contextFlags().every(isEmpty) ? 'has no settings' : undefined;
 }
 
 const isName = (name: string): boolean =>
@@ -83,19 +110,19 @@ export function noContext(what: string, name: string, file: string, names: reado
 
 function selectedIn(file: string): string | undefined {
   try {
-    return bare(textOfFile(readFileSync(file))) || undefined;
+    return bare(textOfFile(readFileSync(file)));
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw badArguments(`the selected context cannot be read: ${(error as Error).message}`);
   }
 }
 
-/** Replaces the file atomically. A symbolic link stays a link. */
+/** Replaces the file atomically, and so that a crash does not leave it empty. A symbolic link stays a link. */
 function writePrivately(file: string, text: string): void {
   mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
   const target = linkedBy(file);
   const draft = `${target}.${process.pid}`;
-  writeFileSync(draft, text, { mode: 0o600 });
+  writeFileSync(draft, text, { mode: 0o600, flush: true });
   renameSync(draft, target);
 }
 

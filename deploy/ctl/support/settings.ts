@@ -62,6 +62,11 @@ function contextSettings(program: Command, environment: Environment, flags: Sett
   const borrowed =
     natsName === '' ? noSettings() : besides(readNatsContext(natsName, environment), new Map([...saved, ...given]));
   const settings = new Map([...borrowed, ...saved]);
+  if (natsName !== '' && !settings.has('servers') && !given.has('servers')) {
+    throw badArguments(
+      `NATS context "${natsName}" has no "url": save it again with nats context save, or give --servers`,
+    );
+  }
   for (const option of program.options) {
     const value = settings.get(option.name());
     const source = saved.has(option.name()) ? `context "${name}"` : `NATS context "${natsName}"`;
@@ -78,7 +83,9 @@ function nameNearest(flags: Settings, variables: Settings, selected: () => strin
     if (name !== undefined) return bare(name);
     if (settings.has('servers') || settings.has('nats-context')) return '';
   }
-  return selected() ?? '';
+  const name = selected();
+  if (name !== '') return name ?? '';
+  throw badArguments('the name of the selected context was lost: quoratectl context select NAME, or context unselect');
 }
 
 const authMethods = [['nats-user', 'nats-password'], ['nats-token'], ['nats-nkey'], ['nats-creds']] as const;

@@ -176,6 +176,12 @@ describe('a context that cannot be used', () => {
       ],
       ['server: a', /prod\.yaml: unknown key "server"; known: .*servers/],
       ['dial-timeout: 5', /context "prod": invalid value "5" for dial-timeout: .*; it takes a duration/],
+      ...['', '\n', '# prod', '{}', '---', 'description: Orders'].map(
+        (text) => [text, /yaml has no settings/] as const,
+      ),
+      ['cluster-name: orders\nservers:', /prod\.yaml has no value for servers; save it again/],
+      ['servers: ","', /has no value for servers/],
+      ['servers: a\ncluster-name: ', /has no value for cluster-name/],
       ['- a', /context "prod": .*prod\.yaml: takes YAML of the form "flag: value"/],
     ];
     for (const [text, result] of broken) {
@@ -184,6 +190,28 @@ describe('a context that cannot be used', () => {
       const listed = await run('context ls');
       assert.match(listed.stdout, /^prod, selected, /);
       assert.doesNotMatch(listed.stdout + (await run('get a')).stderr, /hunter2/);
+    }
+  });
+
+  test('an emptied one can be saved again, but not with defaults', async () => {
+    await run(`${saveProd} --select`);
+    writeFileSync(fileOf('prod'), '');
+    assert.equal((await run('context save prod --description Orders')).code, 128);
+    await run(saveProd, secret);
+    assert.deepEqual(await index(''), prod);
+    await run('context save here --description Laptop');
+    assert.deepEqual(await index('--context here'), local);
+  });
+
+  test('an emptied selection, or a NATS context without servers, leads to no cluster', async () => {
+    await run(`${saveProd} --select`);
+    writeFileSync(join(root, 'quorate', 'context.txt'), '');
+    await mustNotConnect('get a', /the name of the selected context was lost/);
+    assert.equal((await run('context ls')).code, 0);
+    mkdirSync(join(root, 'nats', 'context'), { recursive: true });
+    for (const text of ['{}', '[]', '{"url":"","user":"app"}']) {
+      writeFileSync(join(root, 'nats', 'context', 'ngs.json'), text);
+      await mustNotConnect('get a --nats-context ngs', /NATS context "ngs" has no "url"/);
     }
   });
 
