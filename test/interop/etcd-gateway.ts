@@ -282,6 +282,7 @@ async function lockOver(ask: PendingRequest, name: string, ttlMs: number): Promi
     key: Buffer.from(bytes(raw['key'])).toString(),
     revision: header(raw).revision,
     lost: new Promise(() => undefined),
+    renew: async () => ttlMs,
     release: async () => void (await ask('lease/revoke', { ID })),
   };
 }

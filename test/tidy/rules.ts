@@ -156,7 +156,7 @@ export const releasedNames: ReadonlySet<string> = new Set([
 export const entrances: readonly RegExp[] = [
   /^deploy\/(docs-gen\/)?main\.ts$/,
   /^deploy\/inspector\/page\/main\.tsx$/,
-  /^deploy\/ctl\/main\.ts$/,
+  /^deploy\/ctl\/(main|job\/guard)\.ts$/,
   /^(client|deploy\/testing)\/index\.ts$/,
   /^machines\/raft\/raft\.machine\.ts$/,
   /\.test\.ts$/,

@@ -9,23 +9,27 @@ import { timeFlag } from '../support/flags.js';
 import { getOutput } from './get.js';
 
 const description = `Acquires a lock with the given name. Once it is acquired, the key of the lock
-is shown, and the lock is held until this command is interrupted (SIGINT, SIGTERM).
+is shown, and the lock is held until this command is interrupted (SIGINT, SIGTERM, SIGHUP).
 
 With a command, the lock is held while that runs. It finds the key of the lock in ETCD_LOCK_KEY, and in
-ETCD_LOCK_REV a number that is greater for each later holder; its exit code is that of this command. When
-the lock is lost meanwhile, or this command is asked to end by SIGTERM, the command is asked to end too.`;
+ETCD_LOCK_REV a number that is greater for each later holder; its exit code is that of this command. The
+command and all that it has started end before the lock is passed on: by SIGTERM, and then by SIGKILL.`;
 
 const DEFAULT_TTL_SECONDS = 10;
 /** Used when no TTL is given. */
 const SESSION_TTL_SECONDS = 60;
+const KILL_AFTER_SECONDS = 10;
 
 export const lockCommand = (open: OpenContext): Command =>
   defineCommand('lock', 'Acquires a named lock', open, lock)
     .usage('<lockname> [exec-command arg1 arg2 ...]')
     .summary(description)
-    .addOption(timeFlag('--ttl', 1_000, 'timeout for session').default(DEFAULT_TTL_SECONDS));
+    .addOption(timeFlag('--ttl', 1_000, 'timeout for session').default(DEFAULT_TTL_SECONDS))
+    .addOption(
+      timeFlag('--kill-after', 1_000, 'seconds that the command has to end after a signal').default(KILL_AFTER_SECONDS),
+    );
 
-const lock: Run<{ readonly ttl: number }> = async (context, words, { ttl }) => {
+const lock: Run<{ readonly ttl: number; readonly killAfter: number }> = async (context, words, { ttl, killAfter }) => {
   const [name, ...program] = words;
   if (name === undefined) {
     const needed = 'lock takes a lock name argument and an optional command to execute';
@@ -38,9 +42,11 @@ const lock: Run<{ readonly ttl: number }> = async (context, words, { ttl }) => {
     signal,
     cluster.lock(name, { ttlMs: (ttl > 0 ? ttl : SESSION_TTL_SECONDS) * 1_000, signal }),
   );
-  await whileHeld(held, () =>
-    program.length === 0 ? show(context, held, signal) : run(context, held, program, signal),
-  );
+  await whileHeld(held, async () => {
+    if (program.length === 0) return show(context, held, signal);
+    const { runLocked } = await import('../job/locked-job.js');
+    await runLocked(context.terminal, held, program, killAfter * 1_000);
+  });
 };
 
 /** An interrupted wait fails with Go's error text. */
@@ -83,22 +89,4 @@ export async function isInterrupted(held: Held, signal: AbortSignal): Promise<bo
     else signal.addEventListener('abort', () => resolve(true), { once: true });
   });
   return Promise.race([interrupted, held.lost.then(() => false)]);
-}
-
-/** A terminal's SIGINT reaches the program too, so this only waits for it to react. A SIGTERM is forwarded. */
-async function run(context: CommandContext, held: Held, words: readonly string[], signal: AbortSignal): Promise<void> {
-  const { terminal } = context;
-  const environment = { ETCD_LOCK_KEY: held.key, ETCD_LOCK_REV: String(held.revision) };
-  const stop = new AbortController();
-  let lost = false;
-  void held.lost.then(() => {
-    lost = true;
-    stop.abort();
-  });
-  const handOn = (): void => (signal.reason === 'SIGTERM' ? stop.abort() : undefined);
-  if (signal.aborted) handOn();
-  else signal.addEventListener('abort', handOn);
-  const { code, error } = await terminal.run({ words, environment, signal: stop.signal });
-  if (lost) throw new CommandFailure(exitCodes.error, 'session expired');
-  if (error !== '') throw new CommandFailure(code, error);
 }

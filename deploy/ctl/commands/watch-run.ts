@@ -5,6 +5,7 @@ import { NUL } from '../../../machines/common/bytes.js';
 import { omitEmpty } from '../go-format/json.js';
 import type { Json } from '../go-format/json.js';
 import { quote, quoteText } from '../go-format/quote.js';
+import { runForwardingSignals } from '../job/forward-signals.js';
 import type { Output, Printer } from '../output/printer.js';
 import {
   field,
@@ -94,7 +95,7 @@ async function runAt(
     ETCD_WATCH_KEY: quote(kv.key),
     ETCD_WATCH_VALUE: quote(kv.value),
   };
-  const { error } = await terminal.run({ words, environment });
+  const { error } = await runForwardingSignals(terminal, { words, environment });
   if (error === '') return;
   terminal.complain(`command [${words.map(quoteText).join(' ')}] error (${error})\n`);
   throw new SilentFailure(exitCodes.error);

@@ -1,13 +1,15 @@
 /** Runs a user's program for a command, and describes its exit in Go's words. */
 import { spawn } from 'node:child_process';
+import type { StdioOptions } from 'node:child_process';
 
 export interface ChildRun {
   /** The program and its arguments. */
   readonly words: readonly string[];
   /** Added to this process's variables. */
   readonly environment: Readonly<Record<string, string>>;
-  /** Asks it to end (SIGTERM). */
-  readonly signal?: AbortSignal | undefined;
+  /** Open files that it inherits, by the number that each has there. */
+  readonly descriptors?: Readonly<Record<number, number>>;
+  readonly onStart?: (pid: number) => void;
   /** Hands over the terminal, as an editor needs it. */
   readonly readsInput?: boolean;
 }
@@ -24,24 +26,21 @@ export type ChildOutput = 'inherit' | { out(chunk: Uint8Array): void; complain(t
 /** The exit code for a program that a signal killed, as Go's os.Exit produces it. */
 const KILLED_CODE = 255;
 
-export function runChild({ words, environment, signal, readsInput }: ChildRun, output: ChildOutput): Promise<ChildEnd> {
-  const [program = '', ...rest] = words;
+export function runChild(run: ChildRun, output: ChildOutput): Promise<ChildEnd> {
+  const [program = '', ...rest] = run.words;
   const pipe = output === 'inherit' ? 'inherit' : 'pipe';
-  const child = spawn(program, rest, {
-    stdio: [readsInput === true ? 'inherit' : 'ignore', pipe, pipe],
-    env: { ...process.env, ...environment },
-  });
+  const given = Object.assign([run.readsInput === true ? 'inherit' : 'ignore', pipe, pipe], run.descriptors);
+  const stdio = Array.from(given, (each) => each ?? 'ignore') as StdioOptions;
+  const child = spawn(program, rest, { stdio, env: { ...process.env, ...run.environment } });
+  if (child.pid !== undefined) run.onStart?.(child.pid);
   if (output !== 'inherit') {
     child.stdout?.on('data', (chunk: Uint8Array) => output.out(chunk));
     child.stderr?.on('data', (chunk: Uint8Array) => output.complain(String(chunk)));
   }
-  const end = (): void => void child.kill('SIGTERM');
-  if (signal?.aborted === true) end();
-  else signal?.addEventListener('abort', end);
   return new Promise<ChildEnd>((resolve) => {
     child.once('error', (error: NodeJS.ErrnoException) => resolve({ code: 1, error: startError(program, error) }));
     child.once('close', (code, killedBy) => resolve(endOf(code, killedBy)));
-  }).finally(() => signal?.removeEventListener('abort', end));
+  });
 }
 
 function startError(program: string, error: NodeJS.ErrnoException): string {

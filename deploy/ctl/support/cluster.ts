@@ -49,6 +49,8 @@ export interface Held {
   readonly revision: number;
   /** Resolves when it is lost; never after `release`. */
   readonly lost: Promise<Error>;
+  /** Renews its lease, and resolves with the TTL in milliseconds, which counts from this call. */
+  renew(): Promise<number>;
   /** Gives it up, and revokes the session's lease. */
   release(): Promise<void>;
 }

@@ -33,9 +33,27 @@ async function hold(
   const session = await openSession(client, { ttlMs });
   try {
     const { key = '', fencingToken = 0 } = await take(session);
-    return { key, revision: fencingToken, lost: session.lost, release: () => session.close() };
+    return {
+      key,
+      revision: fencingToken,
+      lost: Promise.race([session.lost, deletionOf(key, fencingToken, session)]),
+      renew: async () => (await client.lease.keepAliveOnce(session.lease, { signal: session.signal })).ttlMs,
+      release: () => session.close(),
+    };
   } catch (error) {
     await session.close();
     throw error;
   }
+}
+
+/** The next holder begins when the key goes, while the session notices a revocation only at its next renewal. */
+async function deletionOf(key: string, revision: number, { client, signal }: Session): Promise<Error> {
+  try {
+    for await (const { events } of client.watch(key, { startRevision: revision + 1, signal })) {
+      if (events.some(({ type }) => type === 'delete')) return new Error(`${key} was deleted`);
+    }
+  } catch {
+    // Without the watch, the session's end still counts.
+  }
+  return new Promise(() => undefined);
 }

@@ -13,8 +13,8 @@ export interface Terminal extends Input {
   /** In characters; undefined where the output is no terminal. */
   readonly columns: number | undefined;
   /**
-   * Aborts on `SIGINT` or `SIGTERM`, which is its reason. Until this is first called, a signal ends the process at
-   * once.
+   * Aborts on `SIGINT`, `SIGTERM` or `SIGHUP`, which is its reason. Until this is first called, a signal ends the
+   * process at once.
    */
   interruption(): AbortSignal;
   /** Runs a program whose output is ours. Resolves when it has ended. */
@@ -64,7 +64,7 @@ function interruptions(): () => AbortSignal {
   };
   process.on('SIGINT', interrupt);
   return () => {
-    if (waiting === undefined) process.on('SIGTERM', interrupt);
+    if (waiting === undefined) process.on('SIGTERM', interrupt).on('SIGHUP', interrupt);
     waiting ??= new AbortController();
     return waiting.signal;
   };

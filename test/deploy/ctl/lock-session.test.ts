@@ -16,6 +16,7 @@ const kv = {
   lease: 31n,
 };
 const get = async () => ({ header, kvs: [kv], more: false, count: 1 });
+const renew = async () => 60_000;
 const never = new Promise<Error>(() => undefined);
 
 function holding(lost: Promise<Error> = never): {
@@ -27,6 +28,7 @@ function holding(lost: Promise<Error> = never): {
     key: `${name}/1f`,
     revision: 12,
     lost,
+    renew,
     release: async () => void released.push(name),
   });
   return { released, cluster: { get, lock: take, campaign: take } };
@@ -80,6 +82,20 @@ test('a program that runs is asked to end by SIGTERM, and when the lock is lost'
   assert.deepEqual(released, ['l']);
 });
 
+test('a program is ended before a lease that cannot be renewed runs out', async () => {
+  const renewals = [600];
+  const failing = async () => renewals.pop() ?? Promise.reject(new Error('no leader'));
+  const lock = async (): Promise<Held> => ({
+    key: 'l',
+    revision: 1,
+    lost: never,
+    renew: failing,
+    release: async () => undefined,
+  });
+  const result = await runCtl(['lock', 'l', '--', 'sh', '-c', 'trap "" TERM; sleep 600; :'], { cluster: { lock } });
+  assert.deepEqual([result.stderr, result.code], ['Error: session expired\n', 1]);
+});
+
 test('a lock that is lost, or that a format cannot show, is released too', async () => {
   const { released, cluster } = holding(Promise.resolve(new Error('over')));
   const lost = await runCtl(['lock', 'l'], { cluster });
@@ -106,7 +122,7 @@ test('a TTL of a lock is in seconds, and none is that of a session', async () =>
   const requests: number[] = [];
   const lock: ClusterAccess['lock'] = async (name, { ttlMs }) => {
     requests.push(ttlMs);
-    return { key: name, revision: 1, lost: never, release: async () => undefined };
+    return { key: name, revision: 1, lost: never, renew, release: async () => undefined };
   };
   for (const flag of ['--ttl=10', '--ttl=5', '--ttl=-1'])
     await runCtl(['lock', 'l', flag, 'true'], { cluster: { lock } });
