@@ -2,14 +2,30 @@
 import { spawnSync } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { readFileSync } from 'node:fs';
+import { isatty } from 'node:tty';
 import { pause, within } from './clock.js';
+
+let survivesHangup = false;
+
+/** Tools that renew certificates or rotate logs send SIGHUP to a server. It then stops only if its terminal is gone. */
+export function surviveHangup(): void {
+  survivesHangup = true;
+  const terminals = [0, 1, 2].filter((descriptor) => isatty(descriptor));
+  let isStopping = false;
+  process.on('SIGHUP', () => {
+    if (isStopping || terminals.every((descriptor) => isatty(descriptor))) return;
+    isStopping = true;
+    process.kill(process.pid, 'SIGTERM');
+  });
+}
 
 /**
  * Calls back with the reason once this process must stop: Ctrl-C, a signal, or the end of the `quorate up` (or the
  * test) that started it.
  */
 export function onStop(stop: (why: string) => void): void {
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => stop(signal));
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => stop(signal));
+  if (!survivesHangup) process.once('SIGHUP', () => stop('SIGHUP'));
   if (process.connected) process.once('disconnect', () => stop('quorate up has ended'));
   // A closed output pipe is no reason to abandon work in progress.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);

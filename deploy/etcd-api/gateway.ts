@@ -5,7 +5,7 @@ import { exitCodes } from '../exit-codes.js';
 import { natsAccess } from '../options/nats-options.js';
 import { clusterOptions, inboxOptions, natsOptions } from '../options/node-options.js';
 import { openLogger } from '../logger.js';
-import { onStop } from '../process-control.js';
+import { onStop, surviveHangup } from '../process-control.js';
 import { path } from '../options/flag-types.js';
 import { warnOfUnprotectedAccess, warnOfVariables } from '../serve/startup-warnings.js';
 import { gatewayUrls, nameGateway } from './gateway-members.js';
@@ -27,6 +27,7 @@ export const gatewayOptions = {
 
 /** Runs until it is stopped, and returns the exit code. */
 export async function gateway(given: Given): Promise<number> {
+  surviveHangup();
   const values = resolveOptions(gatewayOptions, given);
   const urls = required('listen-client-urls', values['listen-client-urls'], gatewayOptions['listen-client-urls'].kind);
   const listeners = etcdApiListeners(values) ?? [];

@@ -1,20 +1,11 @@
 /** The addresses and TLS settings of the etcd API, from its flags. Invalid ones are refused before it listens. */
-import { readFileSync } from 'node:fs';
 import { isIPv4 } from 'node:net';
-import { createSecureContext } from 'node:tls';
-import { pemOf } from '../../transport/nats/access-files.js';
 import { ConfigError } from '../options/config.js';
 import { listenAddressOf } from '../listen.js';
 import type { ListenAddress } from '../listen.js';
-import { errorText } from '../error-text.js';
 import type { EtcdApiValues } from './options.js';
-
-export interface ListenerTls {
-  readonly cert: Buffer;
-  readonly key: Buffer;
-  /** The CA of the required client certificates; null: clients need none. */
-  readonly clientCa: Buffer | null;
-}
+import { readTlsFiles } from './tls-files.js';
+import type { ListenerTls } from './tls-files.js';
 
 export interface EtcdApiListener extends ListenAddress {
   readonly url: string;
@@ -91,34 +82,5 @@ function readTls(values: EtcdApiValues, urls: readonly string[]): ListenerTls | 
       '--client-cert-auth takes --trusted-ca-file, the authority that signed the certificates of clients: give it',
     );
   }
-  const cert = readPem('cert-file', certFile, (pem) => createSecureContext({ cert: pem }));
-  const key = readPem('key-file', keyFile, (pem) => createSecureContext({ key: pem }));
-  const clientCa = caFile === undefined ? null : readPem('trusted-ca-file', caFile, (pem) => void checkCa(pem));
-  try {
-    createSecureContext({ cert, key });
-  } catch (error) {
-    throw new ConfigError(`--key-file: "${keyFile}" is not the key of --cert-file "${certFile}": ${errorText(error)}`);
-  }
-  return { cert, key, clientCa };
-}
-
-function readPem(flag: string, file: string, check: (pem: Buffer) => void): Buffer {
-  let pem: Buffer;
-  try {
-    pem = Buffer.from(pemOf(readFileSync(file)));
-  } catch (error) {
-    throw new ConfigError(`--${flag}: "${file}" cannot be read: ${errorText(error)}`);
-  }
-  try {
-    check(pem);
-  } catch (error) {
-    throw new ConfigError(`--${flag}: "${file}" is not what it takes, a file in PEM: ${errorText(error)}`);
-  }
-  return pem;
-}
-
-/** Node.js accepts a file without any certificate, and would then reject every client. */
-function checkCa(pem: Buffer): void {
-  if (!pem.includes('-----BEGIN CERTIFICATE-----')) throw new Error('it holds no certificate');
-  createSecureContext({ ca: pem });
+  return readTlsFiles({ certFile, keyFile, caFile });
 }

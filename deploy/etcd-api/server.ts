@@ -1,6 +1,6 @@
 /** A process's etcd API server: it binds its ports first, connects as a client of the cluster, and closes cleanly. */
 import { once } from 'node:events';
-import type { TlsOptions } from 'node:tls';
+import { createLogThrottle } from '../../actors/log-throttle.js';
 import type { Logger } from '../../actors/ports.js';
 import { openClusterClient } from '../../client/etcd-api/cluster-client.js';
 import type { ClusterClient } from '../../client/etcd-api/cluster-client.js';
@@ -8,16 +8,19 @@ import { openEtcdServer } from '../../transport/etcd-api/server.js';
 import type { ConnectionOptions } from '../../transport/nats/credentials.js';
 import { connectLink } from '../../transport/nats/link.js';
 import type { HttpListener } from '../../transport/etcd-api/json/http-types.js';
+import type { TlsRefusal } from '../../transport/http2/tls-refusals.js';
 import type { Loopback } from '../../transport/ports.js';
-import { realClock, within } from '../clock.js';
+import { every, realClock, within } from '../clock.js';
 import { errorText } from '../error-text.js';
 import { listenAt } from '../listen.js';
 import { etcdVersion } from '../version.js';
 import { linkNowOrLater } from './late-link.js';
-import type { EtcdApiListener, ListenerTls } from './listeners.js';
+import type { EtcdApiListener } from './listeners.js';
+import { followTlsFiles, tlsOptions } from './tls-files.js';
 
 /** The time that open calls get when the server closes; streams never end by themselves. */
 const GRACE_MS = 5_000;
+const TLS_CHECK_MS = 1_000;
 
 export interface EtcdApiSettings {
   readonly listeners: readonly EtcdApiListener[];
@@ -56,6 +59,9 @@ export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi> {
   cluster.onReplaced(() =>
     logger.warn('cluster ID mismatch: a new cluster has this name and is used from now on', { cluster: clusterName }),
   );
+  const refusals = createLogThrottle<TlsRefusal>(realClock, (refusal, times) =>
+    logger.warn('the TLS handshake of an etcd client failed', { ...refusal, times }),
+  );
   const api = openEtcdServer({
     cluster,
     member,
@@ -66,7 +72,15 @@ export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi> {
     ...(settings.started === undefined ? {} : { started: settings.started }),
     otherwise: settings.otherwise(cluster),
     onError: (error) => logger.error('serving an etcd client failed', { reason: errorText(error) }),
+    onRefusal: (refusal) => refusals.note(`${refusal.address.replace(/:\d+$/, '')} ${refusal.reason}`, refusal),
   });
+  const tls = listeners.find((listener) => listener.tls !== null)?.tls;
+  if (tls) {
+    const check = followTlsFiles(tls, (renewed) => api.renew(renewed), logger);
+    process.on('SIGHUP', () => void check());
+    every(TLS_CHECK_MS, () => void check());
+    every(TLS_CHECK_MS, () => refusals.tick());
+  }
   const servers = listeners.map(({ tls }) => api.listener(tls === null ? null : tlsOptions(tls)));
   const end = async (): Promise<void> => {
     const closed = servers.filter(({ listening }) => listening).map((server) => once(server, 'close'));
@@ -88,9 +102,3 @@ export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi> {
   logger.info('etcd clients are answered', { urls: listeners.map(({ url }) => url) });
   return { close };
 }
-
-const tlsOptions = ({ cert, key, clientCa }: ListenerTls): TlsOptions => ({
-  cert,
-  key,
-  ...(clientCa === null ? {} : { ca: clientCa, requestCert: true, rejectUnauthorized: true }),
-});

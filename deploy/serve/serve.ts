@@ -16,7 +16,7 @@ import { isOpenToOthers, natsAccess } from '../options/nats-options.js';
 import { nodeSettings, serveOptions } from '../options/node-options.js';
 import { openLogger } from '../logger.js';
 import { readPeerKey } from '../options/peer-key.js';
-import { onStop } from '../process-control.js';
+import { onStop, surviveHangup } from '../process-control.js';
 import { loadRocksdb } from './rocksdb-package.js';
 import { etcdVersion } from '../version.js';
 import { warnOfUnprotectedAccess, warnOfSetting, warnOfVariables } from './startup-warnings.js';
@@ -37,6 +37,7 @@ function optimizeEarly(): void {
 
 /** Runs until the node has ended, and returns the exit code. */
 export async function serve(given: Given, compose: typeof composeNode = composeNode): Promise<number> {
+  surviveHangup();
   optimizeEarly();
   const values = resolveOptions(serveOptions, given);
   const apiListeners = etcdApiListeners(values);

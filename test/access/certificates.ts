@@ -14,13 +14,16 @@ export interface Certified {
 export interface Authority extends Certified {
   /** `hosts`: names and IPv4 addresses that a server's certificate is good for; none for a client's. */
   issue(name: string, hosts: readonly string[]): Certified;
+  /** An intermediate authority. */
+  delegate(name: string): Authority;
 }
 
-export function newAuthority(name: string): Authority {
+export function newAuthority(name: string, parent?: { readonly name: string; readonly key: KeyObject }): Authority {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const issuer = { name, key: privateKey };
   return {
-    certificate: certificate(name, publicKey, issuer, [basicConstraints(true)]),
+    certificate: certificate(name, publicKey, parent ?? issuer, [basicConstraints(true)]),
+    delegate: (subject) => newAuthority(subject, issuer),
     key: pemOf(privateKey),
     issue: (subject, hosts) => {
       const pair = generateKeyPairSync('ec', { namedCurve: 'P-256' });

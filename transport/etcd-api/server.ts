@@ -5,7 +5,7 @@ import { errorOf } from '../../machines/common/errors.js';
 import type { Clock } from '../../machines/common/clock.js';
 import type { HttpListener } from './json/http-types.js';
 import { createGrpcServer, isGrpc } from '../grpc/server.js';
-import { createAcceptor } from '../http2/acceptor.js';
+import { type Acceptor, type AcceptorOptions, createAcceptor } from '../http2/acceptor.js';
 import { createHttp2Server } from '../http2/server.js';
 import { authService } from './services/auth.js';
 import type { Service } from './service-types.js';
@@ -34,7 +34,7 @@ import { routeStream } from './json/http2-adapter.js';
 /** The allowance for a request's encoding, beyond its keys and values. */
 const OVERHEAD_BYTES = 512 * 1024;
 
-export interface EtcdServerOptions {
+export interface EtcdServerOptions extends Pick<AcceptorOptions, 'onRefusal'> {
   readonly cluster: ClusterPort;
   /** The member that this server runs in; null for a standalone gateway. */
   readonly member: string | null;
@@ -56,7 +56,7 @@ export interface EtcdServerOptions {
   readonly onError: (error: unknown) => void;
 }
 
-export interface EtcdServer {
+export interface EtcdServer extends Pick<Acceptor, 'renew'> {
   /** Creates a server that is not listening yet. With `tls` it accepts TLS only. */
   listener(tls: TlsOptions | null): PlainServer;
   /** Takes no more calls, answers those that are open for up to `grace_ms`, and closes. */
@@ -86,9 +86,10 @@ export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
       );
     },
   });
-  const acceptor = createAcceptor({ clock });
+  const acceptor = createAcceptor({ clock, onRefusal: options.onRefusal });
   return {
     listener: (tls) => acceptor.listener(tls, detector.accept),
+    renew: (tls) => acceptor.renew(tls),
     close: (grace_ms) => {
       acceptor.close();
       detector.close();

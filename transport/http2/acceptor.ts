@@ -1,9 +1,10 @@
 /** Accepts connections within bounds, so that clients take neither all file descriptors nor the event loop. */
 import { readFileSync } from 'node:fs';
 import { createServer, type Server, type Socket } from 'node:net';
-import { createServer as createTlsServer, type TlsOptions } from 'node:tls';
+import { createServer as createTlsServer, type Server as TlsServer, type TlsOptions } from 'node:tls';
 import type { Clock } from '../../machines/common/clock.js';
 import { type Http2Limits, http2Limits } from './limits.js';
+import { reportRefusals, type TlsRefusal } from './tls-refusals.js';
 
 /** TCP keepalive detects a vanished client, even before its first request. */
 const SOCKETS = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 30_000 };
@@ -15,6 +16,7 @@ const USUAL_DESCRIPTORS = 10_240;
 export interface AcceptorOptions {
   readonly clock: Clock;
   readonly limits?: Partial<Http2Limits>;
+  readonly onRefusal?: ((refusal: TlsRefusal) => void) | undefined;
 }
 
 type Accept = (socket: Socket) => void;
@@ -22,12 +24,14 @@ type Accept = (socket: Socket) => void;
 export interface Acceptor {
   /** Creates a server that is not listening yet. With `tls`, `accept` gets each socket after its handshake. */
   listener(tls: TlsOptions | null, accept: Accept): Server;
+  /** Gives all TLS listeners other certificates, for the connections from now on. */
+  renew(tls: TlsOptions): void;
   /** Closes the listeners. No further socket is passed to `accept`. */
   close(): void;
 }
 
-export const createAcceptor = ({ clock, limits }: AcceptorOptions): Acceptor =>
-  new BoundedAcceptor(clock, { ...http2Limits, ...limits });
+export const createAcceptor = ({ clock, limits, onRefusal }: AcceptorOptions): Acceptor =>
+  new BoundedAcceptor(clock, { ...http2Limits, ...limits }, onRefusal);
 
 function descriptorsMax(): number {
   try {
@@ -39,6 +43,7 @@ function descriptorsMax(): number {
 
 class BoundedAcceptor implements Acceptor {
   private readonly servers: Server[] = [];
+  private readonly tlsServers: TlsServer[] = [];
   private readonly connections_max: number;
   private connections = 0;
   private isClosed = false;
@@ -51,6 +56,7 @@ class BoundedAcceptor implements Acceptor {
   constructor(
     private readonly clock: Clock,
     private readonly limits: Http2Limits,
+    private readonly onRefusal: AcceptorOptions['onRefusal'],
   ) {
     this.connections_max = Math.min(limits.connections_max, Math.floor(descriptorsMax() / 2));
   }
@@ -72,6 +78,10 @@ class BoundedAcceptor implements Acceptor {
     return server;
   }
 
+  renew(tls: TlsOptions): void {
+    for (const server of this.tlsServers) server.setSecureContext(tls);
+  }
+
   close(): void {
     this.isClosed = true;
     for (const server of this.servers) server.close();
@@ -87,6 +97,8 @@ class BoundedAcceptor implements Acceptor {
       if (this.isClosed) socket.destroy();
       else accept(socket);
     });
+    this.tlsServers.push(server);
+    if (this.onRefusal !== undefined) reportRefusals(server, this.onRefusal);
     return server.on('tlsClientError', (_error, socket) => socket.destroy());
   }
 

@@ -8,6 +8,7 @@ import { endChild, hasEnded } from '../../../deploy/process-control.js';
 import type { TestCluster } from '../../process/support/cluster.js';
 
 export interface GatewayProcess {
+  readonly pid: number;
   readonly port: number;
   readonly url: string;
   /** Its ready line. */
@@ -39,6 +40,7 @@ export async function startGateway(flags: Readonly<Record<string, string>>): Pro
     ended.then(({ code }) => Promise.reject(new Error(`quorate gateway ended with ${code}: ${said.join('\n')}`))),
   ]);
   return {
+    pid: child.pid as number,
     port,
     url,
     ready,

@@ -1,0 +1,117 @@
+/** Reads the certificate, key and authorities of the etcd API, and follows their files as they are renewed. */
+import { X509Certificate } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { createSecureContext } from 'node:tls';
+import type { TlsOptions } from 'node:tls';
+import type { Logger } from '../../actors/ports.js';
+import { pemOf } from '../../transport/nats/access-files.js';
+import { errorText } from '../error-text.js';
+import { ConfigError } from '../options/config.js';
+
+interface TlsFiles {
+  readonly certFile: string;
+  readonly keyFile: string;
+  readonly caFile: string | undefined;
+}
+
+export interface ListenerTls {
+  readonly files: TlsFiles;
+  readonly cert: Buffer;
+  readonly key: Buffer;
+  /** The CA of the required client certificates; null: clients need none. */
+  readonly clientCa: Buffer | null;
+}
+
+/** Throws a ConfigError that names the file that is wrong. */
+export function readTlsFiles(files: TlsFiles): ListenerTls {
+  const { certFile, keyFile, caFile } = files;
+  const cert = readPem('cert-file', certFile, (pem) => createSecureContext({ cert: pem }));
+  const key = readPem('key-file', keyFile, (pem) => createSecureContext({ key: pem }));
+  const clientCa = caFile === undefined ? null : readPem('trusted-ca-file', caFile, (pem) => void checkCa(pem));
+  try {
+    createSecureContext({ cert, key });
+  } catch (error) {
+    throw new ConfigError(`--key-file: "${keyFile}" is not the key of --cert-file "${certFile}": ${errorText(error)}`);
+  }
+  return { files, cert, key, clientCa };
+}
+
+function readPem(flag: string, file: string, check: (pem: Buffer) => void): Buffer {
+  let pem: Buffer;
+  try {
+    pem = Buffer.from(pemOf(readFileSync(file)));
+  } catch (error) {
+    throw new ConfigError(`--${flag}: "${file}" cannot be read: ${errorText(error)}`);
+  }
+  try {
+    check(pem);
+  } catch (error) {
+    throw new ConfigError(`--${flag}: "${file}" is not what it takes, a file in PEM: ${errorText(error)}`);
+  }
+  return pem;
+}
+
+/** Node.js accepts a file without any certificate, and would then reject every client. */
+function checkCa(pem: Buffer): void {
+  if (parsed(pem.toString()) === undefined) throw new Error('it holds no certificate');
+}
+
+export const tlsOptions = ({ cert, key, clientCa }: ListenerTls): TlsOptions => ({
+  cert,
+  key,
+  ...(clientCa === null ? {} : { ca: asTrustAnchors(clientCa), requestCert: true, rejectUnauthorized: true }),
+});
+
+/** What `openssl x509 -addtrust clientAuth` appends to a certificate. */
+const TRUSTED_FOR_CLIENTS = Buffer.from('300c300a06082b06010505070302', 'hex');
+
+/**
+ * OpenSSL trusts an intermediate authority without its root only if it is marked so. Node's TLS server does not pass
+ * `allowPartialTrustChain` on, which would do the same.
+ */
+const asTrustAnchors = (pem: Buffer): string =>
+  pem.toString().replace(/-----BEGIN CERTIFICATE-----([^-]*)-----END CERTIFICATE-----/g, (block) => {
+    const certificate = parsed(block);
+    if (certificate === undefined || certificate.subject === certificate.issuer) return block;
+    const base64 = Buffer.concat([certificate.raw, TRUSTED_FOR_CLIENTS]).toString('base64');
+    const lines = base64.replace(/.{1,64}/g, '$&\n');
+    return `-----BEGIN TRUSTED CERTIFICATE-----\n${lines}-----END TRUSTED CERTIFICATE-----`;
+  });
+
+function parsed(pem: string): X509Certificate | undefined {
+  try {
+    return new X509Certificate(pem);
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * Returns a function that looks at the files, and calls `renew` if they have changed. It compares their content, so it
+ * does not matter whether a file was overwritten, or it or a link above it was replaced.
+ */
+export function followTlsFiles(first: ListenerTls, renew: (tls: TlsOptions) => void, logger: Logger) {
+  const { certFile, keyFile, caFile } = first.files;
+  const paths = caFile === undefined ? [certFile, keyFile] : [certFile, keyFile, caFile];
+  let served = JSON.stringify(first);
+  let seen = '';
+  let failures = 0;
+  return async (): Promise<void> => {
+    const content = (await Promise.all(paths.map((path) => readFile(path, 'latin1').catch(String)))).join();
+    if (content !== seen) failures = 0;
+    else if (failures === 0) return;
+    seen = content;
+    try {
+      const tls = readTlsFiles(first.files);
+      failures = 0;
+      if (JSON.stringify(tls) === served) return;
+      renew(tlsOptions(tls));
+      served = JSON.stringify(tls);
+      logger.info('the renewed TLS files are in use', { expires: new X509Certificate(tls.cert).validTo });
+    } catch (error) {
+      // A certificate and its key are replaced one after the other, so the first failure is no news.
+      if (++failures === 2) logger.warn('the TLS files are not usable; the former stay in use', { reason: error });
+    }
+  };
+}

@@ -1,0 +1,42 @@
+/** Finds out from where a failed TLS handshake came, and why it failed. */
+import type { Server, TLSSocket } from 'node:tls';
+
+export interface TlsRefusal {
+  /** With the port. */
+  readonly address: string;
+  readonly reason: string;
+  /** Of the client's certificate, if it has shown one. */
+  readonly subject?: string;
+  readonly issuer?: string;
+}
+
+const NAME_LENGTH_MAX = 200;
+
+export function reportRefusals(server: Server, report: (refusal: TlsRefusal) => void): void {
+  // Node.js closes a socket with an untrusted certificate before it reports it, and by then knows nothing about the
+  // client. 'keylog' is the one earlier event that has the socket; its secret is not looked at.
+  const clients = new WeakMap<TLSSocket, Omit<TlsRefusal, 'reason'>>();
+  server.on('keylog', (_secret, socket) => {
+    if (clients.has(socket)) return;
+    const address = addressOf(socket);
+    clients.set(socket, { address });
+    socket.prependOnceListener('secure', () => clients.set(socket, { address, ...namesOf(socket) }));
+  });
+  server.on('tlsClientError', (error: Error & { readonly reason?: string }, socket) => {
+    const untrusted = socket.authorizationError as unknown as string | null;
+    const reason = untrusted === null ? (error.reason ?? error.message) : `its certificate is refused: ${untrusted}`;
+    report({ address: addressOf(socket), ...clients.get(socket), reason });
+  });
+}
+
+function addressOf({ remoteAddress = 'unknown', remotePort = 0 }: TLSSocket): string {
+  const host = remoteAddress.replace(/^::ffff:(?=\d+\.)/, '');
+  return `${host.includes(':') ? `[${host}]` : host}:${remotePort}`;
+}
+
+function namesOf(socket: TLSSocket): Pick<TlsRefusal, 'subject' | 'issuer'> {
+  const certificate = socket.getPeerX509Certificate();
+  if (certificate === undefined) return {};
+  const shown = (name = ''): string => name.replaceAll('\n', ', ').slice(0, NAME_LENGTH_MAX);
+  return { subject: shown(certificate.subject), issuer: shown(certificate.issuer) };
+}
