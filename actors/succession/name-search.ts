@@ -33,13 +33,13 @@ async function* rounds(
   };
   inbound.peers = { ...ignored, piece: () => Promise.resolve(null), ...handlers };
   try {
-    const until_ms = clock.now_ms() + timeouts * election_ticks * tick_ms;
     yield;
-    do {
+    // Counted in ticks, so that a stall of this process does not end the search.
+    for (let ticks = 0; ticks < timeouts * election_ticks; ticks += heartbeat_ticks) {
       await new Promise<void>((resolve) => void clock.setTimeout(resolve, heartbeat_ticks * tick_ms));
       signal.throwIfAborted();
       yield;
-    } while (clock.now_ms() < until_ms);
+    }
   } finally {
     inbound.peers = null;
   }

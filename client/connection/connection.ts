@@ -1,7 +1,7 @@
 /** A client's connection: runs its chart, takes calls, and checks their deadlines with one timer. */
 import { createActor } from 'xstate';
 import { connectionMachine } from '../../machines/client/connection.machine.js';
-import type { Clock, Random } from '../../machines/common/clock.js';
+import { type Clock, type Random, stallMeter } from '../../machines/common/clock.js';
 import type { QuorateError } from '../../machines/common/errors.js';
 import type { ClientLink, Request } from '../../transport/ports.js';
 import type { CallOptions } from '../types.js';
@@ -16,6 +16,7 @@ import { type ConnectionState, fail, newConnectionState } from './state.js';
 import { submit } from './submit.js';
 
 const SWEEP_MS = 10;
+const STALL_MS = 100;
 
 export interface ConnectionParts {
   /** Makes the first connection to a server; rejects when none lets us in. */
@@ -56,13 +57,16 @@ export async function openConnection(parts: ConnectionParts): Promise<Connection
   const scheduleSweep = (): void => {
     if (sweepScheduled || state.closed || state.calls.size === 0) return;
     sweepScheduled = true;
-    state.clock.setTimeout(() => {
-      sweepScheduled = false;
-      observe();
-      sweep(state);
-      if (state.publishing) checkLeaderLoss(state.clock.now_ms());
-      scheduleSweep();
-    }, SWEEP_MS);
+    const stalled_ms = stallMeter(state.clock, STALL_MS);
+    // Answers that arrived while this process stood still are read before their calls count as overdue.
+    state.clock.setTimeout(() => (stalled_ms() > 0 ? state.clock.soon(sweepNow) : sweepNow()), SWEEP_MS);
+  };
+  const sweepNow = (): void => {
+    sweepScheduled = false;
+    observe();
+    sweep(state);
+    if (state.publishing) checkLeaderLoss(state.clock.now_ms());
+    scheduleSweep();
   };
   const state = newConnectionState({ ...parts, wake, scheduleSweep });
   const checkLeaderLoss = leaderLossCheck(state);

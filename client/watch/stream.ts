@@ -4,6 +4,7 @@
  */
 import { createActor } from 'xstate';
 import { watchSessionMachine } from '../../machines/client/watch-session.machine.js';
+import { stallMeter } from '../../machines/common/clock.js';
 import { errorOf, QuorateError } from '../../machines/common/errors.js';
 import { limits } from '../../machines/common/limits.js';
 import type { LinkError } from '../../transport/ports.js';
@@ -122,13 +123,25 @@ function open(stream: StreamState): void {
 function scheduleCheck(stream: StreamState): void {
   if (stream.checkScheduled) return;
   stream.checkScheduled = true;
-  stream.connection.clock.setTimeout(() => {
+  const { clock } = stream.connection;
+  const stalled_ms = stallMeter(clock, 2 * CHECK_MS);
+  clock.setTimeout(() => {
     stream.checkScheduled = false;
     if (stream.link === null) return;
-    // If this process stalled, messages may be waiting: read them before giving up on the member.
-    if (timeoutReason(stream) !== null) stream.connection.clock.soon(() => checkTimeout(stream));
+    excuse(stream, stalled_ms());
+    // Messages may be waiting: read them before giving up on the member.
+    if (timeoutReason(stream) !== null) clock.soon(() => checkTimeout(stream));
     scheduleCheck(stream);
   }, CHECK_MS);
+}
+
+/** The time for which this process stood still does not count against the member, which may run in it too. */
+function excuse(stream: StreamState, stalled_ms: number): void {
+  if (stalled_ms === 0) return;
+  const later = (at_ms: number): number => Math.min(stream.connection.clock.now_ms(), at_ms + stalled_ms);
+  stream.received_ms = later(stream.received_ms);
+  stream.leaderSeen_ms = later(stream.leaderSeen_ms);
+  for (const [id, each] of stream.creating) stream.creating.set(id, { ...each, sent_ms: later(each.sent_ms) });
 }
 
 function timeoutReason(stream: StreamState): string | null {

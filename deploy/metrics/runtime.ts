@@ -37,7 +37,11 @@ export function openRuntimeStats(): RuntimeStats {
   const writes = { log: timeWrites(took.log), store: timeWrites(took.store) };
   return {
     counts,
-    noteDelay: delays.record,
+    noteDelay: (late_ms) => {
+      delays.record(late_ms);
+      writes.log.excuse(late_ms);
+      writes.store.excuse(late_ms);
+    },
     begin: (work) => (work === 'apply' ? timeApply(counts) : writes[work].begin()),
     read: () => {
       const loop = delays.read();
@@ -87,6 +91,10 @@ function timeWrites(took: Buckets) {
         count(took, took_ms / 1_000);
         recent.record(took_ms);
       };
+    },
+    /** The end of a write goes unnoticed while the event loop stands still, so that time is no part of its age. */
+    excuse: (late_ms: number) => {
+      if (began_ms !== null && late_ms > 0) began_ms = Math.min(performance.now(), began_ms + late_ms);
     },
     read: () => ({
       ...recent.read(),

@@ -39,6 +39,19 @@ export function withAnyDelay(timers: Timers): Timers {
   };
 }
 
+/**
+ * For code that runs at least once in `gap_ms_max`. Each call returns by how much the time since the last exceeds that:
+ * this process stood still for so long, which says nothing about those it waits for.
+ */
+export function stallMeter(clock: Pick<Clock, 'now_ms'>, gap_ms_max: number): () => number {
+  let last_ms = clock.now_ms();
+  return () => {
+    const before_ms = last_ms;
+    last_ms = clock.now_ms();
+    return Math.max(0, last_ms - before_ms - gap_ms_max);
+  };
+}
+
 /** Random numbers: seeded in a simulation. */
 export interface Random {
   /** A whole number in [from, to). */

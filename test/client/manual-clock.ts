@@ -4,6 +4,8 @@ import type { Clock, Random } from '../../machines/common/clock.js';
 export interface ManualClock extends Clock {
   /** Lets `ms` pass, timer by timer; promises settle in between. */
   pass(ms: number): Promise<void>;
+  /** Lets `ms` pass as in a process that stands still: the timers that are due all run at its end. */
+  stall(ms: number): void;
 }
 
 export function manualClock(): ManualClock {
@@ -20,6 +22,10 @@ export function manualClock(): ManualClock {
     },
     clearTimeout: (id) => void timers.delete(id as number),
     soon: (run) => void setImmediate(run),
+    stall: (ms) => {
+      now += ms;
+      for (const [id, { at, run }] of [...timers]) if (at <= now && timers.delete(id)) run();
+    },
     pass: async (ms) => {
       const end = now + ms;
       await turn();

@@ -27,6 +27,16 @@ test('[safety] a retry repeats number, client and since, whatever was learned in
   await call;
 });
 
+test('an answer that arrived during a stall of the client is read before its call times out', async () => {
+  const { client, sent, clock } = await benchOf();
+  const call = client.kv.put('k', 'v');
+  const [first] = await sent();
+  clock.stall(60_000);
+  // The event loop reads input after its timers, and before what they put off.
+  first?.answerAll();
+  await call;
+});
+
 test('a retry resends only what is unanswered', async () => {
   const { client, sent, clock } = await benchOf();
   const calls = [client.kv.put('a', '1'), client.kv.put('b', '2')];

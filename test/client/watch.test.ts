@@ -114,6 +114,23 @@ test('a watcher that its member never takes goes on at another', async () => {
   await client.close();
 });
 
+test('a stall of the client is not held against its member, but silence after it is', async () => {
+  const { client, link, clock } = await benchOf();
+  const watcher = client.watch('k', { requireLeader: true });
+  const troubles: unknown[] = [];
+  watcher.on('disconnected', (reason) => troubles.push(reason)).on('error', (error) => troubles.push(error));
+  await turn();
+  clock.stall(2_000);
+  await clock.pass(250);
+  link.opened[0]?.send({ number: 1, heartbeat: null, responses: [watchResponse([1], 1, { created: true })] });
+  clock.stall(60_000);
+  await clock.pass(1_000);
+  assert.deepEqual([troubles, link.opened.length], [[], 1]);
+  await clock.pass(2_000);
+  assert.deepEqual(troubles, ['nothing is heard from the member']);
+  await client.close();
+});
+
 test('[safety] an opening that a member receives twice makes no event come twice', async () => {
   const { client, link } = await benchOf();
   const watcher = client.watch('k');

@@ -28,6 +28,16 @@ test('a write that is under way has an age, and one that has ended a time', () =
   assert.equal(after.store_write_max_ms, 0);
 });
 
+test('a stall of the event loop is not held against the disk', (t) => {
+  let now_ms = 0;
+  t.mock.method(performance, 'now', () => now_ms);
+  const vitals = openRuntimeStats();
+  vitals.begin('log');
+  now_ms += 1_350;
+  vitals.noteDelay(1_300);
+  assert.equal(vitals.read().log_sync_under_way_ms, 50);
+});
+
 test('an event loop that stood still shows', async () => {
   const vitals = openRuntimeStats();
   let ticked = (): void => undefined;

@@ -4,8 +4,10 @@ import { afterEach, test } from 'node:test';
 import { Worker } from 'node:worker_threads';
 import { Events } from 'nats';
 import { realClock } from '../../deploy/clock.js';
+import type { Clock } from '../../machines/common/clock.js';
 import { connectLink } from '../../transport/nats/link.js';
 import { ProbedConnection } from '../../transport/nats/probed-connection.js';
+import { manualClock, turn } from '../client/manual-clock.js';
 import { startNatsServer, type NatsServerOptions, type TestNatsServer } from '../process/support/nats-server.js';
 import type { Flood } from './flood.js';
 
@@ -23,8 +25,8 @@ async function start(options: NatsServerOptions): Promise<TestNatsServer> {
 }
 
 /** A connection that subscribes to `flood`, and a promise of each reason that it gives. */
-async function openProbed(server: TestNatsServer, name: string, silence_ms = 60_000) {
-  const reasons: string[] = [];
+async function openProbed(server: TestNatsServer, name: string, silence_ms = 60_000, clock: Clock = realClock) {
+  const [reasons, states]: [string[], string[]] = [[], []];
   const listeners = new Set<() => void>();
   const notify = () => listeners.forEach((listener) => listener());
   const connection = new ProbedConnection({
@@ -32,9 +34,9 @@ async function openProbed(server: TestNatsServer, name: string, silence_ms = 60_
     name,
     probe_subject: `probe.${name}`,
     silence_ms,
-    clock: realClock,
+    clock,
     attach: (nats) => void nats.subscribe('flood', { callback: () => undefined }),
-    state: notify,
+    state: (state) => void states.push(state),
     refused: (_, reason) => {
       reasons.push(reason);
       notify();
@@ -47,7 +49,7 @@ async function openProbed(server: TestNatsServer, name: string, silence_ms = 60_
       await new Promise<void>((resolve) => listeners.add(resolve));
     }
   };
-  return { connection, reasons, reported };
+  return { connection, reasons, states, reported };
 }
 
 test('a connection that a server ends since it is not read counts as a slow consumer', async () => {
@@ -78,6 +80,33 @@ test('a connection that ends with its server does not count as a slow one', asyn
   assert.equal(connection.meters.reconnects, 1);
   assert.equal(connection.meters.slow_consumers, 0);
   assert.deepEqual(reasons, []);
+});
+
+test('a stall of the process is no silence, and a frozen server is still found', async () => {
+  const server = await start({});
+  const clock = manualClock();
+  const { connection, states } = await openProbed(server, 'stalled', 1_000, clock);
+  const probeAfter = async (gap_ms: number) => {
+    clock.stall(gap_ms);
+    connection.probe();
+    await turn();
+  };
+  for (let stall = 0; stall < 5; stall++) {
+    await connection.nats?.flush();
+    await probeAfter(1_300);
+  }
+  await connection.nats?.flush();
+  process.kill(server.pid, 'SIGSTOP');
+  try {
+    // With the probes that are left out after one has returned, 1.2 s are allowed.
+    for (let heartbeat = 0; heartbeat < 12; heartbeat++) await probeAfter(100);
+    assert.deepEqual(states, []);
+    // The signal takes effect a little later, so the first probes may still have returned.
+    for (let heartbeat = 0; heartbeat < 100 && states.length === 0; heartbeat++) await probeAfter(100);
+    assert.deepEqual(states, ['silent']);
+  } finally {
+    process.kill(server.pid, 'SIGCONT');
+  }
 });
 
 test('a refused connection reports the server’s reason, at the first dial and later', async () => {

@@ -24,7 +24,9 @@ export function findForeignCluster(
       if (!nats.isClosed()) subscription.unsubscribe();
       resolve(found);
     };
-    let timer = clock.setTimeout(() => finish(null), ANSWERS_WITHIN_MS);
+    // After a stall the timer runs before the answers that have arrived are read.
+    const giveUp = () => clock.soon(() => finish(null));
+    let timer = clock.setTimeout(giveUp, ANSWERS_WITHIN_MS);
     let hasOwn = false;
     const subscription = nats.subscribe(inbox, {
       callback: (error, message) => {
@@ -37,7 +39,7 @@ export function findForeignCluster(
         if (hasOwn) return;
         hasOwn = true;
         clock.clearTimeout(timer);
-        timer = clock.setTimeout(() => finish(null), OTHERS_WITHIN_MS);
+        timer = clock.setTimeout(giveUp, OTHERS_WITHIN_MS);
       },
     });
     nats.publish('$SRV.INFO.quorate', new Uint8Array(0), { reply: inbox });

@@ -109,8 +109,9 @@ export class ProbedConnection {
 
   probe(): void {
     if (this.closed) return;
+    const hasStalled = this.probes?.noteStall() === true;
     if (!this.silent && this.probes?.mayRest() === true) return;
-    if (this.probes?.isOverdue() === false) return this.sendProbe();
+    if (!hasStalled && this.probes?.isOverdue() === false) return this.sendProbe();
     // After a stall, read pending input first: the probes may be in it, and writing to a connection that the server has
     // closed discards it.
     this.probes?.resumed();

@@ -4,7 +4,7 @@
  */
 import type { Socket } from 'node:net';
 import type { NatsConnection } from 'nats';
-import type { Clock } from '../../machines/common/clock.js';
+import { type Clock, stallMeter } from '../../machines/common/clock.js';
 
 /** An extra probe follows after this many published bytes. */
 const BYTES_BEFORE_PROBE = 4 * 1024 * 1024;
@@ -17,6 +17,9 @@ const BEHIND_BYTES = 64 * 1024;
 /** The pause after a probe has returned, as a share of the silence allowed. Each probe costs a wake-up. */
 const REST_SHARE = 0.3;
 
+/** Probes are due at each heartbeat, a fifth of the silence allowed at most. A longer gap than this share is a stall. */
+const GAP_SHARE_MAX = 0.25;
+
 /** Still readable after the socket has closed. */
 type ReadSocket = Pick<Socket, 'bytesRead'>;
 
@@ -25,15 +28,16 @@ export class Probes {
   private published = 0;
   private probed = 0;
   private passed = 0;
-  /** For each probe that is not back: how much had been received when it left. */
+  /** For each probe that is not back: how much had been received when it left, or when the stall before it ended. */
   private in_flight: number[] = [];
   /** How much had been received when this process went on after a stall, until the next probe leaves. */
   private resumed_at = Infinity;
   private socket: ReadSocket | undefined;
   private was_behind = false;
   private returned_ms: number;
-  /** Silence counts from here: the last return of a probe, or the end of the pause after it. */
+  /** Silence counts from here: the last return of a probe, or the end of the pause after it, plus any stalls. */
   private awaited_ms: number;
+  private readonly stalled_ms: () => number;
 
   constructor(
     private readonly connection: NatsConnection,
@@ -41,6 +45,14 @@ export class Probes {
     private readonly silence_ms: number,
   ) {
     this.awaited_ms = this.returned_ms = clock.now_ms();
+    this.stalled_ms = stallMeter(clock, GAP_SHARE_MAX * silence_ms);
+  }
+
+  /** Called whenever a probe is due. True if this process stood still since the last time, which is no silence. */
+  noteStall(): boolean {
+    const stalled_ms = this.stalled_ms();
+    this.awaited_ms = Math.min(this.clock.now_ms(), this.awaited_ms + stalled_ms);
+    return stalled_ms > 0;
   }
 
   /** Whether the next probe can be left out. If so, the time until now does not count as silence. */
@@ -71,7 +83,7 @@ export class Probes {
     this.probed = this.published;
     const mark = new Uint8Array(8);
     new DataView(mark.buffer).setFloat64(0, this.published);
-    if (send(mark)) this.in_flight.push(this.received());
+    if (send(mark)) this.in_flight.push(Math.min(this.received(), this.resumed_at));
     this.resumed_at = Infinity;
   }
 
