@@ -16,6 +16,7 @@ import { type ConnectionState, fail, newConnectionState } from './state.js';
 import { submit } from './submit.js';
 
 const SWEEP_MS = 10;
+/** After a longer wait for a sweep, the answers that have arrived are read before their calls count as overdue. */
 const STALL_MS = 100;
 
 export interface ConnectionParts {
@@ -58,7 +59,6 @@ export async function openConnection(parts: ConnectionParts): Promise<Connection
     if (sweepScheduled || state.closed || state.calls.size === 0) return;
     sweepScheduled = true;
     const stalled_ms = stallMeter(state.clock, STALL_MS);
-    // Answers that arrived while this process stood still are read before their calls count as overdue.
     state.clock.setTimeout(() => (stalled_ms() > 0 ? state.clock.soon(sweepNow) : sweepNow()), SWEEP_MS);
   };
   const sweepNow = (): void => {

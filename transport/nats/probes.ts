@@ -17,7 +17,7 @@ const BEHIND_BYTES = 64 * 1024;
 /** The pause after a probe has returned, as a share of the silence allowed. Each probe costs a wake-up. */
 const REST_SHARE = 0.3;
 
-/** Probes are due at each heartbeat, a fifth of the silence allowed at most. A longer gap than this share is a stall. */
+/** Probes are due at each heartbeat, a fifth of the silence allowed at most. A longer gap than this is a stall. */
 const GAP_SHARE_MAX = 0.25;
 
 /** Still readable after the socket has closed. */
