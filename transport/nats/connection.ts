@@ -1,9 +1,9 @@
 /** Connects to NATS, for nodes and clients alike, and guards subscription callbacks. */
 import { connect, type ConnectionOptions as NatsOptions, type Msg, type NatsConnection } from 'nats';
-import { closingAbandonedDials } from './abandoned-dials.js';
+import { Dialler } from './dialler.js';
 import { withoutSecrets } from './server-urls.js';
 import { type AccessNames, accessOptions, type ConnectionOptions, wrongAccess } from './credentials.js';
-import { requestRefusalReason } from './refusal-reason.js';
+import { requestRefusalReason } from './handshake.js';
 import { isTimeout, classifyDialError } from './errors.js';
 import { LinkError } from '../ports.js';
 import { useDirectIo } from './direct-io.js';
@@ -17,11 +17,13 @@ const DIAL_TIMEOUT_MS = 2_000;
 export async function connectNats(options: ConnectionOptions, name: string): Promise<NatsConnection> {
   const wrong = wrongAccess(options, fieldNames);
   if (wrong.length > 0) throw new LinkError('refused', `quorate: ${wrong.join('; ')}`);
+  const dialler = new Dialler();
   try {
-    const connection = await connect(closingAbandonedDials(natsOptions(options, name)));
+    const connection = await connect(dialler.use(natsOptions(options, name)));
     useDirectIo(connection);
     return connection;
-  } catch (error) {
+  } catch (thrown) {
+    const error = dialler.certificateError ?? thrown;
     const servers = options.servers.map(withoutSecrets).join(', ');
     const serverError = isTimeout(error) ? await firstServerError(options) : undefined;
     const { reason, why } =

@@ -4,7 +4,6 @@
  */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import type { Authenticator, ConnectionOptions as NatsOptions } from 'nats';
 import { credentialsOf, pemOf, seedIn } from './access-files.js';
 import { credsAuthenticator, nkeyAuthenticator } from './nkey.js';
@@ -185,23 +184,11 @@ function renewed<T>(file: string, read: (bytes: Uint8Array) => T): () => T {
   };
 }
 
-/** nats.js asks for each property at each dial. */
+/** Each property is read at each dial. */
 function tlsOptions({ ca_file, cert_file, key_file }: TlsFiles): NonNullable<NatsOptions['tls']> {
-  const options = { ...{ checkServerIdentity: checkDialled } } as NonNullable<NatsOptions['tls']>;
+  const options = {};
   for (const [name, file] of Object.entries({ ca: ca_file, cert: cert_file, key: key_file })) {
     if (file !== undefined) Object.defineProperty(options, name, { enumerable: true, get: renewed(file, pemOf) });
   }
   return options;
-}
-
-/**
- * nats.js names no host where an IP address was dialled, and Node then takes a certificate for `localhost`, of
- * whatever machine. Node calls this as a method of the options, which hold the socket: the address is what counts.
- */
-function checkDialled(
-  this: { readonly servername?: string; readonly socket?: { readonly remoteAddress?: string } },
-  host: string,
-  certificate: PeerCertificate,
-): Error | undefined {
-  return checkServerIdentity(this.servername || (this.socket?.remoteAddress ?? host), certificate);
 }

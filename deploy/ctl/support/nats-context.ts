@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { textOfFile } from '../../../machines/common/file-text.js';
 import { configDirectory, namesBelow, noContext } from './context-files.js';
 import { badArguments } from './command-error.js';
-import type { Environment, Settings } from '../globals.js';
+import { type Environment, namesIn, type Settings } from '../globals.js';
 
 const flags: ReadonlyMap<string, string> = new Map([
   ['url', 'servers'],
@@ -51,8 +51,15 @@ export function readNatsContext(name: string, environment: Environment): Setting
   }
   const method = authMethods.find((keys) => keys.some(([key]) => given(key) !== '')) ?? [];
   const settings = [...flags, ...method].map(([key, flag]) => [flag, pathIn(given(key), key, file)] as const);
-  return new Map(settings.filter(([, text]) => text !== ''));
+  const found = new Map(settings.filter(([, text]) => text !== ''));
+  const servers = found.get('servers');
+  // When the handshake comes is found out at each dial, so all that `tls_first` adds is that TLS is demanded.
+  if (content['tls_first'] === true && servers !== undefined)
+    found.set('servers', namesIn(servers).map(withTls).join(','));
+  return found;
 }
+
+const withTls = (server: string): string => server.replace(/^(nats:\/\/|(?!\w+:\/\/))/i, 'tls://');
 
 function contentOf(file: string): Readonly<Record<string, unknown>> {
   const refuse = (why: string) => badArguments(`${file}: ${why}`);

@@ -287,6 +287,11 @@ describe('a context of the NATS command line', () => {
     });
   });
 
+  test('with tls_first it demands TLS', async () => {
+    save('first', { url: 'nats://a:4222, b:4222,tls://c', tls_first: true });
+    assert.deepEqual((await index('--nats-context first')).servers, ['tls://a:4222', 'tls://b:4222', 'tls://c']);
+  });
+
   test('of several ways in the one counts that nats takes', async () => {
     save('both', { ...ngs, user: 'u', password: 'p' });
     assert.deepEqual(await index('--nats-context both'), {

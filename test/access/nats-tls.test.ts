@@ -1,0 +1,130 @@
+/** The ways in which a NATS server can be set up for TLS, and what its certificate is checked against. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { rmSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { join } from 'node:path';
+import { after, test, type TestContext } from 'node:test';
+import { TLSSocket } from 'node:tls';
+import { Events, type NatsConnection } from 'nats';
+import { freePorts } from '../../deploy/up/nats-server.js';
+import { connectNats } from '../../transport/nats/connection.js';
+import { startNatsServer } from '../process/support/nats-server.js';
+import { makeRealDirectory } from '../process/support/real-directory.js';
+import { type Certified, newAuthority } from './certificates.js';
+import { ctl } from './people.js';
+
+const directory = makeRealDirectory('quorate-nats-tls-');
+after(() => rmSync(directory, { recursive: true, force: true }));
+
+let files = 0;
+function file(content: string): string {
+  const path = join(directory, `${++files}.pem`);
+  writeFileSync(path, content);
+  return path;
+}
+
+const authority = newAuthority('tests');
+const ca = file(authority.certificate);
+const forAddress = authority.issue('server', ['127.0.0.1']);
+const forName = authority.issue('server', ['localhost']);
+
+const tlsLines = ({ certificate, key }: Certified): string =>
+  `tls { cert_file: "${file(certificate)}", key_file: "${file(key)}", timeout: 30 }`;
+
+async function start(t: TestContext, config = '') {
+  const server = await startNatsServer({ config });
+  t.after(() => server.stop());
+  return server;
+}
+
+async function dial(t: TestContext, server: string, ca_file?: string) {
+  const tls = ca_file === undefined ? undefined : { ca_file };
+  const connection = await connectNats({ servers: [server], tls, dial_timeout_ms: 30_000 }, 'test');
+  t.after(() => connection.close());
+  return connection;
+}
+
+async function status(connection: NatsConnection, wanted: Events): Promise<void> {
+  for await (const { type } of connection.status()) if (type === wanted) return;
+}
+
+/** A listener in front of `port`, for what only NATS 2.10 and newer can do. `accept` returns the socket to pass on. */
+async function inFront(t: TestContext, port: number, accept: (socket: Socket) => Socket | Promise<Socket>) {
+  const front = createServer((socket) => {
+    t.after(() => socket.destroy());
+    socket.on('error', () => undefined);
+    void Promise.resolve(accept(socket)).then((accepted) => {
+      const back = connect(port, '127.0.0.1').on('error', () => undefined);
+      accepted.on('error', () => undefined).on('close', () => back.destroy());
+      accepted.pipe(back).pipe(accepted);
+    });
+  }).listen(0, '127.0.0.1');
+  t.after(() => front.close());
+  await once(front, 'listening');
+  return `127.0.0.1:${(front.address() as AddressInfo).port}`;
+}
+
+const handshakeFirst = (socket: Socket, { certificate, key } = forAddress): Socket =>
+  new TLSSocket(socket, { isServer: true, cert: certificate, key });
+
+/** What quoratectl has against connecting, when the authority is one of the machine's; empty if nothing. */
+async function objection(server: string): Promise<string> {
+  const words = ['get', 'a', `--servers=${server}`, '--command-timeout=100ms', '--dial-timeout=30s'];
+  const { stderr } = await ctl(words, { NODE_EXTRA_CA_CERTS: ca });
+  return stderr.includes('cannot connect') ? stderr : '';
+}
+
+test('a server that waits for the handshake is reached, with any scheme, and its certificate is checked', async (t) => {
+  const { port } = await start(t);
+  const address = await inFront(t, port, handshakeFirst);
+  await dial(t, `tls://${address}`, ca);
+  assert.equal(await objection(address), '');
+  await assert.rejects(dial(t, `tls://${address}`), /not signed by an authority that is trusted here/);
+  const misnamed = await inFront(t, port, (socket) => handshakeFirst(socket, forName));
+  await assert.rejects(dial(t, misnamed, ca), /127\.0\.0\.1 is not in the cert's list/);
+});
+
+test('a server that greets only after it was taken for one that waits is dialled again', async (t) => {
+  const [plain, secure] = await Promise.all([start(t), start(t, tlsLines(forAddress))]);
+  const slowAtFirst = (port: number) => {
+    let dials = 0;
+    return inFront(t, port, (socket) => (dials++ > 0 ? socket : once(socket, 'readable').then(() => socket)));
+  };
+  await dial(t, await slowAtFirst(plain.port));
+  await dial(t, await slowAtFirst(secure.port), ca);
+  await assert.rejects(dial(t, await slowAtFirst(plain.port), ca), /TLS is wanted here, and the server has none/);
+});
+
+test('where only the server asks for TLS, its certificate must have the dialled address too', async (t) => {
+  const [right, wrong] = await Promise.all([start(t, tlsLines(forAddress)), start(t, tlsLines(forName))]);
+  assert.equal(await objection(right.url), '');
+  assert.match(await objection(wrong.url), /its certificate: .*127\.0\.0\.1 is not in the cert's list/);
+});
+
+test('optional TLS is used only where it is asked for', async (t) => {
+  const { url } = await start(t, `allow_non_tls: true\n${tlsLines(forAddress)}`);
+  await dial(t, url);
+  await dial(t, url, ca);
+  await assert.rejects(dial(t, url.replace('nats:', 'tls:')), /not signed by an authority that is trusted here/);
+});
+
+test('an intermediate authority is enough to trust a server', async (t) => {
+  const intermediate = authority.delegate('department');
+  const { url } = await start(t, tlsLines(intermediate.issue('server', ['127.0.0.1'])));
+  await dial(t, url, file(intermediate.certificate));
+});
+
+test('a server that joins later and is named by its address may have the certificate of the first', async (t) => {
+  const [one, other] = await freePorts(2);
+  const member = (route?: number) =>
+    start(
+      t,
+      `${tlsLines(forName)}\ncluster { name: c, listen: "127.0.0.1:${route}", routes: ["nats://127.0.0.1:${one}"] }`,
+    );
+  const first = await member(one);
+  const connection = await dial(t, `localhost:${first.port}`, ca);
+  const [, second] = await Promise.all([status(connection, Events.Update), member(other)]);
+  await Promise.all([status(connection, Events.Reconnect), first.stop()]);
+  assert.equal(connection.info?.port, second.port);
+});

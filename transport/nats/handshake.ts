@@ -1,0 +1,157 @@
+/** Opens a socket to a NATS server and reads its greeting, with TLS before or after that, as the server is set up. */
+import { once } from 'node:events';
+import { connect, isIP, type Socket } from 'node:net';
+import { checkServerIdentity, connect as connectTls, type PeerCertificate, type SecureContextOptions } from 'node:tls';
+import { type ConnectionOptions as NatsOptions, ErrorCode, NatsError } from 'nats';
+
+/**
+ * A server that is silent for so long probably waits for TLS (`handshake_first`), for two seconds by default. A wrong
+ * guess costs a second connection and a line in the server's log, so it comes later where nothing suggests TLS.
+ */
+const GREETING_MS = { tlsDemanded: 100, otherwise: 400 };
+const REFUSAL_MS = 1_000;
+/** A server's greeting is a few hundred bytes. */
+const BYTES_MAX = 1024 * 1024;
+
+export interface Target {
+  readonly host: string;
+  readonly port: number;
+  /** Its certificate must be for one of these names or addresses. */
+  readonly identities: readonly [string, ...string[]];
+  /** If given, TLS is demanded. Otherwise it is used where the server requires it. */
+  readonly tls: SecureContextOptions | undefined;
+}
+
+export interface Greeted {
+  /** Paused. */
+  readonly socket: Socket;
+  /** The line `INFO {…}`, and what came with it. */
+  readonly greeting: Buffer;
+}
+
+/** `signal` destroys the socket. `guessFailed` gets the error of TLS before the greeting, if the dial goes on. */
+export async function handshake(
+  target: Target,
+  signal: AbortSignal,
+  guessFailed?: (error: unknown) => void,
+): Promise<Greeted> {
+  const plain = await open(target, signal);
+  const greeting = await readGreeting(plain, GREETING_MS[target.tls === undefined ? 'otherwise' : 'tlsDemanded']);
+  if (greeting !== null) return afterGreeting({ socket: plain, greeting }, target);
+  try {
+    return await greeted(await secure(plain, target));
+  } catch (error) {
+    // A server that was only slow answers in plain text. One with a fallback may need no TLS once it has greeted.
+    if (signal.aborted || (target.tls !== undefined && isCertificateError(error))) throw error;
+    if (isCertificateError(error)) guessFailed?.(error);
+    return afterGreeting(await greeted(await open(target, signal)), target);
+  }
+}
+
+const isCertificateError = (error: unknown): boolean =>
+  /CERT|ALERT|ISSUER|SIGNATURE/.test(String((error as NodeJS.ErrnoException).code));
+
+async function open({ host, port }: Target, signal: AbortSignal): Promise<Socket> {
+  const socket = connect({ host, port, signal, noDelay: true }).on('error', () => undefined);
+  await once(socket, 'connect').catch((error: NodeJS.ErrnoException) => {
+    throw error.code === 'ECONNREFUSED' ? NatsError.errorForCode(ErrorCode.ConnectionRefused, error) : error;
+  });
+  return socket;
+}
+
+/** Null if nothing has come in `wait_ms`; 0 is no limit. */
+function readGreeting(socket: Socket, wait_ms: number): Promise<Buffer | null> {
+  let received = Buffer.alloc(0);
+  return new Promise((resolve, reject) => {
+    const closed = (): void => reject(NatsError.errorForCode(ErrorCode.ConnectionRefused));
+    const finish = (greeting: Buffer | null): void => {
+      socket.pause().setTimeout(0).off('data', read).off('timeout', silent).off('error', reject).off('close', closed);
+      resolve(greeting);
+    };
+    const silent = (): void => void (received.length === 0 && finish(null));
+    const read = (bytes: Buffer): void => {
+      received = Buffer.concat([received, bytes]);
+      if (received.includes('\r\n') || received.length > BYTES_MAX) finish(received);
+    };
+    socket.setTimeout(wait_ms).on('data', read).on('timeout', silent).on('error', reject).on('close', closed);
+  });
+}
+
+const greeted = async (socket: Socket): Promise<Greeted> => ({
+  socket,
+  greeting: (await readGreeting(socket, 0)) as Buffer,
+});
+
+function infoIn(greeting: Buffer): { tls_required?: boolean; tls_available?: boolean; nonce?: string } {
+  const [, json] = /^INFO\s+(\{.*)\r\n/i.exec(greeting.toString()) ?? [];
+  if (json === undefined) throw new Error('unexpected response from server');
+  return JSON.parse(json) as ReturnType<typeof infoIn>;
+}
+
+const refusalIn = (text: string): string | undefined => /^-ERR '(.*)'/m.exec(text)?.[1];
+
+async function afterGreeting({ socket, greeting }: Greeted, target: Target): Promise<Greeted> {
+  try {
+    const { tls_required = false, tls_available = false } = infoIn(greeting);
+    if (!tls_required && target.tls === undefined) return { socket, greeting };
+    if (!tls_required && !tls_available) throw new NatsError('tls', ErrorCode.ServerOptionNotAvailable);
+    const refusal = refusalIn(greeting.toString());
+    if (refusal !== undefined) throw new Error(refusal);
+    // [safety] Nothing else that came in plain text passes for what came over TLS.
+    return { socket: await secure(socket, target), greeting: greeting.subarray(0, greeting.indexOf('\r\n') + 2) };
+  } catch (error) {
+    socket.destroy();
+    if ((error as NodeJS.ErrnoException).code !== 'ERR_SSL_WRONG_VERSION_NUMBER') throw error;
+    throw new Error('it refused in plain text before TLS began: it may have too many connections', { cause: error });
+  }
+}
+
+async function secure(plain: Socket, { identities, tls }: Target): Promise<Socket> {
+  const [name] = identities;
+  const checkIdentity = (_host: string, certificate: PeerCertificate): Error | undefined => {
+    const errors = identities.map((identity) => checkServerIdentity(identity, certificate));
+    return errors.includes(undefined) ? undefined : errors[0];
+  };
+  const socket = connectTls({
+    ...tls,
+    ...(isIP(name) === 0 && { servername: name }),
+    socket: plain,
+    rejectUnauthorized: true,
+    // A given intermediate authority is trusted without its root. Without one, this drops NODE_EXTRA_CA_CERTS.
+    allowPartialTrustChain: tls?.ca !== undefined,
+    checkServerIdentity: checkIdentity,
+  }).on('error', () => undefined);
+  await once(socket, 'secureConnect');
+  return socket;
+}
+
+/**
+ * Why a server refuses a connection, such as `maximum connections exceeded`; undefined if it sends no error. nats.js
+ * reports only a timeout unless the credentials are at fault, so the login is repeated here.
+ */
+export async function requestRefusalReason(server: string, options: NatsOptions): Promise<string | undefined> {
+  const { hostname, port } = new URL(server);
+  const host = hostname.replace(/^\[|\]$/g, '');
+  const target: Target = {
+    host,
+    port: port === '' ? 4222 : Number(port),
+    identities: [host],
+    tls: options.tls ?? undefined,
+  };
+  let received = '';
+  try {
+    const { socket, greeting } = await handshake(target, AbortSignal.timeout(REFUSAL_MS));
+    received = greeting.toString();
+    const { user, pass, token: auth_token, authenticator } = options;
+    const login =
+      typeof authenticator === 'function' ? authenticator(infoIn(greeting).nonce) : { user, pass, auth_token };
+    socket.write(`CONNECT ${JSON.stringify({ verbose: false, pedantic: false, ...login })}\r\nPING\r\n`);
+    for await (const bytes of socket) {
+      received += String(bytes);
+      if (/^(-ERR|PONG).*\r\n/m.test(received) || received.length > BYTES_MAX) break;
+    }
+  } catch (error) {
+    if (isCertificateError(error)) return 'it ends the TLS handshake; it may ask for a certificate of our own';
+  }
+  return refusalIn(received);
+}
