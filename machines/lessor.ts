@@ -25,12 +25,14 @@ interface LeaseTimer {
   checkpointed: boolean;
   /** The next checkpoint is due when this many eighths of the TTL are left. */
   eighths: number;
+  /** The turn of the wheel that it was last put in. */
+  turn: number;
 }
 
 export interface Lessor {
   readonly rows: Map<bigint, LeaseTimer>;
-  /** Timers by the turn of the wheel in which they may be due. A dropped lease stays here until its turn. */
-  readonly wheel: Map<number, LeaseTimer[]>;
+  /** Timers by the turn of the wheel in which they may be due. */
+  readonly wheel: Map<number, Set<LeaseTimer>>;
   /** The last turn that was fully processed. */
   turn: number;
 }
@@ -58,13 +60,22 @@ export function addLease(lessor: Lessor, lease: Lease, now_ms: number): void {
     deadline_ms: now_ms + left_ms,
     checkpointed: remaining_ms > 0,
     eighths: 0,
+    turn: 0,
   };
   timer.eighths = eighthsBelow(timer, now_ms);
+  dropLease(lessor, id);
   lessor.rows.set(id, timer);
   schedule(lessor, timer, lessor.turn);
 }
 
-export const dropLease = (lessor: Lessor, id: bigint): void => void lessor.rows.delete(id);
+export function dropLease({ rows, wheel }: Lessor, id: bigint): void {
+  const timer = rows.get(id);
+  if (timer === undefined) return;
+  rows.delete(id);
+  const timers = wheel.get(timer.turn);
+  timers?.delete(timer);
+  if (timers?.size === 0) wheel.delete(timer.turn);
+}
 
 /** The next eighth of its TTL that it has not reached, at most half. */
 const eighthsBelow = (timer: LeaseTimer, now_ms: number): number =>
@@ -75,10 +86,8 @@ const dueAt = (timer: LeaseTimer): number => timer.deadline_ms - (timer.eighths 
 
 /** Puts the timer on the wheel, in a turn after `last`. */
 function schedule(lessor: Lessor, timer: LeaseTimer, last: number): void {
-  const turn = Math.max(last + 1, turnOf(dueAt(timer)));
-  const list = lessor.wheel.get(turn);
-  if (list === undefined) lessor.wheel.set(turn, [timer]);
-  else list.push(timer);
+  timer.turn = Math.max(last + 1, turnOf(dueAt(timer)));
+  lessor.wheel.set(timer.turn, (lessor.wheel.get(timer.turn) ?? new Set()).add(timer));
 }
 
 export interface Due {
@@ -98,8 +107,6 @@ export function turnWheel(lessor: Lessor, now_ms: number, isAwaited: (id: bigint
     lessor.wheel.delete(turn);
     lessor.turn = turn;
     for (const timer of timers) {
-      // Compared by identity: a lease that was revoked and granted again under the same id has a new timer.
-      if (lessor.rows.get(timer.id) !== timer || timer.phase === 'revoking') continue;
       const isDue = timer.phase === 'live' && dueAt(timer) <= now_ms && !isAwaited(timer.id) && hasCapacity(due);
       if (!isDue || meetDue(timer, now_ms, due) === 'noted') schedule(lessor, timer, last);
     }

@@ -86,8 +86,12 @@ describe('when a lease is over', () => {
       dropLease(lessor, 1n);
     }
     addLease(lessor, lease(1, 1_000), 100);
+    assert.deepEqual(
+      [...lessor.wheel.values()].map(({ size }) => size),
+      [1],
+      'the revoked ones have left it at once',
+    );
     pass(lessor, 100, 1_090);
-    assert.equal([...lessor.wheel.values()].flat().length, 1, 'the revoked ones are forgotten where they are met');
     assert.deepEqual(turnWheel(lessor, 1_200, nobody).expired, [1n], 'and it is over once');
   });
 
@@ -175,17 +179,17 @@ describe('renewals', () => {
       Array.from({ length: count }, (_, n) => lease(n + 1, 60_000)),
       0,
     );
-    const before = [...lessor.wheel].map(([turn, rows]) => [turn, rows.length]);
+    const before = [...lessor.wheel].map(([turn, rows]) => [turn, rows.size]);
     for (let id = 1; id <= count; id++) renewLease(lessor, BigInt(id), 20_000 + id / 10);
     assert.deepEqual(
-      [...lessor.wheel].map(([turn, rows]) => [turn, rows.length]),
+      [...lessor.wheel].map(([turn, rows]) => [turn, rows.size]),
       before,
     );
     let touched = 0;
     const asks = (): boolean => (touched++, false);
     for (let at_ms = 0; at_ms <= 49_000; at_ms += TURN_MS) turnWheel(lessor, at_ms, asks);
     assert.equal(touched, 0, 'none is due');
-    assert.equal([...lessor.wheel.values()].flat().length, count, 'and each lies there once');
+    assert.equal([...lessor.wheel.values()].flatMap((rows) => [...rows]).length, count, 'and each lies there once');
   });
 });
 
