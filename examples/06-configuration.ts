@@ -1,6 +1,6 @@
 /** Configuration: read and checked at the start, followed while the program runs, and never replaced by a bad one. */
 import type { Config } from '../client/index.js';
-import { connectToCluster, print } from './connecting.js';
+import { connectToCluster, print, whenAborted } from './connecting.js';
 import { followSettings, type Settings, settingsKey as key } from './settings.js';
 
 const client = await connectToCluster();
@@ -18,6 +18,7 @@ print(`begins with ${config.current.workers} workers`);
 
 // Somebody else writes; the second is a mistake.
 for (const written of ['{"workers":3}', '{"workers":-1}', '{"workers":4}']) await client.kv.put(key, written);
-await new Promise<void>((resolve) => done.signal.addEventListener('abort', () => resolve()));
+// The event may have come before the put's answer, so the signal may have aborted already.
+await whenAborted(done.signal);
 config.close();
 await client.close();
