@@ -4,7 +4,7 @@ import type { Index, MemberId } from '../machines/common/raft-types.js';
 import { statusOf } from './requests/responses.js';
 import type { System } from './dispatch.js';
 import type { NodePorts, NodeSettings } from './ports.js';
-import { raftNow } from './consensus/raft.js';
+import { isFetchingState, raftNow } from './consensus/raft.js';
 import type { MemberState } from './member-state.js';
 import type { WatchStats } from './watch/hub-state.js';
 
@@ -19,6 +19,8 @@ export interface NodeStats extends WatchStats {
   readonly proposals_pending: number;
   /** The node refuses new requests and finishes those it has. */
   readonly draining: boolean;
+  /** It fetches its state from another member, or has not applied again what it had before it started. */
+  readonly rebuilding: boolean;
   /** The members it expects messages from: all others while it leads, otherwise its leader. */
   readonly partners: readonly MemberId[];
   readonly backup: MemberState['backup'];
@@ -40,6 +42,8 @@ export function nodeStatsOf(of: {
   readonly system: System;
   readonly memberState: MemberState;
   readonly applied: Index;
+  /** The commit index at the start. */
+  readonly committed: Index;
   readonly proposals_pending: number;
 }): NodeStats {
   const { kv } = of.ports;
@@ -54,6 +58,7 @@ export function nodeStatsOf(of: {
     leases: kv.leases.size,
     proposals_pending: of.proposals_pending,
     draining: of.memberState.draining,
+    rebuilding: of.applied < of.committed || isFetchingState(of.system),
     partners: partnersOf(of.memberState, id),
     backup: of.memberState.backup,
     ...(of.inbound.watches?.() ?? noWatchers),

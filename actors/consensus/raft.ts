@@ -14,3 +14,9 @@ export const raftActor = raftMachine.provide({
 /** Read-only snapshot of Raft, for reports, drills and membership decisions. Undefined while it is not running. */
 export const raftNow = (system: System): SnapshotFrom<typeof raftMachine> | undefined =>
   (system.get('raft') as { getSnapshot?(): SnapshotFrom<typeof raftMachine> } | undefined)?.getSnapshot?.();
+
+/** Whether the member waits for a snapshot: its own state is lost, or too old for the leader's log. */
+export function isFetchingState(system: System): boolean {
+  const context = raftNow(system)?.context;
+  return context !== undefined && (context.behind || context.installing !== null);
+}

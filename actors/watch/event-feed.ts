@@ -7,6 +7,7 @@ import { newNumbers, numberEvent, type Numbers, tokensOf } from '../../machines/
 import { unreachable } from '../../machines/common/invariant.js';
 import { limits } from '../../machines/common/limits.js';
 import type { Revision, Term } from '../../machines/common/raft-types.js';
+import type { RaftInput } from '../../machines/raft/context.js';
 import type { FlushResult } from '../../store/ports.js';
 import type { EventFeedMessage } from '../messages.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
@@ -14,6 +15,7 @@ import type { NodePorts, NodeSettings } from '../ports.js';
 export interface EventFeedInput {
   readonly ports: NodePorts;
   readonly settings: NodeSettings;
+  readonly raft: Pick<RaftInput, 'applied' | 'hardState'>;
 }
 
 /** The feed's state during one term. */
@@ -29,19 +31,26 @@ interface FeedState {
 }
 
 export const eventFeedActor = fromCallback<EventFeedMessage, EventFeedInput>(
-  ({ input: { ports, settings }, receive }) => {
+  ({ input: { ports, settings, raft }, receive }) => {
     let state: FeedState | null = null;
+    let term: Term | null = null;
+    let { applied } = raft;
+    /** [safety] Not while the state is rebuilt from the log: those events are no news. */
+    const beginIfDue = (): void => {
+      if (state === null && term !== null && applied >= raft.hardState.commit) state = begin(ports, term);
+    };
     receive((message) => {
       switch (message.type) {
         case 'openDoor':
-          if (settings.event_feed) state = begin(ports, message.term);
-          return;
+          if (settings.event_feed) term = message.term;
+          return beginIfDue();
         case 'closeDoor':
-          state = null;
+          state = term = null;
           return;
         case 'written':
+          applied = message.written.applied;
           if (state !== null) publishAll(state, message.written);
-          return;
+          return beginIfDue();
         case 'tick':
           if (state !== null && message.now_ms - state.beat_ms >= limits.event_feed_beat_ms)
             sendHeartbeat(state, message.now_ms);

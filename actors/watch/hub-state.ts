@@ -53,6 +53,8 @@ export interface Hub {
   /** `applied` is the last flushed index; `decided` is the last index applied in memory. */
   applied: number;
   decided: number;
+  /** The commit index at the start. This member may have answered up to it before, even if its state is lost. */
+  readonly committed: number;
   /** How far events were last taken from memory, before their flush. */
   ahead: { readonly applied: number; readonly revision: number };
   draining: boolean;

@@ -8,6 +8,8 @@ import { watchResponse } from '../../machines/common/watch-types.js';
 import { advance, hasBegun } from '../../machines/watchers.js';
 import type { FlushResult } from '../../store/ports.js';
 import type { Self, WatchOpening, WatchStream } from '../../transport/ports.js';
+import type { RaftInput } from '../../machines/raft/context.js';
+import { isFetchingState } from '../consensus/raft.js';
 import type { InboundHandlers } from '../inbound.js';
 import { post, postIfOpen, type System } from '../dispatch.js';
 import type { WatchHubMessage } from '../messages.js';
@@ -26,7 +28,7 @@ export interface WatchHubInput {
   readonly self: Self;
   readonly inbound: InboundHandlers;
   readonly cluster: ClusterId;
-  readonly raft: { readonly applied: number };
+  readonly raft: Pick<RaftInput, 'applied' | 'hardState'>;
 }
 
 export const watchHubActor = fromCallback<WatchHubMessage, WatchHubInput>((actor) => {
@@ -49,7 +51,8 @@ export const watchHubActor = fromCallback<WatchHubMessage, WatchHubInput>((actor
   };
 });
 
-function newHub({ ports, settings, self, cluster, raft: { applied } }: WatchHubInput, system: System): Hub {
+function newHub({ ports, settings, self, cluster, raft }: WatchHubInput, system: System): Hub {
+  const { applied, hardState } = raft;
   const { revision } = ports.kv.status;
   return {
     ports,
@@ -72,6 +75,7 @@ function newHub({ ports, settings, self, cluster, raft: { applied } }: WatchHubI
     joining: false,
     applied,
     decided: applied,
+    committed: hardState.commit,
     ahead: { applied, revision },
     draining: false,
     pace: newPace(),
@@ -159,7 +163,7 @@ function needsStore({ previous, readingPrevious, behind, reading, sessions }: Hu
 
 function opened(hub: Hub, stream: WatchStream, { create, window_bytes }: WatchOpening): void {
   if (hub.draining) return stream.refuse(errorOf('Stopped'));
-  if (hub.joining) return stream.refuse(errorOf('CatchingUp'));
+  if (hub.joining || isFetchingState(hub.system)) return stream.refuse(errorOf('CatchingUp'));
   if (hub.learner) return stream.refuse(errorOf('NotSupportedForLearner'));
   const most = limits.watch_sessions_max;
   if (hub.sessions.size >= most) {
@@ -176,7 +180,9 @@ function tick(hub: Hub, now_ms: number): void {
   for (const session of hub.sessions.values()) {
     sendProgress(hub, session);
     for (const watcher of session.notified) notify(hub, watcher, now_ms);
-    if (now_ms - session.beat_ms >= limits.watch_heartbeat_ms) sendHeartbeat(hub, session, now_ms);
+    // [safety] A heartbeat has a revision, and that of a state that is being rebuilt is long past.
+    const isDue = now_ms - session.beat_ms >= limits.watch_heartbeat_ms && hub.applied >= hub.committed;
+    if (isDue) sendHeartbeat(hub, session, now_ms);
     flushOrEnd(hub, session);
   }
   startReads(hub);

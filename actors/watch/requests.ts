@@ -6,6 +6,7 @@ import { NO_WATCH_ID, type WatchCreate, type WatchRequest, watchResponse } from 
 import { normalize, spanOf } from '../../machines/ranges.js';
 import { newWatcher, hasBegun } from '../../machines/watchers.js';
 import { isEmptyRange } from '../../machines/common/bytes.js';
+import { isFetchingState } from '../consensus/raft.js';
 import { post } from '../dispatch.js';
 import { queueWatcher, startReads, releaseLagging } from './catch-up.js';
 import { endSession, flushOrEnd, removeWatcher } from './delivery.js';
@@ -26,8 +27,12 @@ export function receiveRequest(hub: Hub, session: Session, request: WatchRequest
  * [safety] No watcher starts on a state older than this member has answered from or the client has seen. Otherwise
  * "now" would be in the past, and compacted revisions would still be there.
  */
-const indexNeeded = (hub: Hub, request: WatchRequest): number =>
-  request.type === 'create' ? Math.max(hub.decided, hub.ahead.applied, request.create.after_index) : 0;
+function indexNeeded(hub: Hub, request: WatchRequest): number {
+  if (request.type !== 'create') return 0;
+  // The next index comes with the fetched state.
+  const fetched = isFetchingState(hub.system) ? hub.decided + 1 : 0;
+  return Math.max(hub.decided, hub.ahead.applied, hub.committed, fetched, request.create.after_index);
+}
 
 /** Handles the requests that waited for the state to reach their index. */
 export function answerWaiting(hub: Hub): void {

@@ -55,8 +55,11 @@ export function createHealth(node: CheckedNode, settings: NodeSettings): Health 
   const read = reader(node, settings);
   const checks: Readonly<Record<HealthKind, Readonly<Record<string, Check>>>> = {
     livez: {
-      // A node outside its cluster, or a learner that catches up, serves no read; answering proves it alive.
-      serializable_read: async () => ((node.facts()?.status.is_learner ?? true) ? null : read(true)),
+      // A node serves no read outside its cluster, or while it catches up; answering proves it alive.
+      serializable_read: async () => {
+        const facts = node.facts();
+        return facts === null || facts.status.is_learner || facts.rebuilding ? null : read(true);
+      },
     },
     readyz: {
       data_corruption: async () => withoutAgreement(node),
@@ -146,6 +149,7 @@ async function wrongOverall(
 function reader(node: CheckedNode, { election_ticks, tick_ms }: NodeSettings): Reader {
   const timeout_ms = 5_000 + 2 * election_ticks * tick_ms;
   return async (serializable) => {
+    if (node.facts()?.rebuilding === true) return 'this member is rebuilding or fetching its state';
     const answer = await within(
       timeout_ms + 1_000,
       send(node, { op: 'kv.range', body: probe(serializable) }, timeout_ms),

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createActor } from 'xstate';
-import { eventFeedActor } from '../../actors/watch/event-feed.js';
+import { eventFeedActor, type EventFeedInput } from '../../actors/watch/event-feed.js';
 import type { EventFeedMessage } from '../../actors/messages.js';
 import type { NodePorts, NodeSettings } from '../../actors/ports.js';
 import { fromText } from '../../machines/common/bytes.js';
@@ -10,7 +10,7 @@ import { index, revision, type Term } from '../../machines/common/raft-types.js'
 import type { FeedBeat, FeedEvent } from '../../transport/ports.js';
 
 /** The actor, with a client API whose publishing can fail. */
-function startActor(event_feed = true) {
+function startActor(event_feed = true, commit = 0) {
   const reported: string[] = [];
   const clientApi = { leaves: true, interruptions: 0 };
   const feed = {
@@ -28,7 +28,8 @@ function startActor(event_feed = true) {
   };
   const kv = { status: { revision: revision(10) } };
   const ports = { clientApi: { feed }, clock: { now_ms: () => 0 }, kv } as unknown as NodePorts;
-  const actor = createActor(eventFeedActor, { input: { ports, settings: { event_feed } as NodeSettings } });
+  const raft = { applied: 0, hardState: { commit } } as EventFeedInput['raft'];
+  const actor = createActor(eventFeedActor, { input: { ports, raft, settings: { event_feed } as NodeSettings } });
   actor.start();
   const send = (message: EventFeedMessage): void => actor.send(message);
   return {
@@ -54,6 +55,17 @@ const kvOf = (key: string, at: number) => ({
   version: 1,
   value: fromText('v'),
   lease: 0n,
+});
+
+test('a leader that rebuilds its state from its log publishes nothing of that, and no heartbeat', () => {
+  const actor = startActor(true, 10);
+  actor.open(3);
+  actor.write(9, 'old');
+  actor.tick(5_000);
+  assert.deepEqual(actor.heard(), []);
+  actor.write(10, 'old');
+  actor.write(11, 'new');
+  assert.deepEqual(actor.heard(), ['beat 3 10 10', 'put new 3 11.0 [1]']);
 });
 
 test('only a leader publishes events, each with its position, its numbers and the term', () => {

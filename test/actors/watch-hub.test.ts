@@ -1,8 +1,9 @@
 /** The watch hub on a real store, with a recorded stream: windows, catching up, replaced states. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createActor, fromCallback, setup } from 'xstate';
+import { createActor, fromCallback, fromTransition, setup } from 'xstate';
 import type { Operation } from '../../machines/common/commands.js';
+import { errors } from '../../machines/common/errors.js';
 import { limits } from '../../machines/common/limits.js';
 import type { ClusterId, Index } from '../../machines/common/raft-types.js';
 import type { WatchCreate, WatchMessage, WatchRequest } from '../../machines/common/watch-types.js';
@@ -22,7 +23,8 @@ const create = (given: Partial<WatchCreate> = {}): WatchCreate => ({
   ...given,
 });
 
-async function openHub() {
+/** `commit`: what the member knew to be committed when it started. */
+async function openHub(commit = 0) {
   const kv = new MvccStore(new MemoryEngineFactory(), eagerClock);
   await kv.open('store/0');
   const driver = new Driver(kv);
@@ -32,15 +34,25 @@ async function openHub() {
   const settings = { watch_progress_ms: 5_000 } as unknown as NodeSettings;
   const self = { member: memberOf(1n, 'n1'), cluster_name: 'c', epoch: 1 };
   const inbound = newInboundHandlers(ports, () => undefined);
-  const input = { ports, settings, self, inbound, cluster: 1n as ClusterId, raft: { applied: 0 } };
+  const input = {
+    ports,
+    settings,
+    self,
+    inbound,
+    cluster: 1n as ClusterId,
+    raft: { applied: 0, hardState: { commit } },
+  };
   let flushRequested = 0;
   const state = fromCallback(({ receive }) => receive(() => void flushRequested++));
   const shown: number[] = [];
   const requests = fromCallback<{ type: string; index: number }>(({ receive }) =>
     receive(({ index }) => shown.push(index)),
   );
-  const actors = setup({ actors: { watchHub: watchHubActor, state, requests } }).createMachine({
+  const raftContext = { behind: false, installing: null as string | null };
+  const raft = fromTransition((context) => context, raftContext);
+  const actors = setup({ actors: { watchHub: watchHubActor, state, requests, raft } }).createMachine({
     invoke: [
+      { src: 'raft', systemId: 'raft' },
       { src: 'requests', systemId: 'requests' },
       { src: 'state', systemId: 'state' },
       { src: 'watchHub', systemId: 'watchHub', input: input as never },
@@ -98,6 +110,7 @@ async function openHub() {
   };
   return {
     kv,
+    raft: raftContext,
     flushRequested: () => flushRequested,
     /** The indexes that reads were told not to fall behind. */
     shown,
@@ -204,6 +217,31 @@ test('now is not before what this member has answered: a watcher waits for it to
   assert.deepEqual([first?.created, first?.revision], [true, 2]);
   assert.equal(second?.created, true);
   assert.deepEqual(watch.revisions(), ['2'], 'the one from now on does not see it');
+  await hub.kv.close();
+});
+
+test('[safety] a member that applies its log again sends nothing until it is where it was', async () => {
+  const hub = await openHub(2);
+  const watch = hub.open(create());
+  await hub.run(put('a', 'long ago'));
+  hub.tick(limits.watch_heartbeat_ms);
+  assert.equal(watch.said.length, 0);
+  await hub.run(remove('a'));
+  await hub.run(put('a', 'news'));
+  assert.deepEqual([watch.said[0]?.responses[0]?.revision, watch.revisions()], [3, ['4']]);
+  await hub.kv.close();
+});
+
+test('[safety] a member that fetches a snapshot refuses streams, and watchers on open ones wait for it', async () => {
+  const hub = await openHub();
+  const watch = hub.open(create({ filters: ['noput'] }));
+  hub.raft.installing = 'a snapshot';
+  assert.equal(hub.open(create()).refused, errors.CatchingUp.message);
+  watch.pending({ type: 'create', create: create() });
+  const { written } = await hub.write(put('a', '1'), put('a', '2'));
+  hub.deliver({ type: 'switched', written: { ...written, events: [] } });
+  await hub.settle();
+  assert.deepEqual([watch.said[1]?.responses[0]?.revision, watch.revisions()], [3, []]);
   await hub.kv.close();
 });
 

@@ -166,6 +166,18 @@ describe('/livez and /readyz', () => {
     assert.equal((await get('/livez')).status, 503);
   });
 
+  test('one that rebuilds its state lives, and is neither ready nor healthy, whatever it could read', async () => {
+    facts = { ...wellFacts, rebuilding: true };
+    const pages = await Promise.all(
+      ['/livez', '/readyz', '/health', '/health?serializable=true'].map((path) => get(path)),
+    );
+    assert.deepEqual(
+      pages.map(({ status }) => status),
+      [200, 503, 503, 503],
+    );
+    assert.deepEqual(requested, []);
+  });
+
   test('one that drains, and a learner, are not ready, and live', async () => {
     facts = { ...wellFacts, draining: true };
     assert.match((await get('/readyz')).body, /\[-\]not_draining failed: this member is draining/);

@@ -3,7 +3,8 @@ import type { Header } from '../../../machines/common/commands.js';
 import { errors } from '../../../machines/common/errors.js';
 import { limits } from '../../../machines/common/limits.js';
 import { NO_WATCH_ID, type WatchEvent } from '../../../machines/common/watch-types.js';
-import { isEmptyRange } from '../../../machines/common/bytes.js';
+import { isEmptyRange, NUL } from '../../../machines/common/bytes.js';
+import { defaultRange } from '../../../machines/common/default-requests.js';
 import type { Service, Streaming, StreamListener } from '../service-types.js';
 import type { WatchEnd, WatchListener } from '../cluster-port.js';
 import { type ServiceContext, resultOf } from '../service-context.js';
@@ -150,8 +151,10 @@ async function sendRevision(stream: Stream): Promise<void> {
   const { context, streaming } = stream;
   stream.revisionsAwaited++;
   try {
-    const answered = await context.request({ op: 'maintenance.status', body: {} }, streaming);
-    const { revision } = resultOf(answered, 'maintenance.status');
+    // [safety] A read, because a member that rebuilds its state answers none, while its status has an old revision.
+    const body = { ...defaultRange(NUL), serializable: true, count_only: true };
+    const answered = await context.request({ op: 'kv.range', body }, streaming);
+    const { revision } = resultOf(answered, 'kv.range');
     // [safety] A watcher that was created meanwhile may not have reached this revision.
     if (stream.watchers.size > 0) return requestProgress(stream);
     sendResponse(stream, answered.header, revision, { watch_id: NO_WATCH_ID });
