@@ -27,6 +27,8 @@ export interface InboundHandlers {
   readonly refused: LogThrottle;
   /** Requests that were dropped for their reply subject. */
   readonly misdirected: LogThrottle<Misdirected>;
+  /** Unforeseen errors in decoding or answering a request. */
+  readonly failed: LogThrottle<unknown>;
 }
 
 interface Misdirected {
@@ -53,6 +55,7 @@ export const newInboundHandlers = ({ clock, logger, drill }: NodePorts, leaderKn
       logger.warn('requests dropped: nodes do not answer at such a reply subject', { ...request, times }),
     { quiet_ms: 60_000, kinds_max: 1 },
   ),
+  failed: createLogThrottle<unknown>(clock, (error, times) => logger.error('a request failed', { error, times })),
 });
 
 /** The most characters to log of a subject that a client chose. */
@@ -97,6 +100,7 @@ export const clientApiHandlers = (inbound: InboundHandlers): ClientApiHandlers =
   stats: () => serviceStatsOf(inbound.stats?.() ?? null),
   refused: (kind, reason) => inbound.refused.note(kind, reason),
   misdirected: (subject, reply) => inbound.misdirected.note('reply', { subject, reply: reply.slice(0, SHOWN_MAX) }),
+  failed: (error) => inbound.failed.note('request', error),
 });
 
 /** Logs that a connection went silent or recovered. Raft is notified if a leader needs that connection. */

@@ -1,6 +1,9 @@
 /** The client's watch API, and the pool of streams that its watchers share. */
 import { errorOf } from '../machines/common/errors.js';
+import { rangeBytes } from '../machines/common/sizes.js';
+import type { WatchCreate } from '../machines/common/watch-types.js';
 import type { Connection } from './connection/connection.js';
+import { wholeBytes } from './connection/large-request.js';
 import { toCreate } from './convert/watch-requests.js';
 import type { Namespace } from './namespace.js';
 import type { Bytes } from './types.js';
@@ -18,7 +21,7 @@ export interface WatchApi {
 
 export interface StreamPool {
   /** A stream with capacity for one more watcher. */
-  take(requireLeader: boolean): WatchStream;
+  take(create: WatchCreate, requireLeader: boolean): WatchStream;
   close(): void;
 }
 
@@ -29,9 +32,12 @@ export function streamPool({ state }: Connection): StreamPool {
   });
   return {
     /** Watchers that require a leader get their own streams, which end without one while the others wait. */
-    take: (requireLeader) => {
+    take: (create, requireLeader) => {
+      // Only the request that opens a stream can go in pieces, and it has the stream's first watcher.
+      const bytes = create.ranges.reduce((sum, range) => sum + rangeBytes(range), 0);
+      const mustOpen = state.link.connected && bytes > wholeBytes(state.link) / 2;
       for (const stream of streams) {
-        if (stream.requireLeader === requireLeader && stream.hasCapacity) return stream;
+        if (stream.requireLeader === requireLeader && (mustOpen ? stream.isEmpty : stream.hasCapacity)) return stream;
       }
       const stream = openWatchStream(state, requireLeader);
       streams.add(stream);
@@ -48,10 +54,9 @@ export function watchesOf(connection: Connection): WatchApi {
   return {
     watch: (key, options = {}, namespace) => {
       const create = toCreate(key, options);
-      const takeStream = () => streams.take(options.requireLeader === true);
-      if (namespace === undefined) return makeWatcher(create, takeStream, connection.state, options.signal);
-      const within = { ...create, ranges: create.ranges.map(namespace.range) };
-      return makeWatcher(within, takeStream, connection.state, options.signal, namespace.response);
+      const within = namespace === undefined ? create : { ...create, ranges: create.ranges.map(namespace.range) };
+      const takeStream = () => streams.take(within, options.requireLeader === true);
+      return makeWatcher(within, takeStream, connection.state, options.signal, namespace?.response);
     },
     close: () => streams.close(),
   };

@@ -224,8 +224,10 @@ export interface ClientApiHandlers {
   /** The data that `$SRV.STATS` shows beside the counters. */
   stats(): Record<string, unknown>;
   refused: Refused;
-  /** A request was dropped because its reply subject is one that clients may not make a node publish to. */
+  /** A request was dropped because its reply subject is too long, or one that clients may not make a node use. */
   misdirected?(subject: string, reply: string): void;
+  /** Decoding or answering a request threw an unforeseen error. That request has failed. */
+  failed?(error: unknown): void;
 }
 
 /** An event as the event feed publishes it. */
@@ -372,7 +374,7 @@ export interface ClientLink {
   /** Delivers all answers to one request until it is closed. No handler is called before this returns. */
   stream(subject: string, body: Uint8Array, headers: ReadonlyMap<string, string>, handlers: StreamHandlers): LinkStream;
   /** Sends a message that expects no answer. False: it was not sent. */
-  publish(subject: string, body: Uint8Array): boolean;
+  publish(subject: string, body: Uint8Array, headers?: ReadonlyMap<string, string>): boolean;
   close(): Promise<void>;
 }
 

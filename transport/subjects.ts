@@ -53,13 +53,19 @@ export const clusterSubject = (cluster: string, endpoint: Endpoint): string => `
 /** Served only by members that have had no leader for longer than an election takes. */
 export const leaderlessSubject = (cluster: string): string => `${cluster}.leaderless`;
 
+/** The start of all subjects of one member. */
+export const memberPrefix = (cluster: string, member: string): string => `${cluster}.member.${member}.`;
+
 /** `<cluster>.member.<name>.kv.put`, …: one member, by name. */
 export const memberSubject = (cluster: string, member: string, endpoint: Endpoint): string =>
-  `${cluster}.member.${member}.${endpoint}`;
+  `${memberPrefix(cluster, member)}${endpoint}`;
 
-/** Takes further requests for a watch stream or an inspection, at the member that serves it. */
+/** A session: takes further messages for a stream, a large answer or a request in pieces, at the member that has it. */
 export const watchSubject = (cluster: string, member: string, session: string): string =>
-  `${cluster}.member.${member}.watch.${session}`;
+  `${memberPrefix(cluster, member)}watch.${session}`;
+
+/** A session's subject as a header carries it: without the cluster's name, which an import may change. */
+export const withoutCluster = (subject: string): string => subject.slice(subject.indexOf('.') + 1);
 
 /** The event feed: a key's tokens (machines/event-feed.ts). */
 export const eventSubject = (cluster: string, tokens: readonly string[]): string =>
@@ -119,6 +125,9 @@ export function takesAnswers(cluster: string, reply: string): boolean {
   if (reply.startsWith(`${etcdApiInbox(cluster)}.`)) return true;
   return !['$', '_quorate.', `${cluster}.`].some((prefix) => reply.startsWith(prefix));
 }
+
+/** NATS has replaced the reply subject of a request that came through another account's import. */
+export const isImported = (reply: string): boolean => reply.startsWith('_R_.');
 
 /** While a node starts, it asks under a subject of its own which cluster serves under its name. */
 export const isDiscoveryInbox = (cluster: string, reply: string): boolean =>

@@ -57,6 +57,8 @@ export interface SendQueue {
   sorted: boolean;
   /** Attempts without any answer yet. Empty for unbatched calls, which gain nothing by waiting. */
   unanswered: readonly Attempt[];
+  /** The last attempt whose request goes in pieces. */
+  announced: Attempt | undefined;
   /** Time to the first answer, for the last attempt that got one. */
   answered_in_ms: number;
   notBefore_ms: number;

@@ -6,8 +6,9 @@ import { decodeAnswer, formatClusterId, headerNames } from '../../transport/wire
 import type { Attempt, Call, Succeeded } from './call.js';
 import { followReplacement } from './cluster-replacement.js';
 import { unbatchedDestination } from './destination.js';
+import { refusalIn } from './large-request.js';
 import { markSilent, nextMember } from './members.js';
-import { deniedError, isForeign, isOutcome, outcomeError } from './retry-policy.js';
+import { deniedError, isForeign, isOutcome, outcomeError, refusedUnsent } from './retry-policy.js';
 import { backOff, noteAnswered, resetBackoff } from './send-queue.js';
 import { type ConnectionState, fail, sendQueueTo, sendAgain, succeed } from './state.js';
 
@@ -100,6 +101,7 @@ export function endAttempt(state: ConnectionState, attempt: Attempt, error: unkn
   state.attempts.delete(attempt);
   const reason = error instanceof LinkError ? error.reason : undefined;
   const undelivered = reason === 'noResponders' || reason === 'tooLarge';
+  const refusal = refusalIn(error);
   attempt.queue.unserved = reason === 'noResponders';
   for (const call of attempt.calls) {
     if (call.settled) continue;
@@ -107,6 +109,7 @@ export function endAttempt(state: ConnectionState, attempt: Attempt, error: unkn
     if (undelivered) call.possibleDeliveries--;
     if (error instanceof Error && reason !== 'noResponders') call.lastError = error;
     if (reason === 'denied') deny(state, attempt, call, error as LinkError);
+    if (refusal !== undefined) fail(state, call, refusedUnsent(call, refusal));
     if (call.settled || call.attempt !== attempt) continue;
     noteFailure(state, attempt);
     sendAgain(state, call);

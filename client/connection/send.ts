@@ -1,19 +1,19 @@
 /** Sends the calls of one turn of the event loop in as few messages as possible, in the order issued. */
 import { NUL } from '../../machines/common/bytes.js';
-import { errorOf } from '../../machines/common/errors.js';
 import { limits } from '../../machines/common/limits.js';
 import { declarationOf } from '../../machines/common/operations/registry.js';
-import { LinkError } from '../../transport/ports.js';
+import { LinkError, type LinkMessage } from '../../transport/ports.js';
 import { encodeBatch } from '../../transport/wire/batch.js';
 import { encodeRequest, headerNames } from '../../transport/wire/codec.js';
 import { rangeRequest } from '../convert/requests.js';
 import type { Attempt, Call, SendQueue } from './call.js';
 import { subjectOf } from './destination.js';
+import { type Outgoing, sendLarge, wholeBytes } from './large-request.js';
 import { refreshMembers } from './member-discovery.js';
 import { nextMember } from './members.js';
 import { endAttempt, receive, receivePart } from './receive.js';
 import { deniedError, isContested, refusedUnsent } from './retry-policy.js';
-import { awaitProbe, backOff, maySend, noteSent } from './send-queue.js';
+import { awaitProbe, backOff, enqueue, isAnnouncing, maySend, noteSent } from './send-queue.js';
 import { bounds, type ConnectionState, fail, markInFlight } from './state.js';
 import { submit } from './submit.js';
 
@@ -37,7 +37,7 @@ function flushQueue(state: ConnectionState, queue: SendQueue, now_ms: number): v
   if (queue.destination.type === 'anyMember') refreshMembers(state, now_ms);
   const unprimed = now_ms - state.indexSeen_ms > INDEX_FRESH_MS && queue.waiting.some(isNewWrite);
   if (unprimed) queue.primer ??= primer(state, queue);
-  const bytes_max = state.link.max_payload - bounds.headers_bytes;
+  const bytes_max = wholeBytes(state.link);
   const most = queue.destination.type === 'single' ? 1 : limits.batch_requests_max;
   let batch: Call[] = [];
   let bytes = 0;
@@ -106,9 +106,10 @@ function primer(state: ConnectionState, queue: SendQueue): Call {
 /* ---- one message ----------------------------------------------------------------------------------------------- */
 
 function sendBatch(state: ConnectionState, queue: SendQueue, calls: readonly Call[], now_ms: number): void {
+  if (isAnnouncing(queue)) return calls.forEach((call) => enqueue(queue, call));
   for (const call of calls) if (call.since < 0) call.since = state.highestIndex;
   const body = encode(state, queue, calls);
-  if (body.length > state.link.max_payload - bounds.headers_bytes) return splitBatch(state, queue, calls, now_ms);
+  if (body.length > wholeBytes(state.link) && calls.length > 1) return splitBatch(state, queue, calls, now_ms);
   const member = queue.destination.type === 'anyMember' ? nextMember(state.members, now_ms) : undefined;
   const attempt: Attempt = {
     queue,
@@ -132,20 +133,31 @@ function sendBatch(state: ConnectionState, queue: SendQueue, calls: readonly Cal
     markInFlight(state, call, attempt);
   }
   state.attempts.set(attempt, attempt);
-  const timeout_ms = Math.max(1, Math.ceil(deadline_ms - now_ms));
-  state.link
-    .requestMany(
-      subjectOf(state.cluster, queue.destination, member),
-      body,
-      headers(state, timeout_ms),
-      timeout_ms,
-      (message) => receive(state, attempt, message),
-      () => receivePart(state, attempt),
-    )
-    .then(
-      () => endAttempt(state, attempt, undefined),
-      (error: unknown) => endAttempt(state, attempt, error),
-    );
+  transmit(state, attempt, body, Math.max(1, Math.ceil(deadline_ms - now_ms))).then(
+    () => endAttempt(state, attempt, undefined),
+    (error: unknown) => endAttempt(state, attempt, error),
+  );
+}
+
+/** Settles when the attempt will get no more answers. */
+function transmit(state: ConnectionState, attempt: Attempt, body: Uint8Array, timeout_ms: number): Promise<void> {
+  const { link } = state;
+  const { queue, member } = attempt;
+  const onAnswer = (message: LinkMessage) => receive(state, attempt, message);
+  const send = (last: Outgoing): Promise<void> =>
+    link.requestMany(last.subject, last.body, last.headers, timeout_ms, onAnswer, () => receivePart(state, attempt));
+  const subject = subjectOf(state.cluster, queue.destination, member);
+  const request = { subject, body, headers: headers(state, timeout_ms) };
+  if (body.length <= wholeBytes(link)) return send(request);
+  queue.announced = attempt;
+  return sendLarge(link, request, timeout_ms, {
+    refused: onAnswer,
+    send: (last) => {
+      receivePart(state, attempt);
+      state.wake();
+      return send(last);
+    },
+  });
 }
 
 function encode(state: ConnectionState, queue: SendQueue, calls: readonly Call[]): Uint8Array {
@@ -154,13 +166,8 @@ function encode(state: ConnectionState, queue: SendQueue, calls: readonly Call[]
   return encodeBatch({ client: state.client, requests: calls }, 'msgpack');
 }
 
-/** Halves a batch that exceeds one message. A single call that does is refused, without being sent this time. */
+/** Halves a batch that exceeds one message. */
 function splitBatch(state: ConnectionState, queue: SendQueue, calls: readonly Call[], now_ms: number): void {
-  const [first] = calls;
-  if (calls.length === 1 && first !== undefined) {
-    fail(state, first, refusedUnsent(first, errorOf('RequestTooLarge')));
-    return;
-  }
   const half = calls.length >> 1;
   sendBatch(state, queue, calls.slice(0, half), now_ms);
   sendBatch(state, queue, calls.slice(half), now_ms);

@@ -59,7 +59,7 @@ export function clusterClientOn(connection: Connection, client: Client, observe?
         (status) => status?.leader_lost === true,
         () => false,
       ),
-    watch: (create, listener) => listen(create, () => streams.take(false), state, listener, observe),
+    watch: (create, listener) => listen(create, () => streams.take(create, false), state, listener, observe),
     contend: (name, lease, value, signal) => contend(client, name, lease, value, signal),
     onReplaced: (listener) => void state.onReplaced.add(listener),
     close: () => {

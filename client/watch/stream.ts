@@ -11,6 +11,7 @@ import type { LinkError } from '../../transport/ports.js';
 import { clusterSubject, memberSubject } from '../../transport/subjects.js';
 import { headerNames } from '../../transport/wire/codec.js';
 import { encodeOpening } from '../../transport/wire/watch-requests.js';
+import { openStream, refusalIn } from '../connection/large-request.js';
 import { refreshMembers } from '../connection/member-discovery.js';
 import { nextMember } from '../connection/members.js';
 import type { ConnectionState } from '../connection/state.js';
@@ -53,6 +54,9 @@ export function openWatchStream(connection: ConnectionState, requireLeader: bool
     requireLeader,
     get hasCapacity() {
       return stream.subscriptions.size < limits.watchers_per_session_max;
+    },
+    get isEmpty() {
+      return stream.subscriptions.size === 0;
     },
     add: (subscription) => {
       if (stream.subscriptions.size === 0) stream.leaderSeen_ms = connection.clock.now_ms();
@@ -107,7 +111,7 @@ function open(stream: StreamState): void {
   stream.creating.set(first.id, { subscription: first, sent_ms: now });
   stream.number = 0;
   stream.received_ms = now;
-  const link = connection.link.stream(subject, body, headers, {
+  const link = openStream(connection.link, { subject, body, headers }, OPENING_MS, {
     message: (message) => {
       if (stream.link === link) receive(stream, message);
     },
@@ -160,7 +164,7 @@ function checkTimeout(stream: StreamState): void {
 
 function handleLinkError(stream: StreamState, error: LinkError): void {
   if (error.reason === 'denied') return endAll(stream, new QuorateError('PermissionDenied', error.message));
-  if (error.reason === 'tooLarge') return endAll(stream, errorOf('RequestTooLarge'));
+  if (error.reason === 'tooLarge') return endAll(stream, refusalIn(error) ?? errorOf('RequestTooLarge'));
   loseMember(stream, error.message);
 }
 

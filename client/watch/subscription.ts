@@ -9,6 +9,7 @@ import type { WatchResponse } from '../watch-types.js';
 export interface WatchStream {
   readonly requireLeader: boolean;
   readonly hasCapacity: boolean;
+  readonly isEmpty: boolean;
   add(subscription: Subscription): void;
   remove(subscription: Subscription): void;
   requestProgress(): void;

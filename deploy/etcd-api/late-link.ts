@@ -65,7 +65,7 @@ function linkLater(dial: Dial, clock: Clock, refused: (reason: LinkError) => voi
       });
       return { close: () => void (open = false) };
     },
-    publish: (subject, body) => link?.publish(subject, body) ?? false,
+    publish: (...sent) => link?.publish(...sent) ?? false,
     close: async () => {
       closed = true;
       await link?.close();

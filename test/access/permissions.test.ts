@@ -173,7 +173,7 @@ const losses: readonly (readonly [string, string, RegExp])[] = [
   ['"$SRV.INFO.quorate", ', '', /publish to \\"\$SRV\.INFO\.quorate/],
   [', "_INBOX.>"', '', /publish to \\"_INBOX\.app\./],
   [', "quorate.>"]\n        }', ']\n        }', /subscribe to \\"quorate\.member\./],
-  ['"$SRV.>", ', '', /subscribe to \\"\$SRV\.PING/],
+  ['"$SRV.>", ', '', /subscribe to \\"\$SRV\.\*/],
   ['publish:   ["_quorate.quorate.>", ', 'publish: [', /publish to \\"_quorate\.quorate\./],
   ['subscribe: ["_quorate.quorate.>", ', 'subscribe: [', /subscribe to \\"_quorate\.quorate\./],
 ];

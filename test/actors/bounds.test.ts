@@ -44,6 +44,7 @@ function startRequests(ports: NodePorts, more: Partial<NodeSettings> = {}) {
     stats: null,
     isLearner: false,
     refused: { note: nothing, tick: nothing },
+    failed: { note: () => undefined, tick: () => undefined },
     misdirected: { note: nothing, tick: nothing },
     leaderKnown: nothing,
   };

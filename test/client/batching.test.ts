@@ -125,22 +125,34 @@ test('a batch holds at most limits.batch_requests_max requests', async () => {
   await Promise.all(calls);
 });
 
-test('a request that no message can hold is refused, and was not applied', async () => {
+test('a request above max_payload to a member that takes no pieces is refused, and was not applied', async () => {
   const { client, link, sent } = await benchOf();
   link.max_payload = 10_000;
   const good = follow(client.kv.put('good', 'v'));
   const error = await errorOfCall(client.kv.put('big', new Uint8Array(20_000)));
-  assert.equal(error.message, 'etcdserver: request is too large');
+  assert.match(error.message, /^etcdserver: request is too large; .* max_payload is 10000/);
   assert.equal(error.maybe_applied, false);
   for (const message of await sent()) message.answerAll();
   await turn();
   assert.equal(good.state, 'ok');
 });
 
-test('what is in flight is bounded: the rest waits, in order, and nothing is lost', async () => {
+test('a member that takes no pieces gets a large request whole where the server allows, and in order', async () => {
   const { client, link, sent } = await benchOf();
   link.max_payload = 4 * 1024 * 1024;
-  const value = new Uint8Array(1024 * 1024);
+  const calls = [client.kv.put('1', new Uint8Array(1_400_000)), client.kv.put('2', 'small')];
+  const messages = [...(await sent()), ...(await sent())];
+  assert.deepEqual(
+    messages.flatMap(({ requests }) => requests.map(({ request }) => keyOf(request))),
+    ['1', '2'],
+  );
+  for (const message of messages) message.answerAll();
+  await Promise.all(calls);
+});
+
+test('what is in flight is bounded: the rest waits, in order, and nothing is lost', async () => {
+  const { client, sent } = await benchOf();
+  const value = new Uint8Array(1022 * 1024);
   let answered = 0;
   const calls = Array.from({ length: 40 }, () => client.kv.put('k', value).then(() => answered++));
   const first = await sent();

@@ -456,7 +456,7 @@ test('[safety] a retry too large for a smaller server may have been applied when
   link.max_payload = 10_000;
   await clock.pass(1_100);
   const error = await call;
-  assert.equal(error.message, 'etcdserver: request is too large');
+  assert.match(error.message, /^etcdserver: request is too large; /);
   assert.equal(error.maybe_applied, true);
   const never = errorOfCall(client.kv.put('k', 'v'.repeat(20_000)));
   for (const message of await sent()) message.answerAll();

@@ -7,7 +7,7 @@ import type { WatchMessage, WatchRequest } from '../../machines/common/watch-typ
 import type { Answer, ClientLink, LinkMessage, Operation, Request, WatchOpening } from '../../transport/ports.js';
 import { LinkError } from '../../transport/ports.js';
 import { type BatchRequest, decodeBatch, encodeBatchAnswers } from '../../transport/wire/batch.js';
-import { decodeRequest, encodeAnswer } from '../../transport/wire/codec.js';
+import { decodeRequest, encodeAnswer, encodeError, headerNames } from '../../transport/wire/codec.js';
 import { encodeWatchMessage } from '../../transport/wire/watch-responses.js';
 import { decodeOpening, decodeWatchRequest } from '../../transport/wire/watch-requests.js';
 
@@ -134,7 +134,8 @@ export function scriptedLink(): ScriptedLink {
     leader_lost: true,
     onSent: undefined,
     closed: () => closed,
-    request: async (subject) => {
+    request: async (subject, sent, headers) => {
+      if (headers.has(headerNames.requestBytes)) return refuseAnnouncement(sent);
       if (!link.leaderless) throw new LinkError('noResponders', `nobody serves ${subject}`);
       const status = { ...leaderlessStatus, leader_lost: link.leader_lost };
       const result = { op: 'maintenance.status', body: status } as const;
@@ -173,6 +174,16 @@ export function scriptedLink(): ScriptedLink {
     },
   };
   return link;
+}
+
+/** As a member of a version without pieces does: it reads the announcement as a batch. */
+function refuseAnnouncement(body: Uint8Array): LinkMessage {
+  try {
+    decodeBatch(body);
+  } catch (error) {
+    return { ...encodeError(error as QuorateError, 'json'), subject: '_INBOX' };
+  }
+  throw new Error('an announcement was taken for a batch');
 }
 
 function open(

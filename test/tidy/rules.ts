@@ -56,6 +56,7 @@ export const layers: readonly Layer[] = [
       'transport/ports.ts',
       'transport/wire/codec.ts',
       'transport/wire/batch.ts',
+      'transport/wire/fragment-headers.ts',
       'transport/wire/watch-responses.ts',
       'transport/wire/watch-requests.ts',
       'transport/subjects.ts',

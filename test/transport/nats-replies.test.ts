@@ -101,8 +101,7 @@ test('a node publishes nothing where clients may not, and does not do what was a
   const before = served;
   assert.deepEqual(await answeredAt(requests), []);
   assert.equal(served, before + 1, 'the last request alone');
-  // A ping is for both services of the node, the member's and the leader's.
-  assert.equal(clientApi.meters.misdirected, requests.length + forbidden.length);
+  assert.equal(clientApi.meters.misdirected, requests.length);
   assert.deepEqual([...new Set(reported)].sort(), forbidden.sort());
 });
 

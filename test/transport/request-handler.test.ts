@@ -147,3 +147,31 @@ test('[safety] a read-only client renews no lease and chooses no leader: batch.r
     assert.equal(refused && messageOf(refused), `quorate: batch.read: ${op} given; it takes reads`);
   }
 });
+
+test('an answer that cannot be encoded fails its request alone, whether small, batched or large', async () => {
+  const { pending, send, settled } = openHandler();
+  const broken = (count: number): Answer => {
+    const answer = found(Uint8Array.of(1), count);
+    if (!answer.ok || 'truncated' in answer || answer.result.op !== 'kv.range') return assert.fail();
+    Object.defineProperty(answer.result.body.kvs[0], 'version', { get: () => assert.fail('unreadable') });
+    return answer;
+  };
+  const request = range(Uint8Array.of(1));
+  const singles = [1, 5_000].map((count) => {
+    const replies = send('kv.range', encodeRequest(request, 'json'));
+    pending.pop()?.answer(broken(count));
+    return replies;
+  });
+  const requests = [1, 2].map((number) => ({ number, since: 0, request }));
+  const batched = send('batch', encodeBatch({ client: null, requests }, 'msgpack'));
+  pending[0]?.answer(broken(1));
+  pending[1]?.answer(found(Uint8Array.of(1)));
+  await settled();
+  for (const [reply = Uint8Array.of()] of singles)
+    assert.match(messageOf(decodeAnswer('kv.range', reply)), /unreadable/);
+  const answers = batched.flatMap((body) => decodeBatchAnswers(body, () => 'kv.range').answers);
+  assert.deepEqual(
+    answers.map(({ answer }) => (answer.ok ? 'ok' : answer.error.code)),
+    ['Internal', 'ok'],
+  );
+});

@@ -2,10 +2,11 @@
  * Sends the answers to one batch. Answers of one event-loop turn share messages, large ones follow separately, and the
  * last message is marked `done`.
  */
+import type { QuorateError } from '../../machines/common/errors.js';
 import { isLarge, weightOf } from '../wire/message-size.js';
 import { encodeIfPossible, type Outbound, SMALL_BYTES, whyHeldBack, withoutResult } from './responses.js';
 import type { RequestMessage } from './types.js';
-import { type RefusalReason, HEADER_BYTES, type LargeAnswer, takesPieces } from './large-responses.js';
+import { answerTooLarge, type LargeAnswer, takesPieces, wholeBytes } from './large-responses.js';
 import type { Operation } from '../ports.js';
 import { type BatchAnswer, encodeBatchAnswers, lateBatchAnswer } from '../wire/batch.js';
 import { type Encoding, shortened } from '../wire/codec.js';
@@ -73,39 +74,59 @@ export class BatchAnswers {
   }
 
   private sendReady(done: boolean): void {
-    const bodies = this.encodeReady(this.ready, done);
+    const bodies = this.encodeSound(this.ready, done);
     this.ready = [];
     this.ready_bytes = 0;
     this.sentDone ||= done;
     let inPieces = false;
     for (const body of bodies) {
-      inPieces ||= body.length + HEADER_BYTES > this.outbound.maxPayload();
+      inPieces ||= body.length > wholeBytes(this.message, this.outbound.maxPayload());
       // The message marked `done` must not overtake the others.
       if (inPieces) this.sendLarge({ body, weight: body.length, refuse: () => undefined });
       else this.message.reply(body, NO_HEADERS);
     }
   }
 
+  /** An answer that cannot be encoded fails alone. */
+  private encodeSound(answers: readonly BatchAnswer[], done: boolean): readonly Uint8Array[] {
+    try {
+      return this.encodeReady(answers, done);
+    } catch {
+      const sound = answers.map((each) => {
+        try {
+          this.encode([each], done);
+          return each;
+        } catch (error) {
+          return this.shorten(each, this.outbound.failure(error));
+        }
+      });
+      return this.encodeReady(sound, done);
+    }
+  }
+
   /** If not all answers can be sent, the small ones still are. */
   private encodeReady(answers: readonly BatchAnswer[], done: boolean): readonly Uint8Array[] {
     const whole = this.encode(answers, done);
-    const held = whole === null ? 'AnswerTooLarge' : whyHeldBack(whole, this.outbound);
-    if (whole !== null && held === null) return whole;
-    const reason = held ?? 'AnswerTooLarge';
+    const reason = whole === null ? this.tooLarge() : whyHeldBack(whole, this.outbound);
+    if (reason === null) return whole ?? [];
     const small = answers.map((each) => (weightOf(each.answer) > SMALL_BYTES ? this.shorten(each, reason) : each));
     const shortest = () => answers.map((each) => this.shorten(each, reason));
     return this.encode(small, done) ?? this.encode(shortest(), done) ?? [];
   }
 
   private encode(answers: readonly BatchAnswer[], done: boolean): readonly Uint8Array[] | null {
-    const bytes_max = this.outbound.maxPayload() - HEADER_BYTES;
+    const bytes_max = wholeBytes(this.message, this.outbound.maxPayload());
     const whenTooLarge = takesPieces(this.message)
       ? undefined
-      : (given: BatchAnswer) => this.shorten(given, 'AnswerTooLarge');
+      : (given: BatchAnswer) => this.shorten(given, this.tooLarge());
     return encodeIfPossible(() => encodeBatchAnswers(answers, done, this.encoding, bytes_max, whenTooLarge));
   }
 
-  private shorten({ number, answer }: BatchAnswer, reason: RefusalReason): BatchAnswer {
+  private tooLarge(): QuorateError {
+    return answerTooLarge(this.message, this.outbound.maxPayload());
+  }
+
+  private shorten({ number, answer }: BatchAnswer, reason: QuorateError): BatchAnswer {
     return { number, answer: shortened(answer, this.operations.get(number) ?? 'kv.range', reason) };
   }
 

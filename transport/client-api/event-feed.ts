@@ -1,8 +1,10 @@
 /** Encodes and publishes the event feed, for the NATS and the memory adapter alike. */
 import { limits } from '../../machines/common/limits.js';
 import { writeEvent } from '../../machines/common/operations/watch-fields.js';
+import { pairBytes } from '../../machines/common/sizes.js';
 import type { EventFeed, FeedBeat, FeedEvent } from '../ports.js';
 import { beatSubject, eventSubject } from '../subjects.js';
+import { messageBytes } from '../wire/codec.js';
 import { print } from '../wire/values.js';
 
 /** As much of a connection as the feed needs. */
@@ -15,12 +17,18 @@ export interface FeedLink {
   publish(subject: string, body: Uint8Array): boolean;
 }
 
-export const createFeed = (cluster_name: string, link: FeedLink): EventFeed => ({
+/** `takesSubject`: whether the server takes a subject of that length. */
+export const createFeed = (cluster_name: string, link: FeedLink, takesSubject = (_: string) => true): EventFeed => ({
   send: (event) => {
     if (link.unsent_bytes > limits.event_feed_unsent_bytes_max) return false;
-    const body = encodeFeedEvent(event, 'whole');
-    const fits = body.length <= link.max_payload;
-    return link.publish(eventSubject(cluster_name, event.tokens), fits ? body : encodeFeedEvent(event, 'truncated'));
+    const subject = eventSubject(cluster_name, event.tokens);
+    if (!takesSubject(subject)) return false;
+    const bytes_max = messageBytes(link.max_payload);
+    const body = pairBytes(event.event.kv) > bytes_max ? null : encodeFeedEvent(event, 'whole');
+    return link.publish(
+      subject,
+      body !== null && body.length <= bytes_max ? body : encodeFeedEvent(event, 'truncated'),
+    );
   },
   beat: (beat) => link.publish(beatSubject(cluster_name), encodeBeat(beat)),
   get interruptions() {

@@ -24,7 +24,7 @@ export function requestId(message: RequestMessage): RequestId | null {
   return { ...parseRequestId(id), since: parseCount(headerNames.since, since) };
 }
 
-const VALIDATED_HEADERS = [headerNames.clusterId, headerNames.pieces, headerNames.acknowledges];
+const VALIDATED_HEADERS = [headerNames.clusterId, headerNames.pieces, headerNames.acknowledges, headerNames.maxPayload];
 
 /** Throws if the client pins another cluster, or none although that is `required`. */
 export function checkCluster(message: RequestMessage, cluster: ClusterId | null, required: boolean): void {

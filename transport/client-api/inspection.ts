@@ -1,13 +1,14 @@
 /** Handles requests that start an inspection, or a drill on members that allow drills. */
-import { badRequest, QuorateError } from '../../machines/common/errors.js';
+import { badRequest } from '../../machines/common/errors.js';
 import type { Drill } from '../../machines/common/inspection.js';
 import { limits } from '../../machines/common/limits.js';
 import type { RequestHandlerOptions, RequestMessage } from './types.js';
+import { failure } from './failure.js';
 import { replyError } from './responses.js';
 import { openSession, type Sessions } from './sessions.js';
 import type { InspectionStream } from '../ports.js';
 import { createFrameWriter, decodeDrill, decodeInspection } from '../wire/inspection.js';
-import { encodingOf } from '../wire/codec.js';
+import { encodingOf, messageBytes } from '../wire/codec.js';
 import { print } from '../wire/values.js';
 
 /** Space for a message's head beside the events in it. */
@@ -22,7 +23,7 @@ export function openInspection(options: RequestHandlerOptions, sessions: Session
   const stream: InspectionStream = {
     send: (frame) => {
       if (!session.isOpen) return false;
-      const bodies = write(frame, options.maxPayload() - HEAD_BYTES);
+      const bodies = write(frame, messageBytes(options.maxPayload()) - HEAD_BYTES);
       const bytes = bodies.reduce((sum, { length }) => sum + length, 0);
       // A dropped frame shows as a gap in the frame numbers.
       if (options.unsentBytes() + bytes > limits.inspection_unsent_bytes_max) return false;
@@ -46,9 +47,6 @@ export function runDrill({ handlers }: RequestHandlerOptions, message: RequestMe
   const encoding = encodingOf(message.body);
   handlers.drill(drill, for_ms).then(
     (outcome) => void message.reply(print({ said: outcome }, encoding), NO_HEADERS),
-    (error: unknown) => {
-      if (!(error instanceof QuorateError)) throw error;
-      replyError(message, error, encoding);
-    },
+    (error: unknown) => replyError(message, failure(handlers, error), encoding),
   );
 }

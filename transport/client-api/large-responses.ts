@@ -1,25 +1,23 @@
 /** Sends large answers: encoded in slices, sent in pieces, and no faster than they are read. */
-import { QuorateError } from '../../machines/common/errors.js';
+import { errorOf, errors, QuorateError } from '../../machines/common/errors.js';
 import { concatBytes } from '../../machines/common/bytes.js';
 import { limits } from '../../machines/common/limits.js';
 import { makeSlices, makeTurns, type TakeTurn } from '../../machines/common/time-slices.js';
 import type { RequestHandlerOptions, RequestMessage } from './types.js';
+import { failure } from './failure.js';
 import { timeout } from './headers.js';
 import { openSession, type Sessions } from './sessions.js';
-import { pieceHeaders } from '../wire/fragment-headers.js';
+import { partsOf, pieceHeaders } from '../wire/fragment-headers.js';
 import { type Readers, SendWindow } from './flow-control.js';
 import { type Encoded, encodeInSlices, type LateFields } from '../wire/sliced-encoding.js';
 import { decodeWatchRequest } from '../wire/watch-requests.js';
-import { type Encoding, headerNames } from '../wire/codec.js';
+import { type Encoding, headerNames, MESSAGE_BYTES_MAX, messageBytes } from '../wire/codec.js';
 
 /** Space for the headers beside a body: an error's text, a piece's number. */
-export const HEADER_BYTES = 2048;
-/** Applies even if the server allows more: copying and checksumming this much takes a millisecond or two. */
-const PIECE_BYTES_MAX = 1024 * 1024;
+const HEADER_BYTES = 2048;
+/** A client cannot ask for smaller pieces than this. */
+const MESSAGE_BYTES_MIN = 2 * HEADER_BYTES;
 const NO_HEADERS: ReadonlyMap<string, string> = new Map();
-
-/** Why a finished answer cannot be sent in full. */
-export type RefusalReason = 'AnswerTooLarge' | 'RequestTooManyRequests';
 
 export interface LargeAnswer {
   readonly message: RequestMessage;
@@ -29,7 +27,7 @@ export interface LargeAnswer {
   /** The approximate size of its keys and values. */
   readonly weight: number;
   /** Called if the answer cannot be sent; the caller sends a short one instead. */
-  refuse(why: RefusalReason): void;
+  refuse(why: QuorateError): void;
   /** Called last, whether the answer was sent or not. */
   ended(): void;
 }
@@ -44,6 +42,22 @@ export interface LargeAnswers {
 
 export const takesPieces = (message: RequestMessage): boolean => message.header(headerNames.pieces) === 'yes';
 
+/** The largest piece for this client. */
+export function pieceBytes(message: RequestMessage, max_payload: number): number {
+  const its_own = Math.max(MESSAGE_BYTES_MIN, Number(message.header(headerNames.maxPayload)) || Infinity);
+  return Math.min(messageBytes(max_payload), its_own) - HEADER_BYTES;
+}
+
+/** The largest body that goes whole. A client that takes no pieces gets all that the server allows. */
+export const wholeBytes = (message: RequestMessage, max_payload: number): number =>
+  takesPieces(message) ? pieceBytes(message, max_payload) : max_payload - HEADER_BYTES;
+
+export function answerTooLarge(message: RequestMessage, max_payload: number): QuorateError {
+  if (takesPieces(message)) return errorOf('AnswerTooLarge');
+  const cause = `the NATS server's max_payload is ${max_payload}; with ${headerNames.pieces}: yes it comes in pieces`;
+  return new QuorateError(errors.AnswerTooLarge.code, errors.AnswerTooLarge.message, false, { cause });
+}
+
 export function createLargeAnswers(options: RequestHandlerOptions, sessions: Sessions): LargeAnswers {
   const turn = makeTurns(options.clock);
   const readers: Readers = new Map();
@@ -52,8 +66,8 @@ export function createLargeAnswers(options: RequestHandlerOptions, sessions: Ses
   let held_bytes = 0;
 
   const encode = async ({ message, encoding, body }: LargeAnswer, yieldTurn: TakeTurn): Promise<Encoded | null> => {
-    const capacity = options.maxPayload() - HEADER_BYTES;
-    const part_bytes = Math.min(PIECE_BYTES_MAX, capacity);
+    const capacity = wholeBytes(message, options.maxPayload());
+    const part_bytes = pieceBytes(message, options.maxPayload());
     if (body instanceof Uint8Array) return { parts: partsOf(body, part_bytes), bytes: body.length };
     const steps = encodeInSlices(body, encoding, part_bytes, takesPieces(message) ? limits.answer_bytes_max : capacity);
     for (;;) {
@@ -73,7 +87,7 @@ export function createLargeAnswers(options: RequestHandlerOptions, sessions: Ses
       if (error instanceof RangeError) return null;
       throw error;
     });
-    if (encoded === null) return answer.refuse('AnswerTooLarge');
+    if (encoded === null) return answer.refuse(answerTooLarge(message, options.maxPayload()));
     const parts = takesPieces(message) ? encoded.parts : [concatBytes(encoded.parts)];
     const acks = trackAcknowledgements(options, sessions, message, parts, readers);
     for (const [index, bytes] of parts.entries()) {
@@ -91,16 +105,17 @@ export function createLargeAnswers(options: RequestHandlerOptions, sessions: Ses
       const { weight, body } = answer;
       const full = options.unsentBytes() + held_bytes + weight > limits.answers_unsent_bytes_max;
       if (full && !(body instanceof Uint8Array)) {
-        answer.refuse('RequestTooManyRequests');
+        answer.refuse(errorOf('RequestTooManyRequests'));
         return answer.ended();
       }
       held_bytes += weight;
       const { message } = answer;
       // A client that waits too long retries; the second answer must not slow down the first.
-      const queues = weight > PIECE_BYTES_MAX && message.inbox !== undefined ? [message, message.inbox] : [message];
+      const queues = weight > MESSAGE_BYTES_MAX && message.inbox !== undefined ? [message, message.inbox] : [message];
       const before = Promise.all(queues.map((key) => last.get(key) ?? Promise.resolve()));
       const sent = before
         .then(() => send(answer))
+        .catch((error: unknown) => answer.refuse(failure(options.handlers, error)))
         .finally(() => {
           held_bytes -= weight;
           for (const key of queues) if (last.get(key) === sent) last.delete(key);
@@ -110,11 +125,6 @@ export function createLargeAnswers(options: RequestHandlerOptions, sessions: Ses
     },
   };
 }
-
-export const partsOf = (body: Uint8Array, part_bytes: number): readonly Uint8Array[] =>
-  Array.from({ length: Math.ceil(body.length / part_bytes) }, (_, index) =>
-    body.subarray(index * part_bytes, (index + 1) * part_bytes),
-  );
 
 interface Acknowledgements {
   readonly window: SendWindow;

@@ -10,15 +10,14 @@ const BUCKETS = 15;
 
 /** The counters of one endpoint since it was opened. They count messages, not the requests in them. */
 export interface EndpointTally {
+  messages: number;
   errors: number;
   last_error: string;
   /** From a message's arrival until its last answer left. */
   took_ms: number;
-  /** Messages that bypassed NATS, and are not in its count yet. */
-  unreported_local: number;
 }
 
-export const newTally = (): EndpointTally => ({ errors: 0, last_error: '', took_ms: 0, unreported_local: 0 });
+export const newTally = (): EndpointTally => ({ messages: 0, errors: 0, last_error: '', took_ms: 0 });
 
 export const kindOf = (request: Request): ServedKind =>
   request.op === 'kv.txn' && isReadOnly(request.body) ? 'kv.txn.readonly' : request.op;

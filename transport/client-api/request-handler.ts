@@ -2,7 +2,7 @@
  * Decodes client messages into requests, checks their headers and size, and sends the answers. The NATS and memory
  * adapters only carry the bytes.
  */
-import { badRequest, errorOf, QuorateError } from '../../machines/common/errors.js';
+import { badRequest, errorOf, type QuorateError } from '../../machines/common/errors.js';
 import { invariant } from '../../machines/common/invariant.js';
 import { limits } from '../../machines/common/limits.js';
 import type { ClusterId } from '../../machines/common/raft-types.js';
@@ -12,22 +12,17 @@ import { type Outbound, replyError, replyOne } from './responses.js';
 import { checkCluster, requestId, timeout } from './headers.js';
 import { createClientApiCounter, type ClientApiCounter, kindOf } from './metrics.js';
 import { refusalOf } from './endpoint-rules.js';
-import {
-  type Answer,
-  type PendingRequest,
-  type ClientApiMeters,
-  isWrite,
-  NameInUseError,
-  type Operation,
-} from '../ports.js';
+import { type Answer, type PendingRequest, type ClientApiMeters, isWrite, type Operation } from '../ports.js';
 import { createLargeAnswers, type LargeAnswer } from './large-responses.js';
 import { openInspection, runDrill } from './inspection.js';
 import type { Sessions } from './sessions.js';
-import type { RequestHandlerOptions, RequestMessage } from './types.js';
+import { failure } from './failure.js';
+import { createLargeRequests, type LargeRequests } from './large-requests.js';
+import type { RequestHandlerOptions, RequestMessage, SessionMessage } from './types.js';
 import { openWatch } from './watch.js';
 import { drillOf, type Endpoint, isDrillEndpoint } from '../subjects.js';
 import { decodeBatch } from '../wire/batch.js';
-import { decodeRequest, encodingOf, formatClusterId } from '../wire/codec.js';
+import { decodeRequest, encodingOf, headerNames } from '../wire/codec.js';
 import { tooLarge } from '../wire/message-size.js';
 
 export interface RequestHandler {
@@ -35,6 +30,7 @@ export interface RequestHandler {
   serve(cluster: ClusterId): void;
   requireClusterId(required: boolean): void;
   receive(message: RequestMessage): void;
+  receiveAtSession(name: string, message: SessionMessage): void;
   readonly sessions: Sessions;
   /** Resolves when every request has its answer, or after limits.drain_max_ms. */
   settled(): Promise<void>;
@@ -52,6 +48,8 @@ interface HandlerState {
   requiresClusterId: boolean;
   readonly memory: RequestMemory;
   readonly outbound: Outbound;
+  readonly sessions: Sessions;
+  readonly largeRequests: LargeRequests;
   /** Unanswered requests, plus large answers that are being sent. */
   open: number;
 }
@@ -80,36 +78,61 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
       clock: options.clock,
       maxPayload: () => options.maxPayload(),
       unsentBytes: () => options.unsentBytes(),
+      failure: (error) => failure(options.handlers, error),
       large: { send: sendLarge },
     },
+    sessions,
+    largeRequests: createLargeRequests(options),
   };
   return {
     sessions,
     serve: (cluster) => void (state.cluster = cluster),
     requireClusterId: (required) => void (state.requiresClusterId = required),
-    receive: (message) => {
-      try {
-        const { endpoint } = message;
-        checkCluster(message, state.cluster, state.requiresClusterId);
-        state.memory.check(message.body.length);
-        if (endpoint === 'batch' || endpoint === 'batch.read') receiveBatch(state, message);
-        else if (endpoint === 'watch.create') openStream(state, sessions, message);
-        else if (endpoint === 'inspect.start') openInspection(options, sessions, message);
-        else if (isDrillEndpoint(endpoint)) runDrill(options, message, drillOf(endpoint));
-        else receiveOne(state, message, endpoint);
-      } catch (error) {
-        if (!(error instanceof QuorateError)) throw error;
-        countError(state, message, error);
-        replyError(message, error, encodingOf(message.body));
-      }
-    },
+    receive: (message) => receive(state, message, false),
+    receiveAtSession: (name, message) => receiveAtSession(state, name, message),
     settled: () => settled(state),
     errors: (endpoint) => state.failed.get(endpoint) ?? 0,
     meters: state.counter.meters,
   };
 }
 
-function openStream({ options, counter }: HandlerState, sessions: Sessions, message: RequestMessage): void {
+function receive(state: HandlerState, message: RequestMessage, joined: boolean): void {
+  const { options, sessions } = state;
+  const { endpoint } = message;
+  try {
+    checkCluster(message, state.cluster, state.requiresClusterId);
+    state.memory.check(message.body.length);
+    if (!joined && message.header(headerNames.requestBytes) !== '') state.largeRequests.begin(message);
+    else if (endpoint === 'batch' || endpoint === 'batch.read') receiveBatch(state, message);
+    else if (endpoint === 'watch.create') openStream(state, message);
+    else if (endpoint === 'inspect.start') openInspection(options, sessions, message);
+    else if (isDrillEndpoint(endpoint)) runDrill(options, message, drillOf(endpoint));
+    else receiveOne(state, message, endpoint);
+  } catch (error) {
+    refuse(state, message, error);
+  }
+}
+
+function refuse(state: HandlerState, message: RequestMessage, thrown: unknown): void {
+  const error = failure(state.options.handlers, thrown);
+  countError(state, message, error);
+  replyError(message, error, encodingOf(message.body));
+}
+
+function receiveAtSession(state: HandlerState, name: string, message: SessionMessage): void {
+  try {
+    const session = state.sessions.get(name);
+    // An empty message means that the listener is gone. It comes from NATS, or from a client that closed its side.
+    if (message.body.length === 0) return session?.gone();
+    if (session !== undefined) return session.receive(message.body);
+    const whole = state.largeRequests.add(name, message);
+    if (whole !== undefined) receive(state, whole, true);
+  } catch (error) {
+    replyError(message, failure(state.options.handlers, error), 'msgpack');
+  }
+}
+
+function openStream({ options, sessions, counter }: HandlerState, message: RequestMessage): void {
   openWatch(options, sessions, message);
   counter.streamOpened();
 }
@@ -122,10 +145,9 @@ function receiveOne(state: HandlerState, message: RequestMessage, op: Operation)
   const id = requestId(message);
   const timeout_ms = timeout(message);
   const release = state.memory.hold(message.body.length, 1);
-  const answer = answerOnce(state, message, kindOf(request), options.clock.now_ms(), (given) => {
-    replyOne(message, op, given, encoding, state.outbound);
-    return release();
-  });
+  const answer = answerOnce(state, message, kindOf(request), options.clock.now_ms(), release, (given) =>
+    replyOne(message, op, given, encoding, state.outbound),
+  );
   options.handlers.asked([{ request, id, timeout_ms, term: message.term, answer }]);
 }
 
@@ -144,10 +166,9 @@ function receiveBatch(state: HandlerState, message: RequestMessage): void {
   const arrived_ms = clock.now_ms();
   for (const item of items) {
     const kind = 'error' in item ? null : kindOf(item.request);
-    const answer = answerOnce(state, message, kind, arrived_ms, (given) => {
-      answers.add({ number: item.number, answer: given });
-      return release();
-    });
+    const answer = answerOnce(state, message, kind, arrived_ms, release, (given) =>
+      answers.add({ number: item.number, answer: given }),
+    );
     const error = 'error' in item ? item.error : refusalOf(message.endpoint, item.request, request_bytes_max);
     if ('error' in item || error !== null) {
       refused.push(() => answer({ ok: false, error: error ?? errorOf('RequestTooLarge') }));
@@ -158,17 +179,18 @@ function receiveBatch(state: HandlerState, message: RequestMessage): void {
     requests.push({ request: item.request, id, timeout_ms, term: message.term, answer });
   }
   if (items.length === 0) answers.end();
-  for (const refuse of refused) refuse();
+  for (const sendRefusal of refused) sendRefusal();
   if (requests.length > 0) handlers.asked(requests);
 }
 
-/** Counts a request as open until its one answer. `answer` returns whether that completed the request's message. */
+/** Counts a request as open until its one answer. `release` returns whether that completed the request's message. */
 function answerOnce(
   state: HandlerState,
   message: RequestMessage,
   kind: ReturnType<typeof kindOf> | null,
   arrived_ms: number,
-  answer: (given: Answer) => boolean,
+  release: () => boolean,
+  send: (given: Answer) => void,
 ): (given: Answer) => void {
   let answered = false;
   state.open += 1;
@@ -176,7 +198,12 @@ function answerOnce(
     invariant(!answered, 'a request is answered once', { endpoint: message.endpoint });
     answered = true;
     if (!given.ok) countError(state, message, given.error);
-    const isLast = answer(given);
+    try {
+      send(given);
+    } catch (error) {
+      refuse(state, message, error);
+    }
+    const isLast = release();
     const took_ms = state.options.clock.now_ms() - arrived_ms;
     if (kind !== null) state.counter.answered(kind, took_ms, given.ok);
     if (isLast && message.tally !== undefined) message.tally.took_ms += took_ms;
@@ -209,10 +236,3 @@ function countError(state: HandlerState, { endpoint, tally }: RequestMessage, { 
   tally.errors += 1;
   tally.last_error = message;
 }
-
-/** [safety] Two clusters of one name on the same servers would receive each other's requests. */
-export const nameInUse = (name: string, foreign: string, own: ClusterId): NameInUseError =>
-  new NameInUseError(
-    `quorate: cluster name "${name}" is in use on these servers by cluster ${foreign}; this one is ` +
-      `${formatClusterId(own)}: give it another --cluster-name`,
-  );

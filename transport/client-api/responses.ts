@@ -1,12 +1,12 @@
 /** Sends an answer: whole, in pieces, or shortened if the client accepts no pieces. */
-import type { QuorateError } from '../../machines/common/errors.js';
+import { errorOf, type QuorateError } from '../../machines/common/errors.js';
 import { limits } from '../../machines/common/limits.js';
 import type { Clock } from '../../machines/common/clock.js';
-import type { RequestMessage } from './types.js';
+import type { RequestMessage, SessionMessage } from './types.js';
 import { isLarge, weightOf } from '../wire/message-size.js';
-import { type RefusalReason, HEADER_BYTES, type LargeAnswers, partsOf, takesPieces } from './large-responses.js';
+import { answerTooLarge, type LargeAnswers, pieceBytes, takesPieces, wholeBytes } from './large-responses.js';
 import { writeLater } from '../wire/long-lists.js';
-import { pieceHeaders } from '../wire/fragment-headers.js';
+import { partsOf, pieceHeaders } from '../wire/fragment-headers.js';
 import type { Answer, Operation } from '../ports.js';
 import { writeAnswer } from '../wire/responses.js';
 import { encodeAnswer, encodeError, type Encoding, shortened } from '../wire/codec.js';
@@ -17,6 +17,8 @@ export interface Outbound {
   readonly large: LargeAnswers;
   maxPayload(): number;
   unsentBytes(): number;
+  /** The error for a client whose answer could not be encoded. */
+  failure(error: unknown): QuorateError;
 }
 
 /** The answer to a message that holds one request. */
@@ -31,13 +33,10 @@ export function replyOne(
   const max_payload = outbound.maxPayload();
   const hopeless = !takesPieces(message) && weightOf(answer) > max_payload;
   const whole = hopeless ? null : encodeIfPossible(() => encodeAnswer(answer, encoding));
-  const fits = takesPieces(message) || (whole !== null && whole.body.length + HEADER_BYTES <= max_payload);
-  const reason = whole === null || !fits ? 'AnswerTooLarge' : whyHeldBack([whole.body], outbound);
-  const { body, headers } =
-    whole !== null && reason === null
-      ? whole
-      : encodeAnswer(shortened(answer, op, reason ?? 'AnswerTooLarge'), encoding);
-  sendBody(message, body, headers, max_payload);
+  const fits = takesPieces(message) || (whole !== null && whole.body.length <= wholeBytes(message, max_payload));
+  const reason = whole === null || !fits ? answerTooLarge(message, max_payload) : whyHeldBack([whole.body], outbound);
+  const sent = reason === null ? whole : encodeAnswer(shortened(answer, op, reason), encoding);
+  if (sent !== null) sendBody(message, sent.body, sent.headers, max_payload);
 }
 
 function replyLarge(
@@ -68,11 +67,11 @@ export const withoutResult = (answer: Answer): Answer =>
 /** Smaller answers are always sent: a writer must learn its outcome. */
 export const SMALL_BYTES = 64 * 1024;
 
-export function whyHeldBack(bodies: readonly Uint8Array[], outbound: Outbound): RefusalReason | null {
-  if (bodies.some(({ length }) => length > limits.answer_bytes_max)) return 'AnswerTooLarge';
+export function whyHeldBack(bodies: readonly Uint8Array[], outbound: Outbound): QuorateError | null {
+  if (bodies.some(({ length }) => length > limits.answer_bytes_max)) return errorOf('AnswerTooLarge');
   const bytes = bodies.reduce((sum, { length }) => sum + length, 0);
   const full = outbound.unsentBytes() + bytes > limits.answers_unsent_bytes_max;
-  return full && bytes > SMALL_BYTES ? 'RequestTooManyRequests' : null;
+  return full && bytes > SMALL_BYTES ? errorOf('RequestTooManyRequests') : null;
 }
 
 /** Null if the JSON would exceed the maximum string length. */
@@ -86,7 +85,7 @@ export function encodeIfPossible<T>(encode: () => T): T | null {
 }
 
 /** Sends an error in place of an answer. */
-export function replyError(message: RequestMessage, error: QuorateError, encoding: Encoding): void {
+export function replyError(message: SessionMessage, error: QuorateError, encoding: Encoding): void {
   const { body, headers } = encodeError(error, encoding);
   message.reply(body, headers);
 }
@@ -99,10 +98,11 @@ export function sendBody(
   max_payload: number,
   session?: string,
 ): boolean {
-  if (body.length + HEADER_BYTES <= max_payload) return message.reply(body, headers, session);
+  if (body.length <= wholeBytes(message, max_payload)) return message.reply(body, headers, session);
+  const piece_bytes = pieceBytes(message, max_payload);
   // Not connected.
-  if (max_payload <= HEADER_BYTES) return false;
-  const parts = partsOf(body, max_payload - HEADER_BYTES);
+  if (piece_bytes <= 0) return false;
+  const parts = partsOf(body, piece_bytes);
   return parts.every((part, index) =>
     message.reply(part, new Map([...headers, ...pieceHeaders(index + 1, parts.length, part)]), session),
   );

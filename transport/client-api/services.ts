@@ -1,8 +1,7 @@
 /** Describes a node's NATS services: their endpoints, subjects and queue groups. */
 import type { ClusterId, Term } from '../../machines/common/raft-types.js';
 import { DRILLS } from '../../machines/common/inspection.js';
-import type { Self } from '../ports.js';
-import { requestSchema } from '../wire/json-schema.js';
+import { NameInUseError, type Self } from '../ports.js';
 import {
   clusterSubject,
   type Endpoint,
@@ -11,6 +10,7 @@ import {
   leaderlessSubject,
   MEMBER_ENDPOINTS,
   MEMBERS_GROUP,
+  memberPrefix,
   memberSubject,
   OPERATIONS,
 } from '../subjects.js';
@@ -21,14 +21,27 @@ export interface Plan {
   readonly service: 'quorate' | 'quorate-ready' | 'quorate-leader' | 'quorate-leaderless';
   readonly description: string;
   readonly endpoints: readonly Endpoint[];
+  /** Empty: none. */
   readonly queue: string;
   readonly term: Term | null;
-  /** The subjects of this member's streams are subscribed for as long as this service runs. */
-  readonly sessions: boolean;
+  /** What it subscribes to: the subjects of its endpoints, with wildcards where that takes fewer. */
+  readonly subscriptions: readonly string[];
   subject(endpoint: Endpoint): string;
 }
 
 export const planKey = (plan: Pick<Plan, 'service' | 'term'>): string => `${plan.service} ${plan.term ?? ''}`;
+
+/** One wildcard, such as `kv.*`, for endpoints that share their first token, unless it would cover one of `avoided`. */
+function byGroup(self: Self, endpoints: readonly Endpoint[], avoided: readonly Endpoint[]): readonly string[] {
+  const wildcardOf = (endpoint: Endpoint): string => endpoint.replace(/\..*/, '.*');
+  const count = (list: readonly Endpoint[], wildcard: string): number =>
+    list.filter((each) => wildcardOf(each) === wildcard).length;
+  const subjects = endpoints.map((endpoint) => {
+    const wildcard = wildcardOf(endpoint);
+    return count(endpoints, wildcard) > 1 && count(avoided, wildcard) === 0 ? wildcard : endpoint;
+  });
+  return [...new Set(subjects)].map((subject) => `${self.cluster_name}.${subject}`);
+}
 
 export const memberService = (self: Self, drills: boolean): Plan => ({
   service: 'quorate',
@@ -41,9 +54,10 @@ export const memberService = (self: Self, drills: boolean): Plan => ({
     'inspect.start',
     ...(drills ? DRILLS.map((drill) => `drill.${drill}` as const) : []),
   ],
-  queue: 'member',
+  // The subscription also receives the messages to sessions, and NATS sends "no responders" to no queue group.
+  queue: '',
   term: null,
-  sessions: true,
+  subscriptions: [`${memberPrefix(self.cluster_name, self.member.name)}>`],
   subject: (endpoint) => memberSubject(self.cluster_name, self.member.name, endpoint),
 });
 
@@ -53,7 +67,8 @@ export const readyService = (self: Self): Plan => ({
   endpoints: MEMBER_ENDPOINTS,
   queue: MEMBERS_GROUP,
   term: null,
-  sessions: false,
+  // While nobody leads, NATS itself must answer that nobody serves the leader's subjects.
+  subscriptions: byGroup(self, MEMBER_ENDPOINTS, LEADER_ENDPOINTS),
   subject: (endpoint) => clusterSubject(self.cluster_name, endpoint),
 });
 
@@ -64,7 +79,7 @@ export const leaderlessService = (self: Self): Plan => ({
   endpoints: ['maintenance.status'],
   queue: 'leaderless',
   term: null,
-  sessions: false,
+  subscriptions: [leaderlessSubject(self.cluster_name)],
   subject: () => leaderlessSubject(self.cluster_name),
 });
 
@@ -75,7 +90,7 @@ export const leaderService = (self: Self, term: Term): Plan => ({
   // [safety] A queue group of this term alone: no request passes from one term's leader to the next.
   queue: leaderGroup(self.member.name, term),
   term,
-  sessions: false,
+  subscriptions: byGroup(self, LEADER_ENDPOINTS, []),
   subject: (endpoint) => clusterSubject(self.cluster_name, endpoint),
 });
 
@@ -92,8 +107,9 @@ export const describeMember = (
   ...(term === null ? {} : { term: String(term) }),
 });
 
-/** The metadata of an endpoint in service discovery. Clients send a field only if it is listed here. */
-export const describeEndpoint = (endpoint: Endpoint): Record<string, string> => ({
-  request: JSON.stringify(requestSchema(endpoint)),
-  encodings: 'json, msgpack',
-});
+/** [safety] Two clusters of one name on the same servers would receive each other's requests. */
+export const nameInUse = (name: string, foreign: string, own: ClusterId): NameInUseError =>
+  new NameInUseError(
+    `quorate: cluster name "${name}" is in use on these servers by cluster ${foreign}; this one is ` +
+      `${formatClusterId(own)}: give it another --cluster-name`,
+  );

@@ -26,13 +26,16 @@ export interface RequestMessage {
   unlisten?(session: string): void;
 }
 
+/** A message to the subject of a session. */
+export type SessionMessage = Omit<RequestMessage, 'endpoint' | 'term' | 'tally'>;
+
 export interface RequestHandlerOptions {
   readonly handlers: ClientApiHandlers;
   readonly clock: Clock;
   readonly request_bytes_max: number;
   /** Makes a session name. It must be unguessable, because knowing it is enough to end the session. */
   sessionName(): string;
-  /** The largest message that can be sent now. */
+  /** The server's `max_payload`; 0 while disconnected. */
   maxPayload(): number;
   /** Bytes that were sent and have not passed the server. */
   unsentBytes(): number;

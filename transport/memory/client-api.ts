@@ -1,14 +1,17 @@
 /** The in-process client API: the same request handler and services as on NATS, over a MemoryNetwork. */
+import { EMPTY } from '../../machines/common/bytes.js';
 import type { Clock } from '../../machines/common/clock.js';
 import type { ClusterId, Term } from '../../machines/common/raft-types.js';
 import { createFeed } from '../client-api/event-feed.js';
-import { createRequestHandler, type RequestHandler, nameInUse } from '../client-api/request-handler.js';
+import { createRequestHandler, type RequestHandler } from '../client-api/request-handler.js';
+import type { SessionMessage } from '../client-api/types.js';
 import { SelfProbe } from './self-probe.js';
 import type { MemoryNetwork, MemoryRequest } from './network.js';
 import {
   leaderlessService,
   leaderService,
   memberService,
+  nameInUse,
   type Plan,
   planKey,
   readyService,
@@ -166,10 +169,12 @@ export class MemoryClientApi implements ClientApi {
   /** A request in flight when its service stopped still arrives, with its term, unless the API is closed. */
   private receive(plan: Plan, endpoint: Plan['endpoints'][number], request: MemoryRequest): void {
     if (this.opened === null) return;
-    const { self, handler } = this.opened;
-    handler.receive({
-      endpoint,
-      term: plan.term,
+    this.opened.handler.receive({ endpoint, term: plan.term, ...this.messageOf(request) });
+  }
+
+  private messageOf(request: MemoryRequest): SessionMessage {
+    const { self } = this.whenOpen();
+    return {
       body: request.body,
       header: (name) => request.headers.get(name) ?? '',
       reply: (body, headers, session) => {
@@ -180,7 +185,7 @@ export class MemoryClientApi implements ClientApi {
       },
       listen: (session) => {
         const { subject } = this.replyTarget(session);
-        const receive = ({ body }: MemoryRequest): void => this.opened?.handler.sessions.get(session)?.receive(body);
+        const receive = (sent: MemoryRequest): void => this.receiveAtSession(session, sent);
         this.sessionSubscriptions.set(
           session,
           this.network.subscribe({ subject, group: subject, name: self.member.name, receive }),
@@ -190,13 +195,18 @@ export class MemoryClientApi implements ClientApi {
         this.sessionSubscriptions.get(session)?.();
         this.sessionSubscriptions.delete(session);
       },
-    });
+    };
+  }
+
+  private receiveAtSession(session: string, request: MemoryRequest): void {
+    this.opened?.handler.receiveAtSession(session, this.messageOf(request));
   }
 
   private replyTarget(session: string): { readonly subject: string; gone(): void } {
     const { self } = this.whenOpen();
     const subject = watchSubject(self.cluster_name, self.member.name, session);
-    return { subject, gone: () => this.opened?.handler.sessions.get(session)?.gone() };
+    const notice = { subject, body: EMPTY, headers: NO_HEADERS, reply: () => undefined };
+    return { subject, gone: () => this.receiveAtSession(session, notice) };
   }
 
   private whenOpen(): Opened {

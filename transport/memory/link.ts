@@ -79,7 +79,7 @@ export class MemoryLink implements ClientLink {
         else if (onAnswer(whole) === 'done' && end()) resolve();
       };
       const reply: MemoryRequest['reply'] = (from, answer, answerHeaders, replyTo) => {
-        const message = { body: answer, headers: answerHeaders, subject };
+        const message = { body: answer, headers: answerHeaders, subject, reply: replyTo?.subject };
         this.network.schedule({ from, to: this.name, channel: 'answer', bytes: answer }, () => {
           if (replyTo !== undefined && over) return replyTo.gone();
           if (replyTo !== undefined) this.publish(replyTo.subject, acknowledgement(message));
@@ -134,9 +134,9 @@ export class MemoryLink implements ClientLink {
     return { close };
   }
 
-  publish(subject: string, body: Uint8Array): boolean {
+  publish(subject: string, body: Uint8Array, headers = NO_HEADERS): boolean {
     if (this.closed || body.length > this.max_payload) return false;
-    this.network.request(this.name, { subject, body, headers: NO_HEADERS, reply: () => undefined });
+    this.network.request(this.name, { subject, body, headers, reply: () => undefined });
     return true;
   }
 

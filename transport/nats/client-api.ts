@@ -1,5 +1,5 @@
 /**
- * A node's client API on NATS: requests arrive as messages to NATS micro services, of up to four kinds.
+ * A node's client API on NATS: requests arrive as messages to NATS services, of up to four kinds.
  *
  * - `quorate`, from serve() on: everything at this member by name (`<cluster>.member.<name>.kv.put`, …). A
  *   linearizable read asked of a follower by name is served through a read index; a write is answered `not leader`,
@@ -12,22 +12,22 @@
  *   round; for another member's state, address that member by name or use `batch.read`.
  * - `quorate-leaderless`, while no leader has been known for longer than an election takes.
  *
- * A micro endpoint cannot be dropped, a service can be drained: hence one for each thing that comes and goes.
+ * There is one service for each thing that comes and goes.
  */
 import { randomBytes } from 'node:crypto';
-import { type NatsConnection, nuid, type Service, type ServiceMsg } from 'nats';
+import { nuid } from 'nats';
 import { inject, Lifecycle, scoped } from 'tsyringe';
 import { limits } from '../../machines/common/limits.js';
 import { CLOCK, type Clock } from '../../machines/common/clock.js';
 import type { ClusterId, Term } from '../../machines/common/raft-types.js';
 import { createFeed } from '../client-api/event-feed.js';
-import { createRequestHandler, nameInUse } from '../client-api/request-handler.js';
+import { createRequestHandler } from '../client-api/request-handler.js';
 import { findForeignCluster } from './discovery.js';
-import { guarded } from './connection.js';
-import { receiveRequest, subscribeToSessions } from './inbound.js';
-import { type LocalReceiver, receiveLocal } from './loopback.js';
+import { ControlLine } from './control-line.js';
+import type { Receiver } from './inbound.js';
+import { receiveLocal } from './loopback.js';
 import { ProbedConnection } from './probed-connection.js';
-import { guardReplies, type ReplyGuard } from './reply-subjects.js';
+import { RunningServices } from './running-services.js';
 import { NATS_SETTINGS, type NatsSettings } from './peers.js';
 import {
   type ClientApi,
@@ -41,24 +41,23 @@ import {
 } from '../ports.js';
 import { checkName, probeSubject } from '../subjects.js';
 import { formatClusterId } from '../wire/codec.js';
-import { openStats } from './service-stats.js';
 import { atMost } from './waiting.js';
 import * as services from '../client-api/services.js';
 
 /** The state that exists after open(). */
-interface Opened extends LocalReceiver {
-  readonly handlers: ClientApiHandlers;
+interface Opened {
+  readonly receiver: Receiver;
+  readonly running: RunningServices;
   readonly feed: EventFeed;
-  readonly replies: ReplyGuard;
 }
 
 @scoped(Lifecycle.ContainerScoped)
 export class NatsClientApi implements ClientApi {
   private opened: Opened | null = null;
   private cluster: ClusterId | null = null;
-  private readonly plans = new Map<string, services.Plan>();
-  private readonly running = new Map<string, Promise<Service | null>>();
-  private readonly stopping = new Set<Promise<unknown>>();
+  private silent = false;
+  /** The link's count of interruptions when the control line was measured; null before the first probe. */
+  private measured: number | null = null;
 
   constructor(
     @inject(NATS_SETTINGS) private readonly settings: NatsSettings,
@@ -74,8 +73,11 @@ export class NatsClientApi implements ClientApi {
       probe_subject: probeSubject(cluster_name, self.member.id, 'door', nuid.next()),
       silence_ms: this.settings.silence_ms,
       clock: this.clock,
-      attach: (connection) => this.attach(connection),
-      state: (state) => handlers.link(state),
+      attach: (connection) => running.attach(connection),
+      state: (state) => {
+        this.silent = state === 'silent';
+        handlers.link(state);
+      },
       refused: handlers.refused,
     });
     const handler = createRequestHandler({
@@ -87,17 +89,15 @@ export class NatsClientApi implements ClientApi {
       maxPayload: () => link.max_payload,
       unsentBytes: () => link.unsent_bytes,
     });
-    const replies = guardReplies(cluster_name, (subject, reply) => handlers.misdirected?.(subject, reply));
-    this.opened = {
-      self,
-      handlers,
-      handler,
-      link,
-      feed: createFeed(cluster_name, link),
-      replies,
-      stats: new WeakMap(),
-    };
+    const { clock, settings } = this;
+    const prefix = `${probeSubject(cluster_name, self.member.id, 'control', nuid.next())}.`;
+    const line = new ControlLine(settings.connection, `${cluster_name} ${name} line test`, prefix, clock);
+    const feed = createFeed(cluster_name, link, (subject) => line.fits(subject));
+    const receiver: Receiver = { self, handlers, handler, link, line, clock, misdirected: 0 };
+    const running: RunningServices = new RunningServices(receiver, settings.version);
+    this.opened = { receiver, running, feed };
     await link.open();
+    await line.measure(link.nats?.getServer() ?? '');
   }
 
   get feed(): EventFeed {
@@ -105,18 +105,18 @@ export class NatsClientApi implements ClientApi {
   }
 
   get meters(): ClientApiMeters {
-    const { handler, link, replies } = this.whenOpen();
-    return { ...handler.meters, misdirected: replies.dropped, links: [{ link: 'door', ...link.meters }] };
+    const { handler, link, misdirected } = this.whenOpen().receiver;
+    return { ...handler.meters, misdirected, links: [{ link: 'door', ...link.meters }] };
   }
 
   async findServing(): Promise<ServingMember | null> {
     const found = await this.findOutside(null);
-    if (found !== null || this.whenOpen().link.connected) return found;
+    if (found !== null || this.whenOpen().receiver.link.connected) return found;
     throw new LinkError('disconnected', 'the connection to NATS was lost while looking for running members');
   }
 
   private async findOutside(own: ClusterId | null): Promise<ServingMember | null> {
-    const { self, link } = this.whenOpen();
+    const { self, link } = this.whenOpen().receiver;
     const { nats } = link;
     // Among its own subjects: a node needs no inbox.
     const inbox = probeSubject(self.cluster_name, self.member.id, 'door', nuid.next());
@@ -124,123 +124,72 @@ export class NatsClientApi implements ClientApi {
   }
 
   async serve(cluster: ClusterId): Promise<void> {
-    const { self, handlers, handler } = this.whenOpen();
+    const { self, handlers, handler } = this.whenOpen().receiver;
     const foreign = await this.findOutside(cluster);
-    if (foreign !== null) throw nameInUse(self.cluster_name, formatClusterId(foreign.cluster), cluster);
+    if (foreign !== null) throw services.nameInUse(self.cluster_name, formatClusterId(foreign.cluster), cluster);
     this.cluster = cluster;
     handler.serve(cluster);
     this.add(services.memberService(self, handlers.drills));
   }
 
   noteLeader(hasLeader: boolean): void {
-    const { self } = this.whenOpen();
-    const plan = services.readyService(self);
-    if (hasLeader) this.remove(services.planKey(services.leaderlessService(self)));
-    if (!hasLeader) this.remove(services.planKey(plan));
-    else if (!this.plans.has(services.planKey(plan))) this.add(plan);
+    const { receiver, running } = this.whenOpen();
+    if (!hasLeader) return running.remove({ service: 'quorate-ready', term: null });
+    this.missLeader(false);
+    this.add(services.readyService(receiver.self));
   }
 
   missLeader(missed: boolean): void {
-    const plan = services.leaderlessService(this.whenOpen().self);
-    if (!missed) this.remove(services.planKey(plan));
-    else if (!this.plans.has(services.planKey(plan))) this.add(plan);
+    const { receiver, running } = this.whenOpen();
+    if (missed) this.add(services.leaderlessService(receiver.self));
+    else running.remove({ service: 'quorate-leaderless', term: null });
   }
 
   requireClusterId(required: boolean): void {
-    this.whenOpen().handler.requireClusterId(required);
+    this.whenOpen().receiver.handler.requireClusterId(required);
   }
 
   lead(term: Term): void {
-    const { self } = this.whenOpen();
+    const { self } = this.whenOpen().receiver;
     this.add(services.leaderService(self, term));
   }
 
   retire(term: Term): void {
-    this.remove(services.planKey({ service: 'quorate-leader', term }));
+    this.whenOpen().running.remove({ service: 'quorate-leader', term });
   }
 
   readonly loopback: Loopback = (request) =>
-    this.opened !== null && receiveLocal(this.opened, this.plans.values(), request);
+    this.opened !== null && receiveLocal(this.opened.receiver, this.opened.running.all, request);
 
   probe(): void {
-    this.opened?.link.probe();
+    if (this.opened === null) return;
+    const { link, line, handlers } = this.opened.receiver;
+    // A subscription may have been refused before the node's actors ran.
+    if (this.measured === null && this.silent) handlers.link('silent');
+    link.probe();
+    this.measured ??= 0;
+    if (!link.connected || link.interruptions === this.measured) return;
+    // This may be another server, or one with other settings.
+    this.measured = link.interruptions;
+    void line.measure(link.nats?.getServer() ?? '');
   }
 
   async drain(): Promise<void> {
-    const { handler, link } = this.whenOpen();
-    for (const key of [...this.plans.keys()]) this.remove(key);
-    await atMost(this.clock, limits.drain_max_ms, Promise.allSettled([...this.stopping]));
+    const { receiver, running } = this.whenOpen();
+    const { handler, link } = receiver;
+    await atMost(this.clock, limits.drain_max_ms, running.drain());
     await handler.settled();
     if (link.connected) await atMost(this.clock, limits.drain_max_ms, Promise.allSettled([link.nats?.flush()]));
   }
 
   async close(): Promise<void> {
-    this.plans.clear();
-    await this.opened?.link.close();
+    this.opened?.running.forget();
+    await this.opened?.receiver.link.close();
   }
-
-  /* ---- services ------------------------------------------------------------------------------------------------ */
 
   private add(plan: services.Plan): void {
-    const key = services.planKey(plan);
-    this.plans.set(key, plan);
-    const nats = this.whenOpen().link.nats;
-    if (nats !== null) this.running.set(key, this.start(nats, plan));
-  }
-
-  /** [safety] Drained, not dropped: a request in flight still arrives, with its term. */
-  private remove(key: string): void {
-    this.plans.delete(key);
-    const running = this.running.get(key);
-    this.running.delete(key);
-    if (running === undefined) return;
-    const stopped = running.then((service) => service?.stop());
-    this.stopping.add(stopped);
-    void stopped.finally(() => this.stopping.delete(stopped));
-  }
-
-  private attach(connection: NatsConnection): void {
-    this.running.clear();
-    for (const [key, plan] of this.plans) this.running.set(key, this.start(connection, plan));
-  }
-
-  private async start(nats: NatsConnection, plan: services.Plan): Promise<Service | null> {
-    const opened = this.whenOpen();
-    const { self, link, replies } = opened;
-    const stats = openStats(plan, opened, this.clock);
-    opened.stats.set(plan, stats);
-    try {
-      const service = await replies.over(nats).services.add({
-        name: plan.service,
-        version: this.settings.version,
-        description: plan.description,
-        metadata: services.describeMember(self, this.cluster ?? (0n as ClusterId), plan.term),
-        statsHandler: (queried) => Promise.resolve(stats.report(queried)),
-      });
-      for (const endpoint of plan.endpoints) {
-        service.addEndpoint(endpoint.replaceAll('.', '-'), {
-          subject: plan.subject(endpoint),
-          queue: plan.queue,
-          metadata: services.describeEndpoint(endpoint),
-          handler: guarded((error, message) => {
-            if (error === null)
-              receiveRequest(opened, endpoint, plan.term, message as ServiceMsg, stats.tallyOf(endpoint));
-          }),
-        });
-      }
-      // Subscribed last: the wildcard overlaps some endpoints, and a request that only it received would get no answer.
-      if (plan.sessions) subscribeToSessions(nats, opened);
-      void service.stopped.then((error) => {
-        // It ended by itself: these subjects are not allowed.
-        if (error !== null && this.plans.get(services.planKey(plan)) === plan && link.nats === nats) link.markDenied();
-      });
-      return service;
-    } catch (error) {
-      // The connection closed, or these subjects are not allowed. Either way the link counts as silent.
-      if (link.nats === nats && this.plans.has(services.planKey(plan))) link.markDenied();
-      if (!nats.isClosed()) throw error;
-      return null;
-    }
+    const { receiver, running } = this.whenOpen();
+    running.add(plan, services.describeMember(receiver.self, this.cluster ?? (0n as ClusterId), plan.term));
   }
 
   private whenOpen(): Opened {

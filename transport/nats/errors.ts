@@ -3,6 +3,9 @@ import { Events, type NatsConnection, type NatsError, type Status } from 'nats';
 import { secretsIn } from './server-urls.js';
 import type { ConnectionOptions } from './credentials.js';
 
+/** What a leader holds on its connection for clients, with the inbox of a search for other clusters of its name. */
+export const SUBSCRIPTIONS_MAX = 25;
+
 interface DialFailure {
   /** `refused`: retrying will not help until the configuration changes. */
   readonly reason: 'refused' | 'disconnected';
@@ -80,7 +83,10 @@ export function refusalIn(status: Status, connection: NatsConnection): Refusal |
     return { key: `subscribe ${subject}`, text: notAllowed('subscribe', subject), subscription: subject };
   }
   const text = serverErrorText(connection, typeof status.data === 'string' ? status.data : 'an error');
-  return { key: text, text };
+  if (!/maximum subscriptions/i.test(text)) return { key: text, text };
+  const advice = `a node needs ${SUBSCRIPTIONS_MAX} on one connection: raise max_subscriptions, or subs in its JWT`;
+  // The server does not name the subject.
+  return { key: text, text: `${text}; ${advice}`, subscription: '' };
 }
 
 /** nats.js reports a code and keeps the server's text in a private field. Without that field, returns the code. */

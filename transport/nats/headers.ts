@@ -8,15 +8,14 @@ import { badRequest } from '../../machines/common/errors.js';
 /** A token, a trace and a request id are a fraction of it. */
 const HEADERS_BYTES_MAX = 8 * 1024;
 
-/** Part of nats.js's message class; a service's message wraps one. */
+/** Part of nats.js's message class. */
 interface Sized {
   size(): number;
 }
 
 /** The headers of a message, undefined when it has none. Throws InvalidArgument if they are malformed or too large. */
 export function headersOf(message: Msg): MsgHdrs | undefined {
-  const wrapped = message as Partial<Sized> & { readonly msg?: Sized };
-  const whole = (wrapped.msg ?? (wrapped as Sized)).size();
+  const whole = (message as Msg & Sized).size();
   const bytes = whole - message.subject.length - (message.reply?.length ?? 0) - message.data.length;
   if (bytes > HEADERS_BYTES_MAX) {
     throw badRequest(`${bytes} bytes of headers given; at most ${HEADERS_BYTES_MAX} are read`);

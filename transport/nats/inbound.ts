@@ -1,55 +1,139 @@
-/** Passes the NATS messages of clients to the request handler: requests, and messages to open sessions. */
-import type { NatsConnection, ServiceMsg } from 'nats';
-import type { Term } from '../../machines/common/raft-types.js';
-import type { EndpointTally } from '../client-api/metrics.js';
+/** Passes on the NATS messages of clients: requests, messages to sessions, and questions of service discovery. */
+import { headers as natsHeaders, type Msg } from 'nats';
+import { EMPTY } from '../../machines/common/bytes.js';
+import type { Clock } from '../../machines/common/clock.js';
+import { badRequest } from '../../machines/common/errors.js';
+import { failure } from '../client-api/failure.js';
 import type { RequestHandler } from '../client-api/request-handler.js';
-import type { Self } from '../ports.js';
-import { type Endpoint, watchSubject } from '../subjects.js';
-import { guarded, plainBytes } from './connection.js';
+import { replyError } from '../client-api/responses.js';
+import { discoveryAnswer, type Service } from '../client-api/service-discovery.js';
+import type { SessionMessage } from '../client-api/types.js';
+import type { ClientApiHandlers, Self } from '../ports.js';
+import {
+  clusterSubject,
+  isDiscoveryInbox,
+  isImported,
+  MEMBER_ENDPOINTS,
+  takesAnswers,
+  watchSubject,
+  withoutCluster,
+} from '../subjects.js';
+import { encodingOf, headerNames, messageBytes } from '../wire/codec.js';
+import { plainBytes } from './connection.js';
+import type { ControlLine } from './control-line.js';
 import { headerIn, headersOf, toNatsHeaders } from './headers.js';
+import { NO_RESPONDERS } from './messages.js';
 import type { ProbedConnection } from './probed-connection.js';
 
 export interface Receiver {
   readonly self: Self;
+  readonly handlers: ClientApiHandlers;
   readonly handler: RequestHandler;
   readonly link: ProbedConnection;
+  readonly line: ControlLine;
+  readonly clock: Clock;
+  /** Requests that were dropped for their reply subject. */
+  misdirected: number;
 }
 
-/** Passes on a message that arrived at an endpoint of a service. */
-export function receiveRequest(
-  { self, handler, link }: Receiver,
-  endpoint: Endpoint,
-  term: Term | null,
-  message: ServiceMsg,
-  tally: EndpointTally,
-): void {
-  const { reply } = message;
-  handler.receive({
-    endpoint,
-    term,
-    tally,
+/** As long as any session's name. */
+const SESSION_NAME = 'x'.repeat(24);
+/** The server keeps a record of each reply subject that passes an import, for minutes. So few messages have one. */
+const IMPORTED_REPLY_EVERY_MS = 1_000;
+
+/** Handles a message that a subscription of `service` has received. With wildcards it may be for no endpoint of it. */
+export function receiveAtService(receiver: Receiver, { plan, endpoints }: Service, message: Msg): void {
+  const { self, handler, line, link } = receiver;
+  const { subject, reply = '' } = message;
+  const served = endpoints.get(subject);
+  // The leader's wildcards cover some subjects of all members, whose queue group receives the request too.
+  if (served === undefined && plan.term !== null && isForAnyMember(self, subject)) return;
+  if (!mayAnswer(receiver, message)) return;
+  const sessions = watchSubject(self.cluster_name, self.member.name, '');
+  if (served === undefined) {
+    if (subject.startsWith(sessions)) {
+      return handler.receiveAtSession(subject.slice(sessions.length), toSessionMessage(receiver, message));
+    }
+    // What NATS would have answered without the wildcard.
+    if (reply !== '') link.publish(reply, EMPTY, { headers: natsHeaders(NO_RESPONDERS, 'No Responders') });
+    return;
+  }
+  const { endpoint, tally } = served;
+  tally.messages += 1;
+  const request = toSessionMessage(receiver, message);
+  // A stream ends when NATS reports to its session that nobody listens, so its messages must name that session.
+  if ((endpoint === 'watch.create' || endpoint === 'inspect.start') && !line.fits(reply, sessions + SESSION_NAME)) {
+    const text = `a reply subject of ${reply.length} characters is too long for a stream, whose protocol lines`;
+    const error = badRequest(`${text} also name its session and may have ${line.bytes_max} bytes (max_control_line)`);
+    return replyError(request, error, encodingOf(request.body));
+  }
+  handler.receive({ endpoint, term: plan.term, tally, ...request });
+}
+
+const isForAnyMember = ({ cluster_name }: Self, subject: string): boolean =>
+  MEMBER_ENDPOINTS.some((endpoint) => clusterSubject(cluster_name, endpoint) === subject);
+
+export function receiveDiscovery(receiver: Receiver, services: Iterable<Service>, message: Msg): void {
+  const { handlers, handler, link } = receiver;
+  const { subject, reply = '' } = message;
+  if (reply === '' || !mayAnswer(receiver, message)) return;
+  const statistics = { member: () => handlers.stats(), errors: handler.errors.bind(handler) };
+  try {
+    for (const service of services) {
+      const body = discoveryAnswer(service, subject, statistics, messageBytes(link.max_payload));
+      if (body !== null) link.publish(reply, body);
+    }
+  } catch (error) {
+    failure(handlers, error);
+  }
+}
+
+/**
+ * Drops a request whose reply subject would make this node publish where the client itself may not, or write a line at
+ * which the server closes the connection.
+ */
+function mayAnswer(receiver: Receiver, { subject, reply = '' }: Msg): boolean {
+  const { cluster_name } = receiver.self;
+  const isAllowed =
+    takesAnswers(cluster_name, reply) || (subject.startsWith('$SRV.INFO') && isDiscoveryInbox(cluster_name, reply));
+  if (isAllowed && receiver.line.fits(reply)) return true;
+  receiver.misdirected += 1;
+  receiver.handlers.misdirected?.(subject, reply);
+  return false;
+}
+
+function toSessionMessage({ self, link, line, clock }: Receiver, message: Msg): SessionMessage {
+  const { reply = '' } = message;
+  const imported = isImported(reply);
+  let replied_ms = -Infinity;
+  const withSession = (given: ReadonlyMap<string, string>, session: string) => {
+    const subject = watchSubject(self.cluster_name, self.member.name, session);
+    const fits = line.fits(reply, subject);
+    if (fits && !imported) return { reply: subject, ...(given.size > 0 && { headers: toNatsHeaders(given) }) };
+    const headers = toNatsHeaders(new Map([...given, [headerNames.session, withoutCluster(subject)]]));
+    if (!fits || clock.now_ms() - replied_ms < IMPORTED_REPLY_EVERY_MS) return { headers };
+    replied_ms = clock.now_ms();
+    return { reply: subject, headers };
+  };
+  return {
     // A client has one inbox per connection, and appends a token per request.
-    inbox: reply?.slice(0, reply.lastIndexOf('.')) ?? '',
+    inbox: (imported && connectionOf(message)) || reply.slice(0, reply.lastIndexOf('.')),
     body: plainBytes(message.data),
     header: (name) => headerIn(headersOf(message), name),
     reply: (body, given, session) => {
-      if (reply === undefined || reply === '') return false;
-      const options =
-        session === undefined ? {} : { reply: watchSubject(self.cluster_name, self.member.name, session) };
-      return link.publish(reply, body, given.size === 0 ? options : { ...options, headers: toNatsHeaders(given) });
+      // The bound may have fallen since the request came.
+      if (reply === '' || !line.fits(reply)) return false;
+      if (session !== undefined) return link.publish(reply, body, withSession(given, session));
+      return link.publish(reply, body, given.size === 0 ? {} : { headers: toNatsHeaders(given) });
     },
-  });
+  };
 }
 
-/** Receives clients' messages to this member's sessions, and the notices that a session has no listener. */
-export function subscribeToSessions(nats: NatsConnection, { self, handler }: Receiver): void {
-  const prefix = watchSubject(self.cluster_name, self.member.name, '');
-  const callback = guarded((error, message) => {
-    if (error !== null) return;
-    const session = message.subject.slice(prefix.length);
-    // An empty message means that the listener is gone. It comes from NATS, or from a client that closed its side.
-    if (message.data.length === 0) handler.sessions.get(session)?.gone();
-    else handler.sessions.get(session)?.receive(plainBytes(message.data));
-  });
-  nats.subscribe(`${prefix}*`, { callback });
+/** Empty if the client does not name it. Malformed headers are refused later, with an answer. */
+function connectionOf(message: Msg): string {
+  try {
+    return headerIn(headersOf(message), headerNames.connection);
+  } catch {
+    return '';
+  }
 }

@@ -1,10 +1,11 @@
 /** Converts NATS messages and publish errors to the types of ClientLink. */
-import type { Msg } from 'nats';
+import type { Msg, MsgHdrs } from 'nats';
 import { plainBytes } from './connection.js';
-import { headersOf } from './headers.js';
+import { headersOf, toNatsHeaders } from './headers.js';
 import { LinkError, type LinkMessage } from '../ports.js';
+import { headerNames, MESSAGE_BYTES_MAX } from '../wire/codec.js';
 
-const NO_RESPONDERS = 503;
+export const NO_RESPONDERS = 503;
 const NO_HEADERS: ReadonlyMap<string, string> = new Map();
 /** What headers can add to a body, at most. */
 const HEADER_BYTES = 2048;
@@ -13,18 +14,32 @@ const HEADER_BYTES = 2048;
 export const isNoResponders = (message: Msg): boolean =>
   message.data.length === 0 && headersOf(message)?.code === NO_RESPONDERS;
 
-export function toLinkMessage(message: Msg): LinkMessage {
+/**
+ * The answer to a request on `requested`. Through an import NATS replaces each reply subject with another, so there the
+ * member names its session in a header.
+ */
+export function toLinkMessage(message: Msg, requested: string): LinkMessage {
   const headers = headersOf(message);
   const body = plainBytes(message.data);
   const { subject, reply } = message;
   if (headers === undefined) return { body, headers: NO_HEADERS, subject, reply };
   const map = new Map(headers.keys().map((name): [string, string] => [name, headers.get(name)]));
-  return { body, headers: map, subject, reply };
+  const session = map.get(headerNames.session);
+  const [cluster] = requested.split('.', 1);
+  return { body, headers: map, subject, reply: session === undefined ? reply : `${cluster}.${session}` };
+}
+
+/** Adds what a member must know of a connection to send it pieces. */
+export function requestHeaders(given: ReadonlyMap<string, string>, connection: string, max_payload: number): MsgHdrs {
+  const headers = toNatsHeaders(given);
+  if (given.has(headerNames.acknowledges)) headers.set(headerNames.connection, connection);
+  if (max_payload < MESSAGE_BYTES_MAX) headers.set(headerNames.maxPayload, String(max_payload));
+  return headers;
 }
 
 export function unsent(subject: string, body: Uint8Array, max_payload: number, error: unknown): LinkError {
   if (body.length + HEADER_BYTES > max_payload) {
-    const text = `a message of ${body.length} bytes to ${subject}; the server takes ${max_payload} with headers`;
+    const text = `a message of ${body.length} bytes to ${subject}; the server takes ${max_payload} (max_payload)`;
     return new LinkError('tooLarge', text, { cause: error });
   }
   return new LinkError('disconnected', error instanceof Error ? error.message : String(error), { cause: error });

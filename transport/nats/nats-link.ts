@@ -1,9 +1,9 @@
 /** A client's connection to NATS: requests with one answer or several, on one inbox. It joins answers in pieces. */
-import { Events, type Msg, type NatsConnection, type Status, type Subscription } from 'nats';
+import { Events, type Msg, nuid, type NatsConnection, type Status, type Subscription } from 'nats';
 import type { Clock } from '../../machines/common/clock.js';
 import { guarded } from './connection.js';
 import { toNatsHeaders } from './headers.js';
-import { isNoResponders, toLinkMessage, unsent } from './messages.js';
+import { isNoResponders, requestHeaders, toLinkMessage, unsent } from './messages.js';
 import { notAllowed, refusalIn } from './errors.js';
 import { flushed } from './waiting.js';
 import { type PendingAnswer, receive } from '../client-api/pending-responses.js';
@@ -26,6 +26,7 @@ const PERMITTED_MS = 1_000;
 export class NatsLink implements ClientLink {
   private readonly waiting = new TransientMap<string, PendingAnswer>();
   private readonly permittedUntil_ms = new Map<string, number>();
+  private readonly name = nuid.next();
   private online = true;
   private last_token = 0;
   private answers: Subscription | null = null;
@@ -125,10 +126,10 @@ export class NatsLink implements ClientLink {
     return { close: () => void this.end(token) };
   }
 
-  publish(subject: string, body: Uint8Array): boolean {
+  publish(subject: string, body: Uint8Array, headers?: ReadonlyMap<string, string>): boolean {
     if (!this.connected) return false;
     try {
-      this.nats.publish(subject, body);
+      this.nats.publish(subject, body, headers === undefined ? {} : { headers: toNatsHeaders(headers) });
       return true;
     } catch {
       // Closed since, or too large: lost, as any message may be.
@@ -153,7 +154,8 @@ export class NatsLink implements ClientLink {
       if (this.answers === null) this.listen();
       if (this.sendLocally(token, { subject, body, headers })) return undefined;
       const reply = `${this.inbox}.${token}`;
-      this.nats.publish(subject, body, headers.size === 0 ? { reply } : { reply, headers: toNatsHeaders(headers) });
+      if (headers.size === 0) this.nats.publish(subject, body, { reply });
+      else this.nats.publish(subject, body, { reply, headers: requestHeaders(headers, this.name, this.max_payload) });
       return undefined;
     } catch (error) {
       return unsent(subject, body, this.max_payload, error);
@@ -184,7 +186,7 @@ export class NatsLink implements ClientLink {
     this.onAnswer(message.subject.slice(this.inbox.length + 1), message.reply, ({ subject }) => {
       if (isNoResponders(message)) throw new LinkError('noResponders', 'nobody serves this');
       if (this.loopback !== undefined) this.permittedUntil_ms.set(subject, this.clock.now_ms() + PERMITTED_MS);
-      return toLinkMessage(message);
+      return toLinkMessage(message, subject);
     });
   }
 
@@ -195,7 +197,7 @@ export class NatsLink implements ClientLink {
     if (waiting === undefined) return void (reply && this.publish(reply, EMPTY));
     try {
       const received = read(waiting);
-      if (reply && waiting.acknowledges) this.acknowledge(reply, received);
+      if (received.reply && waiting.acknowledges) this.acknowledge(received.reply, received);
       if (receive(waiting, received) === 'done') this.end(token)?.resolve();
     } catch (error) {
       this.end(token)?.reject(error);

@@ -36,6 +36,7 @@ import {
   peerSubject,
   probeSubject,
 } from '../subjects.js';
+import { messageBytes } from '../wire/codec.js';
 import type { MembershipMessage } from '../../machines/common/members.js';
 
 /** What a node's NATS adapters are given. */
@@ -184,6 +185,7 @@ export class NatsPeers implements PeerTransport {
     const connection = this.connections?.[channelOf(route)];
     if (connection === undefined || !connection.connected) return false;
     const subject = frameSubject(self.cluster_name, to, route);
-    return this.pack(frame, connection.max_payload).every((message) => connection.publish(subject, message));
+    const messages = this.pack(frame, messageBytes(connection.max_payload));
+    return messages.every((message) => connection.publish(subject, message));
   }
 }

@@ -2,7 +2,7 @@
  * Encodes and decodes single requests and answers, for both node and client. The first byte selects JSON or
  * MessagePack, and an answer uses the encoding of its request. Everything thrown here is a QuorateError.
  */
-import { badRequest, errorOf, httpStatus, QuorateError } from '../../machines/common/errors.js';
+import { badRequest, httpStatus, QuorateError } from '../../machines/common/errors.js';
 import type { ClusterId } from '../../machines/common/raft-types.js';
 import { shortName } from '../../machines/common/operations/operation.js';
 import { type Answer, isWrite, type Operation, type Request } from '../ports.js';
@@ -27,6 +27,14 @@ export const headerNames = {
   pieces: 'Quorate-Pieces',
   /** `yes`: the client acknowledges the fragments of a large answer that have a reply subject. */
   acknowledges: 'Quorate-Acknowledges',
+  /** The `max_payload` of the client's server, where that is below 1 MiB. */
+  maxPayload: 'Quorate-Max-Payload',
+  /** Names the client's connection, which the reply subject does not show through an import. */
+  connection: 'Quorate-Connection',
+  /** The subject of a session without the cluster's name, where a reply subject cannot carry it. */
+  session: 'Quorate-Session',
+  /** Announces a request of this size, which follows in pieces. */
+  requestBytes: 'Quorate-Request-Bytes',
   /** `<n>/<total>`, from 1. */
   piece: 'Quorate-Piece',
   /** CRC-32 of this piece's body, 8 hex digits. */
@@ -37,6 +45,12 @@ export const headerNames = {
 
 type Headers = ReadonlyMap<string, string>;
 const NO_HEADERS: Headers = new Map();
+
+/** NATS's default `max_payload`. A server that allows more may pass a message on to one that does not. */
+export const MESSAGE_BYTES_MAX = 1024 * 1024;
+
+/** The largest message, with its headers, to send through a server with this `max_payload`. */
+export const messageBytes = (max_payload: number): number => Math.min(max_payload, MESSAGE_BYTES_MAX);
 
 /* ---- one request ----------------------------------------------------------------------------------------------- */
 
@@ -100,9 +114,9 @@ export function parseCount(name: string, text: string): number {
 }
 
 /** The replacement for an answer that cannot be sent. An applied write keeps its header. */
-export function shortened(answer: Answer, op: Operation, why: 'AnswerTooLarge' | 'RequestTooManyRequests'): Answer {
+export function shortened(answer: Answer, op: Operation, error: QuorateError): Answer {
   if (answer.ok && isWrite({ op })) return { ok: true, header: answer.header, truncated: true };
-  return { ok: false, error: errorOf(why) };
+  return { ok: false, error };
 }
 
 /** Refuses a whole message, before any request in it is looked at. */

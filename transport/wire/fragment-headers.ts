@@ -1,10 +1,15 @@
-/** The NATS headers that mark a message as one fragment of a large answer. */
+/** The NATS headers that mark a message as one fragment of a large answer or request. */
 import { crc32 } from 'node:zlib';
 import { limits } from '../../machines/common/limits.js';
 import { addPiece, type Assembly, type Piece } from './fragments.js';
 import type { LinkMessage } from '../ports.js';
 import { encodeWatchRequest } from './watch-requests.js';
 import { headerNames } from './codec.js';
+
+export const partsOf = (body: Uint8Array, part_bytes: number): readonly Uint8Array[] =>
+  Array.from({ length: Math.ceil(body.length / part_bytes) }, (_, index) =>
+    body.subarray(index * part_bytes, (index + 1) * part_bytes),
+  );
 
 export const pieceHeaders = (number: number, total: number, bytes: Uint8Array): ReadonlyMap<string, string> =>
   new Map([
@@ -17,7 +22,7 @@ export function wholeOf(
   message: LinkMessage,
   before: Assembly | undefined,
 ): { readonly whole: LinkMessage | undefined; readonly assembly: Assembly | undefined } {
-  const piece = pieceOf(message);
+  const piece = pieceIn(message);
   if (piece === undefined) return { whole: message, assembly: before };
   const assembled = addPiece(before, piece, limits.answer_bytes_max);
   return {
@@ -27,14 +32,15 @@ export function wholeOf(
 }
 
 /** Undefined for a message that is whole, as most are. */
-function pieceOf(message: LinkMessage): Piece | undefined {
-  const text = message.headers.get(headerNames.piece);
-  if (text === undefined) return undefined;
+export function pieceOf(header: (name: string) => string, bytes: Uint8Array): Piece | undefined {
+  const text = header(headerNames.piece);
+  if (text === '') return undefined;
   const [number, total] = text.split('/').map(Number);
-  const crc = parseInt(message.headers.get(headerNames.pieceCrc) ?? '', 16);
-  return { number: number ?? 0, total: total ?? 0, crc, bytes: message.body };
+  return { number: number ?? 0, total: total ?? 0, crc: parseInt(header(headerNames.pieceCrc), 16), bytes };
 }
+
+const pieceIn = ({ headers, body }: LinkMessage): Piece | undefined => pieceOf((name) => headers.get(name) ?? '', body);
 
 /** Acknowledges one fragment of a large answer. A sender that wants this sends no faster than the client reads. */
 export const acknowledgement = (message: LinkMessage): Uint8Array =>
-  encodeWatchRequest({ type: 'acknowledge', number: pieceOf(message)?.number ?? 1 }, 'msgpack');
+  encodeWatchRequest({ type: 'acknowledge', number: pieceIn(message)?.number ?? 1 }, 'msgpack');

@@ -91,14 +91,15 @@ export function createFrameWriter(): (
     let [bytes, untold] = [0, frame.untold];
     for (const event of events) {
       const text = JSON.stringify(event);
-      if (text.length > bytes_max) untold += 1;
+      const length = utf8.encode(text).length + ','.length;
+      if (length > bytes_max) untold += 1;
       else {
-        if (bytes > 0 && bytes + text.length > wanted) {
+        if (bytes > 0 && bytes + length > wanted) {
           messages.push([]);
           bytes = 0;
         }
         messages.at(-1)?.push(text);
-        bytes += text.length;
+        bytes += length;
       }
     }
     return messages.map((texts, position) => {

@@ -26,6 +26,8 @@ const writeError = (error: QuorateError): Fields => ({
   code: error.code,
   message: error.message,
   maybe_applied: error.maybe_applied,
+  // Beside the message, whose exact text programs match.
+  ...(typeof error.cause === 'string' && { detail: error.cause }),
 });
 
 const writeResult = ({ op, body }: Result, list: WriteList): Fields =>

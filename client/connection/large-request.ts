@@ -1,0 +1,99 @@
+/** Sends a request that is too large for one message: an announcement, then pieces to the member that answers. */
+import { fromText } from '../../machines/common/bytes.js';
+import { detailedError, QuorateError } from '../../machines/common/errors.js';
+import {
+  type ClientLink,
+  LinkError,
+  type LinkMessage,
+  type LinkStream,
+  type StreamHandlers,
+} from '../../transport/ports.js';
+import { headerNames, messageBytes } from '../../transport/wire/codec.js';
+import { partsOf, pieceHeaders } from '../../transport/wire/fragment-headers.js';
+import { bounds } from './state.js';
+
+/** [safety] A member of a version without pieces refuses the unknown field, and does nothing. */
+const UNKNOWN_FIELD = 'in_pieces';
+const ANNOUNCEMENT = fromText(`{"${UNKNOWN_FIELD}":true}`);
+
+export type Outgoing = Omit<LinkMessage, 'reply'>;
+
+export interface Sender {
+  /** Sends the message to which the answers come. Settles when they have ended. */
+  send(last: Outgoing): Promise<void>;
+  /** The member has refused the announcement. */
+  refused(answer: LinkMessage): void;
+}
+
+/** The largest body that is sent whole. */
+export const wholeBytes = (link: ClientLink): number => messageBytes(link.max_payload) - bounds.headers_bytes;
+
+/** Rejects with a LinkError, as `send` does. */
+export async function sendLarge(
+  link: ClientLink,
+  request: Outgoing,
+  timeout_ms: number,
+  sender: Sender,
+): Promise<void> {
+  const { subject, body, headers } = request;
+  const fitsWhole = (): boolean => body.length <= link.max_payload - bounds.headers_bytes;
+  const announced = new Map<string, string>([[headerNames.requestBytes, String(body.length)]]);
+  const cluster = headers.get(headerNames.clusterId);
+  if (cluster !== undefined) announced.set(headerNames.clusterId, cluster);
+  const answer = await link.request(subject, ANNOUNCEMENT, announced, timeout_ms);
+  const session = answer.reply;
+  if (!session) {
+    if (answer.headers.get(headerNames.error)?.includes(UNKNOWN_FIELD) !== true) return sender.refused(answer);
+    if (fitsWhole()) return sender.send(request);
+    const cause = aboveMaxPayload(link, body.length);
+    throw new LinkError('tooLarge', cause.message, { cause });
+  }
+  if (!link.connected || wholeBytes(link) <= 0) throw new LinkError('disconnected', 'not connected to a NATS server');
+  const pieces = partsOf(body, wholeBytes(link)).map((part, index, all) => ({
+    body: part,
+    headers: pieceHeaders(index + 1, all.length, part),
+  }));
+  const last = pieces.pop() as (typeof pieces)[number];
+  for (const piece of pieces) link.publish(session, piece.body, piece.headers);
+  try {
+    await sender.send({ subject: session, body: last.body, headers: new Map([...headers, ...last.headers]) });
+  } catch (error) {
+    // A NATS user may be allowed the request and no sessions.
+    if (!(error instanceof LinkError && error.reason === 'denied' && fitsWhole())) throw error;
+    await sender.send(request);
+  }
+}
+
+/** Like `link.stream`, for an opening request of any size. */
+export function openStream(link: ClientLink, request: Outgoing, timeout_ms: number, to: StreamHandlers): LinkStream {
+  if (request.body.length <= wholeBytes(link)) return link.stream(request.subject, request.body, request.headers, to);
+  let stream: LinkStream | undefined;
+  let isOpen = true;
+  const message = (received: LinkMessage): void => {
+    if (isOpen) to.message(received);
+  };
+  const send = ({ subject, body, headers }: Outgoing): Promise<void> =>
+    new Promise((_, ended) => {
+      if (isOpen) stream = link.stream(subject, body, headers, { message, ended });
+    });
+  sendLarge(link, request, timeout_ms, { send, refused: message }).catch((error: unknown) => {
+    if (isOpen) to.ended(error as LinkError);
+  });
+  return {
+    close: () => {
+      isOpen = false;
+      stream?.close();
+    },
+  };
+}
+
+/** The caller's error, if `sendLarge` has found no way to send the request. */
+export const refusalIn = (error: unknown): QuorateError | undefined =>
+  error instanceof LinkError && error.cause instanceof QuorateError ? error.cause : undefined;
+
+const aboveMaxPayload = (link: ClientLink, bytes: number): QuorateError =>
+  detailedError(
+    'RequestTooLarge',
+    `it has ${bytes} bytes, the NATS server's max_payload is ${link.max_payload}, and the member is of a version ` +
+      'that takes no pieces',
+  );

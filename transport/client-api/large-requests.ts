@@ -1,0 +1,91 @@
+/**
+ * Receives requests that are too large for one message. The client announces one on the request's own subject, where
+ * NATS checks its permissions and chooses a member. That member names a session, to which the pieces go. The last piece
+ * carries the request's headers and reply subject.
+ */
+import { errorOf, QuorateError } from '../../machines/common/errors.js';
+import { headerNames, encodingOf, parseCount } from '../wire/codec.js';
+import { pieceOf } from '../wire/fragment-headers.js';
+import { addPiece, type Assembly } from '../wire/fragments.js';
+import { print } from '../wire/values.js';
+import type { RequestHandlerOptions, RequestMessage, SessionMessage } from './types.js';
+
+const MiB = 1024 * 1024;
+const NO_HEADERS: ReadonlyMap<string, string> = new Map();
+
+export const largeRequestBounds = {
+  /** Incomplete requests, and their pieces. Beyond either, the one that has waited the longest is dropped. */
+  count_max: 4_096,
+  bytes_max: 128 * MiB,
+  /** The wait for the next piece. */
+  idle_ms: 10_000,
+} as const;
+
+export interface LargeRequests {
+  /** Answers an announcement. Throws if the request would be too large. */
+  begin(announcement: RequestMessage): void;
+  /** The request, if this message is its last piece. Throws if it is a piece that follows no other. */
+  add(session: string, message: SessionMessage): RequestMessage | undefined;
+}
+
+interface Incomplete {
+  readonly announcement: RequestMessage;
+  readonly announced_bytes: number;
+  readonly assembly: Assembly | undefined;
+  readonly timer: unknown;
+}
+
+/** Nothing was done, and `Unavailable` has a client send it again. */
+const lost = (reason: string): QuorateError =>
+  new QuorateError('Unavailable', `quorate: a request in pieces is incomplete: ${reason}`);
+
+export function createLargeRequests(options: RequestHandlerOptions): LargeRequests {
+  const { clock } = options;
+  /** On the wire a request has field names beside its keys and values. */
+  const announced_bytes_max = 4 * MiB + 2 * options.request_bytes_max;
+  /** By session, in the order of their last pieces. */
+  const incomplete = new Map<string, Incomplete>();
+  let held_bytes = 0;
+
+  const take = (session: string): Incomplete | undefined => {
+    const request = incomplete.get(session);
+    if (request === undefined) return undefined;
+    incomplete.delete(session);
+    clock.clearTimeout(request.timer);
+    held_bytes -= request.assembly?.bytes ?? 0;
+    return request;
+  };
+  const drop = (session: string): void => take(session)?.announcement.unlisten?.(session);
+  const keep = (session: string, request: Omit<Incomplete, 'timer'>): void => {
+    incomplete.set(session, { ...request, timer: clock.setTimeout(() => drop(session), largeRequestBounds.idle_ms) });
+    held_bytes += request.assembly?.bytes ?? 0;
+    for (const oldest of incomplete.keys()) {
+      if (incomplete.size <= largeRequestBounds.count_max && held_bytes <= largeRequestBounds.bytes_max) return;
+      drop(oldest);
+    }
+  };
+
+  return {
+    begin: (announcement) => {
+      const announced_bytes = parseCount(headerNames.requestBytes, announcement.header(headerNames.requestBytes));
+      if (announced_bytes > announced_bytes_max) throw errorOf('RequestTooLarge');
+      const session = options.sessionName();
+      keep(session, { announcement, announced_bytes, assembly: undefined });
+      announcement.listen?.(session);
+      announcement.reply(print({}, encodingOf(announcement.body)), NO_HEADERS, session);
+    },
+    add: (session, message) => {
+      const piece = pieceOf(message.header, message.body);
+      if (piece === undefined) return undefined;
+      const request = take(session);
+      if (request === undefined) throw lost('its earlier pieces are no longer kept');
+      const { announcement, announced_bytes } = request;
+      const assembled = addPiece(request.assembly, piece, announced_bytes);
+      if (assembled.state === 'more') return void keep(session, { ...request, assembly: assembled.assembly });
+      announcement.unlisten?.(session);
+      if (assembled.state === 'broken') throw lost(assembled.reason);
+      // [safety] It belongs to the endpoint and the term that took its announcement.
+      return { ...announcement, ...message, body: assembled.bytes };
+    },
+  };
+}

@@ -1,0 +1,71 @@
+/**
+ * The longest protocol line that the NATS server takes. It closes the connection at a longer one, and clients choose
+ * parts of our lines: reply subjects, and keys in the event feed. The server does not announce its `max_control_line`,
+ * so that is measured, on a connection that serves nothing else.
+ */
+import type { NatsConnection } from 'nats';
+import type { Clock } from '../../machines/common/clock.js';
+import { LinkError } from '../ports.js';
+import { connectNats } from './connection.js';
+import type { ConnectionOptions } from './credentials.js';
+import { refusalIn } from './errors.js';
+import { atMost } from './waiting.js';
+
+/** NATS's default, and the most that is used. */
+const LINE_BYTES_MAX = 4096;
+/** About the line with which a node connects. */
+const LINE_BYTES_MIN = 160;
+/** The lengths that are tried. */
+const LENGTHS = [256, 384, 512, 768, 1024, 2048, LINE_BYTES_MAX];
+/** Beside its subjects a line has two sizes and the spaces between them. */
+const SIZES_BYTES = 16;
+const MEASURE_MS = 2_000;
+
+export class ControlLine {
+  bytes_max = LINE_BYTES_MAX;
+
+  constructor(
+    private readonly connection: ConnectionOptions,
+    private readonly name: string,
+    /** The start of subjects that may be published to, and that nobody subscribes to. */
+    private readonly prefix: string,
+    private readonly clock: Clock,
+  ) {}
+
+  fits(subject: string, reply = ''): boolean {
+    return Buffer.byteLength(subject) + reply.length + SIZES_BYTES <= this.bytes_max;
+  }
+
+  /** Measures at `server` (host:port) if that is among the configured ones. A failure leaves the bound as it is. */
+  async measure(server: string): Promise<void> {
+    const same = this.connection.servers.filter((url) => url.endsWith(server));
+    try {
+      const nats = await connectNats({ ...this.connection, ...(same.length > 0 && { servers: same }) }, this.name);
+      await atMost(this.clock, MEASURE_MS, this.tryLengths(nats));
+      await nats.close();
+    } catch (error) {
+      if (!(error instanceof LinkError)) throw error;
+    }
+  }
+
+  private async tryLengths(nats: NatsConnection): Promise<void> {
+    let taken = LINE_BYTES_MIN;
+    const sendAll = async (): Promise<boolean> => {
+      for (const length of LENGTHS) {
+        nats.publish(this.prefix.padEnd(length - ' 0'.length, 'x'));
+        await nats.flush();
+        taken = length;
+      }
+      return true;
+    };
+    if (await Promise.race([lineRefused(nats), sendAll().catch(() => false)])) this.bytes_max = taken;
+  }
+}
+
+/** True when the server refuses a line; false when the connection is closed without that. */
+async function lineRefused(nats: NatsConnection): Promise<boolean> {
+  for await (const status of nats.status()) {
+    if (/control line/i.test(refusalIn(status, nats)?.text ?? '')) return true;
+  }
+  return false;
+}

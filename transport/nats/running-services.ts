@@ -1,0 +1,105 @@
+/** The services that a node runs, and their subscriptions, which are made again on every connection that is dialled. */
+import { type Msg, type NatsConnection, nuid, type Subscription } from 'nats';
+import { newTally } from '../client-api/metrics.js';
+import { ALL_SERVICES, discoverySubjects, type Service } from '../client-api/service-discovery.js';
+import { type Plan, planKey } from '../client-api/services.js';
+import { probeSubject, watchSubject } from '../subjects.js';
+import { guarded } from './connection.js';
+import { SUBSCRIPTIONS_MAX } from './errors.js';
+import { type Receiver, receiveAtService, receiveDiscovery } from './inbound.js';
+
+const MEMBER_KEY = planKey({ service: 'quorate', term: null });
+
+export class RunningServices {
+  /** Both by `planKey`. */
+  private readonly running = new Map<string, Service>();
+  private readonly subscriptions = new Map<string, readonly Subscription[]>();
+  private readonly stopping = new Set<Promise<unknown>>();
+
+  constructor(
+    private readonly receiver: Receiver,
+    private readonly version: string,
+  ) {}
+
+  get all(): Iterable<Service> {
+    return this.running.values();
+  }
+
+  /** Does nothing if it runs already. */
+  add(plan: Plan, metadata: Service['metadata']): void {
+    const key = planKey(plan);
+    if (this.running.has(key)) return;
+    const service: Service = {
+      plan,
+      id: nuid.next(),
+      version: this.version,
+      started: new Date(this.receiver.clock.wall_ms()).toISOString(),
+      metadata,
+      endpoints: new Map(plan.endpoints.map((endpoint) => [plan.subject(endpoint), { endpoint, tally: newTally() }])),
+    };
+    this.running.set(key, service);
+    this.start(key, service);
+  }
+
+  /** [safety] Drained, not dropped: a request in flight still arrives, with its term. */
+  remove(plan: Pick<Plan, 'service' | 'term'>): void {
+    const key = planKey(plan);
+    const subscriptions = this.subscriptions.get(key);
+    if (subscriptions === undefined) return;
+    this.running.delete(key);
+    this.subscriptions.delete(key);
+    const stopped = Promise.allSettled(subscriptions.map((subscription) => subscription.drain()));
+    this.stopping.add(stopped);
+    void stopped.finally(() => this.stopping.delete(stopped));
+  }
+
+  /** Resolves when no more requests come. Sessions go on, because large answers need their acknowledgements. */
+  async drain(): Promise<void> {
+    const member = this.running.get(MEMBER_KEY);
+    for (const { plan } of [...this.running.values()]) this.remove(plan);
+    const { self } = this.receiver;
+    const sessions = watchSubject(self.cluster_name, self.member.name, '*');
+    if (member !== undefined) this.subscribe(sessions, '', (sent) => receiveAtService(this.receiver, member, sent));
+    await Promise.allSettled([...this.stopping]);
+  }
+
+  /** For a connection that closes. */
+  forget(): void {
+    this.running.clear();
+    this.subscriptions.clear();
+  }
+
+  attach(connection: NatsConnection): void {
+    const { cluster_name, member } = this.receiver.self;
+    const subject = probeSubject(cluster_name, member.id, 'door', 'spare');
+    // With the probe's, as many as a leader holds: a limit that is too low shows now, and not after each election.
+    const spare = Array.from({ length: SUBSCRIPTIONS_MAX - 1 }, () =>
+      connection.subscribe(subject, { callback: () => undefined }),
+    );
+    for (const subscription of spare) subscription.unsubscribe();
+    for (const [key, service] of this.running) this.start(key, service);
+  }
+
+  private start(key: string, service: Service): void {
+    const { receiver } = this;
+    const { subscriptions, queue } = service.plan;
+    const serve = (message: Msg): void => receiveAtService(receiver, service, message);
+    const discover = (subject: string, services: () => Iterable<Service>) =>
+      this.subscribe(subject, '', (message) => receiveDiscovery(receiver, services(), message));
+    this.subscriptions.set(key, [
+      ...subscriptions.flatMap((subject) => this.subscribe(subject, queue, serve)),
+      ...(key === MEMBER_KEY ? discover(ALL_SERVICES, () => this.all) : []),
+      ...discoverySubjects(service).flatMap((subject) => discover(subject, () => [service])),
+    ]);
+  }
+
+  /** None without a connection. The link notices a refusal, and then counts as silent. */
+  private subscribe(subject: string, queue: string, receive: (message: Msg) => void): readonly Subscription[] {
+    const { nats } = this.receiver.link;
+    if (nats === null || nats.isClosed()) return [];
+    const callback = guarded((error, message) => {
+      if (error === null) receive(message);
+    });
+    return [nats.subscribe(subject, queue === '' ? { callback } : { queue, callback })];
+  }
+}
