@@ -1,5 +1,5 @@
 # Three nodes of Quorate in the namespace of your choice, beside a NATS cluster of three (here: nats-0 to nats-2 below the headless
-# service nats-headless, as NATS's own Helm chart makes it, with config.merge.max_payload: 4194304 and ping_interval: "1s").
+# service nats-headless, as NATS's own Helm chart makes it, with config.merge.ping_interval: "1s").
 #
 #   docker build -t quorate:0.1.0 -f deploy/Dockerfile .
 #   kubectl create secret generic quorate-peer-key --from-literal=peer.key="$(openssl rand -hex 32)"

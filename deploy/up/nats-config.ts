@@ -24,7 +24,8 @@ export function configuration(
   port: number,
   routePorts: readonly number[],
   index: number,
-  request_bytes_max: number,
+  /** The largest request to take as one message; null: NATS's default. */
+  whole_request_bytes: number | null,
 ): string {
   const lines = [
     '# Written by quorate up at each start.',
@@ -32,12 +33,16 @@ export function configuration(
     `listen: "${host}:${port}"`,
     `log_file: "${files.log}"`,
     `pid_file: "${files.pid}"`,
-    '# Enough for the largest request and a batch around it.',
-    `max_payload: ${Math.max(4 * MiB, request_bytes_max + MiB)}`,
     '# An unplugged or paused process is noticed within seconds, not minutes.',
     'ping_interval: "1s"',
     'ping_max: 3',
   ];
+  if (whole_request_bytes !== null) {
+    lines.push(
+      '# Only for clients that send no pieces: plain NATS clients, and those of earlier versions.',
+      `max_payload: ${Math.max(4 * MiB, whole_request_bytes + MiB)}`,
+    );
+  }
   if (routePorts.length > 0) {
     const routes = routePorts.filter((_, other) => other !== index).map((each) => `"nats-route://${host}:${each}"`);
     lines.push(

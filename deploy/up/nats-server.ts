@@ -38,7 +38,7 @@ export async function startNatsServers(
   directory: string,
   count: number,
   port: number | undefined,
-  request_bytes_max: number = limits.request_bytes_max,
+  request_bytes_max: number | null = limits.request_bytes_max,
 ): Promise<readonly NatsServer[]> {
   await mkdir(directory, { recursive: true });
   const program = findNatsServer();
@@ -82,7 +82,7 @@ async function launchServers(
   program: string,
   directory: string,
   ports: readonly number[],
-  request_bytes_max: number,
+  request_bytes_max: number | null,
 ): Promise<readonly NatsServer[]> {
   const count = ports.length;
   const routePorts = count === 1 ? [] : await freePorts(count, ports);

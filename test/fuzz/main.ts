@@ -6,7 +6,7 @@ import { fuzzService } from './service.js';
 import { fuzzContests, fuzzStreams } from './waiting.js';
 
 const { values } = parseArgs({ options: { rounds: { type: 'string' }, seed: { type: 'string' } } });
-const cluster = await startTestCluster();
+const cluster = await startTestCluster({ wholeRequests: true });
 const raw = await connectRaw(Number(new URL(cluster.servers[0] ?? '').port));
 try {
   const seed = Number(values.seed ?? 1);

@@ -11,7 +11,7 @@ test('whatever is sent to it, a cluster answers in time, does all or nothing, an
   // Each well-formed membership request waits for a heartbeat, so these stay frequent.
   const flags = { 'election-timeout': '5000', 'heartbeat-interval': '100' };
   // Enough requests for the optimizing compiler to pay off.
-  const cluster = await withCluster({ flags, runtimeFlags: [] }, t);
+  const cluster = await withCluster({ flags, runtimeFlags: [], wholeRequests: true }, t);
   const { servers, clusterName, names } = cluster;
   const raw = await connectRaw(Number(new URL(servers[0] ?? '').port));
   const client = await cluster.connect({ timeoutMs: 20_000 });

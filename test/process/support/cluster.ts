@@ -28,6 +28,8 @@ export interface TestClusterOptions {
   readonly program?: string;
   /** Flags for Node.js, in place of those that `quorate up` gives. */
   readonly runtimeFlags?: readonly string[];
+  /** Its NATS server takes the largest request as one message. Otherwise `max_payload` is NATS's default. */
+  readonly wholeRequests?: boolean;
   /** Join these servers instead of starting one. */
   readonly servers?: readonly string[];
 }
@@ -108,7 +110,7 @@ async function layOut(options: TestClusterOptions = {}): Promise<TestCluster> {
   const directory = makeRealDirectory('quorate-test-');
   const names = Array.from({ length: options.nodes ?? 3 }, (_, index) => `n${index + 1}`);
   const clusterName = options.clusterName ?? 'test';
-  const nats = options.servers === undefined ? await ownNats(join(directory, 'nats')) : undefined;
+  const nats = options.servers === undefined ? await ownNats(join(directory, 'nats'), options) : undefined;
   const servers = options.servers ?? [nats?.url ?? ''];
   const keyFile = join(directory, 'peer.key');
   writeFileSync(keyFile, 'a key that only this test cluster has');
@@ -219,10 +221,10 @@ function spawnNode(
 }
 
 /** One NATS server on a free port, which keeps its address over restarts. */
-async function ownNats(directory: string) {
+async function ownNats(directory: string, { wholeRequests }: TestClusterOptions) {
   const [port = 0] = await freePorts(1);
   const begin = async (): Promise<NatsServer> => {
-    const [server] = await startNatsServers(directory, 1, port);
+    const [server] = await startNatsServers(directory, 1, port, wholeRequests === true ? undefined : null);
     if (server === undefined) throw new Error('one NATS server was asked for, none came');
     endWithThisProcess(server.process);
     return server;
