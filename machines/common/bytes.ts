@@ -39,6 +39,17 @@ export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   return a.length - b.length;
 }
 
+/** How many of the sorted keys are below `key`. */
+export function countBelow(keys: readonly Uint8Array[], key: Uint8Array): number {
+  let [low, high] = [0, keys.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (compareBytes(keys[middle] as Uint8Array, key) < 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
 export const isNul = (bytes: Uint8Array): boolean => bytes.length === 1 && bytes[0] === 0;
 
 /** The range's end is not after its key, so it holds no key. */

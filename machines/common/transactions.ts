@@ -1,4 +1,5 @@
 /** Properties of a transaction that follow from its operations alone. */
+import { compareBytes } from './bytes.js';
 import type { TxnOperation, TxnRequest } from './commands.js';
 
 const every = (txn: TxnRequest, holds: (operation: TxnOperation) => boolean): boolean =>
@@ -24,3 +25,19 @@ export const makesLease = (txn: TxnRequest): boolean =>
   [...txn.success, ...txn.failure].some((operation) =>
     'txn' in operation ? makesLease(operation.txn) : 'put' in operation && operation.put.ttl_ms > 0,
   );
+
+/** Visits the puts, deletes and ranges of both branches, at any depth. */
+export function forEachOperation(txn: TxnRequest, visit: (operation: Exclude<TxnOperation, { txn: unknown }>) => void): void {
+  for (const branch of [txn.success, txn.failure]) {
+    for (const operation of branch) {
+      if ('txn' in operation) forEachOperation(operation.txn, visit);
+      else visit(operation);
+    }
+  }
+}
+
+export function sortedPutKeys(txn: TxnRequest): readonly Uint8Array[] {
+  const keys: Uint8Array[] = [];
+  forEachOperation(txn, (operation) => 'put' in operation && keys.push(operation.put.key));
+  return keys.sort(compareBytes);
+}

@@ -2,10 +2,11 @@
  * Checks of a request that need no state: etcd's checks, in etcd's order. Enumerations (sort order, comparison) are
  * checked when they are decoded.
  */
-import { compareBytes, toHex } from './bytes.js';
-import type { DeleteRequest, PutRequest, TxnOperation, TxnRequest } from './commands.js';
+import { compareBytes, countBelow, EMPTY } from './bytes.js';
+import type { PutRequest, TxnOperation, TxnRequest } from './commands.js';
 import type { ErrorName } from './errors.js';
 import { limits } from './limits.js';
+import { sortedPutKeys } from './transactions.js';
 
 const isEmpty = (bytes: Uint8Array): boolean => bytes.length === 0;
 
@@ -16,7 +17,7 @@ export const validateTtl = ({ ttl_ms }: { readonly ttl_ms: number }): ErrorName 
   ttl_ms > limits.lease_ttl_ms_max ? 'LeaseTTLTooLarge' : null;
 
 export const validateTxn = (txn: TxnRequest, ops_max: number): ErrorName | null =>
-  errorInTxn(txn, ops_max, 1) ?? duplicateIn(txn);
+  errorInTxn(txn, ops_max, 1) ?? (hasDuplicate(txn) ? 'DuplicateKey' : null);
 
 export function validatePut(put: PutRequest): ErrorName | null {
   if (isEmpty(put.key)) return 'EmptyKey';
@@ -45,60 +46,71 @@ function errorInOperation(operation: TxnOperation, ops_max: number, depth: numbe
 
 /* ---- duplicate keys (B-12) --------------------------------------------------------------------------------------- */
 
-/** The keys that a list of operations puts (by `nameOf`), and the ranges that it deletes. */
-interface Touched {
-  readonly puts: Map<string, Uint8Array>;
-  readonly deletes: DeleteRequest[];
-}
-
-/** Each byte becomes an argument of one call, and the stack limits their number. */
-const NAMED_BYTES_MAX = 4096;
-
-/** A string that differs for different keys. The hex form is far slower, and longer than any name of a short key. */
-const nameOf = (key: Uint8Array): string =>
-  key.length > NAMED_BYTES_MAX ? toHex(key) : (Reflect.apply(String.fromCharCode, null, key) as string);
-
-const duplicateIn = (txn: TxnRequest): ErrorName | null =>
-  touchedBy(txn.success) === null || touchedBy(txn.failure) === null ? 'DuplicateKey' : null;
+/** Of the transaction's sorted put keys, those at from ≤ position < to. */
+type Span = readonly [from: number, to: number];
 
 /**
- * The writes of the list and its nested transactions, or null if a key is put twice, or put and deleted. The order is
- * etcd's: the list's deletes, then each nested transaction, then the list's puts. So, as in etcd, a put in an earlier
- * nested transaction and a delete in a later one pass, and execution order decides.
+ * Whether a key is put twice, or put and deleted. The order is etcd's: a list's deletes, then each nested transaction,
+ * then the list's puts. So, as in etcd, a put in an earlier nested transaction and a delete in a later one pass, and
+ * execution order decides.
  */
-function touchedBy(operations: readonly TxnOperation[]): Touched | null {
-  const all: Touched = { puts: new Map(), deletes: [] };
-  for (const operation of operations) if ('delete' in operation) all.deletes.push(operation.delete);
-  for (const operation of operations) if ('txn' in operation && !addNested(all, operation.txn)) return null;
-  for (const operation of operations) {
-    if ('put' in operation && !addPut(all, nameOf(operation.put.key), operation.put.key)) return null;
-  }
-  return all;
-}
-
-/** The two branches of one transaction never run both: a key may be put in each. */
-function addNested(all: Touched, txn: TxnRequest): boolean {
-  const success = touchedBy(txn.success);
-  const failure = touchedBy(txn.failure);
-  if (success === null || failure === null) return false;
-  for (const [name, key] of success.puts) if (!addPut(all, name, key)) return false;
-  for (const [name, key] of failure.puts) {
-    const isInOtherBranch = success.puts.has(name);
-    if (isInOtherBranch ? isDeleted(all, key) : !addPut(all, name, key)) return false;
-  }
-  all.deletes.push(...success.deletes, ...failure.deletes);
-  return true;
-}
-
-function addPut(all: Touched, name: string, key: Uint8Array): boolean {
-  if (all.puts.has(name) || isDeleted(all, key)) return false;
-  all.puts.set(name, key);
-  return true;
+function hasDuplicate(whole: TxnRequest): boolean {
+  const keys = sortedPutKeys(whole);
+  if (keys.length === 0) return false;
+  const written = new Coverage(keys.length);
+  const spans: Span[] = [];
+  /** True if the span's first key was written before. */
+  const write = (span: Span): boolean => {
+    const wasWritten = written.covers(span[0]);
+    written.add(span, 1);
+    spans.push(span);
+    return wasWritten;
+  };
+  const inList = (operations: readonly TxnOperation[]): boolean => {
+    for (const each of operations) if ('delete' in each) write(spanOf(keys, each.delete.key, each.delete.range_end));
+    return (
+      operations.some((each) => 'txn' in each && inTxn(each.txn)) ||
+      operations.some((each) => 'put' in each && write(spanOf(keys, each.put.key, EMPTY)))
+    );
+  };
+  // The two branches never run both, so the first one's writes do not count in the second.
+  const inTxn = ({ success, failure }: TxnRequest): boolean => {
+    const first = spans.length;
+    if (inList(success)) return true;
+    const hidden = failure.length > 0 ? spans.slice(first) : [];
+    for (const span of hidden) written.add(span, -1);
+    if (inList(failure)) return true;
+    for (const span of hidden) written.add(span, 1);
+    return false;
+  };
+  return inTxn(whole);
 }
 
 /** As in etcd, a range end of "\0" is taken literally here, so such a delete conflicts with no put. */
-const isDeleted = (all: Touched, key: Uint8Array): boolean =>
-  all.deletes.some((request) => {
-    const order = compareBytes(key, request.key);
-    return isEmpty(request.range_end) ? order === 0 : order >= 0 && compareBytes(key, request.range_end) < 0;
-  });
+function spanOf(keys: readonly Uint8Array[], key: Uint8Array, range_end: Uint8Array): Span {
+  const from = countBelow(keys, key);
+  if (!isEmpty(range_end)) return [from, Math.max(from, countBelow(keys, range_end))];
+  return [from, from + Number(compareBytes(keys[from] ?? EMPTY, key) === 0)];
+}
+
+/** Counts the spans over each position, as a Fenwick tree: both methods take logarithmic time. */
+class Coverage {
+  readonly #sums: number[];
+
+  constructor(positions: number) {
+    this.#sums = new Array<number>(positions + 2).fill(0);
+  }
+
+  add([from, to]: Span, count: number): void {
+    const sums = this.#sums;
+    if (from === to) return;
+    for (let at = from + 1; at < sums.length; at += at & -at) sums[at] = (sums[at] as number) + count;
+    for (let at = to + 1; at < sums.length; at += at & -at) sums[at] = (sums[at] as number) - count;
+  }
+
+  covers(position: number): boolean {
+    let count = 0;
+    for (let at = position + 1; at > 0; at -= at & -at) count += this.#sums[at] as number;
+    return count > 0;
+  }
+}

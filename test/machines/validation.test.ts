@@ -6,6 +6,7 @@ import { type ErrorName, errors } from '../../machines/common/errors.js';
 import { isSerializable, isReadOnly } from '../../machines/common/transactions.js';
 import { validate } from '../../machines/common/operations/registry.js';
 import { ALL, compare, deleteRequest, putRequest, rangeRequest, txnRequest } from '../store/kv-steps.js';
+import { makeRandom } from '../store/random-operations.js';
 
 const put = (key: string): TxnOperation => ({ put: putRequest(key, 'v') });
 const remove = (key: string, range_end: string | Uint8Array = ''): TxnOperation => ({
@@ -94,4 +95,49 @@ test('B-17: read-only transactions, and which of them may be local', () => {
   assert.equal(isSerializable(txnRequest([], [local], [local])), true);
   assert.equal(isSerializable(txnRequest([], [local], [remote])), false);
   assert.equal(isSerializable(txnRequest([compare('a', 'version', 'equal')], [])), false);
+});
+
+/** B-12 as etcd words it, in quadratic time: the keys that a list writes, or null for a duplicate. */
+function writesOf(operations: readonly TxnOperation[]): { puts: string[]; deletes: string[][] } | null {
+  const text = (bytes: Uint8Array): string => String.fromCharCode(...bytes);
+  const puts: string[] = [];
+  const deletes = operations.flatMap((op) => ('delete' in op ? [[op.delete.key, op.delete.range_end].map(text)] : []));
+  const add = (key: string): boolean =>
+    !puts.includes(key) &&
+    !deletes.some(([from = '', to]) => (to ? key >= from && key < to : key === from)) &&
+    puts.push(key) > 0;
+  for (const operation of operations) {
+    if (!('txn' in operation)) continue;
+    const [success, failure] = [writesOf(operation.txn.success), writesOf(operation.txn.failure)];
+    if (success === null || failure === null || ![...new Set([...success.puts, ...failure.puts])].every(add)) return null;
+    deletes.push(...success.deletes, ...failure.deletes);
+  }
+  return operations.every((op) => !('put' in op) || add(text(op.put.key))) ? { puts, deletes } : null;
+}
+
+test('B-12: random nested transactions are judged as the plain rule judges them', () => {
+  const random = makeRandom(12);
+  const key = (): string => String.fromCharCode(97 + random(20));
+  const list = (depth: number): TxnOperation[] =>
+    Array.from({ length: random(4) }, () => {
+      if (depth > 0 && random(2) === 0) return nested(list(depth - 1), list(depth - 1));
+      return random(4) > 0 ? put(key()) : remove(key(), [key(), '', ALL][random(3)]);
+    });
+  let duplicates = 0;
+  for (let round = 0; round < 5_000; round++) {
+    const operations = list(3);
+    const isDuplicate = writesOf(operations) === null;
+    expectList(operations, isDuplicate ? 'DuplicateKey' : null);
+    duplicates += Number(isDuplicate);
+  }
+  assert.ok(duplicates > 500 && duplicates < 4_500, `${duplicates} had duplicates`);
+});
+
+test('B-12: 130,000 nested deletes and as many puts are checked, and the one duplicate among them is found', () => {
+  let keys = 0;
+  const tree = (depth: number, leaf: () => TxnOperation): TxnOperation =>
+    depth === 0 ? leaf() : nested(Array.from({ length: 19 }, () => tree(depth - 1, leaf)));
+  const wide = [tree(4, () => remove(`d${keys}`, `d${keys++}z`)), tree(4, () => put(`p${keys++}`))];
+  expectList(wide, null);
+  expectList([...wide, put('d77777')], 'DuplicateKey');
 });
