@@ -28,7 +28,7 @@ export const newCounts = (): Counts => ({
 });
 
 export function countDecided(counts: Counts, decided: readonly AppliedEntry[]): void {
-  for (const { decision, leases } of decided) {
+  for (const { executed: decision, leases } of decided) {
     if (decision?.type === 'put') counts.puts++;
     else if (decision?.type === 'delete') counts.deletes++;
     else if (decision?.type === 'txn') countTxn(counts, decision.txn);

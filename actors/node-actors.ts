@@ -4,7 +4,7 @@ import type { ClusterId, Configuration } from '../machines/common/raft-types.js'
 import type { RaftInput } from '../machines/raft/context.js';
 import type { Self } from '../transport/ports.js';
 import { backupActor } from './backup/backup.js';
-import { applyActor, createFlushBarrier } from './consensus/apply.js';
+import { applyActor, type AwaitedEntries, createFlushBarrier } from './consensus/apply.js';
 import { tickerActor } from './ticker.js';
 import { backupScheduleActor } from './backup/schedule.js';
 import { compactorActor } from './consensus/compactor.js';
@@ -37,12 +37,13 @@ export interface NodeActorsInput {
 
 export function nodeActorsMachine(ports: NodePorts, raft: typeof raftActor, change: typeof changeMachine) {
   const barrier = createFlushBarrier();
+  const awaited: AwaitedEntries = { has: () => false };
   return setup({
     types: { context: {} as NodeActorsInput, input: {} as NodeActorsInput },
     actors: {
       raft,
       log: logWriterActor(ports.log, ports.vitals),
-      apply: applyActor(ports.kv, ports.snapshots, barrier, ports.vitals),
+      apply: applyActor(ports, barrier, awaited),
       state: stateWriterActor(ports.kv, barrier, ports.vitals),
       backup: backupActor,
       requests: requestsActor,
@@ -73,6 +74,7 @@ export function nodeActorsMachine(ports: NodePorts, raft: typeof raftActor, chan
         systemId: 'requests',
         input: ({ context }) => ({
           ...context,
+          awaited,
           applied: context.raft.applied,
           committed: context.raft.hardState.commit,
         }),

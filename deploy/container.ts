@@ -3,6 +3,7 @@
  * in one process.
  */
 import 'reflect-metadata';
+import { getHeapStatistics } from 'node:v8';
 import { container, type DependencyContainer, instanceCachingFactory } from 'tsyringe';
 import type { Logger, NodePorts, NodeSettings } from '../actors/ports.js';
 import { CLOCK, RANDOM } from '../machines/common/clock.js';
@@ -10,6 +11,7 @@ import type { Clock, Random } from '../machines/common/clock.js';
 import { copyFilesIn } from '../store/backup/copy-file.js';
 import { DIRECTORY_LOCK, SocketLock } from '../store/engine/directory-lock.js';
 import { FileDisk } from '../store/engine/file-disk.js';
+import { limits } from '../machines/common/limits.js';
 import { CheckedEngineFactory } from '../store/engine/checked-engine.js';
 import { ROCKS_PACKAGE, RocksEngineFactory, type RocksPackage } from '../store/engine/rocks-engine.js';
 import { DRAW_ID, FileIdentity, drawId } from '../store/identity.js';
@@ -63,6 +65,9 @@ const injected = <Parts extends unknown[], T>(
   useFactory: instanceCachingFactory((node) => new Adapter(...(tokens.map((token) => node.resolve(token)) as Parts))),
 });
 
+/** One request must leave half of the heap to everything else. */
+const requestMemory = (): number => Math.min(limits.request_memory_bytes_max, getHeapStatistics().heap_size_limit / 2);
+
 /**
  * The ports of one node, not yet opened: the node's lifecycle opens them in order. Tests use `adapt` to replace
  * adapters.
@@ -85,7 +90,11 @@ export function composeNode(
   node.register(LOG_OPTIONS, { useValue: defaultLogOptions });
   node.register<IdentityStore>(IDENTITY_STORE, injected(FileIdentity, DISK, DIRECTORY_LOCK, DRAW_ID));
   node.register<LogStore>(LOG_STORE, injected(RaftLog, DISK, LOG_OPTIONS));
-  node.register<KvStore>(KV_STORE, injected(MvccStore, ENGINE_FACTORY, CLOCK));
+  node.register<KvStore>(KV_STORE, {
+    useFactory: instanceCachingFactory(
+      (parts) => new MvccStore(parts.resolve(ENGINE_FACTORY), parts.resolve(CLOCK), requestMemory()),
+    ),
+  });
   node.register<SnapshotStore>(SNAPSHOT_STORE, injected(StateDirectories, DISK, ENGINE_FACTORY));
 
   node.register<NatsSettings>(NATS_SETTINGS, { useValue: natsSettings(access, peerKey, settings) });

@@ -1,18 +1,18 @@
 /** The revision store: a member's replicated state on an Engine. It joins apply/, read/, state/ and snapshot/. */
-import type { HashKvResult } from '../machines/common/commands.js';
 import { invariant } from '../machines/common/invariant.js';
 import { limits } from '../machines/common/limits.js';
 import type { Clock } from '../machines/common/clock.js';
 import type { ClusterId, Entry, Index, Revision } from '../machines/common/raft-types.js';
 import {
   emptyPending,
-  encodeBatch,
   makeVisible,
   nothingNew,
   type Pending,
   unflushedAfter,
+  writeBatch,
 } from './state/write-batch.js';
-import { applyBatch, type Fetched, locationName } from './apply/apply-batch.js';
+import { applyBatch } from './apply/apply-batch.js';
+import { errorInCost } from './apply/command-cost.js';
 import { exportState } from './etcd-file/export.js';
 import { hashKv, hashState } from './read/hash.js';
 import { readHistory, readPage, readPrevious } from './read/history.js';
@@ -38,7 +38,6 @@ import { makeWaiters } from './state/compaction.js';
 export class MvccStore implements KvStore {
   #state: StoreState | null = null;
   #pending = emptyPending();
-  #fetched: Fetched = new Map();
   /** The changes of the flush under way. */
   #writing: Pending | null = null;
   #background: Promise<void> | null = null;
@@ -52,6 +51,7 @@ export class MvccStore implements KvStore {
   constructor(
     private readonly engines: EngineFactory,
     private readonly clock: Clock,
+    private readonly memory_bytes_max?: number,
   ) {}
 
   async open(stateDirectory: string): Promise<{ readonly applied: Index }> {
@@ -69,10 +69,8 @@ export class MvccStore implements KvStore {
 
   async #begin(stateDirectory: string): Promise<{ readonly applied: Index }> {
     const engine = await this.engines.open(stateDirectory);
-    const fetched: Fetched = new Map();
     try {
-      const state = await recoverState(engine, this.clock, (location) => fetched.get(locationName(location)));
-      this.#fetched = fetched;
+      const state = await recoverState(engine, this.clock, this.memory_bytes_max);
       this.#pending = emptyPending();
       this.#failure = null;
       this.#backgroundWork = initialBackgroundWork(await engine.size_bytes(), this.clock.now_ms());
@@ -93,14 +91,24 @@ export class MvccStore implements KvStore {
     return this.open(stateDirectory);
   }
 
-  async apply(entries: readonly Entry[]): Promise<readonly AppliedEntry[]> {
+  async apply(
+    entries: readonly Entry[],
+    isAwaited: (index: Index) => boolean = () => true,
+  ): Promise<readonly AppliedEntry[]> {
     const state = this.#open();
     const next = state.applied_index + 1;
     const [first] = entries;
     if (first === undefined) return [];
     invariant(first.index === next, 'entries are decided in order, none twice', { next, got: first.index });
-    return applyBatch(state, entries, () => this.#pending, this.#fetched);
+    const pending = (): Pending => {
+      // [safety] The store may have been closed and opened again while a command was applied.
+      if (state.closed) throw new Error('the store was closed');
+      return this.#pending;
+    };
+    return applyBatch(state, entries, pending, isAwaited);
   }
+
+  readonly errorInCost: KvStore['errorInCost'] = (operation) => errorInCost(this.#open(), operation);
 
   async flush(): Promise<FlushResult> {
     const state = this.#open();
@@ -115,16 +123,12 @@ export class MvccStore implements KvStore {
   }
 
   async #writeBatch(state: StoreState, pending: Pending): Promise<FlushResult> {
-    const { writes, mark, journal_bytes } = encodeBatch(state, pending);
-    try {
-      await state.engine.write(writes, true);
-    } catch (error) {
+    const batch = await writeBatch(state, pending).catch((error: unknown) => {
       // [safety] A failed sync is never tried again: what the disk holds now is not known.
-      this.#failure = asError(error);
-      throw error;
-    }
-    this.#backgroundWork.grown_bytes += mark.record_bytes - state.written.record_bytes + journal_bytes;
-    return makeVisible(state, pending, mark, journal_bytes);
+      throw (this.#failure = asError(error));
+    });
+    this.#backgroundWork.grown_bytes += batch.mark.record_bytes - state.written.record_bytes + batch.journal_bytes;
+    return makeVisible(state, pending, batch);
   }
 
   unflushed(after: number): FlushResult {
@@ -148,10 +152,11 @@ export class MvccStore implements KvStore {
   }
 
   get leases(): LeaseView {
-    return viewOf(this.#open().leases);
+    const { leases, overlay } = this.#open();
+    return viewOf(leases, () => overlay.changes);
   }
 
-  readonly range: KvStore['range'] = (request) => this.#read((state) => readRange(state, this.clock, request));
+  readonly range: KvStore['range'] = (request) => this.#read((state) => readRange(state, request));
   readonly rangeCached: KvStore['rangeCached'] = (request) => readCached(this.#open(), request);
   readonly rangeApplied: KvStore['rangeApplied'] = (request) => readApplied(this.#open(), request);
   readonly read: KvStore['read'] = (txn) => this.#read((state) => readTxn(state, txn));
@@ -159,10 +164,7 @@ export class MvccStore implements KvStore {
   readonly keyChanges: KvStore['keyChanges'] = (request) => this.#read((state) => readKeyChanges(state, request));
   readonly previous: KvStore['previous'] = (events) => this.#read((state) => readPrevious(state, events));
   readonly page: KvStore['page'] = (request) => this.#read((state) => readPage(state, this.clock, request));
-
-  hashKv(revision: number): Promise<HashKvResult> {
-    return this.#read((state) => hashKv(state, revision));
-  }
+  readonly hashKv: KvStore['hashKv'] = (revision) => this.#read((state) => hashKv(state, revision));
 
   /** If the state is replaced during a read, the read is retried on the new one. */
   async #read<T>(work: (state: StoreState) => Promise<T>): Promise<T> {

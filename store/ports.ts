@@ -7,6 +7,7 @@ import type {
   Decision,
   HashKvResult,
   KeyValue,
+  Operation,
   RangeRequest,
   RangeResult,
   StoreEvent,
@@ -15,6 +16,7 @@ import type {
 } from '../machines/common/commands.js';
 import type { Clock } from '../machines/common/clock.js';
 import type { Lineage, RestoredState } from '../machines/common/lineage.js';
+import type { QuorateError } from '../machines/common/errors.js';
 import type { Lease } from '../machines/common/leases.js';
 import type { RequestBody, ResultBody } from '../machines/common/operations/registry.js';
 import type { KeyRange, RevisionEvents, WatchEvent } from '../machines/common/watch-types.js';
@@ -117,12 +119,15 @@ export type EngineWrite =
   | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
   | { readonly type: 'delete'; readonly key: Uint8Array };
 
+/** A large batch comes in pages, between which its producer may yield to the event loop. */
+export type EngineBatch = readonly EngineWrite[] | AsyncIterable<readonly EngineWrite[]>;
+
 /** An ordered map from bytes to bytes. Keys compare as bytes. */
 export interface Engine {
   /** In the order asked; undefined where there is none. */
   getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]>;
   /** All of it or none of it; durable when this resolves if `sync`, else after the next synced write. */
-  write(batch: readonly EngineWrite[], sync: boolean): Promise<void>;
+  write(batch: EngineBatch, sync: boolean): Promise<void>;
   /** Pairs with from ≤ key < to, in order, as of the moment of the call, in pages of about `page_bytes`. */
   iterate(from: Uint8Array, to: Uint8Array, page_bytes?: number): AsyncIterable<readonly EnginePair[]>;
   /** Deletes from ≤ key < to. Not atomic: use it only for what nothing refers to any more. */
@@ -267,6 +272,8 @@ export interface AppliedEntry {
   readonly term: Term;
   /** Null for empty and configuration entries. */
   readonly decision: Decision | null;
+  /** For metrics: what was carried out, even if `decision` is truncated. Undefined for a repeated request. */
+  readonly executed?: Decision | undefined;
   /** The leases that it changed. */
   readonly leases: readonly LeaseChange[];
 }
@@ -359,8 +366,14 @@ export interface KvStore {
    * meanwhile, each from either the old state or the new one.
    */
   switchTo(stateDirectory: string): Promise<{ readonly applied: Index }>;
-  /** Applies the next committed entries, in order. One call at a time. Reads only commands and replicated state. */
-  apply(entries: readonly Entry[]): Promise<readonly AppliedEntry[]>;
+  /**
+   * Applies the next committed entries, in order. One call at a time. Reads only commands and replicated state. It stops
+   * early, after one entry at least, when the results or the unflushed changes are large. A large result that nobody
+   * awaits may be truncated; by default all are awaited.
+   */
+  apply(entries: readonly Entry[], isAwaited?: (index: Index) => boolean): Promise<readonly AppliedEntry[]>;
+  /** The error for an operation that would cost too much to apply to the present state, or null. */
+  errorInCost(operation: Operation): QuorateError | null;
   /** Writes everything applied so far in one synced batch with its applied index. One call at a time. */
   flush(): Promise<FlushResult>;
   /** What the next flushes will return, but only the revisions after `after`. The log has these changes already. */

@@ -1,12 +1,12 @@
 /** The actor that applies committed entries to the store and releases their answers. The state writer flushes them. */
 import { limits } from '../../machines/common/limits.js';
-import type { Entry, SnapshotMark } from '../../machines/common/raft-types.js';
-import type { AppliedEntry, KvStore, SnapshotStore, FlushResult } from '../../store/ports.js';
+import type { Entry, Index, SnapshotMark } from '../../machines/common/raft-types.js';
+import type { AppliedEntry, FlushResult } from '../../store/ports.js';
 import { countDecided, timed } from '../metric-counters.js';
 import { groupCommitActor } from './group-commit.js';
 import { post } from '../dispatch.js';
 import type { ApplyJob } from '../messages.js';
-import type { RuntimeStats } from '../ports.js';
+import type { NodePorts } from '../ports.js';
 
 /**
  * Shared with the state writer, so that applying can await flushes: when too much is unflushed, and before a snapshot
@@ -49,55 +49,59 @@ export function createFlushBarrier(): FlushBarrier {
   };
 }
 
+/** Shared with the requests actor, which sets `has`: whether a request at this member waits for that entry's result. */
+export interface AwaitedEntries {
+  has: (index: Index) => boolean;
+}
+
 /** The result of one group of jobs. */
 export interface Applied {
   readonly decided: readonly AppliedEntry[];
   readonly switched: SnapshotMark | null;
+  /** The entries before which the store stopped, so that large results can leave first. */
+  readonly left: readonly Entry[];
 }
 
-/** A member that catches up applies its backlog in parts: the bound on unflushed bytes is checked between groups. */
+/**
+ * A member that catches up applies its backlog in parts: the bound on unflushed bytes is checked between groups. The
+ * switch to a snapshot is a group of its own.
+ */
 function groupSize(waiting: readonly ApplyJob[]): number {
   let entries = 0;
   for (const [position, job] of waiting.entries()) {
-    if (entries >= limits.apply_lag_entries_max) return position;
-    if (job.type === 'apply') entries += job.entries.length;
+    if (job.type === 'switch' || entries >= limits.apply_lag_entries_max) return Math.max(1, position);
+    entries += job.entries.length;
   }
   return waiting.length;
 }
 
 /** [safety] Entries arrive committed and durable in this node's own log, so the state never runs ahead of it. */
-export const applyActor = (kv: KvStore, snapshots: SnapshotStore, barrier: FlushBarrier, vitals: RuntimeStats) =>
+export const applyActor = (
+  { kv, snapshots, vitals }: Pick<NodePorts, 'kv' | 'snapshots' | 'vitals'>,
+  barrier: FlushBarrier,
+  awaited: AwaitedEntries,
+) =>
   groupCommitActor<ApplyJob, Applied>({
     groupSize,
     write: async (jobs) => {
-      const decided: AppliedEntry[] = [];
-      let switched: SnapshotMark | null = null;
-      let entries: Entry[] = [];
-      const applyEntries = async (): Promise<void> => {
-        // A backlog waits for each flush. Otherwise it would hold the event loop, and heartbeats would go unanswered.
-        const isBacklog = entries.length >= limits.apply_lag_entries_max;
-        const unwritten_max = isBacklog ? limits.unwritten_bytes_before_flush : limits.unwritten_bytes_max;
-        while (kv.unwritten_bytes > unwritten_max) await barrier.nextWrite();
-        if (entries.length > 0) {
-          for (const entry of await timed(vitals, 'apply', () => kv.apply(entries))) decided.push(entry);
-        }
-        entries = [];
-      };
-      for (const job of jobs) {
-        if (job.type === 'apply') {
-          for (const entry of job.entries) entries.push(entry);
-          continue;
-        }
-        await applyEntries();
+      const [first] = jobs;
+      if (first?.type === 'switch') {
         // [safety] A flush meant for the old state must not run on the new one: it would report the new index to Raft.
         await barrier.allWritten();
-        await kv.switchTo(job.stateDirectory);
-        await snapshots.sweep(job.stateDirectory);
-        switched = job.mark;
+        await kv.switchTo(first.stateDirectory);
+        await snapshots.sweep(first.stateDirectory);
+        return { decided: [], switched: first.mark, left: [] };
       }
-      await applyEntries();
-      return { decided, switched };
+      const entries: Entry[] = [];
+      for (const job of jobs) if (job.type === 'apply') for (const entry of job.entries) entries.push(entry);
+      // A backlog waits for each flush. Otherwise it would hold the event loop, and heartbeats would go unanswered.
+      const isBacklog = entries.length >= limits.apply_lag_entries_max;
+      const unwritten_max = isBacklog ? limits.unwritten_bytes_before_flush : limits.unwritten_bytes_max;
+      while (kv.unwritten_bytes > unwritten_max) await barrier.nextWrite();
+      const decided = await timed(vitals, 'apply', () => kv.apply(entries, awaited.has));
+      return { decided, switched: null, left: entries.slice(decided.length) };
     },
+    leftOver: ({ left }) => (left.length === 0 ? [] : [{ type: 'apply', entries: left }]),
     written: (system, _jobs, { decided, switched }) => {
       if (switched) {
         const written: FlushResult = { applied: switched.index, revision: kv.status.revision, events: [] };

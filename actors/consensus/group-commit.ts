@@ -13,6 +13,8 @@ export interface GroupCommitOptions<Item, Written> {
   readonly write: (items: readonly Item[]) => Promise<Written>;
   /** Called after each write, before the next one begins. */
   readonly written: (system: System, items: readonly Item[], outcome: Written) => void;
+  /** What a write has left for the next. Default: nothing. */
+  readonly leftOver?: (outcome: Written) => readonly Item[];
 }
 
 type GroupCommitMessage<Item, Written> =
@@ -26,6 +28,7 @@ export const groupCommitActor = <Item, Written>({
   groupSize = (waiting) => waiting.length,
   write,
   written,
+  leftOver,
 }: GroupCommitOptions<Item, Written>): CallbackActorLogic<GroupCommitMessage<Item, Written>> =>
   fromCallback(({ receive, self, system }) => {
     let writing: readonly Item[] | null = null;
@@ -55,7 +58,7 @@ export const groupCommitActor = <Item, Written>({
           waiting = waiting.length === 0 ? message.items : [...waiting, ...message.items];
           return;
         case 'written': {
-          const [items, next] = [writing ?? [], waiting];
+          const [items, next] = [writing ?? [], leftOver?.(message.outcome).concat(waiting) ?? waiting];
           [writing, waiting] = [null, []];
           written(system, items, message.outcome);
           if (next.length > 0) begin(next);

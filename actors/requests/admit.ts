@@ -1,10 +1,10 @@
 /** Admits or refuses clients' requests, and sends each along the route that its operation declares. */
 import { overQuota, refusal, type AdmissionState } from '../../machines/admission.js';
 import { encodeCommand } from '../../machines/common/codec/codec.js';
-import { errorOf } from '../../machines/common/errors.js';
+import { errorOf, isError } from '../../machines/common/errors.js';
 import { routeOf, validate } from '../../machines/common/operations/registry.js';
 import type { AppliedEntry } from '../../store/ports.js';
-import type { PendingRequest } from '../../transport/ports.js';
+import type { Answer, PendingRequest } from '../../transport/ports.js';
 import { operationOf, toAnswer } from './responses.js';
 import { trackRenewal } from '../leases/lease-requests.js';
 import { failIn } from '../dispatch.js';
@@ -22,7 +22,13 @@ export function admitAll(state: RequestsState, requests: readonly PendingRequest
   const now_ms = state.ports.clock.now_ms();
   const group: Group = { last: null };
   const admission = admissionStateOf(state, requestsWaiting(state));
-  for (const pending of requests) admit(state, admission, pending, now_ms, group);
+  for (const pending of requests) {
+    try {
+      admit(state, admission, pending, now_ms, group);
+    } catch (error) {
+      state.reads.of.failures.fail(pending, error);
+    }
+  }
 }
 
 function admit(
@@ -51,30 +57,42 @@ function admit(
   }
 }
 
-/** `full`: it is over the quota. With a request id it is logged even so, because it may repeat an applied write. */
+/**
+ * `full`: it is over the quota. A write that the state forbids is logged with its refusal if it has a request id,
+ * because it may repeat an applied write.
+ */
 function propose(state: RequestsState, pending: PendingRequest, full: boolean, now_ms: number, group: Group): void {
-  const { settings, memberState } = state;
-  if (full && pending.id === null) return pending.answer({ ok: false, error: errorOf('NoSpace') });
-  const operation = normalizeCommand(operationOf(pending.request), settings, state.ports.random);
+  const { settings, memberState, ports } = state;
+  const { failures } = state.reads.of;
+  if (full && pending.id === null) throw errorOf('NoSpace');
+  const operation = normalizeCommand(operationOf(pending.request), settings, ports.random);
   const command = { request: pending.id, refused: null, operation };
   const data = encodeCommand(command);
-  if (data.length > settings.request_bytes_max) {
-    return pending.answer({ ok: false, error: errorOf('RequestTooLarge') });
-  }
+  if (data.length > settings.request_bytes_max) throw errorOf('RequestTooLarge');
+  const tooCostly = full ? null : ports.kv.errorInCost(operation);
+  if (tooCostly !== null && pending.id === null) throw tooCostly;
+  // [safety] Every released member knows the names of these errors. The client gets the particulars.
+  const refused = full ? 'NoSpace' : tooCostly && 'RequestTooLarge';
   const term = pending.term ?? memberState.serving ?? memberState.term;
   const done = (outcome: Outcome): void => {
-    if (outcome.ok) answerApplied(state, pending, outcome.entry);
-    else pending.answer(outcome);
+    const answer = outcome.ok ? answerOfEntry(state, outcome.entry) : outcome;
+    if (!answer.ok && tooCostly && isError(answer.error, 'RequestTooLarge')) failures.fail(pending, tooCostly);
+    else answerWrite(state, pending, answer);
   };
-  const entry = full ? encodeCommand({ ...command, refused: 'NoSpace' }) : data;
+  const entry = refused === null ? data : encodeCommand({ ...command, refused });
   const gather = pending.id === null ? gatherWrite : gatherOnce(state.repeats);
   group.last = gather(state.writes, { timeout_ms: pending.timeout_ms, done }, term, entry, now_ms);
 }
 
-function answerApplied(state: RequestsState, pending: PendingRequest, entry: AppliedEntry): void {
+function answerOfEntry(state: RequestsState, entry: AppliedEntry): Answer {
   const answer = toAnswer(state.cluster, state.self.member.id, entry);
   noteShown(state.reads, entry.index, answer.ok ? answer.header.revision : 0);
+  return answer;
+}
+
+function answerWrite({ reads, ports, system }: RequestsState, pending: PendingRequest, answer: Answer): void {
   const { request } = pending;
-  if (request.op !== 'kv.compact' || !request.body.physical || !answer.ok) return pending.answer(answer);
-  state.ports.kv.compacted(request.body.revision).then(() => pending.answer(answer), failIn(state.system, 'requests'));
+  const send = (): void => reads.of.failures.answer(pending, answer);
+  if (request.op !== 'kv.compact' || !request.body.physical || !answer.ok) return send();
+  ports.kv.compacted(request.body.revision).then(send, failIn(system, 'requests'));
 }

@@ -25,7 +25,7 @@ export interface ReadContext extends RequestsInput {
   readonly lessor: (request: Request<LeaseRead>) => Promise<Result>;
 }
 
-/** A QuorateError that it throws goes to the client. Any other error ends the node. */
+/** What it throws fails the request (failures.ts). */
 type ReadHandler<Op extends Operation> = (
   body: RequestBody<Op>,
   node: ReadContext,

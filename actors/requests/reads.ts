@@ -1,8 +1,9 @@
 /** Pending reads. Each waits for a read index, then for the state to reach that index, then for its handler. */
 import type { Header } from '../../machines/common/commands.js';
-import { errorOf, QuorateError } from '../../machines/common/errors.js';
+import { errorOf, type QuorateError } from '../../machines/common/errors.js';
 import { index, type Index, type ReadId, bootCount } from '../../machines/common/raft-types.js';
 import type { Operation, PendingRequest, Result } from '../../transport/ports.js';
+import type { Failures } from './failures.js';
 import { headerOf } from './responses.js';
 import { countRead } from '../metric-counters.js';
 import type { Group } from './writes.js';
@@ -20,8 +21,7 @@ interface PendingRead {
 
 export interface Reads {
   readonly of: ReadContext & {
-    /** A read failed for a reason other than its request. This ends the node. */
-    readonly failed: (error: unknown) => void;
+    readonly failures: Failures;
     /** Has the applied changes flushed now, because a read waits for them. */
     readonly requestFlush: () => void;
   };
@@ -176,8 +176,12 @@ function serveWhenApplied(reads: Reads, read: PendingRead, upTo: Index): void {
  * other reads wait until it is written too.
  */
 function tryToServe(reads: Reads, read: PendingRead): boolean {
-  if (read.index > reads.applied) return read.index <= reads.decided && serveFromMemory(reads, read);
-  serve(reads, read);
+  try {
+    if (read.index > reads.applied) return read.index <= reads.decided && serveFromMemory(reads, read);
+    serve(reads, read);
+  } catch (error) {
+    reads.of.failures.fail(read.pending, error);
+  }
   return true;
 }
 
@@ -192,32 +196,18 @@ function serveFromMemory(reads: Reads, read: PendingRead): boolean {
 
 function answerAt(reads: Reads, read: PendingRead, at: Index, result: Result): void {
   countRead(reads.of.ports.vitals.counts, result);
-  read.pending.answer({ ok: true, header: headerAt(reads, at, result), result });
+  reads.of.failures.answer(read.pending, { ok: true, header: headerAt(reads, at, result), result });
 }
 
 function serve(reads: Reads, read: PendingRead): void {
   const at = reads.applied;
-  const answer = (result: Result): void => answerAt(reads, read, at, result);
-  const fail = (error: unknown): void => {
-    if (error instanceof QuorateError) refuse(read, error);
-    else reads.of.failed(error);
-  };
-  const result = attempt(() => handleRead(read.pending.request, reads.of, at), fail);
-  if (result instanceof Promise) {
-    reads.serving++;
-    const served = (): void => void reads.serving--;
-    result.finally(served).then(answer, fail);
-  } else if (result !== undefined) answer(result);
-}
-
-/** Returns the result of `work`. If that throws, passes the error to `fail` and returns undefined. */
-function attempt<T>(work: () => T, fail: (error: unknown) => void): T | undefined {
-  try {
-    return work();
-  } catch (error) {
-    fail(error);
-    return undefined;
-  }
+  const result = handleRead(read.pending.request, reads.of, at);
+  if (!(result instanceof Promise)) return answerAt(reads, read, at, result);
+  reads.serving++;
+  result
+    .finally(() => reads.serving--)
+    .then((fetched) => answerAt(reads, read, at, fetched))
+    .catch((error: unknown) => reads.of.failures.fail(read.pending, error));
 }
 
 /** Reads of one turn have one header. */

@@ -76,12 +76,23 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
     then: '`etcdserver: too many requests`, for all of the message',
   },
   batch_requests_max: { bounds: 'requests in one message', then: 'InvalidArgument; our client sends several' },
+  request_memory_bytes_max: {
+    bounds: 'memory for the keys that one request reads or deletes; half of the heap’s limit where that is less',
+    then: 'ResourceExhausted, and nothing is changed: see [below](#what-a-write-may-cost)',
+    flag: 'Node’s --max-old-space-size',
+  },
+  key_memory_bytes: { bounds: 'what each of these keys counts for, besides its own bytes', then: '' },
+  write_keys_max: { bounds: 'keys that the ranges of one write look at', then: 'the same' },
+  write_read_bytes_max: {
+    bounds: 'keys and values that a write reads for its answer (ranges, `prev_kv`), with 64 bytes for each pair',
+    then: 'the write is applied, and answered with its header alone',
+  },
   read_bytes_max: {
     bounds: 'keys and values that one range or read-only transaction reads',
     then: 'ResourceExhausted: `quorate: more than 128 MiB … use limit, a narrower range, keys_only or count_only`',
   },
   reads_bytes_max: {
-    bounds: 'the same for all reads under way together (reads of up to 16 records are not counted)',
+    bounds: 'the same, and `key_memory_bytes`, for all reads under way together (but those of up to 16 keys)',
     then: 'the oldest goes on, the others wait',
   },
   answer_bytes_max: {

@@ -46,6 +46,14 @@ export const limits = {
   /** The size of all messages that hold unanswered requests. */
   requests_waiting_bytes_max: 256 * MiB,
   batch_requests_max: 4_096,
+  /** What one request may hold for the keys that it reads or deletes. Half of the heap's limit where that is less. */
+  request_memory_bytes_max: 2048 * MiB,
+  /** What each of these keys counts for, besides its own bytes. */
+  key_memory_bytes: 448,
+  /** Keys that the ranges of one write may look at. */
+  write_keys_max: 10_000_000,
+  /** What applying a write reads for its answer. Recorded outcomes depend on it. */
+  write_read_bytes_max: 256 * MiB,
 
   /* answers */
   /** Keys and values that one read may bring together. */

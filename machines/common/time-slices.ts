@@ -1,5 +1,6 @@
 /** Work that grows with a request is done in slices: each has a turn of the event loop. */
 import type { Clock } from './clock.js';
+import { limits } from './limits.js';
 
 /**
  * Resolves in a turn of the event loop in which no other sliced work runs. Turns are given in order of arrival, so
@@ -28,4 +29,32 @@ export function makeSlices(clock: Clock, takeTurn: TakeTurn): TakeTurn {
     steps = 0;
     began_ms = clock.now_ms();
   };
+}
+
+/**
+ * The same for work that is counted, in keys looked at. It is called before the work, and resolves at once until all of
+ * its callers together have done a turn's share.
+ */
+export type Pace = (keys: number) => Promise<void> | undefined;
+
+/** Decoding, sorting or changing a record takes as long as looking at this many keys. */
+export const RECORD_WORK = 4;
+
+/** Long keys and values count for more. */
+export const workOfBytes = (bytes: number): number => bytes >>> 9;
+
+export function makePace(clock: Clock): Pace {
+  let done = 0;
+  let turn: Promise<void> | null = null;
+  const pace: Pace = (keys) => {
+    if (done < limits.keys_per_turn_max) return void (done += keys);
+    turn ??= new Promise((resolve) =>
+      clock.soon(() => {
+        [done, turn] = [0, null];
+        resolve();
+      }),
+    );
+    return turn.then(() => pace(keys));
+  };
+  return pace;
 }

@@ -27,7 +27,10 @@ export const makesLease = (txn: TxnRequest): boolean =>
   );
 
 /** Visits the puts, deletes and ranges of both branches, at any depth. */
-export function forEachOperation(txn: TxnRequest, visit: (operation: Exclude<TxnOperation, { txn: unknown }>) => void): void {
+export function forEachOperation(
+  txn: TxnRequest,
+  visit: (operation: Exclude<TxnOperation, { txn: unknown }>) => void,
+): void {
   for (const branch of [txn.success, txn.failure]) {
     for (const operation of branch) {
       if ('txn' in operation) forEachOperation(operation.txn, visit);

@@ -1,6 +1,6 @@
 /**
  * The state machine: applies one command to the overlay and returns its result, with no other side effect.
- * [safety] Reads only the command and the replicated state: no flag, no limit of this build, no clock, no randomness.
+ * [safety] Its changes depend only on the command and the replicated state: no flag, no clock, no randomness.
  */
 import type {
   Decision,
@@ -11,8 +11,6 @@ import type {
   OperationResult,
   PutRequest,
   PutResult,
-  RangeRequest,
-  RangeResult,
   TxnOperation,
   TxnRequest,
   TxnResult,
@@ -21,31 +19,40 @@ import type { ErrorName } from '../../machines/common/errors.js';
 import { EMPTY } from '../../machines/common/bytes.js';
 import { unreachable } from '../../machines/common/invariant.js';
 import type { Revision } from '../../machines/common/raft-types.js';
-import { holds } from './txn-compare.js';
+import { RECORD_WORK } from '../../machines/common/time-slices.js';
+import type { AnswerReader } from './answer-reader.js';
 import { applyCheckpoint, applyGrant, applyRevoke, errorInLease, makeOwnLease } from './apply-lease.js';
-import { type StateOverlay, findInOverlay, refuse } from './state-overlay.js';
+import { type StateOverlay, refuse } from './state-overlay.js';
 import { keyRange } from '../state/key-index.js';
-import { fromLatin1, toLatin1 } from '../state/keys.js';
-import { finishRange, rowsToRead } from '../read/range.js';
-import { tombstoneOf } from '../state/revision-record.js';
+import { toLatin1 } from '../state/keys.js';
+import { allHold } from '../read/compare.js';
+import { locateOne, type Reading, scanKeys } from '../read/locate.js';
+import { errorInRevision } from '../read/reads.js';
+import { readRecords } from '../read/records.js';
+
+/** What the changes depend on is always read. What only the answer needs is read through `answer`. */
+export interface Applying extends Reading {
+  readonly answer: AnswerReader;
+}
 
 /** Leaves the operation's changes in the overlay, for the caller to commit. After an error there are none. */
-export function applyOperation(overlay: StateOverlay, operation: Operation): Decision {
+export async function applyOperation(applying: Applying, operation: Operation): Promise<Decision> {
+  const { overlay } = applying.state;
   switch (operation.type) {
     case 'put': {
-      const error = checkPut(overlay, operation.put);
-      return error === null ? { type: 'put', put: executePut(overlay, operation.put) } : refuse(overlay, error);
+      const error = checkPut(applying, operation.put);
+      return error === null ? { type: 'put', put: await executePut(applying, operation.put) } : refuse(overlay, error);
     }
     case 'delete':
-      return { type: 'delete', delete: executeDelete(overlay, operation.delete) };
+      return { type: 'delete', delete: await executeDelete(applying, operation.delete) };
     case 'txn':
-      return applyTxn(overlay, operation.txn);
+      return applyTxn(applying, operation.txn);
     case 'compact':
       return applyCompact(overlay, operation.revision);
     case 'lease.grant':
       return applyGrant(overlay, operation.grant);
     case 'lease.revoke':
-      return applyRevoke(overlay, operation.id, operation.expired);
+      return applyRevoke(applying.state, operation.id, operation.expired);
     case 'lease.checkpoint':
       return applyCheckpoint(overlay, operation.leases);
     default:
@@ -63,50 +70,51 @@ function applyCompact(overlay: StateOverlay, revision: number): Decision {
 
 /* ---- one operation -------------------------------------------------------------------------------------------- */
 
-function checkPut(overlay: StateOverlay, put: PutRequest): ErrorName | null {
-  const error = errorInLease(overlay, put);
+function checkPut({ state }: Applying, put: PutRequest): ErrorName | null {
+  const error = errorInLease(state.overlay, put);
   if (error !== null) return error;
   const keepsOld = put.ignore_value || put.ignore_lease;
-  return keepsOld && overlay.metadataOf(toLatin1(put.key)) === undefined ? 'KeyNotFound' : null;
+  return keepsOld && locateOne(state, toLatin1(put.key), Infinity) === undefined ? 'KeyNotFound' : null;
 }
 
-function executePut(overlay: StateOverlay, put: PutRequest): PutResult {
+async function executePut(applying: Applying, put: PutRequest): Promise<PutResult> {
+  const { state, answer } = applying;
+  const { overlay } = state;
   const key = toLatin1(put.key);
-  const metadata = overlay.metadataOf(key);
-  const wantsOld = put.prev_kv || put.ignore_value || put.ignore_lease;
-  const old = wantsOld && metadata !== undefined ? overlay.recordOf(key, metadata.location) : null;
+  const located = locateOne(state, key, Infinity, true);
+  const before = located?.record ?? located?.metadata;
+  const keepsOld = put.ignore_value || put.ignore_lease;
+  // `old` is missing only if this transaction deleted the key (a gap in B-12); the kept value or lease is then empty.
+  const [old] = keepsOld && located ? await readRecords(applying, [located], true) : [];
+  const [prev_kv = null] = put.prev_kv && located ? await answer.previous([located]) : [];
   const main = overlay.revision + 1;
   const lease = makeOwnLease(overlay, put);
-  // `old` is missing only if this transaction deleted the key (a gap in B-12); the kept value or lease is then empty.
-  const kv: KeyValue = {
+  overlay.put(key, {
     key: put.key,
-    create_revision: metadata?.create ?? main,
+    create_revision: before?.create_revision ?? main,
     mod_revision: main,
-    version: (metadata?.version ?? 0) + 1,
+    version: (before?.version ?? 0) + 1,
     value: put.ignore_value ? (old?.value ?? EMPTY) : put.value,
     lease: put.ignore_lease ? (old?.lease ?? 0n) : put.lease,
-  };
-  overlay.add({ key, main, sub: overlay.changes.length, tombstone: false, kv });
-  return { revision: main as Revision, prev_kv: put.prev_kv ? old : null, lease };
+  });
+  return { revision: main as Revision, prev_kv, lease };
 }
 
-function executeDelete(overlay: StateOverlay, request: DeleteRequest): DeleteResult {
+async function executeDelete(applying: Applying, request: DeleteRequest): Promise<DeleteResult> {
+  const { state, answer } = applying;
+  const { overlay } = state;
   const range = keyRange(request.key, request.range_end);
-  const { located } = overlay.locate(range, overlay.visibleRevision(), Infinity);
-  const prev_kvs = request.prev_kv ? located.map(({ key, location }) => overlay.recordOf(key, location)) : [];
-  const main = overlay.revision + 1;
-  for (const { key } of located) {
-    const bytes = range.single ? request.key : fromLatin1(key);
-    overlay.add({ key, main, sub: overlay.changes.length, tombstone: true, kv: tombstoneOf(bytes, main) });
+  const first = overlay.changes.length;
+  const prev_kvs: KeyValue[] = [];
+  for await (const some of scanKeys(applying, range, { revision: overlay.visibleRevision })) {
+    if (request.prev_kv) for (const kv of await answer.previous(some)) prev_kvs.push(kv);
+    await overlay.delete(
+      some.map(({ key }) => key),
+      'user',
+      applying.pace,
+    );
   }
-  return { revision: overlay.visibleRevision() as Revision, deleted: located.length, prev_kvs };
-}
-
-function executeRange(overlay: StateOverlay, request: RangeRequest): RangeResult {
-  const visible = overlay.visibleRevision();
-  const { count, located } = findInOverlay(overlay, request, request.revision > 0 ? request.revision : visible);
-  const rows = rowsToRead(request, located).map(({ key, location }) => overlay.recordOf(key, location));
-  return finishRange(request, visible as Revision, count, rows);
+  return { revision: overlay.visibleRevision as Revision, deleted: overlay.changes.length - first, prev_kvs };
 }
 
 /* ---- transactions --------------------------------------------------------------------------------------------- */
@@ -114,50 +122,52 @@ function executeRange(overlay: StateOverlay, request: RangeRequest): RangeResult
 /** The branches taken, all settled before anything is executed (B-11). */
 interface Path {
   readonly succeeded: boolean;
-  readonly steps: readonly (Exclude<TxnOperation, { txn: TxnRequest }> | { readonly path: Path })[];
+  readonly steps: readonly Step[];
 }
 
-function applyTxn(overlay: StateOverlay, txn: TxnRequest): Decision {
-  const path = choosePath(overlay, txn);
-  const error = checkPath(overlay, path);
-  if (error !== null) return refuse(overlay, error);
-  return { type: 'txn', txn: executePath(overlay, path) };
+type Step = Exclude<TxnOperation, { txn: TxnRequest }> | { readonly path: Path };
+
+async function applyTxn(applying: Applying, txn: TxnRequest): Promise<Decision> {
+  const path = await choosePath(applying, txn);
+  const error = checkPath(applying, path);
+  if (error !== null) return refuse(applying.state.overlay, error);
+  return { type: 'txn', txn: await executePath(applying, path) };
 }
 
-function choosePath(overlay: StateOverlay, txn: TxnRequest): Path {
-  const succeeded = txn.compare.every((compare) => holds(overlay, compare));
-  const operations = succeeded ? txn.success : txn.failure;
-  const steps = operations.map((step) => ('txn' in step ? { path: choosePath(overlay, step.txn) } : step));
+async function choosePath(applying: Applying, txn: TxnRequest): Promise<Path> {
+  await applying.pace(RECORD_WORK);
+  const succeeded = await allHold(applying, txn.compare, applying.state.overlay.revision);
+  const steps: Step[] = [];
+  for (const step of succeeded ? txn.success : txn.failure) {
+    steps.push('txn' in step ? { path: await choosePath(applying, step.txn) } : step);
+  }
   return { succeeded, steps };
 }
 
 /** All checks run here, on the state before the transaction, so a failed transaction has no effect (B-14). */
-function checkPath(overlay: StateOverlay, path: Path): ErrorName | null {
+function checkPath(applying: Applying, path: Path): ErrorName | null {
   for (const step of path.steps) {
-    const error = checkStep(overlay, step);
+    const error = checkStep(applying, step);
     if (error !== null) return error;
   }
   return null;
 }
 
-function checkStep(overlay: StateOverlay, step: Path['steps'][number]): ErrorName | null {
-  if ('path' in step) return checkPath(overlay, step.path);
-  if ('put' in step) return checkPut(overlay, step.put);
-  if ('delete' in step) return null;
-  const { revision } = step.range;
-  // A negative revision means the current one, as it does outside transactions.
-  if (revision <= 0) return null;
-  if (revision > overlay.revision) return 'FutureRev';
-  return revision < overlay.compact_revision ? 'Compacted' : null;
+function checkStep(applying: Applying, step: Step): ErrorName | null {
+  if ('path' in step) return checkPath(applying, step.path);
+  if ('put' in step) return checkPut(applying, step.put);
+  return 'range' in step ? errorInRevision(applying.state.overlay, step.range.revision) : null;
 }
 
 /** In the order of the list, depth first (B-16); later operations see what earlier ones did (B-06). */
-function executePath(overlay: StateOverlay, path: Path): TxnResult {
-  const responses = path.steps.map((step): OperationResult => {
-    if ('path' in step) return { txn: executePath(overlay, step.path) };
-    if ('put' in step) return { put: executePut(overlay, step.put) };
-    if ('delete' in step) return { delete: executeDelete(overlay, step.delete) };
-    return { range: executeRange(overlay, step.range) };
-  });
-  return { revision: overlay.visibleRevision() as Revision, succeeded: path.succeeded, responses };
+async function executePath(applying: Applying, path: Path): Promise<TxnResult> {
+  const responses: OperationResult[] = [];
+  for (const step of path.steps) {
+    await applying.pace(2 * RECORD_WORK);
+    if ('path' in step) responses.push({ txn: await executePath(applying, step.path) });
+    else if ('put' in step) responses.push({ put: await executePut(applying, step.put) });
+    else if ('delete' in step) responses.push({ delete: await executeDelete(applying, step.delete) });
+    else responses.push({ range: await applying.answer.range(step.range) });
+  }
+  return { revision: applying.state.overlay.visibleRevision as Revision, succeeded: path.succeeded, responses };
 }

@@ -4,8 +4,7 @@ import type { LeaseCheckpoint, LeaseGrantRequest } from '../../machines/common/l
 import type { ErrorName } from '../../machines/common/errors.js';
 import type { Revision } from '../../machines/common/raft-types.js';
 import { type StateOverlay, refuse } from './state-overlay.js';
-import { fromLatin1 } from '../state/keys.js';
-import { tombstoneOf } from '../state/revision-record.js';
+import type { StoreState } from '../state/store-state.js';
 
 export function applyGrant(overlay: StateOverlay, { id, ttl_ms }: LeaseGrantRequest): Decision {
   if (overlay.leases.get(id) !== undefined) return refuse(overlay, 'LeaseExist');
@@ -14,16 +13,11 @@ export function applyGrant(overlay: StateOverlay, { id, ttl_ms }: LeaseGrantRequ
 }
 
 /** Deletes the lease and all its keys, in key order, in one revision (B-52). */
-export function applyRevoke(overlay: StateOverlay, id: bigint, expired: boolean): Decision {
+export async function applyRevoke({ overlay, pace }: StoreState, id: bigint, expired: boolean): Promise<Decision> {
   if (overlay.leases.get(id) === undefined) return refuse(overlay, 'LeaseNotFound');
-  const main = overlay.revision + 1;
-  for (const key of overlay.leases.keysOf(id)) {
-    const kv = tombstoneOf(fromLatin1(key), main);
-    const cause = expired ? 'lease expired' : 'lease revoked';
-    overlay.add({ key, main, sub: overlay.changes.length, tombstone: true, kv, cause });
-  }
+  await overlay.delete(overlay.leases.keysOf(id), expired ? 'lease expired' : 'lease revoked', pace);
   overlay.setLease(id, null);
-  return { type: 'lease.revoke', revoke: { revision: overlay.visibleRevision() as Revision } };
+  return { type: 'lease.revoke', revoke: { revision: overlay.visibleRevision as Revision } };
 }
 
 /** Skips leases that have ended meanwhile. */

@@ -33,10 +33,9 @@ export class ClientRequests<Request extends { readonly number: number }> {
     else (this.#late ??= new Map()).set(request.number, request);
   }
 
-  /** `request` must be the oldest or the newest. */
+  /** `request` must be the oldest. */
   remove(request: Request): void {
     if (this.#rising[this.#first] === request) this.#rising[this.#first++] = undefined;
-    else if (this.#rising.at(-1) === request) this.#rising.pop();
     else if (this.#late?.get(request.number) === request) this.#late.delete(request.number);
     if (2 * this.#first <= this.#rising.length) return;
     this.#rising = this.#rising.slice(this.#first);

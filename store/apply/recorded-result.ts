@@ -21,7 +21,7 @@ import { Slab } from '../../machines/common/slab.js';
 export type Outcome = number | Uint8Array;
 
 /** The overhead of a key-value pair, in addition to its key and value. */
-const KV_WEIGHT = 32;
+export const KV_WEIGHT = 32;
 
 /** Outcomes outlive the log's commands, and in their slab would keep all of them alive. */
 const outcomes = new Slab();
@@ -139,9 +139,9 @@ function weightOfResult(result: OperationResult): number {
 }
 
 const weightOfKv = (kv: KeyValue): number => KV_WEIGHT + pairBytes(kv);
-const weightOfKvs = (kvs: readonly KeyValue[]): number => kvs.reduce((sum, kv) => sum + weightOfKv(kv), 0);
+export const weightOfKvs = (kvs: readonly KeyValue[]): number => kvs.reduce((sum, kv) => sum + weightOfKv(kv), 0);
 
-function truncated(decision: Decision): Decision {
+export function truncated(decision: Decision): Decision {
   if (decision.type === 'put') return { type: 'truncated', revision: decision.put.revision };
   if (decision.type === 'delete') return { type: 'truncated', revision: decision.delete.revision };
   if (decision.type === 'txn') return { type: 'truncated', revision: decision.txn.revision };

@@ -29,8 +29,6 @@ export interface RequestTable {
   /** The answer for a request met at log index `index`; `error` decisions carry the store's `revision`. */
   lookup(request: RequestId, digest: number, index: number, revision: number): Answer;
   add(record: RequestRecord): void;
-  /** Removes the records of the entries from `index` on. */
-  rollback(index: number): void;
   /** Drops the records that no entry after `applied` can look up. */
   trim(applied: number): void;
   /** The records up to `applied` that a later entry could look up, oldest first. */
@@ -99,11 +97,6 @@ export function makeRequestTable(): RequestTable {
       numbers.add(record);
       order.push(record);
       bytes += storedBytes(record);
-    },
-    rollback(index) {
-      while (order.length > dropped && (order.at(-1) as RequestRecord).index >= index) {
-        forget(order.pop() as RequestRecord);
-      }
     },
     trim(applied) {
       const oldest = oldestForgotten(applied);

@@ -1,34 +1,19 @@
 /**
- * Changes that are applied but not yet flushed, laid over the key index. One command, or a run of commands
- * whose records were not in memory, can be rolled back. That is over before anything else can look at the overlay.
+ * Changes that are applied but not yet flushed, laid over the key index. A large command adds its changes over many
+ * turns of the event loop. They belong to the next revision, so no read sees them before it is committed.
  */
-import type { Decision, KeyValue, RangeRequest } from '../../machines/common/commands.js';
+import SortedBTree from 'sorted-btree';
+import type { Decision, DeleteCause, KeyValue } from '../../machines/common/commands.js';
 import type { Lease } from '../../machines/common/leases.js';
-import { EMPTY } from '../../machines/common/bytes.js';
 import type { ErrorName } from '../../machines/common/errors.js';
 import { invariant } from '../../machines/common/invariant.js';
+import { limits } from '../../machines/common/limits.js';
 import type { Revision } from '../../machines/common/raft-types.js';
-import {
-  createOf,
-  isDeleted,
-  type KeyHistory,
-  type RevisionLocation,
-  locationAt,
-  versionOf,
-} from '../state/key-history.js';
-import { type KeyIndex, type KeyRange, keyRange } from '../state/key-index.js';
+import { type Pace, RECORD_WORK } from '../../machines/common/time-slices.js';
+import { manyFromLatin1 } from '../state/keys.js';
 import type { LeaseTable } from '../state/lease-table.js';
 import type { LeaseChange } from '../ports.js';
-import { type Found, rowsWanted } from '../read/range.js';
-import type { Change } from '../state/revision-record.js';
-import { locateApplied } from './overlay-range.js';
-
-/** A key's create revision, its version, and the location of its newest record. */
-export interface KeyMetadata {
-  readonly create: number;
-  readonly version: number;
-  readonly location: RevisionLocation;
-}
+import { type Change, tombstoneOf } from '../state/revision-record.js';
 
 /** What one command changed. */
 export interface Committed {
@@ -42,169 +27,119 @@ export const refuse = (overlay: StateOverlay, error: ErrorName): Decision => ({
   revision: overlay.revision as Revision,
 });
 
-export interface StateOverlay {
+type SortedKeys = SortedBTree.default<string, undefined>;
+
+// The package is CommonJS: its class is the `default` of what Node gives as default.
+const noKeys = (): SortedKeys => new SortedBTree.default();
+
+const SLICE_KEYS = 1_000;
+
+export class StateOverlay {
   /** The applied revision, before the current command. */
   revision: number;
   /** The applied compaction revision; -1 before any. */
   compact_revision: number;
   /** The current command's changes so far. */
-  readonly changes: readonly Change[];
-  /** Records that were needed but not in memory. The commands that needed them must be applied again. */
-  readonly missing: readonly RevisionLocation[];
+  changes: Change[] = [];
+  #leaseChanges: LeaseChange[] = [];
+  /** Oldest first. Most keys have one change, which then needs no list. */
+  #byKey = new Map<string, Change | Change[]>();
+  /** Keys are sorted only when a range needs them. */
+  #sorted = noKeys();
+  #unsorted: string[] = [];
 
-  /** The revision that a read sees now: that of the current command once it has changed something. */
-  visibleRevision(): number;
-  /** Undefined if the key is absent or deleted. */
-  metadataOf(key: string): KeyMetadata | undefined;
+  constructor(
+    readonly leases: LeaseTable,
+    flushed: Pick<StateOverlay, 'revision' | 'compact_revision'>,
+  ) {
+    this.revision = flushed.revision;
+    this.compact_revision = flushed.compact_revision;
+  }
+
+  /** The revision that the current command sees: its own once it has changed something. */
+  get visibleRevision(): number {
+    return this.changes.length > 0 ? this.revision + 1 : this.revision;
+  }
+
   /** Whether the key has a change that is not flushed. */
-  hasChanged(key: string): boolean;
-  locate(range: KeyRange, revision: number, rows_max: number): Found;
-  /** A key's record at a location, if it is in memory. */
-  cachedRecordOf(key: string, location: RevisionLocation): KeyValue | undefined;
-  /** A key's record at a location. If it is not in memory, returns an empty one and adds the location to `missing`. */
-  recordOf(key: string, location: RevisionLocation): KeyValue;
-  add(change: Change): void;
-  /** The leases as the current command sees them. */
-  readonly leases: Pick<LeaseTable, 'get' | 'leaseOf' | 'keysOf'>;
+  has(key: string): boolean {
+    return this.#byKey.size > 0 && this.#byKey.has(key);
+  }
+
+  /** The key's last unflushed change up to `revision`. */
+  changeAt(key: string, revision: number): Change | undefined {
+    const known = this.#byKey.get(key);
+    if (Array.isArray(known)) return known.findLast(({ main }) => main <= revision);
+    return known !== undefined && known.main <= revision ? known : undefined;
+  }
+
+  /** All keys with unflushed changes, and perhaps some that were flushed lately. */
+  async sortedKeys(pace: Pace): Promise<SortedKeys> {
+    while (this.#unsorted.length > 0) {
+      const keys = this.#unsorted.splice(-SLICE_KEYS);
+      for (const key of keys) this.#sorted.set(key, undefined);
+      await pace(keys.length);
+    }
+    return this.#sorted;
+  }
+
+  put(key: string, kv: KeyValue): void {
+    this.#add(key, kv, undefined);
+  }
+
+  async delete(keys: readonly string[], cause: DeleteCause, pace: Pace): Promise<void> {
+    for (let at = 0; at < keys.length; at += SLICE_KEYS) {
+      const some = keys.slice(at, at + SLICE_KEYS);
+      for (const [n, bytes] of manyFromLatin1(some).entries()) {
+        this.#add(some[n] as string, tombstoneOf(bytes, this.revision + 1), cause);
+      }
+      await pace(some.length * RECORD_WORK);
+    }
+  }
+
+  /** Also moves the key to its new lease, if that differs, and records the move in the change (B-51). */
+  #add(key: string, kv: KeyValue, cause: DeleteCause | undefined): void {
+    const [from, to] = [this.leases.leaseOf(key), kv.lease];
+    if (from !== to) this.leases.move(key, to);
+    const moved = from === to ? undefined : { from, to };
+    const [main, sub] = [this.revision + 1, this.changes.length];
+    const change: Change = { key, main, sub, tombstone: cause !== undefined, kv, cause, moved };
+    this.changes.push(change);
+    const known = this.#byKey.get(key);
+    if (Array.isArray(known)) known.push(change);
+    else this.#byKey.set(key, known === undefined ? change : [known, change]);
+    if (known === undefined) this.#unsorted.push(key);
+  }
+
   /** Makes, changes or ends a lease. */
-  setLease(id: bigint, lease: Lease | null): void;
+  setLease(id: bigint, after: Lease | null): void {
+    this.#leaseChanges.push({ id, before: this.leases.get(id) ?? null, after });
+    this.leases.set(id, after);
+  }
 
   /** Ends the current command and returns its changes. */
-  commit(): Committed;
-  /** Undoes a committed command. Call it for the newest command first. */
-  rollback(committed: Committed): void;
-  /** Forgets changes that the key index now holds. */
-  settle(changes: readonly Change[]): void;
-  clearMissing(): void;
-}
-
-export function makeOverlay(
-  index: KeyIndex,
-  leases: LeaseTable,
-  cachedRecord: (key: string, location: RevisionLocation) => KeyValue | undefined,
-  { revision, compact_revision }: { readonly revision: number; readonly compact_revision: number },
-): StateOverlay {
-  let overlay: Overlay = new Map();
-  let changes: Change[] = [];
-  let leaseChanges: LeaseChange[] = [];
-  let missing: RevisionLocation[] = [];
-
-  return {
-    revision,
-    compact_revision,
-    get changes() {
-      return changes;
-    },
-    get missing() {
-      return missing;
-    },
-    visibleRevision() {
-      return changes.length > 0 ? this.revision + 1 : this.revision;
-    },
-    metadataOf: (key) => metadataOf(overlay.get(key), index.get(key, Infinity)),
-    hasChanged: (key) => overlay.size > 0 && overlay.has(key),
-    locate: (range, revision, rows_max) => locateApplied(index, overlay, range, revision, rows_max),
-    cachedRecordOf(key, location) {
-      const change = overlay.get(key)?.findLast(({ main, sub }) => main === location.main && sub === location.sub);
-      return change?.kv ?? cachedRecord(key, location);
-    },
-    recordOf(key, location) {
-      const kv = this.cachedRecordOf(key, location);
-      if (kv !== undefined) return kv;
-      missing.push(location);
-      return MISSING_RECORD;
-    },
-    add(given) {
-      const change = movedBy(leases, given);
-      addChange(overlay, change);
-      changes.push(change);
-    },
-    leases,
-    setLease(id, after) {
-      leaseChanges.push({ id, before: leases.get(id) ?? null, after });
-      leases.set(id, after);
-    },
-    commit() {
-      const done = { changes, leases: leaseChanges };
-      changes = [];
-      if (leaseChanges.length > 0) leaseChanges = [];
-      if (done.changes.length > 0) this.revision++;
-      return done;
-    },
-    rollback(done) {
-      for (const change of done.changes.toReversed()) {
-        takeNewest(overlay, change);
-        if (change.moved !== undefined) leases.move(change.key, change.moved.from);
-      }
-      for (const { id, before } of done.leases.toReversed()) leases.set(id, before);
-    },
-    settle(done) {
-      for (const change of done) takeOldest(overlay, change);
-      // A map that lived on would keep these changes from being collected: see TransientMap.
-      overlay = new Map(overlay);
-    },
-    clearMissing() {
-      missing = [];
-    },
-  };
-}
-
-/** Applied changes that are not in the key index yet, by key, oldest first. */
-type Overlay = Map<string, Change[]>;
-
-function addChange(overlay: Overlay, change: Change): void {
-  const list = overlay.get(change.key);
-  if (list === undefined) overlay.set(change.key, [change]);
-  else list.push(change);
-}
-
-function takeNewest(overlay: Overlay, change: Change): void {
-  const list = overlay.get(change.key);
-  invariant(list?.at(-1) === change, 'changes are taken back newest first', { main: change.main, sub: change.sub });
-  list.pop();
-  if (list.length === 0) overlay.delete(change.key);
-}
-
-function takeOldest(overlay: Overlay, change: Change): void {
-  const list = overlay.get(change.key);
-  invariant(list?.[0] === change, 'changes are written oldest first', { main: change.main, sub: change.sub });
-  if (list.length === 1) overlay.delete(change.key);
-  else list.shift();
-}
-
-/** Moves the key to its new lease, if that differs, and records the move in the change (B-51). */
-function movedBy(leases: LeaseTable, change: Change): Change {
-  const from = leases.leaseOf(change.key);
-  const to = change.tombstone ? 0n : change.kv.lease;
-  if (from === to) return change;
-  leases.move(change.key, to);
-  return { ...change, moved: { from, to } };
-}
-
-function metadataOf(
-  unflushed: readonly Change[] | undefined,
-  history: KeyHistory | undefined,
-): KeyMetadata | undefined {
-  const change = unflushed?.at(-1);
-  if (change !== undefined) {
-    if (change.tombstone) return undefined;
-    return { create: change.kv.create_revision, version: change.kv.version, location: change };
+  commit(): Committed {
+    const done = { changes: this.changes, leases: this.#leaseChanges };
+    this.revision = this.visibleRevision;
+    this.changes = [];
+    this.#leaseChanges = [];
+    return done;
   }
-  if (history === undefined || isDeleted(history)) return undefined;
-  const location = locationAt(history, Infinity);
-  invariant(location !== undefined, 'a living key has a place', { history });
-  return { create: createOf(history), version: versionOf(history), location };
+
+  /** Forgets a change that the key index now holds. */
+  settle(change: Change): void {
+    const known = this.#byKey.get(change.key);
+    const oldest = Array.isArray(known) ? known.shift() : known;
+    invariant(oldest === change, 'changes are written oldest first', { main: change.main, sub: change.sub });
+    if (!Array.isArray(known) || known.length === 0) this.#byKey.delete(change.key);
+  }
+
+  /** After a flush. A map that lived on would keep the settled changes from being collected: see TransientMap. */
+  renew(): void {
+    // Copying more would hold up the node, and the next flush takes them all.
+    if (this.#byKey.size > 10 * limits.keys_per_turn_max) return;
+    this.#byKey = new Map(this.#byKey);
+    this.#sorted = noKeys();
+    this.#unsorted = [...this.#byKey.keys()];
+  }
 }
-
-const MISSING_RECORD: KeyValue = {
-  key: EMPTY,
-  create_revision: 0,
-  mod_revision: 0,
-  version: 0,
-  value: EMPTY,
-  lease: 0n,
-};
-
-/** The keys that a range request finds through the overlay. */
-export const findInOverlay = (overlay: StateOverlay, request: RangeRequest, revision: number): Found =>
-  overlay.locate(keyRange(request.key, request.range_end), revision, rowsWanted(request));

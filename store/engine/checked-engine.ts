@@ -17,6 +17,7 @@ import {
   DamagedStateError,
   DirectoryError,
   type Engine,
+  type EngineBatch,
   type EngineFactory,
   type EnginePair,
   type EngineWrite,
@@ -74,8 +75,8 @@ class CheckedEngine implements Engine {
     return rows.map((row, n) => (row === undefined ? undefined : withoutChecksum(keys[n] as Uint8Array, row)));
   }
 
-  write(batch: readonly EngineWrite[], sync: boolean): Promise<void> {
-    return this.bare.write(batch.map(checkedWrite), sync);
+  write(batch: EngineBatch, sync: boolean): Promise<void> {
+    return this.bare.write(Symbol.asyncIterator in batch ? checkedPages(batch) : batch.map(checkedWrite), sync);
   }
 
   iterate(from: Uint8Array, to: Uint8Array, page_bytes?: number): AsyncIterable<readonly EnginePair[]> {
@@ -125,6 +126,10 @@ function checkedWrite(write: EngineWrite): EngineWrite {
   value.set(write.value);
   value.writeUInt32BE(checksumOf(write.key, write.value), write.value.length);
   return { type: 'put', key, value };
+}
+
+async function* checkedPages(pages: AsyncIterable<readonly EngineWrite[]>): AsyncGenerator<readonly EngineWrite[]> {
+  for await (const page of pages) yield page.map(checkedWrite);
 }
 
 function withoutChecksum(key: Uint8Array, row: Uint8Array): Uint8Array {

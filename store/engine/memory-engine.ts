@@ -1,7 +1,8 @@
 /** An in-memory Engine: ordered and atomic, with a simulated crash that loses unsynced batches. */
 import SortedBTree from 'sorted-btree';
 import { fromLatin1, toLatin1 } from '../state/keys.js';
-import type { Engine, EngineFactory, EnginePair, EngineWrite } from '../ports.js';
+import type { Engine, EngineBatch, EngineFactory, EnginePair } from '../ports.js';
+import { wholeBatch } from './batch-pages.js';
 
 // The package is CommonJS: its class is the `default` of what Node gives as default.
 const BTree = SortedBTree.default;
@@ -91,7 +92,8 @@ class MemoryEngine implements Engine {
     return keys.map((key) => this.files.tree.get(toLatin1(key)));
   }
 
-  async write(batch: readonly EngineWrite[], sync: boolean): Promise<void> {
+  async write(given: EngineBatch, sync: boolean): Promise<void> {
+    const batch = await wholeBatch(given);
     this.#mustLive();
     await this.beforeWrite(sync);
     this.#mustLive();

@@ -4,6 +4,7 @@
  */
 import { type Key, RocksDatabase as Binding, Store, type Transaction } from '@harperfast/rocksdb-js';
 import type { Clock } from '../../machines/common/clock.js';
+import type { BatchPages } from './batch-pages.js';
 import { type RocksDatabase, rocksLimits, type RocksPackage, type RocksPages } from './rocks-engine.js';
 import { asBuffer } from '../state/keys.js';
 import type { EnginePair, EngineWrite } from '../ports.js';
@@ -80,20 +81,24 @@ class Database implements RocksDatabase {
     return values.map((value) => value && new Uint8Array(value));
   }
 
-  async write(batch: readonly EngineWrite[], sync: boolean): Promise<void> {
-    if (batch.length > 0) {
-      await this.#commit((transaction) => {
-        for (const write of batch) {
+  async write(pages: BatchPages, sync: boolean): Promise<void> {
+    // [safety] The package repeats the work after a conflict, and pages may be readable only once.
+    const taken: (readonly EngineWrite[])[] = [];
+    await this.#commit(async (transaction, attempt) => {
+      for await (const page of attempt === 1 ? pages : taken) {
+        if (attempt === 1) taken.push(page);
+        else await this.#turn();
+        for (const write of page) {
           if (write.type === 'put') transaction.putSync(asBuffer(write.key), write.value);
           else transaction.removeSync(asBuffer(write.key));
         }
-      });
-    }
+      }
+    });
     if (sync) await this.db.syncWal();
   }
 
   /** Atomic. On a conflict with a concurrent batch, this one overwrites it. */
-  async #commit(work: (transaction: Transaction) => void): Promise<void> {
+  async #commit(work: (transaction: Transaction, attempt: number) => void | Promise<void>): Promise<void> {
     await this.db.transaction(work, { disableSnapshot: true, retryOnBusy: true, maxRetries: 100 });
   }
 

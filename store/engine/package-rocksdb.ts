@@ -2,6 +2,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import rocksdb from 'rocksdb';
+import type { BatchPages } from './batch-pages.js';
 import { type RocksDatabase, rocksLimits, type RocksPackage, type RocksPages } from './rocks-engine.js';
 import { asBuffer } from '../state/keys.js';
 import { DirectoryError, type EnginePair, type EngineWrite } from '../ports.js';
@@ -91,12 +92,14 @@ class Database implements RocksDatabase {
     return call((callback) => this.db.getMany(keys, callback));
   }
 
-  write(batch: readonly EngineWrite[], sync: boolean): Promise<void> {
+  async write(pages: BatchPages, sync: boolean): Promise<void> {
     // [safety] Wrapped as Buffers over the same memory: the binding stores a plain Uint8Array as its text.
     const chained = this.db.batch();
-    for (const write of batch) {
-      if (write.type === 'put') chained.put(asBuffer(write.key), asBuffer(write.value));
-      else chained.del(asBuffer(write.key));
+    for await (const page of pages) {
+      for (const write of page) {
+        if (write.type === 'put') chained.put(asBuffer(write.key), asBuffer(write.value));
+        else chained.del(asBuffer(write.key));
+      }
     }
     return call((callback) => chained.write({ sync }, callback));
   }
@@ -141,7 +144,7 @@ class Database implements RocksDatabase {
   async compact(): Promise<void> {
     const hasFiles = Number(this.db.getProperty('rocksdb.live-sst-files-size')) > 0;
     for (let rounds = hasFiles ? 1 : 2; rounds > 0; rounds--) {
-      await this.write(DELETIONS_AT_BOTH_ENDS, false);
+      await this.write([DELETIONS_AT_BOTH_ENDS], false);
       await call((callback) => this.db.compactRange(FIRST_KEY, PAST_LAST_KEY, callback));
     }
   }

@@ -6,6 +6,7 @@ import 'reflect-metadata';
 import { copyFile, link, mkdir, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { inject, Lifecycle, scoped } from 'tsyringe';
+import { type BatchPages, pagesOfBatch } from './batch-pages.js';
 import { type FileChecksums, openChecksums } from './file-checksums.js';
 import { ignoreMissing } from './ignore-missing.js';
 import { asBuffer } from '../state/keys.js';
@@ -14,9 +15,9 @@ import {
   DamagedStateError,
   DiskError,
   type Engine,
+  type EngineBatch,
   type EngineFactory,
   type EnginePair,
-  type EngineWrite,
 } from '../ports.js';
 
 const KiB = 1024;
@@ -36,7 +37,7 @@ export const ROCKS_PACKAGE = Symbol('RocksPackage');
 
 export interface RocksDatabase {
   getMany(keys: readonly Buffer[]): Promise<readonly (Uint8Array | undefined)[]>;
-  write(batch: readonly EngineWrite[], sync: boolean): Promise<void>;
+  write(pages: BatchPages, sync: boolean): Promise<void>;
   /** Pins its snapshot at the call. */
   iterate(from: Buffer, to: Buffer, page_bytes: number): RocksPages;
   /** Deletes in unsynced batches of its own. */
@@ -161,10 +162,9 @@ class RocksEngine implements Engine {
     return call('get', () => this.db.getMany(keys.map(asBuffer)));
   }
 
-  async write(batch: readonly EngineWrite[], sync: boolean): Promise<void> {
+  async write(batch: EngineBatch, sync: boolean): Promise<void> {
     this.#mustBeOpen();
-    if (batch.length === 0 && !sync) return;
-    await call('write', () => this.db.write(batch, sync));
+    await call('write', () => this.db.write(pagesOfBatch(batch), sync));
   }
 
   iterate(from: Uint8Array, to: Uint8Array, page_bytes = 64 * KiB): AsyncIterable<readonly EnginePair[]> {

@@ -8,7 +8,8 @@ import { type RevisionLocation, locationAt, visitFrom } from '../state/key-histo
 import { keyRange, type KeyRange as Span } from '../state/key-index.js';
 import { numberOfKey, partOfKey, toLatin1 } from '../state/keys.js';
 import { DamagedStateError, type History, type HistoryRequest, type Page, type PageRequest } from '../ports.js';
-import { fetchLocations, resolveRevision } from './reads.js';
+import { resolveRevision } from './reads.js';
+import { fetchLocations } from './records.js';
 import { decodeRecord, eventOfRecord, keyOfRecord, revisionKey } from '../state/revision-record.js';
 import type { StoreState } from '../state/store-state.js';
 

@@ -1,77 +1,132 @@
-/** Finds the keys of a range in the key index: as many as the request can return, and the count of all. */
-import { EMPTY } from '../../machines/common/bytes.js';
-import type { Clock } from '../../machines/common/clock.js';
-import type { KeyValue, RangeRequest } from '../../machines/common/commands.js';
+/**
+ * Finds the keys of a range as they were at one revision, in slices. Beyond the flushed revision, the overlay's changes
+ * lie over the key index. Flushes between the slices change nothing of the result.
+ */
+import type { RangeRequest } from '../../machines/common/commands.js';
 import { limits } from '../../machines/common/limits.js';
-import { createOf, isNewestAt, type KeyHistory, locationAt, versionOf } from '../state/key-history.js';
-import { keyRange } from '../state/key-index.js';
-import { writeLatin1 } from '../state/keys.js';
+import type { Pace } from '../../machines/common/time-slices.js';
+import { createOf, isAliveAt, isNewestAt, type KeyHistory, locationAt, versionOf } from '../state/key-history.js';
+import { type KeyRange, keyRange } from '../state/key-index.js';
 import type { StoreState } from '../state/store-state.js';
 import { type Found, type Located, needsLastRows, needsValues, rowsWanted } from './range.js';
+import { FEW_KEYS, type Share } from './read-budget.js';
 
-const NOTHING_FOUND: Found = { count: 0, located: [] };
-
-export function locateOne(state: StoreState, key: string, revision: number, rows_max: number): Found {
-  const history = state.index.get(key, revision);
-  const location = history === undefined ? undefined : locationAt(history, revision);
-  if (location === undefined) return NOTHING_FOUND;
-  return { count: 1, located: rows_max > 0 ? [{ key, location }] : [] };
+/** One read, or one command that is being applied. */
+export interface Reading {
+  readonly state: StoreState;
+  readonly pace: Pace;
+  readonly share: Share;
 }
 
-/** Works in slices. The result is void if `revision` was compacted meanwhile. */
-export async function locate(state: StoreState, clock: Clock, request: RangeRequest, revision: number): Promise<Found> {
+const SLICE_KEYS = 2_000;
+
+export function locateOne(state: StoreState, key: string, revision: number, withMetadata = false): Located | undefined {
+  return locateIn(state, key, state.index.get(key, revision), revision, withMetadata);
+}
+
+function locateIn(
+  { overlay, leases, written }: StoreState,
+  key: string,
+  history: KeyHistory | undefined,
+  revision: number,
+  withMetadata: boolean,
+): Located | undefined {
+  const change = revision > written.revision ? overlay.changeAt(key, revision) : undefined;
+  if (change !== undefined) return change.tombstone ? undefined : { key, location: change, record: change.kv };
+  const location = history === undefined ? undefined : locationAt(history, revision);
+  if (history === undefined || location === undefined) return undefined;
+  // [safety] The lease table includes unflushed changes, which may be later than `revision`.
+  const isKnown = withMetadata && isNewestAt(history, Infinity, location.main, location.sub) && !overlay.has(key);
+  if (!isKnown) return { key, location };
+  const metadata = { create_revision: createOf(history), version: versionOf(history), lease: leases.leaseOf(key) };
+  return { key, location, metadata };
+}
+
+interface Scan {
+  readonly revision: number;
+  readonly keys_max?: number;
+  /** From the last key to the first. */
+  readonly backward?: boolean;
+  readonly withMetadata?: boolean;
+}
+
+/** Yields the keys that exist, in order. */
+export async function* scanKeys(
+  { state, pace }: Reading,
+  range: KeyRange,
+  { revision, keys_max = Infinity, backward = false, withMetadata = false }: Scan,
+): AsyncGenerator<readonly Located[]> {
   const { index } = state;
-  const { from, to, single } = keyRange(request.key, request.range_end);
+  const changed = revision > state.written.revision ? await state.overlay.sortedKeys(pace) : null;
+  let { from, to } = range;
+  let [wanted, deleted] = [keys_max, 0];
+  for (let most = FEW_KEYS + 1; wanted > 0 && from < to; most = Math.min(8 * most, SLICE_KEYS)) {
+    // Deleted keys are visited too, so the steps grow with their number.
+    const step = Math.min(most, wanted + deleted);
+    if (most > FEW_KEYS + 1) await pace(step);
+    const some: Located[] = [];
+    const take = (key: string, history?: KeyHistory): void => {
+      const located = locateIn(state, key, history, revision, withMetadata);
+      if (located === undefined) deleted++;
+      else some.push(located);
+    };
+    const next = backward
+      ? index.visitBackward(from, to, step, take, revision)
+      : index.visit(from, to, step, take, revision);
+    const [low, high] = backward ? [next ?? from, to] : [from, next ?? to];
+    const indexed = some.length;
+    const unflushed = changed?.forRange(low, high, false, (key) => void (index.has(key) || take(key))) ?? 0;
+    if (some.length > indexed) some.sort((a, b) => (a.key < b.key === backward ? 1 : -1));
+    if (unflushed > 0) await pace(unflushed);
+    if (some.length > wanted) some.length = wanted;
+    wanted -= some.length;
+    [from, to] = backward ? [from, low] : [high, to];
+    if (some.length > 0) yield some;
+  }
+}
+
+export const keyBytesOf = (located: readonly Located[]): number =>
+  located.reduce((sum, { key }) => sum + key.length, 0);
+
+/** As many keys as the request can return, and the count of all. */
+export async function locate(reading: Reading, request: RangeRequest, revision: number): Promise<Found> {
+  const range = keyRange(request.key, request.range_end);
   const backward = needsLastRows(request);
-  const rows_max = backward ? request.limit : rowsWanted(request);
-  if (single) return locateOne(state, from, revision, rows_max);
-  const withValues = needsValues(request);
+  const keys_max = backward ? request.limit : rowsWanted(request);
+  const withMetadata = !needsValues(request);
+  if (range.single) {
+    const one = locateOne(reading.state, range.from, revision, withMetadata);
+    if (one === undefined || keys_max === 0) return { count: Number(one !== undefined), located: [] };
+    await reading.share.takeKeys(1, one.key.length);
+    return { count: 1, located: [one] };
+  }
   const located: Located[] = [];
-  const take = (key: string, history: KeyHistory): void => {
-    const location = located.length < rows_max ? locationAt(history, revision) : undefined;
-    if (location === undefined) return;
-    const isKnown = !withValues && isNewestAt(history, Infinity, location.main, location.sub);
-    located.push({ key, location, metadata: isKnown ? metadataOf(state, key, history) : undefined });
-  };
-  let next: string | undefined = backward ? to : from;
-  // Deleted keys are visited too, so the steps grow until there are enough rows.
-  for (let step = rows_max; next !== undefined && located.length < rows_max; step *= 2) {
-    if (step >= limits.keys_per_turn_max && next !== (backward ? to : from)) await nextTurn(clock);
-    const keys = Math.min(step, limits.keys_per_turn_max);
-    next = backward
-      ? index.visitBackward(from, next, keys, take, revision)
-      : index.visit(next, to, keys, take, revision);
+  for await (const some of scanKeys(reading, range, { revision, keys_max, backward, withMetadata })) {
+    for (const each of some) located.push(each);
+    await reading.share.takeKeys(some.length, keyBytesOf(some));
   }
   if (backward) located.reverse();
-  if (located.length < rows_max) return { count: located.length, located };
+  return { count: located.length < keys_max ? located.length : await countKeys(reading, range, revision), located };
+}
+
+/** The index counts, and the overlay's keys correct that: for the same keys in one turn, with no flush between. */
+async function countKeys({ state, pace }: Reading, { from, to }: KeyRange, revision: number): Promise<number> {
+  const changed = revision > state.written.revision ? await state.overlay.sortedKeys(pace) : null;
   let count = 0;
-  for (next = from; next !== undefined;) {
-    const slice = index.count(next, to, revision, limits.keys_per_turn_max);
+  for (let next = from; next < to;) {
+    if (next !== from) await pace(limits.keys_per_turn_max);
+    const keys = changed?.getRange(next, to, false, SLICE_KEYS).map(([key]) => key) ?? [];
+    const end = keys.length < SLICE_KEYS ? to : (keys.at(-1) as string);
+    const slice = state.index.count(next, end, revision, limits.keys_per_turn_max);
     count += slice.count;
-    next = slice.next;
-    if (next !== undefined) await nextTurn(clock);
+    next = slice.next ?? end;
+    for (const key of keys) {
+      if (key >= next) break;
+      const history = state.index.get(key, revision);
+      if (history !== undefined && isAliveAt(history, revision)) count--;
+      if (locateIn(state, key, history, revision, false) !== undefined) count++;
+    }
+    if (keys.length > 0) await pace(keys.length);
   }
-  return { count, located };
-}
-
-const nextTurn = (clock: Clock): Promise<void> => new Promise((resolve) => clock.soon(resolve));
-
-function metadataOf({ overlay, leases }: StoreState, key: string, history: KeyHistory): Located['metadata'] {
-  // [safety] The lease table includes unflushed changes, which a read must not see.
-  if (overlay.hasChanged(key)) return undefined;
-  return { create_revision: createOf(history), version: versionOf(history), lease: leases.leaseOf(key) };
-}
-
-/** The rows without values that `metadata` gives; undefined where there is none. Their keys share one buffer. */
-export function rowsOfMetadata(located: readonly Located[]): (KeyValue | undefined)[] {
-  const keys = Buffer.allocUnsafe(located.reduce((sum, { key }) => sum + key.length, 0));
-  const { buffer, byteOffset } = keys;
-  let at = 0;
-  return located.map(({ key, location, metadata }) => {
-    if (metadata === undefined) return undefined;
-    const bytes = new Uint8Array(buffer, byteOffset + at, key.length);
-    at = writeLatin1(keys, at, key);
-    const { create_revision, version, lease } = metadata;
-    return { key: bytes, create_revision, mod_revision: location.main, version, value: EMPTY, lease };
-  });
+  return count;
 }

@@ -11,6 +11,8 @@ export interface Located {
   readonly location: RevisionLocation;
   /** Set if the read needs no value and memory has the rest of the record. */
   readonly metadata?: Pick<KeyValue, 'create_revision' | 'version' | 'lease'> | undefined;
+  /** Set if it is not flushed yet. */
+  readonly record?: KeyValue;
 }
 
 /** All keys of the range counted, and those among them whose records are wanted, in key order. */
@@ -31,10 +33,9 @@ export const needsLastRows = (request: RangeRequest): boolean =>
 
 export const needsValues = (request: RangeRequest): boolean => !request.keys_only || request.sort_target === 'value';
 
-/** Of what was located, the rows to read: a descending order by key needs only the last ones. */
-export function rowsToRead(request: RangeRequest, located: readonly Located[]): readonly Located[] {
-  return needsLastRows(request) ? located.slice(-request.limit) : located;
-}
+/** Whether every row that is read is also in the answer, as it is read. */
+export const returnsAllRows = (request: RangeRequest): boolean =>
+  !isFiltered(request) && (request.sort_target === 'key' || (request.limit <= 0 && !request.keys_only));
 
 /**
  * Filters, sorts and limits. Sorting comes before the limit even if only a sort target is given, where etcd applies the

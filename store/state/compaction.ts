@@ -13,9 +13,9 @@ import { compactionWrite, measureRecords, writeUncounting } from './usage.js';
 
 /** Deletes all that the flushed compaction allows. After a restart it starts over (B-25). */
 export async function sweep(state: StoreState, clock: Clock): Promise<void> {
-  const isHeld = (): boolean => [...state.sweepHolds].some((hold) => hold.revision < state.written.compact_revision);
-  while (!state.closed && isHeld()) await pause(clock, limits.compaction_pause_ms);
   const revision = state.written.compact_revision;
+  const isHeld = (): boolean => [...state.sweepHolds].some((hold) => hold.revision < revision);
+  while (!state.closed && isHeld()) await pause(clock, limits.compaction_pause_ms);
   let next: string | undefined = FIRST_KEY;
   while (next !== undefined && !state.closed) {
     next = await sweepSome(state, revision, next);

@@ -8,6 +8,8 @@ export type IndexNode = Branch | Leaf;
 
 export class Branch {
   alive = 0;
+  keys = 0;
+  bytes = 0;
   stable_from = 0;
   counted: Leaf['counted'] = null;
 
@@ -17,7 +19,7 @@ export class Branch {
     readonly bounds: string[],
   ) {
     for (const child of children) {
-      this.alive += child.alive;
+      this.#count(child, 1);
       this.stable_from = Math.max(this.stable_from, child.stable_from);
     }
   }
@@ -54,9 +56,9 @@ export class Branch {
   update(key: string, update: Update): void {
     const slot = this.slotOf(key);
     const child = this.child(slot);
-    this.alive -= child.alive;
+    this.#count(child, -1);
     child.update(key, update);
-    this.alive += child.alive;
+    this.#count(child, 1);
     this.stable_from = Math.max(this.stable_from, child.stable_from);
     if (child.isFull) {
       const { bound, right } = child.split(key);
@@ -72,8 +74,14 @@ export class Branch {
   split(): { readonly bound: string; readonly right: Branch } {
     const half = this.length >>> 1;
     const right = new Branch(this.children.splice(half), this.bounds.splice(half));
-    this.alive -= right.alive;
+    this.#count(right, -1);
     this.counted = null;
     return { bound: this.bounds.pop() as string, right };
+  }
+
+  #count(node: IndexNode, sign: 1 | -1): void {
+    this.alive += sign * node.alive;
+    this.keys += sign * node.keys;
+    this.bytes += sign * node.bytes;
   }
 }

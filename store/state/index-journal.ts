@@ -34,7 +34,8 @@ export const EMPTY_MARK: Mark = {
 
 const writer = makeWriter(64 * 1024);
 
-export function encodeLink(from: number, mark: Mark, changes: readonly Change[]): Buffer {
+/** `changes` are those of `encodeChanges`, in order. */
+export function encodeLink(from: number, mark: Mark, changes: readonly Buffer[]): Buffer {
   writer.number(from);
   writer.number(mark.index);
   writer.number(mark.term);
@@ -42,6 +43,10 @@ export function encodeLink(from: number, mark: Mark, changes: readonly Change[])
   writer.number(mark.compact_revision + 1);
   writer.number(mark.records);
   writer.number(mark.record_bytes);
+  return Buffer.concat([writer.takeView(), ...changes]);
+}
+
+export function encodeChanges(changes: readonly Change[]): Buffer {
   for (const change of changes) {
     writer.latin1(change.key);
     writer.number(change.main);

@@ -48,13 +48,22 @@ export class Leaf {
     return this.#starts.length - 1;
   }
 
+  /** Deleted ones too. */
+  get keys(): number {
+    return this.length;
+  }
+
+  get bytes(): number {
+    return this.#start(this.length);
+  }
+
   get isFull(): boolean {
     return this.fill > 1 && this.length > 1;
   }
 
   /** 1 at the size at which a leaf is split. */
   get fill(): number {
-    return this.#start(this.length) / FULL_BYTES;
+    return this.bytes / FULL_BYTES;
   }
 
   /** The slot of the first key that is not below `key`. */

@@ -4,6 +4,7 @@
  * it also reads, once, the leaves in which a key was created or deleted since.
  */
 import { isNul } from '../../machines/common/bytes.js';
+import { workOfBytes } from '../../machines/common/time-slices.js';
 import { Branch, CHILDREN_MAX, type IndexNode } from './index-branch.js';
 import { Leaf, type Update } from './index-leaf.js';
 import { append, isNewer, type KeyHistory } from './key-history.js';
@@ -35,6 +36,9 @@ type Visitor = (key: string, history: KeyHistory) => void;
 /** The range covers the leaf's slots first ≤ slot < end. */
 type LeafVisitor = (leaf: Leaf, first: number, end: number) => boolean;
 
+/** `keys` and their `bytes` include the deleted ones that no compaction has removed. */
+type Measure = Pick<Branch, 'keys' | 'alive' | 'bytes'>;
+
 /** One slice of a pass over a range. */
 interface Slice {
   /** Keys that it may still read. */
@@ -46,6 +50,8 @@ interface Slice {
 }
 
 export class KeyIndex {
+  /** Of the last change that was added. */
+  revision = 0;
   #root: IndexNode;
 
   constructor(root: IndexNode) {
@@ -62,6 +68,11 @@ export class KeyIndex {
     return this.#root.get(key, since);
   }
 
+  /** Whether it knows the key, be it deleted. */
+  has(key: string): boolean {
+    return this.get(key, Infinity) !== undefined;
+  }
+
   /** [safety] Counts at earlier revisions are remembered: of the past, `update` may alter only what is compacted. */
   update(key: string, update: Update): void {
     const root = this.#root;
@@ -76,12 +87,16 @@ export class KeyIndex {
   /** Adds a change unless the index has it already, so replaying is idempotent. */
   add(change: Pick<Change, 'key' | 'main' | 'sub' | 'tombstone'>, create: number, version: number): void {
     const { key, main, sub, tombstone } = change;
+    this.revision = main;
     this.update(key, (history) =>
       isNewer(history, main, sub) ? append(history, { main, sub, tombstone, create, version }) : history,
     );
   }
 
-  /** Visits at most `keys_max` keys from ≤ key < to, in order. Returns the next `from`, or undefined at the end. */
+  /**
+   * Visits at most `keys_max` keys from ≤ key < to, in order; fewer if they are long. Returns the next `from`, or
+   * undefined at the end.
+   */
   visit(from: string, to: string, keys_max: number, visitor: Visitor, since = 0): string | undefined {
     const slice: Slice = { left: keys_max, next: undefined, since };
     if (from < to) visitNode(this.#root, from, to, slice, visitor, false);
@@ -109,6 +124,13 @@ export class KeyIndex {
     const count = from < to ? countNode(this.#root, from, to, slice, revision) : 0;
     return { count, next: slice.next };
   }
+
+  /** The size of the range, in logarithmic time. At its two ends, `alive` may be too high and `bytes` is an average. */
+  measure(from: string, to: string): Measure {
+    const sums = { keys: 0, alive: 0, bytes: 0 };
+    if (from < to) measureNode(this.#root, from, to, sums);
+    return sums;
+  }
 }
 
 /** An end of a range, or null if it lies beyond the node and need not be searched for. */
@@ -127,8 +149,11 @@ function visitNode(node: IndexNode, from: End, to: End, slice: Slice, visitor: V
     const slot = backward ? end - 1 - n : first + n;
     if (node instanceof Branch) {
       visitNode(node.child(slot), slot === first ? from : null, slot === end - 1 ? to : null, slice, visitor, backward);
-    } else if (slice.left-- > 0) visitor(node.keyAt(slot), node.historyAt(slot, slice.since));
-    else slice.next = node.keyAt(slot);
+    } else if (slice.left > 0) {
+      const key = node.keyAt(slot);
+      slice.left -= 1 + workOfBytes(key.length);
+      visitor(key, node.historyAt(slot, slice.since));
+    } else slice.next = node.keyAt(slot);
   }
 }
 
@@ -160,6 +185,21 @@ function countNode(node: IndexNode, from: End, to: End, slice: Slice, revision: 
   }
   if (isWhole && slice.next === undefined) node.counted = { revision, alive };
   return alive;
+}
+
+function measureNode(node: IndexNode, from: End, to: End, sums: Measure): void {
+  const isWhole = from === null && to === null;
+  const { first, end } = slotsOf(node, from, to);
+  if (node instanceof Branch && !isWhole) {
+    for (let slot = first; slot < end; slot++) {
+      measureNode(node.child(slot), slot === first ? from : null, slot === end - 1 ? to : null, sums);
+    }
+  } else if (end > first) {
+    const keys = isWhole ? node.keys : end - first;
+    sums.keys += keys;
+    sums.alive += Math.min(keys, node.alive);
+    sums.bytes += (node.bytes * keys) / node.keys;
+  }
 }
 
 /** How full the nodes of a loaded index are, leaving space for later changes. */

@@ -102,6 +102,14 @@ export function writeLatin1(bytes: Buffer, at: number, text: string): number {
 /** Returns a plain Uint8Array: a Buffer prints differently and must not reach watchers. */
 export const fromLatin1 = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'latin1'));
 
+/** Views of one buffer, which is several times faster than allocating one for each. */
+export function manyFromLatin1(texts: readonly string[]): readonly Uint8Array[] {
+  const all = fromLatin1(texts.join(''));
+  if (texts.length === 1) return [all];
+  let at = 0;
+  return texts.map(({ length }) => all.subarray(at, (at += length)));
+}
+
 /** The same memory seen as a Buffer. */
 export function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);

@@ -1,6 +1,5 @@
 /**
- * The leases as applied: each with its TTL, its last checkpoint and its attached keys (B-51). A command's changes here
- * can be rolled back, like its changes in the overlay.
+ * The leases as applied: each with its TTL, its last checkpoint and its attached keys (B-51).
  *
  *     l <id:8>                  lease: ttl:8 | remaining:8
  *     a <id:8> <key>            attachment: that key is attached to that lease
@@ -8,7 +7,7 @@
 import SortedBTree from 'sorted-btree';
 import type { Lease } from '../../machines/common/leases.js';
 import { invariant } from '../../machines/common/invariant.js';
-import { attachmentPrefix, fromLatin1, leaseKey, leasePrefix, prefixRange } from './keys.js';
+import { attachmentPrefix, fromLatin1, leaseKey, leasePrefix, manyFromLatin1, prefixRange } from './keys.js';
 import type { Engine, EngineWrite, LeaseChange, LeaseView } from '../ports.js';
 
 /** A key that went from one lease to another; 0 is none. */
@@ -23,6 +22,7 @@ export interface LeaseTable {
   leaseOf(key: string): bigint;
   /** In order. */
   keysOf(id: bigint): readonly string[];
+  countOf(id: bigint): number;
   all(): Iterable<Lease>;
   readonly size: number;
   /** The bytes of all attached keys, with `overhead` for each. */
@@ -46,6 +46,7 @@ function makeLeaseTable(): LeaseTable {
     get: (id) => leases.get(id),
     leaseOf: (key) => (byKey.size === 0 ? 0n : (byKey.get(key) ?? 0n)),
     keysOf: (id) => byLease.get(id)?.keysArray() ?? [],
+    countOf: (id) => byLease.get(id)?.size ?? 0,
     all: () => leases.values(),
     get size() {
       return leases.size;
@@ -97,20 +98,28 @@ export function* moveWrites(key: string, { from, to }: Move): Iterable<EngineWri
   if (to !== 0n) yield { type: 'put', key: attachmentKey(to, key), value: ATTACHED };
 }
 
-/** Returns views of one buffer, which is several times faster than allocating one per key. */
-function toBytes(keys: readonly string[]): readonly Uint8Array[] {
-  const all = fromLatin1(keys.join(''));
-  let at = 0;
-  return keys.map(({ length }) => all.subarray(at, (at += length)));
+/** A change of a key, as far as it concerns leases. */
+interface Moved {
+  readonly key: string;
+  readonly moved?: Move | undefined;
 }
 
-export const viewOf = (table: LeaseTable): LeaseView => ({
+/** [safety] `underWay` are the changes of a command that is half applied. A lease's keys are shown as before it. */
+export const viewOf = (table: LeaseTable, underWay: () => readonly Moved[]): LeaseView => ({
   get: (id) => table.get(id),
   all: () => table.all(),
   get size() {
     return table.size;
   },
-  keysOf: (id) => toBytes(table.keysOf(id)),
+  keysOf(id) {
+    const before = new Map<string, bigint>();
+    for (const { key, moved } of underWay()) {
+      if ((moved?.from === id || moved?.to === id) && !before.has(key)) before.set(key, moved.from);
+    }
+    if (before.size === 0) return manyFromLatin1(table.keysOf(id));
+    const detached = [...before.keys()].filter((key) => before.get(key) === id);
+    return manyFromLatin1([...detached, ...table.keysOf(id).filter((key) => !before.has(key))].sort());
+  },
 });
 
 export async function loadLeases(engine: Engine, page_bytes: number): Promise<LeaseTable> {

@@ -8,7 +8,7 @@ import { type LeaseTable, moveWrites } from './lease-table.js';
 import { recoverState } from './recovery.js';
 import { decodeRecord, encodeRecord } from './revision-record.js';
 import type { StoreState } from './store-state.js';
-import { emptyPending, encodeBatch } from './write-batch.js';
+import { emptyPending, writeBatch } from './write-batch.js';
 
 const PAGE_BYTES = 1024 * 1024;
 
@@ -17,7 +17,7 @@ export async function rebaseState(
   { cluster, mark, revision_jump }: Rebase,
   clock: Clock,
 ): Promise<void> {
-  const state = await recoverState(engine, clock, () => undefined);
+  const state = await recoverState(engine, clock);
   const { written } = state;
   invariant(mark.index > written.index, 'a new cluster begins after its state', { mark, applied: written.index });
   const { index, term, configuration } = mark;
@@ -41,7 +41,7 @@ export async function rebaseState(
       pending.leases.push({ id: before.id, before, after: null }, { id: after.id, before: null, after });
     }
   }
-  await engine.write(encodeBatch(state, pending).writes, true);
+  await writeBatch(state, pending);
 }
 
 /**

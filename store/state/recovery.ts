@@ -4,10 +4,9 @@
  */
 import { limits } from '../../machines/common/limits.js';
 import type { Clock } from '../../machines/common/clock.js';
-import type { KeyValue } from '../../machines/common/commands.js';
-import { makeOverlay } from '../apply/state-overlay.js';
+import { makePace } from '../../machines/common/time-slices.js';
+import { StateOverlay } from '../apply/state-overlay.js';
 import { JournalReplay, type Mark, readPage } from './index-journal.js';
-import type { RevisionLocation } from './key-history.js';
 import { type KeyIndex, makeIndexLoader } from './key-index.js';
 import {
   journalPrefix,
@@ -40,11 +39,10 @@ import { readCompactionRow } from './usage.js';
 
 const PAGE_BYTES = 1024 * 1024;
 
-/** `fetched` looks up records that were read for the current batch. */
 export async function recoverState(
   engine: Engine,
   clock: Clock,
-  fetched: (location: RevisionLocation) => KeyValue | undefined,
+  memory_bytes_max: number = limits.request_memory_bytes_max,
 ): Promise<StoreState> {
   const [baseRow, configurationRow, compactionRow] = await engine.getMany([baseKey, configurationKey, compactionKey]);
   const base = baseRow === undefined ? EMPTY_BASE : readBase(baseRow);
@@ -54,11 +52,13 @@ export async function recoverState(
   const request_rows = await loadRequests(engine, written.index, requests);
   const leases = await loadLeases(engine, PAGE_BYTES);
   const cache = makeValueCache(limits.value_cache_bytes);
-  const budget = makeReadBudget(clock, limits.read_bytes_max, limits.reads_bytes_max);
+  const budget = makeReadBudget(clock, { ...limits, request_memory_bytes_max: memory_bytes_max });
   return {
     engine,
     index,
-    overlay: makeOverlay(index, leases, (key, location) => cache.get(key, location) ?? fetched(location), written),
+    overlay: new StateOverlay(leases, written),
+    pace: makePace(clock),
+    memory_bytes_max,
     leases,
     applied_index: written.index,
     requests,
@@ -66,6 +66,7 @@ export async function recoverState(
     ranges: new RangeCache(index, cache, limits.range_cache_bytes),
     budget,
     fetches: new Map(),
+    fetch_count: 0,
     ...readCompactionRow(compactionRow, written),
     configuration: configurationRow === undefined ? NOT_CONFIGURED : decodeStoredConfiguration(configurationRow),
     base,

@@ -40,10 +40,10 @@ export interface Change {
   readonly tombstone: boolean;
   /** Of a tombstone: only key and mod_revision, the rest zero. */
   readonly kv: KeyValue;
-  /** Set on a tombstone that a lease's end caused. */
-  readonly cause?: DeleteCause;
+  /** Of a tombstone; `user` if undefined. */
+  readonly cause?: DeleteCause | undefined;
   /** The key's old and new lease (0 is none); undefined if they are the same. */
-  readonly moved?: Move;
+  readonly moved?: Move | undefined;
 }
 
 export const revisionKey = (main: number, sub: number): Buffer => numberPartKey(revisionPrefix, main, sub);

@@ -3,6 +3,7 @@ import type { KeyValue } from '../../machines/common/commands.js';
 import type { StoredConfiguration } from '../../machines/common/commands.js';
 import type { Configuration } from '../../machines/common/raft-types.js';
 import { encodeConfiguration, decodeConfiguration } from '../../machines/common/codec/codec.js';
+import type { Pace } from '../../machines/common/time-slices.js';
 import type { StateOverlay } from '../apply/state-overlay.js';
 import { EMPTY_MARK, type Mark } from './index-journal.js';
 import type { KeyIndex } from './key-index.js';
@@ -37,6 +38,10 @@ export interface StoreState {
   readonly engine: Engine;
   readonly index: KeyIndex;
   readonly overlay: StateOverlay;
+  /** Of applying and flushing. Reads have their own, so that they cannot hold up writes. */
+  readonly pace: Pace;
+  /** This member's `limits.request_memory_bytes_max`. */
+  readonly memory_bytes_max: number;
   /** The last entry applied, flushed or not. */
   applied_index: number;
   readonly requests: RequestTable;
@@ -46,7 +51,9 @@ export interface StoreState {
   readonly ranges: RangeCache;
   readonly budget: ReadBudget;
   /** The fetches of small reads that are under way, by their locations. */
-  readonly fetches: Map<string, Promise<readonly (KeyValue | undefined)[]>>;
+  readonly fetches: Map<string, Promise<readonly KeyValue[]>>;
+  /** How often records were fetched from the engine. */
+  fetch_count: number;
   /** The state as written: durable and visible. */
   written: Mark;
   configuration: StoredConfiguration;

@@ -55,8 +55,8 @@ async function countRecords(
       if (tombstone || history === undefined || !isNewestAt(history, Infinity, main, partOfKey(stored))) continue;
       const { lease } = decodeRecord(record, main);
       const attachedTo = state.leases.leaseOf(key);
-      // The lease table includes unflushed changes, so it can be compared only when there are none.
-      if (attachedTo === lease || state.applied_index !== state.written.index) continue;
+      // The lease table includes unflushed changes, so only a key without any can be compared.
+      if (attachedTo === lease || state.overlay.has(key)) continue;
       throw new DamagedStateError(`store: a key of revision ${main} hangs on lease ${attachedTo}, not on ${lease}`);
     }
   }

@@ -1,7 +1,9 @@
 /** Applied changes that wait for the next flush, and the single engine batch that they become. */
 import type { StoreEvent, StoredConfiguration } from '../../machines/common/commands.js';
 import type { Revision } from '../../machines/common/raft-types.js';
-import { encodeLink, type Mark } from './index-journal.js';
+import { pairBytes } from '../../machines/common/sizes.js';
+import { RECORD_WORK, workOfBytes } from '../../machines/common/time-slices.js';
+import { encodeChanges, encodeLink, type Mark } from './index-journal.js';
 import { journalPrefix, numberKey, requestsPrefix } from './keys.js';
 import { leaseWrite, moveWrites } from './lease-table.js';
 import type { EngineWrite, LeaseChange, FlushResult } from '../ports.js';
@@ -34,53 +36,91 @@ export const emptyPending = (): Pending => ({
   bytes: 0,
 });
 
-/** The batch and the mark it leads to. [safety] One batch: data, link, request records; all of it or none of it. */
-export function encodeBatch(
-  state: StoreState,
-  pending: Pending,
-): { readonly writes: EngineWrite[]; readonly mark: Mark; readonly journal_bytes: number } {
-  const writes: EngineWrite[] = [];
-  let bytes = 0;
-  for (const change of pending.changes) {
-    const value = encodeRecord(change);
-    bytes += value.length;
-    writes.push({ type: 'put', key: revisionKey(change.main, change.sub), value });
-    if (change.moved !== undefined) for (const write of moveWrites(change.key, change.moved)) writes.push(write);
+/** Changes are encoded, and made visible, in slices of this much work. */
+const SLICE_WORK = 2_500;
+
+async function* slicesOf({ pace }: StoreState, changes: readonly Change[]): AsyncGenerator<readonly Change[]> {
+  for (let [from, to] = [0, 0]; from < changes.length; from = to) {
+    let work = 0;
+    while (to < changes.length && work < SLICE_WORK) {
+      work += RECORD_WORK + workOfBytes(pairBytes((changes[to++] as Change).kv));
+    }
+    await pace(work);
+    yield from === 0 && to === changes.length ? changes : changes.slice(from, to);
   }
-  for (const change of pending.leases) writes.push(leaseWrite(change));
-  const mark: Mark = {
-    index: pending.index,
-    term: pending.term,
-    revision: pending.revision,
-    compact_revision: pending.compact_revision,
-    records: state.written.records + pending.changes.length,
-    record_bytes: state.written.record_bytes + bytes,
-  };
-  const link = encodeLink(state.written.index, mark, pending.changes);
-  writes.push({ type: 'put', key: numberKey(journalPrefix, mark.index), value: link });
+}
+
+/** What a batch leads to. */
+export interface WrittenBatch {
+  readonly mark: Mark;
+  readonly journal_bytes: number;
+}
+
+/** [safety] One synced batch: data, link, request records; all of it or none of it. Call it in turn. */
+export async function writeBatch(state: StoreState, pending: Pending): Promise<WrittenBatch> {
+  const { index, term, revision, compact_revision, changes } = pending;
+  const { records, record_bytes } = state.written;
+  const mark = { index, term, revision, compact_revision, records: records + changes.length, record_bytes };
+  let journal_bytes = 0;
+  async function* pages(): AsyncGenerator<readonly EngineWrite[]> {
+    const journal: Buffer[] = [];
+    for await (const some of slicesOf(state, changes)) {
+      const writes: EngineWrite[] = [];
+      for (const change of some) {
+        const value = encodeRecord(change);
+        mark.record_bytes += value.length;
+        writes.push({ type: 'put', key: revisionKey(change.main, change.sub), value });
+        if (change.moved !== undefined) for (const write of moveWrites(change.key, change.moved)) writes.push(write);
+      }
+      journal.push(encodeChanges(some));
+      yield writes;
+    }
+    const link = encodeLink(state.written.index, mark, journal);
+    journal_bytes = link.length;
+    yield otherWrites(state, pending, link);
+  }
+  await state.engine.write(pages(), true);
+  return { mark, journal_bytes };
+}
+
+function otherWrites(state: StoreState, pending: Pending, link: Buffer): readonly EngineWrite[] {
+  const writes = pending.leases.map(leaseWrite);
+  writes.push({ type: 'put', key: numberKey(journalPrefix, pending.index), value: link });
   if (pending.configuration !== null) {
     const value = encodeStoredConfiguration(pending.configuration);
     writes.push({ type: 'put', key: configurationKey, value });
   }
   if (pending.records.length > 0) {
-    writes.push({ type: 'put', key: numberKey(requestsPrefix, mark.index), value: encodeRecords(pending.records) });
+    writes.push({ type: 'put', key: numberKey(requestsPrefix, pending.index), value: encodeRecords(pending.records) });
   }
   for (const to of state.request_rows) {
-    if (to > oldestForgotten(mark.index)) break;
+    if (to > oldestForgotten(pending.index)) break;
     writes.push({ type: 'delete', key: numberKey(requestsPrefix, to) });
   }
-  return { writes, mark, journal_bytes: link.length };
+  return writes;
 }
 
-/** [safety] The batch is durable: now, and in one step, it becomes visible. */
-export function makeVisible(state: StoreState, pending: Pending, mark: Mark, journal_bytes: number): FlushResult {
-  for (const change of pending.changes) {
-    const { create_revision, version } = change.kv;
-    state.index.add(change, create_revision, version);
-    if (!change.tombstone) state.cache.setNewest(change.key, change.kv);
+/**
+ * [safety] The batch is durable. Its changes enter the key index in slices, where reads pass over them because they are
+ * later than `written`. Then, in one step, all of it becomes visible.
+ */
+export async function makeVisible(
+  state: StoreState,
+  pending: Pending,
+  { mark, journal_bytes }: WrittenBatch,
+): Promise<FlushResult> {
+  const events: RevisionOfEvents[] = [];
+  for await (const some of slicesOf(state, pending.changes)) {
+    for (const change of some) {
+      const { create_revision, version } = change.kv;
+      state.index.add(change, create_revision, version);
+      if (!change.tombstone) state.cache.setNewest(change.key, change.kv);
+      state.overlay.settle(change);
+    }
+    addEvents(events, some);
   }
   for (const { before, after } of pending.leases) state.flushed_leases += Number(!before) - Number(!after);
-  state.overlay.settle(pending.changes);
+  state.overlay.renew();
   state.written = mark;
   if (pending.configuration !== null) state.configuration = pending.configuration;
   const oldest = oldestForgotten(mark.index);
@@ -89,11 +129,7 @@ export function makeVisible(state: StoreState, pending: Pending, mark: Mark, jou
   if (pending.records.length > 0) state.request_rows.push(mark.index);
   state.requests.trim(mark.index);
   state.journal_bytes += journal_bytes;
-  return {
-    applied: mark.index as FlushResult['applied'],
-    revision: mark.revision as Revision,
-    events: eventsOf(pending.changes),
-  };
+  return { ...nothingNew(state), events };
 }
 
 export const nothingNew = (state: StoreState): FlushResult => ({
@@ -108,12 +144,16 @@ export function unflushedAfter(state: StoreState, batches: readonly (readonly Ch
   return {
     applied: state.applied_index as FlushResult['applied'],
     revision: state.overlay.revision as Revision,
-    events: eventsOf(changes),
+    events: addEvents([], changes),
   };
 }
 
-function eventsOf(changes: readonly Change[]): FlushResult['events'] {
-  const events: { revision: Revision; events: StoreEvent[] }[] = [];
+interface RevisionOfEvents {
+  readonly revision: Revision;
+  readonly events: StoreEvent[];
+}
+
+function addEvents(events: RevisionOfEvents[], changes: readonly Change[]): RevisionOfEvents[] {
   for (const change of changes) {
     const last = events.at(-1);
     if (last?.revision === change.main) last.events.push(eventOf(change));

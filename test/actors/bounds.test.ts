@@ -49,7 +49,7 @@ function startRequests(ports: NodePorts, more: Partial<NodeSettings> = {}) {
     leaderKnown: nothing,
   };
   const input = { ports, settings, self, inbound, cluster, applied: index(0), committed: index(0) };
-  const actor = createActor(requestsActor, { input });
+  const actor = createActor(requestsActor, { input: { ...input, awaited: { has: () => true } } });
   actor.start();
   return actor;
 }

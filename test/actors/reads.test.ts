@@ -3,11 +3,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { initialState } from '../../actors/member-state.js';
 import { addRead, openReads, type Reads, serveDecided, serveWritten } from '../../actors/requests/reads.js';
+import { trackFailures } from '../../actors/requests/failures.js';
 import { stillVitals } from '../../deploy/testing/simulated/still-vitals.js';
 import type { RangeRequest } from '../../machines/common/commands.js';
 import { index } from '../../machines/common/raft-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
+import { DamagedStateError } from '../../store/ports.js';
 import type { Answer } from '../../transport/ports.js';
 import { bytesOf, Driver, eagerClock, memberOf, put, rangeRequest } from '../store/kv-steps.js';
 
@@ -16,7 +18,10 @@ async function openMember() {
   await kv.open('store/0');
   const driver = new Driver(kv);
   const counts = { flushes: 0, reports: 0 };
+  const failures = { logged: [] as string[], fatal: [] as unknown[] };
+  const logger = { info: () => undefined, warn: () => undefined, error: (what: string) => failures.logged.push(what) };
   const reads = openReads({
+    failures: trackFailures({ clock: eagerClock, logger }, (error) => failures.fatal.push(error)),
     self: { epoch: 1, member: memberOf(1n, 'n1') },
     applied: 0,
     committed: 0,
@@ -27,6 +32,9 @@ async function openMember() {
   } as unknown as Reads['of']);
   return {
     counts,
+    kv,
+    reads,
+    failures,
     /** A serializable read by a client that has seen `after_index`. Resolves to its revision and index. */
     read: (body: RangeRequest, after_index: number) =>
       new Promise<Answer>((answer) => {
@@ -88,4 +96,33 @@ test('reads that wait for a flush request it once, and the next one when that is
   assert.ok(member.counts.flushes > 1);
   await member.flush();
   assert.deepEqual(await last, [3, 2]);
+});
+
+test('an exception in a read or in its answer fails that read, and only a damaged store ends the node', async () => {
+  const { kv, reads, failures } = await openMember();
+  const errorOf = (throwsAtAnswer: boolean): Promise<string> =>
+    new Promise((resolve) => {
+      const answer = (given: Answer): void => {
+        if (given.ok && throwsAtAnswer) throw new RangeError('Invalid string length');
+        resolve(given.ok ? 'none' : `${given.error.code}: ${given.error.message}`);
+      };
+      const request = { op: 'kv.range', body: { ...all, keys_only: true } } as const;
+      addRead(reads, { request, id: null, timeout_ms: 1, term: null, answer }, 'local', 0, { last: null });
+    });
+  assert.equal(
+    await errorOf(true),
+    'Internal: quorate: kv.range failed unexpectedly: RangeError: Invalid string length',
+  );
+  Object.assign(kv, { range: () => Promise.reject(new TypeError('a bug')) });
+  assert.match(await errorOf(false), /^Internal: .* TypeError: a bug$/);
+  assert.deepEqual(failures, { logged: ['a request failed unexpectedly'], fatal: [] });
+
+  const damage = new DamagedStateError('a row is missing');
+  Object.assign(kv, {
+    rangeCached: () => {
+      throw damage;
+    },
+  });
+  void errorOf(false);
+  assert.deepEqual(failures.fatal, [damage]);
 });

@@ -30,7 +30,7 @@ function startActors(kv: MvccStore, received: (message: Received) => void): Syst
   const listener = fromCallback<Received>(({ receive }) => receive(received));
   const actors = setup({
     actors: {
-      apply: applyActor(kv, snapshots, barrier, stillVitals),
+      apply: applyActor({ kv, snapshots, vitals: stillVitals }, barrier, { has: () => true }),
       state: stateWriterActor(kv, barrier, stillVitals),
       raft: listener,
       requests: listener,

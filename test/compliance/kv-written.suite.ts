@@ -60,6 +60,7 @@ export function describeWritten(kvTest: KvTest): void {
       const { driver, store, rows, reopen } = await fixture.reopen();
       // The record of a is not in memory after a restart: applying waits for it with b applied.
       const applying = driver.apply(put('b', '1'), put('a', '2', { prev_kv: true }), put('c', '1'));
+      while (store.applied_revision < 3) await Promise.resolve();
       assert.equal((await store.flush()).applied, 2);
       assert.deepEqual(await rows(), ['a=1@2', 'b=1@3']);
       await applying;

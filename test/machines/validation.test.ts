@@ -109,7 +109,8 @@ function writesOf(operations: readonly TxnOperation[]): { puts: string[]; delete
   for (const operation of operations) {
     if (!('txn' in operation)) continue;
     const [success, failure] = [writesOf(operation.txn.success), writesOf(operation.txn.failure)];
-    if (success === null || failure === null || ![...new Set([...success.puts, ...failure.puts])].every(add)) return null;
+    if (success === null || failure === null || ![...new Set([...success.puts, ...failure.puts])].every(add))
+      return null;
     deletes.push(...success.deletes, ...failure.deletes);
   }
   return operations.every((op) => !('put' in op) || add(text(op.put.key))) ? { puts, deletes } : null;

@@ -13,7 +13,7 @@ import { fromLatin1, journalPrefix, prefixRange } from '../../store/state/keys.j
 import { recoverState } from '../../store/state/recovery.js';
 import type { StoreState } from '../../store/state/store-state.js';
 import { makeWriter } from '../../store/state/varint.js';
-import { emptyPending, encodeBatch, makeVisible } from '../../store/state/write-batch.js';
+import { emptyPending, makeVisible, writeBatch } from '../../store/state/write-batch.js';
 import { compact, eagerClock, entryOf, put, remove, txn } from './kv-steps.js';
 import { makeRandom } from './random-operations.js';
 
@@ -37,17 +37,20 @@ function randomWrite(random: Random): Operation {
 const randomWrites = (random: Random): Operation[] =>
   Array.from({ length: 1 + random(300) }, () => randomWrite(random));
 
-const open = (engine: StoreState['engine']): Promise<StoreState> => recoverState(engine, eagerClock, () => undefined);
+const open = (engine: StoreState['engine']): Promise<StoreState> => recoverState(engine, eagerClock);
 const sweepAll = (state: StoreState): Promise<void> => sweep(state, eagerClock);
 
 const write = (state: StoreState, operations: readonly Operation[]): Promise<void> =>
   state.inTurn(async () => {
     const pending = emptyPending();
     const entries = operations.map((operation) => entryOf(++state.applied_index, operation));
-    await applyBatch(state, entries, () => pending, new Map());
-    const { writes, mark, journal_bytes } = encodeBatch(state, pending);
-    await state.engine.write(writes, true);
-    makeVisible(state, pending, mark, journal_bytes);
+    await applyBatch(
+      state,
+      entries,
+      () => pending,
+      () => true,
+    );
+    await makeVisible(state, pending, await writeBatch(state, pending));
   });
 
 function assertSameIndex(actual: KeyIndex, state: StoreState): void {

@@ -16,7 +16,7 @@ import { defaultCompare, defaultPut, defaultRange } from '../../machines/common/
 import type { ErrorName } from '../../machines/common/errors.js';
 import type { Clock } from '../../machines/common/clock.js';
 import type { ClusterId, Entry, Index, Member, MemberId, Term } from '../../machines/common/raft-types.js';
-import type { KvStore, FlushResult } from '../../store/ports.js';
+import type { AppliedEntry, KvStore, FlushResult } from '../../store/ports.js';
 
 const NONE = new Uint8Array(0);
 export const ALL = Uint8Array.of(0);
@@ -116,7 +116,9 @@ export class Driver {
       return entryOf(++this.index, full.operation, full.request ?? null, full.refused ?? null);
     });
     this.entries.push(...entries);
-    const applied = await this.store.apply(entries);
+    let applied: readonly AppliedEntry[] = [];
+    while (applied.length < entries.length)
+      applied = applied.concat(await this.store.apply(entries.slice(applied.length)));
     return applied.map(({ decision }) => decision as Decision);
   }
 

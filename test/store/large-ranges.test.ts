@@ -12,7 +12,7 @@ async function open(): Promise<Driver> {
   return new Driver(store);
 }
 
-test('a range in slices keeps to its revision while keys are deleted, and notices a compaction', async () => {
+test('a range in slices keeps to its revision while keys are deleted and compacted', async () => {
   const driver = await open();
   const { store } = driver;
   const keys = Array.from({ length: 2.5 * limits.keys_per_turn_max }, (_, n) => `k${100_000 + n}`);
@@ -28,7 +28,11 @@ test('a range in slices keeps to its revision while keys are deleted, and notice
   assert.deepEqual(await read({ revision: 2, limit: 2 }), [keys.slice(0, 2), keys.length]);
   assert.deepEqual(await read({ limit: 2 }), [[keys[0], keys.at(-1)], 2]);
   assert.deepEqual(await read({ limit: 2, sort_order: 'descend' }), [[keys.at(-1), keys[0]], 2]);
-  await Promise.all([assert.rejects(read({ revision: 3, count_only: true }), /compacted/), driver.run(compact(4))]);
+  const overtaken = read({ revision: 3 });
+  await driver.run(put('b'), compact(5));
+  await store.compacted(5);
+  assert.deepEqual(await overtaken, [keys, keys.length]);
+  await assert.rejects(read({ revision: 3 }), /compacted/);
   await store.close();
 });
 

@@ -4,48 +4,57 @@ import { test } from 'node:test';
 import { limits } from '../../machines/common/limits.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
-import { makeReadBudget } from '../../store/read/read-budget.js';
+import { FEW_KEYS, makeReadBudget, type Share } from '../../store/read/read-budget.js';
 import { ALL, Driver, eagerClock, put, rangeRequest } from './kv-steps.js';
 
 /** Lets everything go on that can. */
 const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
+const MiB = 1024 * 1024;
+
 test('beyond the bound only the oldest read goes on, and the others once it has left', async () => {
-  const budget = makeReadBudget(eagerClock, 100, 100);
+  const budget = makeReadBudget(eagerClock, { ...limits, reads_bytes_max: 100 * MiB });
   const [first, second, third] = [budget.enter(), budget.enter(), budget.enter()];
+  for (const share of [first, second, third]) await share.takeKeys(FEW_KEYS + 1, 0);
   const order: string[] = [];
-  const take = (name: string, share: typeof first, bytes: number) => share.take(bytes).then(() => order.push(name));
+  const take = async (name: string, share: Share, mebibytes: number): Promise<void> => {
+    await share.takeValues(mebibytes * MiB);
+    order.push(name);
+  };
   await take('second', second, 60);
   void take('second again', second, 30);
   void take('third', third, 30);
   await take('first', first, 90);
+  await take('small', budget.enter(), 20);
   await settle();
-  assert.deepEqual(order, ['second', 'second again', 'first'], 'the third waits');
+  assert.deepEqual(order, ['second', 'second again', 'first', 'small'], 'the third waits');
   first.leave();
   await settle();
-  assert.equal(order.length, 3, 'the second is the oldest now, and holds too much for the third');
+  assert.equal(order.length, 4, 'the second is the oldest now, and holds too much for the third');
   second.leave();
   await settle();
   assert.equal(order.at(-1), 'third');
 });
 
 test('a read that alone would hold too much is refused, with what to do', async () => {
-  const share = makeReadBudget(eagerClock, 1024 * 1024, 1024 * 1024).enter();
-  await share.take(1024 * 1024);
-  await assert.rejects(share.take(1), /^QuorateError: quorate: more than 1 MiB of keys and values .* use limit, /);
+  const budget = makeReadBudget(eagerClock, { ...limits, read_bytes_max: MiB, request_memory_bytes_max: 2 * MiB });
+  const [large, many] = [budget.enter(), budget.enter()];
+  await large.takeValues(MiB);
+  assert.throws(() => large.takeValues(1), /^QuorateError: quorate: more than 1 MiB of keys and values .* use limit, /);
+  await many.takeKeys(4_000, 4_000);
+  assert.throws(() => many.takeKeys(1_000, 1_000), /would take more than 2 MiB of memory; use limit, /);
 });
 
-test('what is much work has a turn of the event loop to itself', async () => {
+test('all reads together do one share of work in a turn of the event loop', async () => {
   const soon: (() => void)[] = [];
-  const budget = makeReadBudget({ ...eagerClock, soon: (run) => void soon.push(run) }, 100, 100);
+  const { pace } = makeReadBudget({ ...eagerClock, soon: (run) => void soon.push(run) }, limits);
   const order: number[] = [];
-  for (const n of [1, 2, 3]) void budget.turn().then(() => order.push(n));
-  for (const n of [1, 2, 3]) {
+  for (const n of [1, 2, 3, 4, 5, 6])
+    void Promise.resolve(pace(limits.keys_per_turn_max / 2)).then(() => order.push(n));
+  for (const done of [2, 4, 6]) {
     await settle();
-    assert.equal(soon.length, 1);
+    assert.deepEqual(order, [1, 2, 3, 4, 5, 6].slice(0, done));
     soon.pop()?.();
-    await settle();
-    assert.equal(order.at(-1), n);
   }
 });
 

@@ -4,6 +4,7 @@ import type { RequestId } from '../../../machines/common/commands.js';
 import { errors, QuorateError } from '../../../machines/common/errors.js';
 import type { ClusterId, SnapshotMark } from '../../../machines/common/raft-types.js';
 import type { NodePorts } from '../../../actors/ports.js';
+import { wholeBatch } from '../../../store/engine/batch-pages.js';
 import { journalPrefix, requestsPrefix } from '../../../store/state/keys.js';
 import { FRAME_HEAD, frameAt, payloadOf } from '../../../store/log/log-frames.js';
 import { decodeSegmentHead, LOG_DIRECTORY } from '../../../store/log/log-segments.js';
@@ -40,9 +41,9 @@ export const unsynced = (engines: EngineFactory): EngineFactory =>
 export const forgetRequests = (engines: EngineFactory): EngineFactory =>
   withEngine(engines, (engine) =>
     replace(engine, {
-      write: (batch, sync) =>
+      write: async (batch, sync) =>
         engine.write(
-          batch.filter((write) => write.key[0] !== requestsPrefix.charCodeAt(0)),
+          (await wholeBatch(batch)).filter((write) => write.key[0] !== requestsPrefix.charCodeAt(0)),
           sync,
         ),
     }),
@@ -95,7 +96,8 @@ export function answerLocally({ clientApi, kv }: NodePorts): ClientApi {
 export const splitBatches = (engines: EngineFactory): EngineFactory =>
   withEngine(engines, (engine) =>
     replace(engine, {
-      write: async (batch, sync) => {
+      write: async (given, sync) => {
+        const batch = await wholeBatch(given);
         const isLink = ({ key }: EngineWrite): boolean => key[0] === journalPrefix.charCodeAt(0);
         const links = batch.filter(isLink);
         if (links.length > 0 && links.length < batch.length) await engine.write(links, sync);

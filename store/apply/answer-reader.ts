@@ -1,0 +1,69 @@
+/**
+ * Reads what only a write's answer needs: its ranges and previous pairs. The write's changes depend on none of it, so
+ * the answer is given up when it costs too much, and the write is applied all the same.
+ */
+import type { KeyValue, RangeRequest, RangeResult } from '../../machines/common/commands.js';
+import { limits } from '../../machines/common/limits.js';
+import type { Revision } from '../../machines/common/raft-types.js';
+import { keyBytesOf, type Reading } from '../read/locate.js';
+import { type Located, returnsAllRows } from '../read/range.js';
+import { rangeAt } from '../read/reads.js';
+import { readRecords } from '../read/records.js';
+import type { StoreState } from '../state/store-state.js';
+import { KV_WEIGHT, weightOfKvs } from './recorded-result.js';
+
+/** What a pair counts for besides its key and value: about what its other fields take in an answer. */
+const ROW_BYTES = 64;
+
+const GIVEN_UP = new Error('the answer is given up');
+
+/**
+ * [safety] Every member records the same outcome. What is counted does not depend on caches or flushes, and a member
+ * where nobody waits stops early only once the result is too large to be recorded.
+ */
+export class AnswerReader {
+  isGivenUp = false;
+  read_bytes = 0;
+  /** No more than the result's weight. */
+  #weight = 0;
+
+  constructor(
+    private readonly state: StoreState,
+    private readonly isAwaited: boolean,
+  ) {}
+
+  async range(request: RangeRequest): Promise<RangeResult> {
+    const revision = this.state.overlay.visibleRevision as Revision;
+    const isReturned = returnsAllRows(request);
+    const result = await this.#read(isReturned, (reading) => rangeAt(reading, request, revision));
+    if (result !== null && !isReturned) this.#weight += weightOfKvs(result.kvs);
+    return result ?? { revision, kvs: [], more: false, count: 0 };
+  }
+
+  async previous(located: readonly Located[]): Promise<readonly KeyValue[]> {
+    const rows = await this.#read(true, async (reading) => {
+      await reading.share.takeKeys(located.length, keyBytesOf(located));
+      return readRecords(reading, located, true);
+    });
+    return rows ?? [];
+  }
+
+  /** `isReturned`: all that `work` reads is part of the result. Null once the answer is given up. */
+  async #read<T>(isReturned: boolean, work: (reading: Reading) => Promise<T>): Promise<T | null> {
+    if (this.isGivenUp) return null;
+    const take = (rows: number, bytes: number): undefined => {
+      this.read_bytes += rows * ROW_BYTES + bytes;
+      if (isReturned) this.#weight += rows * KV_WEIGHT + bytes;
+      if (this.read_bytes > limits.write_read_bytes_max) throw GIVEN_UP;
+      if (!this.isAwaited && this.#weight > limits.outcome_bytes_max) throw GIVEN_UP;
+    };
+    const { state } = this;
+    try {
+      return await work({ state, pace: state.pace, share: { takeKeys: take, takeValues: (bytes) => take(0, bytes) } });
+    } catch (error) {
+      if (error !== GIVEN_UP) throw error;
+      this.isGivenUp = true;
+      return null;
+    }
+  }
+}

@@ -1,0 +1,120 @@
+/**
+ * Estimates what applying a command would cost, before it is logged: afterwards every member has to pay, and again at
+ * each start. It takes the sums that the key index keeps, and reads no key. Both branches of a transaction count.
+ */
+import { countBelow, isNul } from '../../machines/common/bytes.js';
+import type { Operation, PutRequest, RangeRequest, TxnRequest } from '../../machines/common/commands.js';
+import { QuorateError } from '../../machines/common/errors.js';
+import { limits } from '../../machines/common/limits.js';
+import { workOfBytes } from '../../machines/common/time-slices.js';
+import { sortedPutKeys } from '../../machines/common/transactions.js';
+import type { KeyRange } from '../../machines/common/watch-types.js';
+import { needsLastRows, rowsWanted } from '../read/range.js';
+import { keyRange } from '../state/key-index.js';
+import { toLatin1 } from '../state/keys.js';
+import type { StoreState } from '../state/store-state.js';
+
+const MiB = 1024 * 1024;
+/** Finding the ends of a range takes as long as looking at this many keys. */
+const RANGE_WORK = 50;
+/** What a key takes in the lease table besides its bytes. */
+const ATTACHMENT_BYTES = 128;
+
+/** The error for a command that would cost too much, or null. */
+export function errorInCost(state: StoreState, operation: Operation): QuorateError | null {
+  if (operation.type !== 'put' && operation.type !== 'delete' && operation.type !== 'txn') return null;
+  const estimate = new Estimate(state, operation.type === 'txn' ? operation.txn : null);
+  if (operation.type === 'put') estimate.addPut(operation.put);
+  else if (operation.type === 'delete') estimate.addDelete(operation.delete);
+  else estimate.addTxn(operation.txn);
+  return estimate.error();
+}
+
+class Estimate {
+  /** Keys looked at, deleted ones included. */
+  #work = 0;
+  /** Of the keys that are deleted or read. */
+  #memory_bytes = 0;
+  /** Keys that earlier operations delete: later ranges pass over them. */
+  #deleted = 0;
+  #kept_values = 0;
+  #fullLease: bigint | null = null;
+  #puts: readonly Uint8Array[] | null = null;
+
+  constructor(
+    private readonly state: StoreState,
+    private readonly txn: TxnRequest | null,
+  ) {}
+
+  addTxn({ compare, success, failure }: TxnRequest): void {
+    for (const each of compare) this.#addRange(each, Infinity, false);
+    for (const operation of [...success, ...failure]) {
+      if ('txn' in operation) this.addTxn(operation.txn);
+      else if ('put' in operation) this.addPut(operation.put);
+      else if ('delete' in operation) this.addDelete(operation.delete);
+      else this.#addRead(operation.range);
+    }
+  }
+
+  addDelete(range: KeyRange): void {
+    const deleted = this.#addRange(range, Infinity, true);
+    this.#deleted += deleted;
+  }
+
+  /** A lease's end is never refused, so the put is that would make it too costly. */
+  addPut({ key, lease, ignore_value }: PutRequest): void {
+    if (ignore_value) this.#kept_values++;
+    if (lease === 0n) return;
+    const { leases, memory_bytes_max } = this.state;
+    const bytes = Math.max(leases.countOf(lease) * limits.key_memory_bytes, leases.attachedBytes(ATTACHMENT_BYTES));
+    if (bytes >= memory_bytes_max && leases.leaseOf(toLatin1(key)) !== lease) this.#fullLease = lease;
+  }
+
+  #addRead(range: RangeRequest): void {
+    const rows_max = needsLastRows(range) ? range.limit : rowsWanted(range);
+    this.#addRange(range, rows_max, true);
+    // Its count at an earlier revision may look at every key.
+    if (range.revision > 0 && rows_max < Infinity) this.#addRange(range, Infinity, false);
+  }
+
+  /** Returns how many keys it finds. */
+  #addRange(range: KeyRange, rows_max: number, isHeld: boolean): number {
+    if (range.range_end.length === 0 || this.#work > limits.write_keys_max) return 0;
+    const { from, to } = keyRange(range.key, range.range_end);
+    const { keys, alive, bytes } = this.state.index.measure(from, to);
+    const puts = this.#putsIn(range);
+    const rows = Math.min(alive + puts, rows_max);
+    const visited = Math.min(keys, rows + keys - alive + this.#deleted) + puts;
+    const key_bytes = keys === 0 ? 0 : bytes / keys;
+    this.#work += RANGE_WORK + visited * (1 + workOfBytes(key_bytes));
+    if (isHeld) this.#memory_bytes += rows * (limits.key_memory_bytes + key_bytes);
+    return rows;
+  }
+
+  #putsIn({ key, range_end }: KeyRange): number {
+    const puts = (this.#puts ??= this.txn === null ? [] : sortedPutKeys(this.txn));
+    return Math.max(0, (isNul(range_end) ? puts.length : countBelow(puts, range_end)) - countBelow(puts, key));
+  }
+
+  error(): QuorateError | null {
+    const { memory_bytes_max, written } = this.state;
+    // The sizes of values are not known without reading them.
+    const kept_bytes = Math.min(this.#kept_values * limits.request_bytes_max, written.record_bytes);
+    const most = `${Math.round(memory_bytes_max / MiB)} MiB of memory`;
+    if (this.#work > limits.write_keys_max) {
+      return tooCostly(`look at more than ${limits.write_keys_max} keys; use fewer or narrower ranges, or compact`);
+    }
+    if (this.#memory_bytes > memory_bytes_max) {
+      return tooCostly(`take more than ${most} for the keys in its ranges; delete or read fewer at once`);
+    }
+    if (kept_bytes > memory_bytes_max) {
+      return tooCostly(`perhaps take more than ${most} for the values that it keeps; use fewer puts with ignore_value`);
+    }
+    if (this.#fullLease === null) return null;
+    const lease = this.#fullLease.toString(16);
+    return tooCostly(`attach a key to lease ${lease}, and attached keys take ${most}; revoke some, or use more leases`);
+  }
+}
+
+const tooCostly = (what: string): QuorateError =>
+  new QuorateError('ResourceExhausted', `quorate: nothing was changed, because the write would ${what}`);

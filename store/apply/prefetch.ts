@@ -1,0 +1,49 @@
+/** Fills the value cache for commands that are about to be applied, so that not each of them waits for the engine. */
+import { decodeCommand } from '../../machines/common/codec/codec.js';
+import type { Operation, TxnOperation } from '../../machines/common/commands.js';
+import type { Entry } from '../../machines/common/raft-types.js';
+import { forEachOperation } from '../../machines/common/transactions.js';
+import { locateOne } from '../read/locate.js';
+import type { Located } from '../read/range.js';
+import { UNCOUNTED } from '../read/read-budget.js';
+import { cachedRecord, visitRecords } from '../read/records.js';
+import { toLatin1 } from '../state/keys.js';
+import type { StoreState } from '../state/store-state.js';
+
+/** How far it looks ahead. */
+const KEYS_MAX = 500;
+const ENTRY_BYTES_MAX = 256 * 1024;
+
+/** Looks at the entries from position `first` on. Returns the position of the first that it left out. */
+export async function prefetch(state: StoreState, entries: readonly Entry[], first: number): Promise<number> {
+  const absent: Located[] = [];
+  let [next, bytes] = [first, 0];
+  for (; next < entries.length && absent.length < KEYS_MAX; next++) {
+    const entry = entries[next] as Entry;
+    if (entry.kind !== 'command') continue;
+    if ((bytes += entry.data.length) > ENTRY_BYTES_MAX) break;
+    for (const key of keysRead(decodeCommand(entry.data).operation).slice(0, KEYS_MAX)) {
+      const located = locateOne(state, toLatin1(key), Infinity);
+      if (located !== undefined && cachedRecord(state, located) === undefined) absent.push(located);
+    }
+  }
+  const reading = { state, pace: state.pace, share: UNCOUNTED };
+  await visitRecords(reading, absent, true, (kv, n) => state.cache.set((absent[n] as Located).key, kv));
+  return next;
+}
+
+/** The single keys whose records it may read. */
+function keysRead(operation: Operation): readonly Uint8Array[] {
+  const keys: Uint8Array[] = [];
+  const add = (each: TxnOperation): void => {
+    if ('range' in each) keys.push(each.range.key);
+    else if ('delete' in each && each.delete.prev_kv) keys.push(each.delete.key);
+    else if ('put' in each && (each.put.prev_kv || each.put.ignore_value || each.put.ignore_lease))
+      keys.push(each.put.key);
+  };
+  if (operation.type === 'put' || operation.type === 'delete') add(operation);
+  if (operation.type !== 'txn') return keys;
+  for (const { target, key } of operation.txn.compare) if (target === 'value') keys.push(key);
+  forEachOperation(operation.txn, add);
+  return keys;
+}

@@ -1,0 +1,117 @@
+/** Gets the records of located keys: from memory where they are, else from the engine, in pages. */
+import { EMPTY } from '../../machines/common/bytes.js';
+import type { KeyValue } from '../../machines/common/commands.js';
+import { pairBytes } from '../../machines/common/sizes.js';
+import { RECORD_WORK } from '../../machines/common/time-slices.js';
+import { DamagedStateError } from '../ports.js';
+import type { RevisionLocation } from '../state/key-history.js';
+import { writeLatin1 } from '../state/keys.js';
+import { decodeRecord, revisionKey } from '../state/revision-record.js';
+import type { StoreState } from '../state/store-state.js';
+import { keyBytesOf, type Reading } from './locate.js';
+import type { Located } from './range.js';
+import { FEW_KEYS } from './read-budget.js';
+
+/** Records fetched in one call: few at first, then as many as their size allows. */
+const RECORDS_PER_FETCH = 500;
+const BYTES_PER_FETCH = 2 * 1024 * 1024;
+export const SLICE_RECORDS = 2_000;
+
+/** In the order asked. Without values, only those that memory has anyway are there. */
+export async function readRecords(
+  reading: Reading,
+  wanted: readonly Located[],
+  withValues: boolean,
+): Promise<readonly KeyValue[]> {
+  const rows = new Array<KeyValue>(wanted.length);
+  await visitRecords(reading, wanted, withValues, (kv, n) => (rows[n] = kv));
+  return rows;
+}
+
+/** In any order; `n` is the record's position in `wanted`. No compaction may sweep them meanwhile. */
+export async function visitRecords(
+  { state, pace, share }: Reading,
+  wanted: readonly Located[],
+  withValues: boolean,
+  visit: (kv: KeyValue, n: number) => void,
+): Promise<void> {
+  const isFew = wanted.length <= FEW_KEYS;
+  let fillsCache: boolean | undefined;
+  let page = FEW_KEYS;
+  for (let first = 0; first < wanted.length; first += SLICE_RECORDS) {
+    const slice = wanted.slice(first, first + SLICE_RECORDS);
+    if (!isFew) await pace(slice.length * RECORD_WORK);
+    const absent: number[] = [];
+    let value_bytes = 0;
+    for (const [n, kv] of recordsInMemory(state, slice, withValues).entries()) {
+      if (kv === undefined) absent.push(first + n);
+      else visit(kv, first + n);
+      value_bytes += kv?.value.length ?? 0;
+    }
+    // Rows from memory count too: whether a read is refused must not depend on what is cached.
+    if (withValues) await share.takeValues(value_bytes);
+    for (let from = 0; from < absent.length;) {
+      const some = absent.slice(from, (from += page));
+      const locations = some.map((n) => (wanted[n] as Located).location);
+      const records = await (isFew ? fetchShared : fetchLocations)(state, locations);
+      state.fetch_count++;
+      fillsCache ??= state.cache.admits(wanted.length);
+      for (const [at, kv] of records.entries()) {
+        const n = some[at] as number;
+        // A key is a view of its record, which would be kept with it.
+        visit(withValues ? kv : { ...kv, key: kv.key.slice(), value: EMPTY }, n);
+        if (fillsCache) state.cache.set((wanted[n] as Located).key, kv);
+      }
+      const bytes = records.reduce((sum, kv) => sum + pairBytes(kv), 1);
+      page = Math.max(1, Math.min(RECORDS_PER_FETCH, Math.floor((some.length * BYTES_PER_FETCH) / bytes)));
+      if (withValues) await share.takeValues(records.reduce((sum, kv) => sum + kv.value.length, 0));
+    }
+  }
+}
+
+export const cachedRecord = (state: StoreState, { key, location, record }: Located): KeyValue | undefined =>
+  record ?? state.cache.get(key, location);
+
+/** Undefined where there is none. The rows that are made of `metadata` share one buffer for their keys. */
+function recordsInMemory(
+  state: StoreState,
+  located: readonly Located[],
+  withValues: boolean,
+): readonly (KeyValue | undefined)[] {
+  if (withValues) return located.map((each) => cachedRecord(state, each));
+  const keys = Buffer.allocUnsafe(keyBytesOf(located));
+  const { buffer, byteOffset } = keys;
+  let at = 0;
+  return located.map(({ key, location, metadata, record }) => {
+    if (metadata === undefined) return record;
+    const bytes = new Uint8Array(buffer, byteOffset + at, key.length);
+    at = writeLatin1(keys, at, key);
+    const { create_revision, version, lease } = metadata;
+    return { key: bytes, create_revision, mod_revision: location.main, version, value: EMPTY, lease };
+  });
+}
+
+/** Fetches records that must exist. */
+export async function fetchLocations(
+  { engine }: StoreState,
+  locations: readonly RevisionLocation[],
+): Promise<readonly KeyValue[]> {
+  const records = await engine.getMany(locations.map(({ main, sub }) => revisionKey(main, sub)));
+  return locations.map(({ main, sub }, n) => {
+    const record = records[n];
+    if (record === undefined) throw new DamagedStateError(`store: the record of revision ${main}.${sub} is missing`);
+    return decodeRecord(record, main);
+  });
+}
+
+/**
+ * Concurrent reads of the same records share one fetch, and so one copy of values that may be large.
+ * [safety] A flushed record never changes, so a fetch that began before the read is as good as its own.
+ */
+function fetchShared(state: StoreState, locations: readonly RevisionLocation[]): Promise<readonly KeyValue[]> {
+  const { fetches } = state;
+  const name = locations.map(({ main, sub }) => `${main}.${sub}`).join();
+  const pairs = fetches.get(name) ?? fetchLocations(state, locations).finally(() => fetches.delete(name));
+  fetches.set(name, pairs);
+  return pairs;
+}
