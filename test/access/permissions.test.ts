@@ -114,6 +114,16 @@ test('a reader reads, of the leader and of each member, and changes nothing', as
   assert.equal(new TextDecoder().decode(kvs[0]?.value), 'by quoratectl');
 });
 
+test('requests in pieces need no further permission', async () => {
+  const key = 'k'.repeat(1_200_000);
+  await using(optionsOf('app'), (client) => client.kv.put(key, 'x'));
+  await using(optionsOf('reader'), async (client) => {
+    for (const serializable of [false, true]) await client.kv.get(key, { serializable, countOnly: true });
+    await assert.rejects(client.kv.put(key, 'y'), { code: 'PermissionDenied' });
+  });
+  assert.equal((await using(optionsOf('app'), (client) => client.kv.delete(key))).deleted, 1);
+});
+
 test('a client receives the event feed', async () => {
   const raw = await connectRaw({ servers: nats.url, user: 'app', pass: 'app password', inboxPrefix: '_INBOX.app' });
   const seen = ['quorate.events.fed.>', 'quorate.beat'].map(
@@ -218,4 +228,11 @@ test('where others share the account, nodes answer without a permission for inbo
   })();
   assert.equal(await refused, '_INBOX.app.x');
   await raw.close();
+});
+
+test('a client that may not publish to sessions sends a large request whole, where the server allows', async () => {
+  const narrow = config.replace('allow: ["quorate.>"]', 'allow: ["quorate.batch"]');
+  assert.notEqual(narrow, config);
+  await nats.restart({ config: narrow, max_payload: 4 * 1024 * 1024 });
+  await using(optionsOf('app'), (client) => client.kv.put('whole', new Uint8Array(1_400_000)));
 });
