@@ -57,8 +57,8 @@ export interface SendQueue {
   sorted: boolean;
   /** Attempts without any answer yet. Empty for unbatched calls, which gain nothing by waiting. */
   unanswered: readonly Attempt[];
-  /** The last attempt whose request goes in pieces. */
-  announced: Attempt | undefined;
+  /** The attempt whose last piece is not sent yet. */
+  inPieces: Attempt | undefined;
   /** Time to the first answer, for the last attempt that got one. */
   answered_in_ms: number;
   notBefore_ms: number;

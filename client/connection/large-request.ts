@@ -16,12 +16,17 @@ import { bounds } from './state.js';
 const UNKNOWN_FIELD = 'in_pieces';
 const ANNOUNCEMENT = fromText(`{"${UNKNOWN_FIELD}":true}`);
 
+/** NATS closes the connection of a member for which too much is pending, so pieces go no faster than it reads. */
+const UNCONFIRMED_BYTES_MAX = 2 * 1024 * 1024;
+
 export type Outgoing = Omit<LinkMessage, 'reply'>;
 
 export interface Sender {
   /** Sends the message to which the answers come. Settles when they have ended. */
   send(last: Outgoing): Promise<void>;
-  /** The member has refused the announcement. */
+  /** Called before each piece. False: the request is no longer wanted. */
+  goesOn(): boolean;
+  /** The member has refused the announcement or a piece. */
   refused(answer: LinkMessage): void;
 }
 
@@ -48,19 +53,32 @@ export async function sendLarge(
     const cause = aboveMaxPayload(link, body.length);
     throw new LinkError('tooLarge', cause.message, { cause });
   }
-  if (!link.connected || wholeBytes(link) <= 0) throw new LinkError('disconnected', 'not connected to a NATS server');
-  const pieces = partsOf(body, wholeBytes(link)).map((part, index, all) => ({
-    body: part,
-    headers: pieceHeaders(index + 1, all.length, part),
-  }));
-  const last = pieces.pop() as (typeof pieces)[number];
-  for (const piece of pieces) link.publish(session, piece.body, piece.headers);
   try {
-    await sender.send({ subject: session, body: last.body, headers: new Map([...headers, ...last.headers]) });
+    await sendPieces(link, { ...request, subject: session }, timeout_ms, sender);
   } catch (error) {
     // A NATS user may be allowed the request and no sessions.
     if (!(error instanceof LinkError && error.reason === 'denied' && fitsWhole())) throw error;
     await sender.send(request);
+  }
+}
+
+async function sendPieces(link: ClientLink, request: Outgoing, timeout_ms: number, sender: Sender): Promise<void> {
+  const { subject } = request;
+  if (!link.connected || wholeBytes(link) <= 0) throw new LinkError('disconnected', 'not connected to a NATS server');
+  const parts = partsOf(request.body, wholeBytes(link));
+  let unconfirmed_bytes = 0;
+  for (const [index, body] of parts.entries()) {
+    if (!sender.goesOn()) return;
+    const headers = pieceHeaders(index + 1, parts.length, body);
+    if (index === parts.length - 1)
+      return sender.send({ subject, body, headers: new Map([...request.headers, ...headers]) });
+    unconfirmed_bytes += body.length;
+    if (unconfirmed_bytes < UNCONFIRMED_BYTES_MAX) link.publish(subject, body, headers);
+    else {
+      const answer = await link.request(subject, body, headers, timeout_ms);
+      if (answer.headers.has(headerNames.error)) return sender.refused(answer);
+      unconfirmed_bytes = 0;
+    }
   }
 }
 
@@ -76,7 +94,7 @@ export function openStream(link: ClientLink, request: Outgoing, timeout_ms: numb
     new Promise((_, ended) => {
       if (isOpen) stream = link.stream(subject, body, headers, { message, ended });
     });
-  sendLarge(link, request, timeout_ms, { send, refused: message }).catch((error: unknown) => {
+  sendLarge(link, request, timeout_ms, { send, refused: message, goesOn: () => isOpen }).catch((error: unknown) => {
     if (isOpen) to.ended(error as LinkError);
   });
   return {

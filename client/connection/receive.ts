@@ -12,7 +12,7 @@ import { deniedError, isForeign, isOutcome, outcomeError, refusedUnsent } from '
 import { backOff, noteAnswered, resetBackoff } from './send-queue.js';
 import { type ConnectionState, fail, sendQueueTo, sendAgain, succeed } from './state.js';
 
-/** The longest pause allowed between the parts of a large answer. */
+/** The longest pause allowed between the parts of a large answer or request. */
 const NEXT_PART_MS = 1_000;
 
 /** One message of answers. Several may come to one attempt, and late ones still count. */
@@ -39,9 +39,13 @@ export function receive(state: ConnectionState, attempt: Attempt, message: LinkM
 
 /** Postpones resending while the parts of a large answer arrive: a second request would only delay them. */
 export function receivePart(state: ConnectionState, attempt: Attempt): void {
-  const now = state.clock.now_ms();
-  noteAnswered(attempt, now);
-  for (const call of attempt.calls) call.overdue_ms = Math.max(call.overdue_ms, now + NEXT_PART_MS);
+  noteAnswered(attempt, state.clock.now_ms());
+  postponeResend(state, attempt);
+}
+
+export function postponeResend(state: ConnectionState, attempt: Attempt): void {
+  const next_ms = state.clock.now_ms() + NEXT_PART_MS;
+  for (const call of attempt.calls) call.overdue_ms = Math.max(call.overdue_ms, next_ms);
 }
 
 function receiveSingle(state: ConnectionState, attempt: Attempt, body: Uint8Array): 'done' {
@@ -99,6 +103,7 @@ function retry(state: ConnectionState, attempt: Attempt, call: Call, error: Erro
 export function endAttempt(state: ConnectionState, attempt: Attempt, error: unknown): void {
   attempt.over = true;
   state.attempts.delete(attempt);
+  if (attempt.queue.inPieces === attempt) attempt.queue.inPieces = undefined;
   const reason = error instanceof LinkError ? error.reason : undefined;
   const undelivered = reason === 'noResponders' || reason === 'tooLarge';
   const refusal = refusalIn(error);

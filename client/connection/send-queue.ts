@@ -25,7 +25,7 @@ export const newSendQueue = (destination: Destination): SendQueue => ({
   waiting: [],
   sorted: true,
   unanswered: [],
-  announced: undefined,
+  inPieces: undefined,
   answered_in_ms: 0,
   notBefore_ms: 0,
   failures: 0,
@@ -39,18 +39,12 @@ export function enqueue(queue: SendQueue, call: Call): void {
   queue.waiting.push(call);
 }
 
-/** Pieces wait for the answer to their announcement, and later calls must not overtake them. */
-export function isAnnouncing(queue: SendQueue): boolean {
-  const { announced } = queue;
-  if (announced !== undefined && (announced.answered || announced.over || announced.failureNoted)) {
-    queue.announced = undefined;
-  }
-  return queue.announced !== undefined;
-}
+/** Later calls must not overtake a request in pieces, so they wait until its last piece is sent, or it has failed. */
+export const isSendingPieces = ({ inPieces }: SendQueue): boolean => inPieces !== undefined && !inPieces.failureNoted;
 
 /** Whether another message may be sent now, given those that are still unanswered. */
 export function maySend(queue: SendQueue, now_ms: number): boolean {
-  if (queue.notBefore_ms > now_ms || isAnnouncing(queue)) return false;
+  if (queue.notBefore_ms > now_ms || isSendingPieces(queue)) return false;
   if (queue.unanswered.length === 0) return true;
   const slow_ms = Math.min(SLOW_MAX_MS, Math.max(SLOW_MIN_MS, SLOW_FACTOR * queue.answered_in_ms));
   queue.unanswered = queue.unanswered.filter((each) => !each.answered && !each.over && now_ms - each.sent_ms < slow_ms);

@@ -4,20 +4,22 @@ import { limits } from '../../machines/common/limits.js';
 import { declarationOf } from '../../machines/common/operations/registry.js';
 import { LinkError, type LinkMessage } from '../../transport/ports.js';
 import { encodeBatch } from '../../transport/wire/batch.js';
-import { encodeRequest, headerNames } from '../../transport/wire/codec.js';
+import { encodeRequest, headerNames, MESSAGE_BYTES_MAX } from '../../transport/wire/codec.js';
 import { rangeRequest } from '../convert/requests.js';
 import type { Attempt, Call, SendQueue } from './call.js';
 import { subjectOf } from './destination.js';
 import { type Outgoing, sendLarge, wholeBytes } from './large-request.js';
 import { refreshMembers } from './member-discovery.js';
 import { nextMember } from './members.js';
-import { endAttempt, receive, receivePart } from './receive.js';
+import { endAttempt, postponeResend, receive, receivePart } from './receive.js';
 import { deniedError, isContested, refusedUnsent } from './retry-policy.js';
-import { awaitProbe, backOff, enqueue, isAnnouncing, maySend, noteSent } from './send-queue.js';
+import { awaitProbe, backOff, enqueue, isSendingPieces, maySend, noteSent } from './send-queue.js';
 import { bounds, type ConnectionState, fail, markInFlight } from './state.js';
 import { submit } from './submit.js';
 
 const ATTEMPT_MS = 1_000;
+/** Added for each full message of a large request, which takes long to replicate and much to send again. */
+const ATTEMPT_MS_PER_MESSAGE = 250;
 const ANY_MEMBER_ATTEMPT_MS = 300;
 /** After "no responders", only this many bytes of calls are sent, as a probe. The other calls wait. */
 const PROBE_BYTES = 64 * 1024;
@@ -106,7 +108,7 @@ function primer(state: ConnectionState, queue: SendQueue): Call {
 /* ---- one message ----------------------------------------------------------------------------------------------- */
 
 function sendBatch(state: ConnectionState, queue: SendQueue, calls: readonly Call[], now_ms: number): void {
-  if (isAnnouncing(queue)) return calls.forEach((call) => enqueue(queue, call));
+  if (isSendingPieces(queue)) return calls.forEach((call) => enqueue(queue, call));
   for (const call of calls) if (call.since < 0) call.since = state.highestIndex;
   const body = encode(state, queue, calls);
   if (body.length > wholeBytes(state.link) && calls.length > 1) return splitBatch(state, queue, calls, now_ms);
@@ -149,11 +151,15 @@ function transmit(state: ConnectionState, attempt: Attempt, body: Uint8Array, ti
   const subject = subjectOf(state.cluster, queue.destination, member);
   const request = { subject, body, headers: headers(state, timeout_ms) };
   if (body.length <= wholeBytes(link)) return send(request);
-  queue.announced = attempt;
+  queue.inPieces = attempt;
   return sendLarge(link, request, timeout_ms, {
     refused: onAnswer,
+    goesOn: () => {
+      postponeResend(state, attempt);
+      return attempt.calls.some((call) => !call.settled);
+    },
     send: (last) => {
-      receivePart(state, attempt);
+      if (queue.inPieces === attempt) queue.inPieces = undefined;
       state.wake();
       return send(last);
     },
@@ -188,5 +194,6 @@ function attemptTimeout(call: Call): number {
   const { attempt_ms } = declarationOf(call.request.op);
   if (attempt_ms !== undefined) return Math.min(attempt_ms, call.budget_ms / 2);
   const first = call.queue.destination.type === 'anyMember' ? ANY_MEMBER_ATTEMPT_MS : ATTEMPT_MS;
-  return Math.min(first * 2 ** (call.attempts - 1), call.budget_ms / 3);
+  const for_size_ms = Math.floor(call.bytes / MESSAGE_BYTES_MAX) * ATTEMPT_MS_PER_MESSAGE;
+  return Math.min((first + for_size_ms) * 2 ** (call.attempts - 1), call.budget_ms / 3);
 }

@@ -60,7 +60,7 @@ test('[safety] a request is handled once, after its last piece, in the term of i
   const pieces = partsOf(put, 12);
   for (const [index, piece] of pieces.entries()) {
     assert.equal(pending.length, 0);
-    assert.equal(send(index + 1, 3, piece), '');
+    assert.equal(send(index + 1, 3, piece), index < 2 ? '{}' : '');
   }
   assert.match(send(3, 3, pieces[2]), /Unavailable.*no longer kept/);
   assert.deepEqual(
@@ -87,11 +87,11 @@ test('incomplete requests are bounded in time, number and bytes; the one that wa
 
   const [first, second] = Array.from({ length: largeRequestBounds.count_max + 1 }, () => announce(2));
   assert.match(first?.send(1, 2) ?? '', /no longer kept/);
-  assert.equal(second?.send(1, 2), '');
+  assert.equal(second?.send(1, 2), '{}');
 
   const piece = new Uint8Array(32 * MiB);
   const large = Array.from({ length: largeRequestBounds.bytes_max / piece.length + 1 }, () => announce(64 * MiB));
   for (const { send } of large) send(1, 3, piece);
   assert.match(large[0]?.send(2, 3) ?? '', /no longer kept/);
-  assert.equal(large.at(-1)?.send(2, 3), '');
+  assert.equal(large.at(-1)?.send(2, 3), '{}');
 });

@@ -3,15 +3,17 @@
  * NATS checks its permissions and chooses a member. That member names a session, to which the pieces go. The last piece
  * carries the request's headers and reply subject.
  */
+import { fromText } from '../../machines/common/bytes.js';
 import { errorOf, QuorateError } from '../../machines/common/errors.js';
-import { headerNames, encodingOf, parseCount } from '../wire/codec.js';
+import { headerNames, parseCount } from '../wire/codec.js';
 import { pieceOf } from '../wire/fragment-headers.js';
 import { addPiece, type Assembly } from '../wire/fragments.js';
-import { print } from '../wire/values.js';
 import type { RequestHandlerOptions, RequestMessage, SessionMessage } from './types.js';
 
 const MiB = 1024 * 1024;
 const NO_HEADERS: ReadonlyMap<string, string> = new Map();
+/** Not empty, because an empty answer ends the answers through an import. */
+const GO_ON = fromText('{}');
 
 export const largeRequestBounds = {
   /** Incomplete requests, and their pieces. Beyond either, the one that has waited the longest is dropped. */
@@ -72,7 +74,7 @@ export function createLargeRequests(options: RequestHandlerOptions): LargeReques
       const session = options.sessionName();
       keep(session, { announcement, announced_bytes, assembly: undefined });
       announcement.listen?.(session);
-      announcement.reply(print({}, encodingOf(announcement.body)), NO_HEADERS, session);
+      announcement.reply(GO_ON, NO_HEADERS, session);
     },
     add: (session, message) => {
       const piece = pieceOf(message.header, message.body);
@@ -81,7 +83,12 @@ export function createLargeRequests(options: RequestHandlerOptions): LargeReques
       if (request === undefined) throw lost('its earlier pieces are no longer kept');
       const { announcement, announced_bytes } = request;
       const assembled = addPiece(request.assembly, piece, announced_bytes);
-      if (assembled.state === 'more') return void keep(session, { ...request, assembly: assembled.assembly });
+      if (assembled.state === 'more') {
+        keep(session, { ...request, assembly: assembled.assembly });
+        // A client paces itself by giving some pieces a reply subject.
+        message.reply(GO_ON, NO_HEADERS);
+        return undefined;
+      }
       announcement.unlisten?.(session);
       if (assembled.state === 'broken') throw lost(assembled.reason);
       // [safety] It belongs to the endpoint and the term that took its announcement.
