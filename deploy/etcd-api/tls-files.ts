@@ -1,11 +1,12 @@
 /** Reads the certificate, key and authorities of the etcd API, and follows their files as they are renewed. */
 import { X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { createSecureContext } from 'node:tls';
 import type { TlsOptions } from 'node:tls';
 import type { Logger } from '../../actors/ports.js';
 import { pemOf } from '../../transport/nats/access-files.js';
+import { realClock } from '../clock.js';
 import { errorText } from '../error-text.js';
 import { ConfigError } from '../options/config.js';
 
@@ -63,17 +64,21 @@ export const tlsOptions = ({ cert, key, clientCa }: ListenerTls): TlsOptions => 
   ...(clientCa === null ? {} : { ca: asTrustAnchors(clientCa), requestCert: true, rejectUnauthorized: true }),
 });
 
+const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
+
 /** What `openssl x509 -addtrust clientAuth` appends to a certificate. */
 const TRUSTED_FOR_CLIENTS = Buffer.from('300c300a06082b06010505070302', 'hex');
 
 /**
  * OpenSSL trusts an intermediate authority without its root only if it is marked so. Node's TLS server does not pass
- * `allowPartialTrustChain` on, which would do the same.
+ * `allowPartialTrustChain` on, which would do the same. [safety] OpenSSL does not check the dates of a marked
+ * certificate, so only one that is valid now gets the mark.
  */
 const asTrustAnchors = (pem: Buffer): string =>
-  pem.toString().replace(/-----BEGIN CERTIFICATE-----([^-]*)-----END CERTIFICATE-----/g, (block) => {
+  pem.toString().replace(CERTIFICATE, (block) => {
     const certificate = parsed(block);
     if (certificate === undefined || certificate.subject === certificate.issuer) return block;
+    if (countPast(datesOf(certificate)) !== 1) return block;
     const base64 = Buffer.concat([certificate.raw, TRUSTED_FOR_CLIENTS]).toString('base64');
     const lines = base64.replace(/.{1,64}/g, '$&\n');
     return `-----BEGIN TRUSTED CERTIFICATE-----\n${lines}-----END TRUSTED CERTIFICATE-----`;
@@ -87,31 +92,51 @@ function parsed(pem: string): X509Certificate | undefined {
   }
 }
 
-/**
- * Returns a function that looks at the files, and calls `renew` if they have changed. It compares their content, so it
- * does not matter whether a file was overwritten, or it or a link above it was replaced.
- */
+const datesOf = ({ validFrom, validTo }: X509Certificate): number[] => [Date.parse(validFrom), Date.parse(validTo)];
+
+const countPast = (dates: readonly number[]): number => dates.filter((date) => date <= realClock.wall_ms()).length;
+
+const authorityDates = ({ clientCa }: ListenerTls): readonly number[] =>
+  (clientCa?.toString().match(CERTIFICATE) ?? []).flatMap((block) => parsed(block) ?? []).flatMap(datesOf);
+
+/** Returns a function that calls `renew` if the files have changed, or an authority has become valid or expired. */
 export function followTlsFiles(first: ListenerTls, renew: (tls: TlsOptions) => void, logger: Logger) {
-  const { certFile, keyFile, caFile } = first.files;
-  const paths = caFile === undefined ? [certFile, keyFile] : [certFile, keyFile, caFile];
-  let served = JSON.stringify(first);
+  const readChanged = changeReader(first.files, logger);
+  let tls = first;
+  let dates = authorityDates(tls);
+  let past = countPast(dates);
+  return async (): Promise<void> => {
+    const read = await readChanged();
+    if (read !== undefined && JSON.stringify(read) !== JSON.stringify(tls)) {
+      [tls, dates] = [read, authorityDates(read)];
+      logger.info('the renewed TLS files are in use', { expires: parsed(tls.cert.toString())?.validTo });
+    } else if (countPast(dates) === past) return;
+    past = countPast(dates);
+    renew(tlsOptions(tls));
+  };
+}
+
+/** It compares content, so it does not matter whether a file was overwritten, or it or a link above it replaced. */
+function changeReader(files: TlsFiles, logger: Logger): () => Promise<ListenerTls | undefined> {
+  // A pipe, as of `<(command)`, can be read only once.
+  const paths = [files.certFile, files.keyFile, files.caFile].filter((path) => path !== undefined);
+  const isPipe = (path: string): boolean => statSync(path, { throwIfNoEntry: false })?.isFile() === false;
+  if (paths.some(isPipe)) return () => Promise.resolve(undefined);
   let seen = '';
   let failures = 0;
-  return async (): Promise<void> => {
+  return async () => {
     const content = (await Promise.all(paths.map((path) => readFile(path, 'latin1').catch(String)))).join();
     if (content !== seen) failures = 0;
-    else if (failures === 0) return;
+    else if (failures === 0) return undefined;
     seen = content;
     try {
-      const tls = readTlsFiles(first.files);
+      const tls = readTlsFiles(files);
       failures = 0;
-      if (JSON.stringify(tls) === served) return;
-      renew(tlsOptions(tls));
-      served = JSON.stringify(tls);
-      logger.info('the renewed TLS files are in use', { expires: new X509Certificate(tls.cert).validTo });
+      return tls;
     } catch (error) {
       // A certificate and its key are replaced one after the other, so the first failure is no news.
       if (++failures === 2) logger.warn('the TLS files are not usable; the former stay in use', { reason: error });
+      return undefined;
     }
   };
 }

@@ -14,16 +14,21 @@ export interface Certified {
 export interface Authority extends Certified {
   /** `hosts`: names and IPv4 addresses that a server's certificate is good for; none for a client's. */
   issue(name: string, hosts: readonly string[]): Certified;
-  /** An intermediate authority. */
-  delegate(name: string): Authority;
+  /** An intermediate authority, valid for so many years from now. */
+  delegate(name: string, years?: number): Authority;
 }
 
-export function newAuthority(name: string, parent?: { readonly name: string; readonly key: KeyObject }): Authority {
+interface Issuer {
+  readonly name: string;
+  readonly key: KeyObject;
+}
+
+export function newAuthority(name: string, parent?: Issuer, years?: number): Authority {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const issuer = { name, key: privateKey };
   return {
-    certificate: certificate(name, publicKey, parent ?? issuer, [basicConstraints(true)]),
-    delegate: (subject) => newAuthority(subject, issuer),
+    certificate: certificate(name, publicKey, parent ?? issuer, [basicConstraints(true)], years),
+    delegate: (subject, itsYears) => newAuthority(subject, issuer, itsYears),
     key: pemOf(privateKey),
     issue: (subject, hosts) => {
       const pair = generateKeyPairSync('ec', { namedCurve: 'P-256' });
@@ -69,7 +74,7 @@ const alternativeNames = (hosts: readonly string[]): Uint8Array => {
   return sequence(SUBJECT_ALT_NAME, octets(sequence(...names)));
 };
 
-/** `20300101000000Z`, a year back and ten ahead. */
+/** `20300101000000Z`, so many years from now. */
 const time = (years: number): Uint8Array => {
   const at = new Date();
   at.setUTCFullYear(at.getUTCFullYear() + years);
@@ -79,8 +84,9 @@ const time = (years: number): Uint8Array => {
 function certificate(
   subject: string,
   publicKey: KeyObject,
-  issuer: { readonly name: string; readonly key: KeyObject },
+  issuer: Issuer,
   extensions: readonly Uint8Array[],
+  years = 10,
 ): string {
   const serial = Buffer.concat([Uint8Array.of(1), randomBytes(8)]);
   const content = sequence(
@@ -88,7 +94,7 @@ function certificate(
     whole(serial),
     ECDSA_WITH_SHA256,
     nameOf(issuer.name),
-    sequence(time(-1), time(10)),
+    sequence(time(-1), time(years)),
     nameOf(subject),
     publicKey.export({ type: 'spki', format: 'der' }),
     der(0xa3, sequence(...extensions)),

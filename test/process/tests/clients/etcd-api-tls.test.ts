@@ -88,3 +88,10 @@ test('a certificate waits for its key, and SIGHUP stops nothing', async () => {
   writeFileSync(pathOf('key-file'), key);
   await until(async () => (await shownTo(clientOf(sibling))) === 'third');
 });
+
+test('an intermediate authority that has expired admits nobody', async () => {
+  const expired = root.delegate('expired', -1);
+  writeFileSync(pathOf('trusted-ca-file'), expired.certificate + issuing.certificate);
+  await until(async () => (await shownTo(clientOf(issuing))) === 'third');
+  assert.equal(await shownTo(clientOf(expired)), 'refused');
+});
