@@ -8,7 +8,17 @@
  * that nothing moves.
  */
 import { Buffer } from 'node:buffer';
-import { existsSync, readFileSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 
@@ -31,27 +41,57 @@ export function bindPrebuilds(folder) {
   return bound;
 }
 
+/**
+ * Calls `load` so that it gets a marked binary. Yarn ignores the marked package that Quorate brings along, and installs
+ * the published one. An installation may be read-only, so a copy is marked, which ROCKSDB_PREBUILD leads to.
+ */
+export async function loadBound(folder, load) {
+  const machine = join('prebuilds', `linux-${process.arch}`);
+  const isOwnBuild = existsSync(join(folder, 'build', 'Release')) || process.env.ROCKSDB_PREBUILD;
+  if (process.platform !== 'linux' || isOwnBuild || !existsSync(join(folder, machine))) return load();
+  const names = readdirSync(join(folder, machine));
+  const files = names.map((name) => ({ name, bytes: readFileSync(join(folder, machine, name)) }));
+  if (!files.map(({ bytes }) => mark(bytes)).includes('now')) return load();
+  const copy = mkdtempSync(join(tmpdir(), 'quorate-rocksdb-'));
+  try {
+    mkdirSync(join(copy, machine), { recursive: true });
+    for (const { name, bytes } of files) writeFileSync(join(copy, machine, name), bytes);
+    process.env.ROCKSDB_PREBUILD = copy;
+    return await load();
+  } finally {
+    delete process.env.ROCKSDB_PREBUILD;
+    rmSync(copy, { recursive: true });
+  }
+}
+
 /** True when the file carries the mark now; false, and nothing done, when it is no such file or has no spare entry. */
 export function bindLocally(path) {
   const file = readFileSync(path);
-  if (!file.subarray(0, ELF64_LITTLE_ENDIAN.length).equals(ELF64_LITTLE_ENDIAN)) return false;
+  const since = mark(file);
+  if (since !== 'now') return since === 'before';
+  // Not in place: a running process may have the file mapped.
+  const marked = `${path}.${process.pid}`;
+  writeFileSync(marked, file, { mode: 0o755 });
+  renameSync(marked, path);
+  return true;
+}
+
+/** Marks a file's bytes. Returns since when they carry the mark: 'before', 'now' or 'never'. */
+function mark(file) {
+  if (!file.subarray(0, ELF64_LITTLE_ENDIAN.length).equals(ELF64_LITTLE_ENDIAN)) return 'never';
   const section = dynamicSection(file);
-  if (section === undefined) return false;
+  if (section === undefined) return 'never';
   for (let at = section.from; at + 2 * ENTRY_BYTES <= section.to; at += ENTRY_BYTES) {
     const tag = file.readBigUInt64LE(at);
-    if (tag === DT_SYMBOLIC) return true;
+    if (tag === DT_SYMBOLIC) return 'before';
     if (tag !== DT_NULL) continue;
     // The entry after it has to be the end of the list now.
-    if (file.readBigUInt64LE(at + ENTRY_BYTES) !== DT_NULL) return false;
+    if (file.readBigUInt64LE(at + ENTRY_BYTES) !== DT_NULL) return 'never';
     file.writeBigUInt64LE(DT_SYMBOLIC, at);
     file.writeBigUInt64LE(0n, at + 8);
-    // Not in place: a running process may have the file mapped.
-    const marked = `${path}.${process.pid}`;
-    writeFileSync(marked, file, { mode: 0o755 });
-    renameSync(marked, path);
-    return true;
+    return 'now';
   }
-  return false;
+  return 'never';
 }
 
 function dynamicSection(file) {

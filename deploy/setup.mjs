@@ -130,9 +130,9 @@ function installPackages() {
  * Linux too. Where neither has a binary, it is compiled here, once.
  */
 function checkStorageBinding() {
-  if (bindingLoads()) return;
   // The ready-made binaries clash with newer Nodes' symbols; see bind-locally.mjs.
-  if (process.platform === 'linux' && bindPrebuilds(bindingFolder) && bindingLoads()) return;
+  if (process.platform === 'linux') bindPrebuilds(bindingFolder);
+  if (bindingLoads()) return;
   if (loads("import('@harperfast/rocksdb-js')")) return;
   if (process.arch === 'arm64') {
     // npm leaves the second package's binary out where the Node that installs is too old for it.

@@ -1,4 +1,6 @@
 /** Which npm package brings RocksDB: `rocksdb` where it has a binary, else `@harperfast/rocksdb-js`. */
+import { createRequire } from 'node:module';
+import { dirname } from 'node:path';
 import type { RocksPackage } from '../../store/engine/rocks-engine.js';
 import { realClock } from '../clock.js';
 import { ConfigError } from '../options/config.js';
@@ -8,13 +10,21 @@ import { errorText } from '../error-text.js';
 export async function loadRocksdb(wanted?: 'rocksdb' | 'rocksdb-js'): Promise<RocksPackage> {
   if (wanted === 'rocksdb-js') return loadRocksdbJs('');
   try {
-    return (await import('../../store/engine/package-rocksdb.js')).rocksPackage;
+    return (await loadBound(() => import('../../store/engine/package-rocksdb.js'))).rocksPackage;
   } catch (error) {
     const machine = `${process.platform}-${process.arch}`;
     const why = `RocksDB's npm package rocksdb does not load on this machine (${machine})`;
     if (wanted === 'rocksdb') throw new ConfigError(`--rocksdb-package: ${why}: ${errorText(error)}`);
-    return loadRocksdbJs(`${why}. `);
+    const isAtCopy = errorText(error).includes('quorate-rocksdb-');
+    return loadRocksdbJs(`${why}${isAtCopy ? ': its copy needs a TMPDIR to write to and run from' : ''}. `);
   }
+}
+
+/** The script is JavaScript because the set-up needs it before anything is compiled. */
+async function loadBound<T>(load: () => Promise<T>): Promise<T> {
+  const script = new URL('../../../deploy/bind-locally.mjs', import.meta.url);
+  const binder = (await import(script.href)) as { loadBound(folder: string, load: () => Promise<T>): Promise<T> };
+  return binder.loadBound(dirname(createRequire(import.meta.url).resolve('rocksdb/package.json')), load);
 }
 
 async function loadRocksdbJs(why: string): Promise<RocksPackage> {

@@ -10,9 +10,10 @@ import { after, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 
 const script = new URL('../../../deploy/bind-locally.mjs', import.meta.url);
-const { bindLocally, bindPrebuilds } = (await import(script.href)) as {
+const { bindLocally, bindPrebuilds, loadBound } = (await import(script.href)) as {
   readonly bindLocally: (path: string) => boolean;
   readonly bindPrebuilds: (folder: string) => boolean;
+  readonly loadBound: <T>(folder: string, load: () => T) => Promise<T>;
 };
 
 const binary = fileURLToPath(
@@ -46,6 +47,27 @@ test('a package is marked whole; one without a binary for this processor is told
     assert.ok(readFileSync(join(prebuilds, machine, 'node.node')).includes(mark));
   }
 });
+
+test('a package as it is published is loaded from a marked copy, which is gone afterwards', { skip }, async () => {
+  const [folder, file] = [join(directory, 'published'), 'prebuilds/linux-x64/node.node'];
+  const marked = readFileSync(copy);
+  const published = Buffer.from(marked);
+  published[marked.indexOf(Buffer.concat([mark, Buffer.alloc(16)]), dynamicStart(marked))] = 0;
+  mkdirSync(join(folder, 'prebuilds', 'linux-x64'), { recursive: true });
+  writeFileSync(join(folder, file), published);
+  const loaded = (): string => join(process.env['ROCKSDB_PREBUILD'] ?? folder, file);
+  const [path, bytes] = await loadBound(folder, () => [loaded(), readFileSync(loaded())] as const);
+  assert.ok(bytes.equals(marked) && !existsSync(path) && readFileSync(join(folder, file)).equals(published));
+  bindPrebuilds(folder);
+  assert.equal(await loadBound(folder, loaded), join(folder, file));
+});
+
+/** Where an ELF file's dynamic section begins. */
+function dynamicStart(file: Buffer): number {
+  let at = file.readUInt32LE(32);
+  while (file.readUInt32LE(at) !== 2) at += file.readUInt16LE(54);
+  return file.readUInt32LE(at + 8);
+}
 
 test('what is no such file stays as it is', () => {
   const other = join(directory, 'other.node');
