@@ -31,9 +31,8 @@ x-nats: &nats
 
 x-node: &node
   image: quorate
-  build:
-    context: ..
-    dockerfile: deploy/Dockerfile
+  # n1 builds it for all: several builds of one tag at once fail.
+  pull_policy: never
   secrets: [peer-key]
   # Restarts also after a reboot, before which the node stopped cleanly. A node that found damaged data (exit code 4)
   # or was removed (5) ends again at every start: `docker compose stop` it.
@@ -66,6 +65,9 @@ services:
 
   n1:
     <<: *node
+    build:
+      context: ..
+      dockerfile: deploy/Dockerfile
     command:
       - serve
       - --name=n1

@@ -33,7 +33,7 @@ export interface Sample {
 
 export interface Metric {
   readonly name: string;
-  readonly type: 'counter' | 'gauge' | 'histogram';
+  readonly type: 'counter' | 'gauge' | 'histogram' | 'summary';
   readonly help: string;
   readonly labels: readonly string[];
   readonly read: (view: View) => readonly Sample[];
@@ -60,7 +60,7 @@ export const gauge = single('gauge');
 type Labels<L extends string> = Readonly<Record<L, string>>;
 
 const several =
-  (type: 'counter' | 'gauge') =>
+  (type: Exclude<Metric['type'], 'histogram'>) =>
   <L extends string>(
     name: string,
     help: string,
@@ -75,6 +75,8 @@ const several =
   });
 export const counters = several('counter');
 export const gauges = several('gauge');
+/** Prometheus reserves the label `quantile` for this type. */
+export const summary = several('summary');
 
 export const histograms = <L extends string>(
   name: string,

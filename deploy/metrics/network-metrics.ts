@@ -1,6 +1,6 @@
 /** Metrics of a node's traffic, its NATS connections and its process. */
 import { hex16 } from '../../machines/common/bytes.js';
-import { counters, gauge, gauges, type Metric, type View } from './metric.js';
+import { counters, gauge, gauges, type Metric, type View, summary } from './metric.js';
 
 /** A message arrived within an election timeout. */
 function isActive({ peers, settings, now_ms }: View, member: Parameters<View['peers']['members']['get']>[0]): boolean {
@@ -36,7 +36,7 @@ export const networkMetrics: readonly Metric[] = [
     'File descriptors that the process may have open.',
     ({ descriptors }) => descriptors?.limit ?? null,
   ),
-  gauges(
+  summary(
     'quorate_event_loop_delay_seconds',
     'Event loop delay over the last 30 to 60 seconds; quantile 1 is the maximum.',
     ['quantile'],

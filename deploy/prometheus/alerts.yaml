@@ -15,28 +15,28 @@ groups:
           summary: '{{ $labels.instance }} does not answer'
           description: A majority of the members must run. Look at the end of its log, and at its exit code.
       - alert: QuorateMemberSilent
-        expr: etcd_network_active_peers == 0
+        expr: etcd_network_active_peers{job="quorate"} == 0
         for: 30s
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} receives nothing from member {{ $labels.Remote }}'
           description: The member is down, or a connection to NATS is broken on either side.
       - alert: QuorateNoLeader
-        expr: etcd_server_has_leader == 0
+        expr: etcd_server_has_leader{job="quorate"} == 0
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: '{{ $labels.instance }} has no leader'
           description: No write and no linearizable read is answered there. Is a majority running, and is NATS?
       - alert: QuorateLeaderChanges
-        expr: increase(etcd_server_leader_changes_seen_total[15m]) > 4
+        expr: increase(etcd_server_leader_changes_seen_total{job="quorate"}[15m]) > 4
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} saw {{ $value | humanize }} changes of leader in 15 minutes'
           description: Slow disks, a slow event loop, or connections to NATS that break.
       - alert: QuorateLogSyncSlow
         expr: >-
-          histogram_quantile(0.99, sum by (instance, le) (rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m]))) > 0.1
+          histogram_quantile(0.99, sum by (instance, le) (rate(etcd_disk_wal_fsync_duration_seconds_bucket{job="quorate"}[5m]))) > 0.1
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -44,75 +44,75 @@ groups:
           description: Every write waits for such a sync on a majority of the members.
       - alert: QuorateStoreWriteSlow
         expr: >-
-          histogram_quantile(0.99, sum by (instance, le) (rate(etcd_disk_backend_commit_duration_seconds_bucket[5m]))) > 0.5
+          histogram_quantile(0.99, sum by (instance, le) (rate(etcd_disk_backend_commit_duration_seconds_bucket{job="quorate"}[5m]))) > 0.5
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: 'one in a hundred writes of the state on {{ $labels.instance }} takes {{ $value | humanizeDuration }}'
           description: It is off the path of writes, but reads and watches wait for it.
       - alert: QuorateApplyBehind
-        expr: etcd_server_proposals_committed_total - etcd_server_proposals_applied_total > 5000
+        expr: etcd_server_proposals_committed_total{job="quorate"} - etcd_server_proposals_applied_total{job="quorate"} > 5000
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: 'the state of {{ $labels.instance }} is {{ $value }} entries behind its log'
           description: Reads from this member wait, and writes are refused once it is too much.
       - alert: QuorateStateNearQuota
-        expr: etcd_mvcc_db_total_size_in_use_in_bytes / (etcd_server_quota_backend_bytes > 0) > 0.8
+        expr: etcd_mvcc_db_total_size_in_use_in_bytes{job="quorate"} / (etcd_server_quota_backend_bytes{job="quorate"} > 0) > 0.8
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: 'the state of {{ $labels.instance }} fills {{ $value | humanizePercentage }} of its quota'
           description: Puts are refused from the quota on. Compact, delete, or raise --quota-backend-bytes.
       - alert: QuorateProposalsFail
-        expr: increase(etcd_server_proposals_failed_total[5m]) > 10
+        expr: increase(etcd_server_proposals_failed_total{job="quorate"}[5m]) > 10
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: '{{ $value | humanize }} writes failed on {{ $labels.instance }} in 5 minutes'
           description: They were refused by raft, lost with a leader, or came too late.
       - alert: QuorateNatsDisconnected
-        expr: quorate_nats_connected == 0
+        expr: quorate_nats_connected{job="quorate"} == 0
         for: 30s
         labels: { severity: critical }
         annotations:
           summary: 'the connection "{{ $labels.connection }}" of {{ $labels.instance }} to NATS is broken'
           description: The node dials for ever; its log says what the servers say.
       - alert: QuorateNatsReconnects
-        expr: increase(quorate_nats_reconnects_total[15m]) > 3
+        expr: increase(quorate_nats_reconnects_total{job="quorate"}[15m]) > 3
         labels: { severity: warning }
         annotations:
           summary: 'the connection "{{ $labels.connection }}" of {{ $labels.instance }} to NATS broke {{ $value | humanize }} times'
           description: The server disconnects slow consumers (see its log), or the network between them is bad.
       - alert: QuorateNatsSlowConsumer
-        expr: increase(quorate_nats_slow_consumers_total[15m]) > 0
+        expr: increase(quorate_nats_slow_consumers_total{job="quorate"}[15m]) > 0
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} reads "{{ $labels.connection }}" too slowly for NATS'
           description: The connection broke while more came than the node had read. Look at its event loop, and at the log of the NATS server.
       - alert: QuorateEventLoopLate
-        expr: quorate_event_loop_delay_seconds{quantile="0.99"} > 0.1
+        expr: quorate_event_loop_delay_seconds{job="quorate", quantile="0.99"} > 0.1
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: 'the event loop of {{ $labels.instance }} is {{ $value | humanizeDuration }} late'
           description: Heartbeats wait in it too; an election timeout of lateness deposes a leader.
       - alert: QuorateFileDescriptors
-        expr: os_fd_used / os_fd_limit > 0.8
+        expr: os_fd_used{job="quorate"} / os_fd_limit{job="quorate"} > 0.8
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} has {{ $value | humanizePercentage }} of its file descriptors open'
           description: Raise LimitNOFILE.
       - alert: QuorateBackupOverdue
-        expr: min by (job) (quorate_backup_age_seconds) > min by (job) (quorate_backup_interval_seconds)
+        expr: min by (job) (quorate_backup_age_seconds{job="quorate"}) > min by (job) (quorate_backup_interval_seconds{job="quorate"})
         for: 30m
         labels: { severity: critical }
         annotations:
           summary: 'the scheduled backup of {{ $labels.job }} is overdue'
           description: No member with --backup-dir has written it. `quoratectl endpoint status` shows their errors.
       - alert: QuorateBackupFailing
-        expr: quorate_backup_failing == 1
+        expr: quorate_backup_failing{job="quorate"} == 1
         for: 15m
         labels: { severity: warning }
         annotations:

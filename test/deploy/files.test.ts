@@ -48,6 +48,7 @@ describe('compose.yaml', () => {
     readonly restart: string;
     readonly depends_on?: readonly string[];
     readonly healthcheck: { readonly test: readonly string[] };
+    readonly pull_policy?: string;
     readonly build?: { readonly context: string; readonly dockerfile: string };
   }
   const compose = parse(read('compose.yaml').replace(/\$\{\w+:-(\w+)\}/g, '$1'), { merge: true }) as {
@@ -93,9 +94,17 @@ describe('compose.yaml', () => {
         service.depends_on,
         servers.map(([each]) => each),
       );
-      assert.ok(existsSync(join(folder, service.build?.context ?? '', service.build?.dockerfile ?? '')));
     });
   }
+
+  test('one node builds the image, and none pulls one of that name', () => {
+    const builds = nodes.flatMap(([, { build }]) => build ?? []);
+    assert.deepEqual(
+      builds.map(({ context, dockerfile }) => existsSync(join(folder, context, dockerfile))),
+      [true],
+    );
+    for (const [name, { pull_policy }] of nodes) assert.equal(pull_policy, 'never', name);
+  });
 
   test('the NATS servers are named, and are routed to each other; their configuration is one', () => {
     const config = read('nats.conf');
@@ -322,6 +331,8 @@ describe('alerts and dashboard', () => {
     assert.equal(new Set(rules.map(({ alert }) => alert)).size, rules.length);
     for (const { alert, expr, labels, annotations } of rules) {
       await checkQuery(expr, alert);
+      // An etcd in the same Prometheus has metrics of the same names.
+      assert.doesNotMatch(expr, /\b(etcd|os|quorate)_\w+\b(?!\{job="quorate")/, alert);
       assert.match(labels.severity, /^(warning|critical)$/, alert);
       assert.ok(annotations.summary.length > 10 && annotations.description.length > 10, alert);
     }
