@@ -14,7 +14,7 @@ export async function copyState(
   signal: AbortSignal,
   report?: (progress: ExportProgress) => void,
 ): Promise<ExportResult> {
-  await checkSpace(file, 0);
+  await checkSpace(file, 0, 0);
   signal.throwIfAborted();
   const [paceWrite, paceRead] = [createPace(ports, 'write'), createPace(ports, 'read')];
   const writer = backgroundWriter(file);
@@ -46,7 +46,7 @@ function backgroundWriter(file: CopyFile) {
   let writing = Promise.resolve();
   let unsynced_bytes = 0;
   const writeNow = async (bytes: Uint8Array, at: number): Promise<void> => {
-    await checkSpace(file, bytes.length);
+    await checkSpace(file, bytes.length, at);
     await file.write(bytes, at);
     unsynced_bytes += bytes.length;
     if (unsynced_bytes < limits.backup_sync_bytes) return;
@@ -68,11 +68,15 @@ function backgroundWriter(file: CopyFile) {
 
 const inMiB = (bytes: number): string => `${Math.floor(bytes / 2 ** 20)} MiB`;
 
-/** [safety] A full disk ends the member, so a copy gives up long before. */
-async function checkSpace(file: CopyFile, bytes: number): Promise<void> {
+/**
+ * [safety] A full disk ends the member, so a copy gives up long before. The member needs space for its log, and to
+ * rewrite its state, which is about as large as the copy.
+ */
+async function checkSpace(file: CopyFile, bytes: number, at: number): Promise<void> {
   const left_bytes = Math.max(0, (await file.free_bytes()) - bytes);
-  if (left_bytes >= limits.backup_free_bytes_min) return;
-  const reserve = inMiB(limits.backup_free_bytes_min);
+  const reserve_bytes = Math.min(limits.segment_bytes + at, limits.backup_free_bytes_min);
+  if (left_bytes >= reserve_bytes) return;
+  const reserve = inMiB(reserve_bytes);
   throw new QuorateError(
     'ResourceExhausted',
     `quorate: no space for the snapshot: ${inMiB(left_bytes)} would be left in ${file.directory}, and ${reserve} ` +

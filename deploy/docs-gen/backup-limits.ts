@@ -7,7 +7,10 @@ export const backupRows = {
   backup_bytes_per_second_max: { bounds: 'the rate at which a member writes a snapshot file', then: 'it pauses' },
   backup_sync_bytes: { bounds: 'unsynced bytes of a snapshot file', then: 'it is synced' },
   backup_copy_ms_max: { bounds: 'writing a snapshot file, and waiting for its turn before', then: FAILS },
-  backup_free_bytes_min: { bounds: 'disk space that a member’s snapshot file must leave free', then: FAILS },
+  backup_free_bytes_min: {
+    bounds: 'disk space that a member’s snapshot file must leave free; for a smaller file, 64 MiB and its size',
+    then: FAILS,
+  },
   backup_idle_ms: { bounds: 'how long a snapshot download may go unread', then: 'it ends, and its file is dropped' },
   backup_downloads_max: { bounds: 'snapshot downloads at one member', then: REFUSED },
   backup_files_max: { bounds: 'files that a member keeps for them', then: REFUSED },

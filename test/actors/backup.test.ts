@@ -153,10 +153,12 @@ test('a copy leaves the reserve of the disk free, or gives up', async (t) => {
   const { write, done, files } = await start(t, 3);
   let written = 0;
   files.before = (operation, bytes) => operation === 'write' && (written += bytes);
-  files.free_bytes = limits.backup_free_bytes_min + 2 * MiB;
-  await assert.rejects(done(write('f')), { code: 'ResourceExhausted', message: /2048 MiB must stay free/ });
+  files.free_bytes = limits.segment_bytes + 2 * MiB;
+  await assert.rejects(done(write('f')), { code: 'ResourceExhausted', message: /6\d MiB must stay free/ });
   assert.ok(written > 0 && written <= 2 * MiB, String(written));
   assert.deepEqual([files.open, files.published.size], [0, 0]);
+  files.free_bytes = 100 * MiB;
+  await done(write('f'));
 });
 
 test('a failure of any file operation is an error for the caller, and leaves nothing', async (t) => {
