@@ -3,23 +3,25 @@ import { limits } from '../machines/common/limits.js';
 import { hex16 } from '../machines/common/bytes.js';
 import { badRequest } from '../machines/common/errors.js';
 import type { Drill } from '../machines/common/inspection.js';
+import { checkMemberName } from '../machines/common/members.js';
 import type { MemberId } from '../machines/common/raft-types.js';
 import { declarations } from '../machines/common/operations/registry.js';
 import type { Operation } from './ports.js';
 
 const NAME = new RegExp(`^[A-Za-z0-9_-]{1,${limits.name_length_max}}$`);
 
-/** The rule in words, for errors and help texts. */
+/** A cluster's name is one token of a subject. */
 const NAME_RULE = '1 to 32 of the characters A-Z a-z 0-9 _ -';
-
-/** A cluster's or member's name is one token of a subject. */
-export const isName = (name: string): boolean => NAME.test(name);
 
 /** Throws InvalidArgument saying what would be right. */
 export function checkName(kind: 'cluster name' | 'member name', name: string): string {
-  if (isName(name)) return name;
+  if (kind === 'member name') return checkMemberName(name);
+  if (NAME.test(name)) return name;
   throw badRequest(`${kind} ${JSON.stringify(name.slice(0, 64))} is not valid: it must be ${NAME_RULE}`);
 }
+
+/** A member's name as one token of a subject: `~`, which no name has, stands for a dot. */
+const tokenOf = (member: string): string => member.replaceAll('.', '~');
 
 /* ---- clients --------------------------------------------------------------------------------------------------- */
 
@@ -54,7 +56,7 @@ export const clusterSubject = (cluster: string, endpoint: Endpoint): string => `
 export const leaderlessSubject = (cluster: string): string => `${cluster}.leaderless`;
 
 /** The start of all subjects of one member. */
-export const memberPrefix = (cluster: string, member: string): string => `${cluster}.member.${member}.`;
+export const memberPrefix = (cluster: string, member: string): string => `${cluster}.member.${tokenOf(member)}.`;
 
 /** `<cluster>.member.<name>.kv.put`, …: one member, by name. */
 export const memberSubject = (cluster: string, member: string, endpoint: Endpoint): string =>
@@ -66,6 +68,9 @@ export const watchSubject = (cluster: string, member: string, session: string): 
 
 /** A session's subject as a header carries it: without the cluster's name, which an import may change. */
 export const withoutCluster = (subject: string): string => subject.slice(subject.indexOf('.') + 1);
+
+/** The member that a `watchSubject` belongs to. */
+export const memberOfWatch = (subject: string): string | undefined => subject.split('.').at(-3)?.replaceAll('~', '.');
 
 /** The event feed: a key's tokens (machines/event-feed.ts). */
 export const eventSubject = (cluster: string, tokens: readonly string[]): string =>
@@ -91,7 +96,7 @@ export type Channel = (typeof CHANNELS)[number];
 export const peerSubject = (cluster: string, id: MemberId, channel: Channel): string =>
   `_quorate.${cluster}.peer.${hex16(id)}.${channel}`;
 
-export const bootstrapSubject = (cluster: string, name: string): string => `_quorate.${cluster}.birth.${name}`;
+export const bootstrapSubject = (cluster: string, name: string): string => `_quorate.${cluster}.birth.${tokenOf(name)}`;
 
 export const JOIN_ROUTES = ['join.request', 'join.answer'] as const;
 export type JoinRoute = (typeof JOIN_ROUTES)[number];

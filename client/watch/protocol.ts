@@ -8,6 +8,7 @@ import {
   type WatchResponse,
 } from '../../machines/common/watch-types.js';
 import type { LinkStream, LinkMessage } from '../../transport/ports.js';
+import { memberOfWatch } from '../../transport/subjects.js';
 import { encodeWatchRequest } from '../../transport/wire/watch-requests.js';
 import { decodeWatchMessage } from '../../transport/wire/watch-responses.js';
 import { followReplacement } from '../connection/cluster-replacement.js';
@@ -160,8 +161,7 @@ function opened(stream: StreamState, subject: string): void {
   stream.subject = subject;
   stream.failures = 0;
   stream.leaderless = 0;
-  // `<cluster>.member.<name>.watch.<id>`
-  stream.member = subject.split('.').at(-3);
+  stream.member = memberOfWatch(subject);
   stream.send({ type: 'opened' });
 }
 

@@ -13,7 +13,7 @@ import { etcdVersion } from '../version.js';
 export const gatewayPages =
   (cluster: ClusterPort): HttpListener =>
   (request, response) =>
-    void sendPage(request, response, pageOf(cluster, request.method ?? '', request.url ?? ''));
+    void sendPage(request, response, (method, url) => pageOf(cluster, method, url));
 
 async function pageOf(cluster: ClusterPort, method: string, url: string): Promise<Page> {
   if (!URL.canParse(url, 'http://gateway')) return notFound;

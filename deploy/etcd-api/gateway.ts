@@ -7,7 +7,7 @@ import { clusterOptions, inboxOptions, natsOptions } from '../options/node-optio
 import { openLogger } from '../logger.js';
 import { onStop, surviveHangup } from '../process-control.js';
 import { path } from '../options/flag-types.js';
-import { warnOfUnprotectedAccess, warnOfVariables } from '../serve/startup-warnings.js';
+import { warnOfEmptyConfig, warnOfUnprotectedAccess, warnOfVariables } from '../serve/startup-warnings.js';
 import { gatewayUrls, nameGateway } from './gateway-members.js';
 import { gatewayPages } from './gateway-pages.js';
 import { gatewayApiOptions } from './options.js';
@@ -41,6 +41,7 @@ export async function gateway(given: Given): Promise<number> {
       { urls },
     );
   }
+  warnOfEmptyConfig(values['config-file'], Object.keys(gatewayOptions), logger);
   warnOfVariables(given.environment, Object.keys(gatewayOptions), logger);
   const { openEtcdApi } = await import('./server.js');
   const api = await openEtcdApi({

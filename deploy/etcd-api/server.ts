@@ -12,7 +12,7 @@ import type { TlsRefusal } from '../../transport/http2/tls-refusals.js';
 import type { Loopback } from '../../transport/ports.js';
 import { every, realClock, within } from '../clock.js';
 import { errorText } from '../error-text.js';
-import { listenAt } from '../listen.js';
+import { inListeningOrder, listenAt } from '../listen.js';
 import { etcdVersion } from '../version.js';
 import { linkNowOrLater } from './late-link.js';
 import type { EtcdApiListener } from './listeners.js';
@@ -49,7 +49,8 @@ export interface EtcdApi {
 
 /** Throws a ConfigError that names what cannot be listened on, or a LinkError where NATS does not let it in. */
 export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi> {
-  const { listeners, clusterName, member, logger } = settings;
+  const { clusterName, member, logger } = settings;
+  const listeners = inListeningOrder(settings.listeners, ({ url }) => url);
   const owner = member ?? 'gateway';
   const dial = () => connectLink(settings.access, realClock, `${clusterName} ${owner} etcd door`, settings.loopback);
   const logRefusal = ({ message }: Error) => logger.warn('etcd clients are not answered', { reason: message });

@@ -1,8 +1,9 @@
 /** A node's HTTP servers for metrics and health probes, one for each configured URL. */
 import { createServer } from 'node:http';
 import type { Server } from 'node:http';
+import { answeringHalfClosed } from '../../transport/etcd-api/json/half-close.js';
 import type { HttpListener } from '../../transport/etcd-api/json/http-types.js';
-import { closeServer, listenAt, listenAddressOf } from '../listen.js';
+import { closeServer, inListeningOrder, listenAt, listenAddressOf } from '../listen.js';
 
 /** Ample for a request without a body. */
 const REQUEST_MAX_MS = 10_000;
@@ -26,8 +27,8 @@ export async function listen(urls: readonly string[]): Promise<Listener> {
   const close = async (): Promise<void> => {
     await Promise.all(servers.map(closeServer));
   };
-  for (const url of urls) {
-    const server = createServer({ requestTimeout: REQUEST_MAX_MS }, pages.listener);
+  for (const url of inListeningOrder(urls, String)) {
+    const server = answeringHalfClosed(createServer({ requestTimeout: REQUEST_MAX_MS }, pages.listener));
     try {
       await listenAt(server, listenAddressOf(url), `--listen-metrics-urls: ${url}`);
       servers.push(server);

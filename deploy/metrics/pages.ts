@@ -31,12 +31,20 @@ export interface Pages extends Versions {
 
 /** Answers one request, whatever it is. */
 export const answerPage = (pages: Pages, request: HttpRequest, response: HttpResponse): Promise<void> =>
-  sendPage(request, response, pageOf(pages, request.method ?? '', request.url ?? ''));
+  sendPage(request, response, (method, url) => pageOf(pages, method, url));
 
-export async function sendPage(request: HttpRequest, response: HttpResponse, made: Promise<Page>): Promise<void> {
+type MakePage = (method: string, url: string) => Promise<Page>;
+
+/** HAProxy checks with OPTIONS. etcd answers that with 200 everywhere; here a health page says what it says to GET. */
+async function pageFor({ method = '', url = '' }: HttpRequest, make: MakePage): Promise<Page> {
+  if (method !== 'OPTIONS') return make(method, url);
+  return /^\/(health|livez|readyz)\b/.test(url) ? make('GET', url) : { status: 200, type: plainText, body: '' };
+}
+
+export async function sendPage(request: HttpRequest, response: HttpResponse, make: MakePage): Promise<void> {
   // A body means nothing here.
   request.resume();
-  const { status, type, body, headers } = await made.catch((error: unknown) =>
+  const { status, type, body, headers } = await pageFor(request, make).catch((error: unknown) =>
     failed(500, error instanceof Error ? error.message : String(error)),
   );
   response.writeHead(status, { 'Content-Type': type, 'Content-Length': Buffer.byteLength(body), ...headers });

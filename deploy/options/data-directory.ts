@@ -1,6 +1,7 @@
 /** Creates the directory of `--data-dir` if it is missing, and checks that it is writable. */
 import { accessSync, constants, mkdirSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { nameInFile } from '../../store/member-file-name.js';
 import { ConfigError } from './config.js';
 import { errorText } from '../error-text.js';
 
@@ -14,3 +15,5 @@ export function prepareDirectory(given: string): string {
   }
   return directory;
 }
+
+export const defaultDirectory = (member: string): string => `${nameInFile(member)}.quorate`;

@@ -1,6 +1,7 @@
 /** The types of flag values: how each is parsed, and how errors describe it. */
 
 import { limits } from '../../machines/common/limits.js';
+import { isMemberName, MEMBER_NAME_RULE } from '../../machines/common/members.js';
 import { isAddress } from '../../transport/nats/server-urls.js';
 import { bare, readDuration_ms, readPath, readSize_bytes, readTruth, readWhole, withoutLineEnd } from './spellings.js';
 
@@ -28,6 +29,11 @@ export const token = (longest: number): Kind<string> => ({
   takes: `1 to ${longest} of the characters A-Z a-z 0-9 _ -`,
   read: (text) => (new RegExp(`^[A-Za-z0-9_-]{1,${longest}}$`).test(bare(text)) ? bare(text) : undefined),
 });
+
+export const memberName: Kind<string> = {
+  takes: MEMBER_NAME_RULE,
+  read: (text) => (isMemberName(bare(text)) ? bare(text) : undefined),
+};
 
 const between = (from: number, to: number, number: number | undefined): number | undefined =>
   number !== undefined && Number.isInteger(number) && number >= from && number <= to ? number : undefined;

@@ -1,20 +1,20 @@
 /** The flags that decide how a node with an empty data directory enters a cluster. A node with data ignores them. */
 import { limits } from '../../machines/common/limits.js';
-import { isPeerUrl } from '../../machines/members/peer-urls.js';
+import { isPeerUrl, tidyPeerUrl } from '../../machines/members/peer-urls.js';
 import { ConfigError, type Options, type Values } from './config.js';
-import { type Kind, listOf, oneOf, token, yesOrNo } from './flag-types.js';
+import { type Kind, listOf, memberName, oneOf, yesOrNo } from './flag-types.js';
 import { bare } from './spellings.js';
 
 const peerUrl: Kind<string> = {
   takes: 'a URL with a port and no path, such as http://n4:2380',
   secret: (text) => text.includes('@'),
-  read: (text) => (isPeerUrl(bare(text)) ? bare(text) : undefined),
+  read: (text) => [tidyPeerUrl(bare(text))].find(isPeerUrl),
 };
 
 export const memberOptions = {
   'initial-members': {
     help: 'names of all first members (default: this one alone)',
-    kind: listOf(token(limits.name_length_max), limits.members_max),
+    kind: listOf(memberName, limits.members_max),
   },
   join: {
     help: 'with an empty data directory, join the running cluster and become a voter',

@@ -8,6 +8,7 @@ import {
   duration,
   listenUrl,
   listOf,
+  memberName,
   milliseconds,
   oneOf,
   path,
@@ -24,9 +25,9 @@ import { advertisedUrls } from '../etcd-api/listeners.js';
 import { etcdApiOptions } from '../etcd-api/options.js';
 import { version } from '../version.js';
 import { backupOptions, backupSchedule } from './backup-options.js';
+import { defaultDirectory } from './data-directory.js';
 import { firstMembers, memberOptions } from './member-options.js';
 
-const subjectToken = token(limits.name_length_max);
 const MiB = 1024 * 1024;
 
 /** Credentials and TLS for NATS. */
@@ -50,7 +51,7 @@ export const inboxOptions = {
 export const clusterOptions = {
   'cluster-name': {
     help: 'name of the cluster: the first token of its subjects',
-    kind: subjectToken,
+    kind: token(limits.name_length_max),
     preset: 'quorate',
   },
   servers: { help: 'NATS servers, all of them', kind: listOf(serverUrl, 32), preset: ['nats://127.0.0.1:4222'] },
@@ -122,7 +123,7 @@ export const clusterOptions = {
 } satisfies Options;
 
 export const serveOptions = {
-  name: { help: 'name of this node', kind: subjectToken },
+  name: { help: 'name of this node', kind: memberName },
   ...memberOptions,
   'force-new-cluster': {
     help: 'a majority is lost for good: make this member a new cluster, with all it has (docs/disaster-recovery.md)',
@@ -142,7 +143,7 @@ export type ServeValues = Values<typeof serveOptions>;
 
 /** The actors' settings. Also checks the constraints between values. */
 export function nodeSettings(values: ServeValues): NodeSettings {
-  const name = required('name', values.name, subjectToken);
+  const name = required('name', values.name, memberName);
   const quota = values['quota-backend-bytes'];
   const beforeTrim = values['snapshot-count'];
   return {
@@ -163,7 +164,7 @@ export function nodeSettings(values: ServeValues): NodeSettings {
     min_lease_ttl_ms: values['min-lease-ttl'] ?? Math.ceil((1.5 * values['election-timeout']) / 1000) * 1000,
     auto_compaction: readAutoCompaction(values['auto-compaction-mode'], values['auto-compaction-retention']),
     client_urls: advertisedUrls(values),
-    ...backupSchedule(values, values['data-dir'] ?? `${name}.quorate`),
+    ...backupSchedule(values, values['data-dir'] ?? defaultDirectory(name)),
     event_feed: values['event-feed'],
     hash_check_ms: readHashCheck(values['corrupt-check-time']),
     watch_progress_ms: readProgress(values['watch-progress-notify-interval']),

@@ -10,11 +10,10 @@ const shortest = 16;
 export function readPeerKey(file: string | undefined, settings: NodeSettings, logger: Logger): Uint8Array | null {
   if (file !== undefined) {
     const secret = readSecret(file);
-    if (/[\0\uFFFD]/.test(secret)) {
-      logger.warn('the peer key file is not UTF-8: a member whose file has the same text in UTF-8 has another key', {
-        file,
-        do: 'give all members the very same file, better one from: openssl rand -hex 32 > peer.key',
-      });
+    const doubt = doubtAbout(secret);
+    if (doubt !== undefined) {
+      const advice = 'give all members the very same --peer-key-file, better one from: openssl rand -hex 32 > peer.key';
+      logger.warn(doubt, { file, do: advice });
     }
     const key = hkdfSync('sha256', new TextEncoder().encode(secret), settings.cluster_name, 'quorate peer frames', 32);
     return new Uint8Array(key);
@@ -25,6 +24,14 @@ export function readPeerKey(file: string | undefined, settings: NodeSettings, lo
     });
   }
   return null;
+}
+
+function doubtAbout(secret: string): string | undefined {
+  if (/-----BEGIN [\w ]*(KEY|CERTIFICATE)-----/.test(secret)) {
+    return '--peer-key-file holds a TLS key or certificate, as for etcd; here it is the secret that all members share';
+  }
+  if (!/[\0\uFFFD]/.test(secret)) return undefined;
+  return 'the peer key file is not UTF-8: a member whose file has the same text in UTF-8 has another key';
 }
 
 /**

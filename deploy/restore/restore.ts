@@ -5,6 +5,7 @@ import { dirname, resolve } from 'node:path';
 import { BadFileError } from '../../store/bolt/format.js';
 import { SocketLock } from '../../store/engine/directory-lock.js';
 import { openEtcdFile } from '../../store/etcd-file/etcd-file.js';
+import type { Scratch } from '../../store/etcd-file/unpack.js';
 import { DamagedError, DirectoryError, DiskError, type Engine } from '../../store/ports.js';
 import { importState } from '../../store/restore/import-state.js';
 import { requireEmpty, restoreDirectory, type RestoreTarget } from '../../store/restore/restore-directory.js';
@@ -12,6 +13,7 @@ import { composeStorage } from '../container.js';
 import { errorText } from '../error-text.js';
 import { exitCodes } from '../exit-codes.js';
 import { ConfigError, type Given, required, resolveOptions } from '../options/config.js';
+import { defaultDirectory } from '../options/data-directory.js';
 import { firstMembers } from '../options/member-options.js';
 import { serveOptions } from '../options/node-options.js';
 import { onStop } from '../process-control.js';
@@ -19,6 +21,8 @@ import { loadRocksdb } from '../serve/rocksdb-package.js';
 import { restoreOptions, type RestoreValues } from './options.js';
 import { printReport, type RestoreReport } from './report.js';
 import { checkSource } from './source-checks.js';
+
+const SPACE_ADVICE = "keep twice the file's size free, or for a packed file three times its unpacked size";
 
 class InterruptedError extends Error {}
 
@@ -30,13 +34,13 @@ export async function restore(given: Given, [path = '']: readonly string[]): Pro
   if (values['mark-compacted'] === (values['bump-revision'] === 0)) {
     throw new ConfigError('--mark-compacted: history is compacted exactly if --bump-revision is above 0: leave it out');
   }
-  const directory = resolve(values['data-dir'] ?? `${name}.quorate`);
+  const directory = resolve(values['data-dir'] ?? defaultDirectory(name));
   const storage = composeStorage(directory, await loadRocksdb(values['rocksdb-package']));
   const target = { ...storage, name, members, cluster_name: values['cluster-name'] };
   const stop = new AbortController();
   onStop((why) => stop.abort(new InterruptedError(`interrupted by ${why}`)));
   try {
-    const fill = (engine: Engine) => readInto(engine, path, values, stop.signal);
+    const fill = (engine: Engine) => readInto(engine, path, values, { directory, signal: stop.signal });
     printReport(await whileLocked(directory, target, () => restoreDirectory(target, fill)), directory, target, values);
     return exitCodes.stopped;
   } catch (error) {
@@ -66,13 +70,13 @@ async function readInto(
   engine: Engine,
   path: string,
   values: RestoreValues,
-  stop: AbortSignal,
+  scratch: Required<Scratch>,
 ): Promise<RestoreReport> {
   const before = await versionOf(path);
-  const file = await openEtcdFile(path, { hash: values['skip-hash-check'] ? 'ignored' : 'required' });
+  const file = await openEtcdFile(path, { hash: values['skip-hash-check'] ? 'ignored' : 'required', scratch });
   try {
     const warnings = await checkSource(path, file, values);
-    const imported = await importState(file, engine, values['bump-revision'], () => stop.throwIfAborted());
+    const imported = await importState(file, engine, values['bump-revision'], () => scratch.signal.throwIfAborted());
     if ((await versionOf(path)) !== before) {
       throw new ConfigError(`${path} changed while it was read: stop the program that writes it`);
     }
@@ -99,7 +103,7 @@ function describeFailure(error: unknown, directory: string): readonly [code: num
   if (error instanceof DirectoryError) return [exitCodes.badConfiguration, `--data-dir ${directory}: ${text}`];
   if (code === 'ENOTDIR') return [exitCodes.badConfiguration, `--data-dir ${directory}: it is not a directory`];
   if (code === 'ENOSPC' || code === 'EDQUOT') {
-    return [exitCodes.disk, `the disk of ${directory} is full: keep twice the file's size free (${text})`];
+    return [exitCodes.disk, `the disk of ${directory} is full: ${SPACE_ADVICE} (${text})`];
   }
   if (error instanceof DiskError || code === 'EIO') return [exitCodes.disk, text];
   if (error instanceof ConfigError || syscall !== undefined) return [exitCodes.badConfiguration, text];

@@ -6,7 +6,7 @@ import { resolveOptions } from '../options/config.js';
 import type { Given } from '../options/config.js';
 import { within } from '../clock.js';
 import { composeNode } from '../container.js';
-import { prepareDirectory } from '../options/data-directory.js';
+import { defaultDirectory, prepareDirectory } from '../options/data-directory.js';
 import { openNodeEtcdApi } from '../etcd-api/node-server.js';
 import { etcdApiListeners } from '../etcd-api/listeners.js';
 import { exitCodeOf, exitCodes } from '../exit-codes.js';
@@ -19,7 +19,7 @@ import { readPeerKey } from '../options/peer-key.js';
 import { onStop, surviveHangup } from '../process-control.js';
 import { loadRocksdb } from './rocksdb-package.js';
 import { etcdVersion } from '../version.js';
-import { warnOfUnprotectedAccess, warnOfSetting, warnOfVariables } from './startup-warnings.js';
+import { warnOfEmptyConfig, warnOfUnprotectedAccess, warnOfSetting, warnOfVariables } from './startup-warnings.js';
 import { RemovedError } from '../../store/ports.js';
 
 /** Settings that only `quorate up` takes, but whose variables its nodes inherit. */
@@ -45,7 +45,7 @@ export async function serve(given: Given, compose: typeof composeNode = composeN
   const logger = openLogger(settings.name, values['log-level'], values['log-format']);
   const access = natsAccess(values, values.servers);
   const peerKey = readPeerKey(values['peer-key-file'], settings, logger);
-  const directory = prepareDirectory(values['data-dir'] ?? `${settings.name}.quorate`);
+  const directory = prepareDirectory(values['data-dir'] ?? defaultDirectory(settings.name));
   if (isOpenToOthers(access)) {
     logger.warn('the NATS servers ask for no credentials: whoever reaches them can read and write', {
       servers: access.servers,
@@ -54,6 +54,7 @@ export async function serve(given: Given, compose: typeof composeNode = composeN
   if (values.drill) logger.warn('--drill: whoever reaches NATS can pause, isolate and stop this node');
   warnOfUnprotectedAccess(apiListeners ?? [], logger);
   warnOfSetting(settings, directory, logger);
+  warnOfEmptyConfig(values['config-file'], Object.keys(serveOptions), logger);
   warnOfVariables(given.environment, [...Object.keys(serveOptions), ...upOnly], logger);
   const rocksdb = await loadRocksdb(values['rocksdb-package']);
   const ports = compose({

@@ -1,7 +1,8 @@
 /** Warnings about settings that are allowed, but that the operator may not have meant. */
-import { statfsSync } from 'node:fs';
+import { statfsSync, statSync } from 'node:fs';
 import type { Logger, NodeSettings } from '../../actors/ports.js';
-import { environmentName } from '../options/config.js';
+import { readConfigFile } from '../options/config-file.js';
+import { ConfigError, environmentName } from '../options/config.js';
 import { openToOthers } from '../etcd-api/listeners.js';
 import type { EtcdApiListener } from '../etcd-api/listeners.js';
 
@@ -34,4 +35,38 @@ export function warnOfVariables(
   const known = new Set(['context', ...flags].map(environmentName));
   const unknown = Object.keys(environment).filter((name) => name.startsWith('QUORATE_') && !known.has(name));
   if (unknown.length > 0) logger.warn('unknown variables in the environment are ignored', { variables: unknown });
+  const etcds = Object.keys(environment).filter((name) => isEtcdSetting(name) && environment[name] !== '');
+  if (etcds.length === 0) return;
+  logger.warn("etcd's variables in the environment are ignored", {
+    variables: etcds,
+    do: etcds.flatMap((name) => adviceFor(name, flags)),
+  });
+}
+
+/** Kubernetes sets the others for a service named etcd, and `lock` and `watch` for their commands. */
+const isEtcdSetting = (name: string): boolean =>
+  /^ETCD_(?!(\w+_)?(SERVICE_(HOST|PORT)|PORT(_|$))|LOCK_|WATCH_(KEY|VALUE|REVISION|EVENT_TYPE)$)/.test(name);
+
+/** Null: our flag of that name means something else. */
+const counterparts: Readonly<Record<string, string | null>> = {
+  'initial-cluster': 'initial-members',
+  'initial-cluster-token': 'cluster-name',
+  'listen-peer-urls': 'servers',
+  'peer-key-file': null,
+  'config-file': null,
+};
+
+function adviceFor(variable: string, flags: readonly string[]): readonly string[] {
+  const etcds = variable.slice('ETCD_'.length).toLowerCase().replaceAll('_', '-');
+  const { [etcds]: ours = etcds } = counterparts;
+  if (ours === null || !flags.includes(ours)) return [];
+  const note = ours === 'initial-members' ? ', with names alone; without it a new node founds a cluster of one' : '';
+  return [`for ${variable} give --${ours} or ${environmentName(ours)}${note}`];
+}
+
+/** A file that was emptied would leave everything at its default, such as the cluster and its servers. */
+export function warnOfEmptyConfig(file: string | undefined, flags: readonly string[], logger: Logger): void {
+  if (file === undefined || !statSync(file).isFile()) return;
+  const values = readConfigFile(file, flags, (text) => new ConfigError(text)).values();
+  if ([...values].every((text) => text === '')) logger.warn('--config-file has no settings', { file });
 }

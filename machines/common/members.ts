@@ -1,4 +1,5 @@
 /** Queries on a configuration, and the messages with which nodes join and leave a cluster. */
+import { badRequest } from './errors.js';
 import type { Lineage, NameClaim } from './lineage.js';
 import type { ClusterId, Configuration, EffectOf, Member, MemberId } from './raft-types.js';
 
@@ -63,3 +64,15 @@ export type MembershipMessage =
       | { readonly type: 'member.removed'; readonly to: MemberId }
       | { readonly type: 'learner.progressed'; readonly id: MemberId; readonly progress: CatchUp }
     ));
+
+/** A member's name may be a host name. */
+const NAME_LENGTH_MAX = 253;
+export const MEMBER_NAME_RULE = `1 to ${NAME_LENGTH_MAX} of the characters A-Z a-z 0-9 _ - . (no dot first)`;
+
+export const isMemberName = (name: string): boolean => name.length <= NAME_LENGTH_MAX && /^[\w-][\w.-]*$/.test(name);
+
+/** Throws InvalidArgument saying what would be right. */
+export function checkMemberName(name: string): string {
+  if (isMemberName(name)) return name;
+  throw badRequest(`member name ${JSON.stringify(name.slice(0, 64))} is not valid: it must be ${MEMBER_NAME_RULE}`);
+}

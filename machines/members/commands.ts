@@ -5,17 +5,18 @@ import { findMember, hasVoter, membersOf } from '../common/members.js';
 import type { Request, RequestBody } from '../common/operations/registry.js';
 import type { Member, MemberId } from '../common/raft-types.js';
 import { quorumSize } from '../raft/quorum.js';
-import { holdersOf, isPeerUrl, peerUrlsOf } from './peer-urls.js';
+import { holdersOf, isPeerUrl, peerUrlsOf, tidyPeerUrl } from './peer-urls.js';
 import { addLearner, awaitAnswers, namesOf, promote, refuse, refuseWith, remove, update } from './plans.js';
 import type { MemberOperation, Plan, View } from './types.js';
 
 export function planCommand(view: View, request: Request<MemberOperation>, fresh: MemberId): Plan {
-  if (request.op === 'cluster.add') return planAdd(view, request.body, fresh);
+  const peer_urls = 'peer_urls' in request.body ? request.body.peer_urls.map(tidyPeerUrl) : [];
+  if (request.op === 'cluster.add') return planAdd(view, { ...request.body, peer_urls }, fresh);
   const { id, name } = request.body;
   const [member, namesake] = membersOf(view.configuration).filter((each) =>
     name === '' ? each.id === id : each.name === name && (id === 0n || each.id === id),
   );
-  const badUrls = request.op === 'cluster.update' ? checkUrls(view, request.body.peer_urls, member) : null;
+  const badUrls = request.op === 'cluster.update' ? checkUrls(view, peer_urls, member) : null;
   if (badUrls !== null) return badUrls;
   if (member === undefined) return refuse('MemberNotFound');
   if (request.op === 'cluster.replace') return planReplace(view, member, fresh);
@@ -28,7 +29,7 @@ export function planCommand(view: View, request: Request<MemberOperation>, fresh
     case 'cluster.promote':
       return planPromote(view, member);
     case 'cluster.update':
-      return update({ ...member, peer_urls: request.body.peer_urls });
+      return update({ ...member, peer_urls });
   }
 }
 

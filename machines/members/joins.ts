@@ -3,7 +3,7 @@ import { hex16 } from '../common/bytes.js';
 import { errorOf } from '../common/errors.js';
 import { ENTRY_FORMAT, findMember, type JoinRequest, membersOf } from '../common/members.js';
 import type { Configuration, Member, MemberId } from '../common/raft-types.js';
-import { holdersOf, hostLabel } from './peer-urls.js';
+import { holdersOf, isUrlOf } from './peer-urls.js';
 import { addLearner, awaitAnswers, isOnlyVoter, namesOf, promote, refuseWith, remove, update } from './plans.js';
 import type { Plan, View } from './types.js';
 
@@ -20,7 +20,7 @@ function announcedFor({ learners }: Configuration, name: string, urls: readonly 
   return (
     open.find((member) => member.name === name) ??
     nameless.find(({ peer_urls }) => peer_urls?.some((url) => urls.includes(url))) ??
-    nameless.find(({ peer_urls }) => peer_urls?.some((url) => hostLabel(url) === name))
+    nameless.find(({ peer_urls }) => peer_urls?.some((url) => isUrlOf(name, url)))
   );
 }
 

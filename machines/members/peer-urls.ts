@@ -5,15 +5,20 @@ import { membersOf } from '../common/members.js';
 import type { Member } from '../common/raft-types.js';
 import type { View } from './types.js';
 
-/** As in etcd: one of four schemes, a host and a port, and no path. */
-const PEER_URL = /^(?:https?|unixs?):\/\/([\w.-]+|\[[\da-fA-F:.]+\]):\d+$/;
+/** As in etcd: one of four schemes, a host (of IPv6 also with a zone) and a port, and no path. */
+const PEER_URL = /^(?:https?|unixs?):\/\/([\w.-]+|\[[\da-fA-F:.]+(?:%25[\w.-]+)?\]):\d+$/;
+const SOCKET_URL = /^unixs?:(?:\/\/)?[\w./@:~+-]*\w$/;
 
-export const isPeerUrl = (url: string): boolean => url.length <= limits.client_url_length_max && PEER_URL.test(url);
+/** As etcd stores it: without spaces around it, and with its scheme in lower case. */
+export const tidyPeerUrl = (url: string): string => url.trim().replace(/^[a-z]+:/i, (scheme) => scheme.toLowerCase());
 
-/** The first DNS label of the URL's host. An IP address has none. */
-export function hostLabel(url: string): string | undefined {
-  const host = PEER_URL.exec(url)?.[1];
-  return host === undefined || /^(\[.*|[\d.]+)$/.test(host) ? undefined : host.split('.')[0];
+export const isPeerUrl = (url: string): boolean =>
+  url.length <= limits.client_url_length_max && (PEER_URL.test(url) || SOCKET_URL.test(url));
+
+/** Whether the URL's host is this name, or has it as its first DNS label. An IP address has no label. */
+export function isUrlOf(name: string, url: string): boolean {
+  const host = PEER_URL.exec(url)?.[1] ?? '';
+  return host === name || (!/^(\[.*|[\d.]*)$/.test(host) && host.split('.')[0] === name);
 }
 
 /** A member that was given no URLs is listed with its NATS subject. */

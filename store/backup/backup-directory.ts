@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { hex16 } from '../../machines/common/bytes.js';
 import type { ClusterId } from '../../machines/common/raft-types.js';
 import { FileDisk } from '../engine/file-disk.js';
+import { nameInFile } from '../member-file-name.js';
 import type { BackupDirectory, ScheduledBackup } from '../ports.js';
 
 const NAME = /^(\d{4}-\d\d-\d\dT\d\d)(\d\d)(\d\dZ)-.+-r(\d{1,16})\.db$/;
@@ -53,12 +54,13 @@ export class FileBackupDirectory implements BackupDirectory {
   }
 
   #newPath(cluster: ClusterId): string {
-    return join(this.root, `${hex16(cluster)}-${this.member}.new`);
+    return join(this.root, `${hex16(cluster)}-${nameInFile(this.member)}.new`);
   }
 
   /** The name has no colons, which some network file systems refuse. */
   #backup(cluster: ClusterId, stamp_ms: number, revision: number): ScheduledBackup {
     const time = new Date(stamp_ms).toISOString().replace(/:|\.\d+/g, '');
-    return { path: join(this.root, `${time}-${hex16(cluster)}-${this.member}-r${revision}.db`), stamp_ms, revision };
+    const name = `${time}-${hex16(cluster)}-${nameInFile(this.member)}-r${revision}.db`;
+    return { path: join(this.root, name), stamp_ms, revision };
   }
 }

@@ -1,14 +1,16 @@
 /**
- * Opens a snapshot or the database of a stopped etcd, and verifies its kind, size and hash. It is meant for command
- * lines: pages are read synchronously.
+ * Opens a snapshot or the database of a stopped etcd, packed or not, and verifies its kind, size and hash. It is meant
+ * for command lines: pages are read synchronously.
  */
 import { createHash } from 'node:crypto';
 import { readSync } from 'node:fs';
 import { type FileHandle, open, stat } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { BadFileError, hasMagic, META_BYTES, type Refuse } from '../bolt/format.js';
-import { BoltReader } from '../bolt/reader.js';
+import { BoltReader, type BoltSource } from '../bolt/reader.js';
 import { contentsOf, type EtcdContents } from './contents.js';
 import { HASH_BYTES } from './layout.js';
+import { type Scratch, unpack } from './unpack.js';
 
 /** A database is a multiple of this long, which is how etcd recognises a hash after it. */
 const SECTOR_BYTES = 512;
@@ -28,22 +30,37 @@ export interface EtcdFile extends EtcdContents {
 /** `optional` checks a hash that is there; `ignored` is etcd's --skip-hash-check. */
 type HashRule = 'required' | 'optional' | 'ignored';
 
+interface OpenOptions {
+  readonly hash?: HashRule;
+  /** Where a packed file is unpacked; by default with the temporary files. */
+  readonly scratch?: Scratch;
+}
+
 /** Throws BadFileError. Pages and records are checked when they are read; `statusOf` reads them all. */
-export async function openEtcdFile(path: string, options: { readonly hash?: HashRule } = {}): Promise<EtcdFile> {
+export async function openEtcdFile(path: string, options: OpenOptions = {}): Promise<EtcdFile> {
   const refuse: Refuse = (reason) => {
     throw new BadFileError(`${path} ${reason}`);
   };
-  let handle: FileHandle | undefined;
+  const unreadable = (error: unknown): never => refuseUnreadable(error, refuse);
+  // Checked first, because opening a pipe waits for its writer.
+  if (!(await stat(path).catch(unreadable)).isFile()) refuse('is not a regular file');
+  let handle = await open(path, 'r').catch(unreadable);
   try {
-    // Checked first, because opening a pipe waits for its writer.
-    if (!(await stat(path)).isFile()) refuse('is not a regular file');
-    handle = await open(path, 'r');
-    return await verify(handle, options.hash ?? 'required', refuse);
+    const unpacked = await unpack(await sourceOf(handle, refuse), options.scratch ?? { directory: tmpdir() });
+    if (unpacked !== null) await handle.close();
+    handle = unpacked ?? handle;
+    return await verify(handle, options.hash ?? 'required', refuse).catch(unreadable);
   } catch (error) {
-    await handle?.close();
-    return refuseUnreadable(error, refuse);
+    await handle.close();
+    throw error;
   }
 }
+
+const sourceOf = async (handle: FileHandle, refuse: Refuse): Promise<BoltSource> => ({
+  size: (await handle.stat()).size,
+  read: (at, length) => readExactly(handle, at, length, refuse),
+  refuse,
+});
 
 function refuseUnreadable(error: unknown, refuse: Refuse): never {
   const { code, syscall, message } = error as NodeJS.ErrnoException;
@@ -52,8 +69,9 @@ function refuseUnreadable(error: unknown, refuse: Refuse): never {
 }
 
 async function verify(handle: FileHandle, rule: HashRule, refuse: Refuse): Promise<EtcdFile> {
-  const { size: size_bytes } = await handle.stat();
-  const read = (at: number, length: number): Buffer => readExactly(handle, at, length, refuse);
+  const source = await sourceOf(handle, refuse);
+  const size_bytes = source.size;
+  const read = (at: number, length: number): Buffer => source.read(at, length);
   if (size_bytes === 0) refuse('is empty');
   if (!hasMagic(read(0, Math.min(size_bytes, META_BYTES)))) {
     refuse("is not an etcd snapshot: it lacks the magic number of etcd's database");

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import type { Logger, NodeSettings } from '../../actors/ports.js';
 import { readPeerKey } from '../../deploy/options/peer-key.js';
+import { newAuthority } from '../access/certificates.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-peer-key-'));
 after(() => rmSync(directory, { recursive: true }));
@@ -32,4 +33,8 @@ test('a file that is not UTF-8 keeps the key that it always had, with a warning'
   assert.deepEqual(keyOf(Buffer.from(`\uFEFF${secret}\r\n`, 'utf16le')), ['7c26315d128ca788', 1]);
   assert.deepEqual(keyOf(Buffer.from(`${secret}\n`, 'utf16le')), ['9dc6a1f4bc5f9133', 1]);
   assert.deepEqual(keyOf(Buffer.from('schlüssel-schlüssel\n', 'latin1')), ['a1279b60282b518a', 1]);
+});
+
+test("a TLS key, which etcd's flag of this name takes, is warned of", () => {
+  assert.equal(keyOf(newAuthority('peer').key)[1], 1);
 });

@@ -57,6 +57,17 @@ test("commands are refused in etcd's words", () => {
   assert.equal(detailedError('Unhealthy', 'why').message, 'etcdserver: unhealthy cluster; why');
 });
 
+test('peer URLs are taken as etcd takes them, and kept in one spelling', () => {
+  const kept = ['https://b.example:2380', 'http://C:2380', 'http://[fe80::1%25eth0]:2380', 'unix:///run/peer.sock'];
+  const peer_urls = [' https://b.example:2380\t', 'HTTP://C:2380', ...kept.slice(2)];
+  for (const decision of [command('cluster.add', { peer_urls }), command('cluster.update', { id: 2, peer_urls })]) {
+    assert.ok(decision.type === 'append');
+    assert.deepEqual((decision.proposal.change as { member: Member }).member.peer_urls, kept);
+  }
+  const taken = of(3, member(4, { peer_urls: ['http://a:1'] }));
+  assert.equal(textOf(command('cluster.add', { peer_urls: [' HTTP://a:1'] }, taken)), errors.PeerURLExist.message);
+});
+
 test('a lone member may grow, a joining node is not counted as a learner, and a leader hands over', () => {
   assert.equal(command('cluster.add', { peer_urls: ['http://127.0.0.1:1234'] }, of(1)).type, 'append');
   const joining = of(3, member(4, { auto_promote: true }));

@@ -6,7 +6,6 @@ import type { BackupReport, StateHash } from '../../machines/common/status.js';
 import { decodePeerMessages, DecodeError, UnknownVersionError } from '../../machines/common/codec/codec.js';
 import type { ClusterId, Configuration, Epoch, MemberId, PeerMessage } from '../../machines/common/raft-types.js';
 import type { BootstrapMessage, ClientAddresses, Self } from '../ports.js';
-import { isName } from '../subjects.js';
 import { keyOf, SIGNATURE_BYTES, signedContent, type SigningKey } from './signature.js';
 import {
   type PullResponse,
@@ -22,7 +21,7 @@ import {
   readPull,
 } from './payloads.js';
 import { MalformedError, unpack, type Value } from '../../machines/common/codec/msgpack-decode.js';
-import type { MembershipMessage } from '../../machines/common/members.js';
+import { isMemberName, type MembershipMessage } from '../../machines/common/members.js';
 
 export const VERSION = 1;
 export const SIGNED = 0x80;
@@ -187,7 +186,7 @@ function noteEpoch(auth: FrameAuth, head: Head): void {
 function wrongBootstrap(auth: FrameAuth, head: Head): DropReason | undefined {
   if (head.clusterName !== auth.self.cluster_name) return 'foreign cluster';
   // It is answered at a subject that ends with this name.
-  if (!isName(head.fromName)) return 'damaged';
+  if (!isMemberName(head.fromName)) return 'damaged';
   return head.kind === 'membership' || head.to === auth.self.member.name ? undefined : 'not for me';
 }
 

@@ -1,7 +1,5 @@
 /** The membership operations. */
-import { badRequest } from '../errors.js';
-import { limits } from '../limits.js';
-import { CATCH_UP_PHASES } from '../members.js';
+import { CATCH_UP_PHASES, checkMemberName } from '../members.js';
 import { checked, field } from './field.js';
 import { operation } from './operation.js';
 
@@ -28,11 +26,7 @@ const member = field.map('member', {
 });
 const members = field.list(member);
 
-const name = checked(field.text, (given) => {
-  if (given.length <= limits.name_length_max && /^[\w-]*$/.test(given)) return;
-  const rule = `1 to ${limits.name_length_max} of the characters A-Z a-z 0-9 _ -`;
-  throw badRequest(`member name ${JSON.stringify(given.slice(0, 64))} is not valid: it must be ${rule}`);
-});
+const name = checked(field.text, (given) => void (given === '' || checkMemberName(given)));
 
 /** A member is given by its id or by its name. */
 const target = { id: field.memberId, name };

@@ -3,6 +3,7 @@ import { createServer } from 'node:http';
 import type { Socket } from 'node:net';
 import { type Connection, newConnection } from '../connections.js';
 import { FIRST_BYTES_MS } from '../protocol-detection.js';
+import { answeringHalfClosed } from './half-close.js';
 import type { HttpRoutes } from './http-types.js';
 
 export interface Http1Server {
@@ -23,6 +24,7 @@ export function createHttp1Server(routes: HttpRoutes): Http1Server {
     response.once('finish', () => closing && socket.destroySoon());
     routes(request, response, connections.get(socket) as Connection);
   });
+  answeringHalfClosed(server);
   // Only from this event on does Node.js track connections, to time them out and to close them.
   server.emit('listening');
   return {

@@ -1,0 +1,124 @@
+/** Unpacks a snapshot in gzip or zip into a scratch file, since a database's pages are read in no order. */
+import { randomUUID } from 'node:crypto';
+import { type FileHandle, open, rm, statfs } from 'node:fs/promises';
+import { join } from 'node:path';
+import { pipeline, Readable } from 'node:stream';
+import { createGunzip, createInflateRaw } from 'node:zlib';
+import { crc32 } from '@node-rs/crc32';
+import { hasMagic } from '../bolt/format.js';
+import type { BoltSource } from '../bolt/reader.js';
+import { zipEntries } from './zip.js';
+
+const CHUNK_BYTES = 256 * 1024;
+/** What stays free on the disk. */
+const SPARE_BYTES = 64 * 1024 * 1024;
+/** Enough to tell every format here. */
+const HEAD_BYTES = 512;
+
+export interface Scratch {
+  readonly directory: string;
+  /** Stops the unpacking. */
+  readonly signal?: AbortSignal;
+}
+
+/** What a file may be in place of a snapshot, by its first bytes as latin-1. */
+const formats: Readonly<Record<string, string>> = {
+  gzip: '\x1f\x8b',
+  zip: 'PK\x03\x04',
+  zstd: '\x28\xb5\x2f\xfd',
+  xz: '\xfd7zXZ',
+  bzip2: 'BZh',
+};
+
+function formatOf(head: Buffer): string | undefined {
+  const text = head.toString('latin1', 0, HEAD_BYTES);
+  return text.startsWith('ustar', 257)
+    ? 'tar'
+    : Object.entries(formats).find(([, start]) => text.startsWith(start))?.[0];
+}
+
+interface Packed {
+  readonly name: string;
+  readonly chunks: () => AsyncIterable<Buffer>;
+  /** gzip checks its own. */
+  readonly crc?: number;
+}
+
+/** Null if the file is not packed. The scratch file has no name, so it is gone however the process ends. */
+export async function unpack(source: BoltSource, scratch: Scratch): Promise<FileHandle | null> {
+  const format = formatOf(source.read(0, Math.min(source.size, HEAD_BYTES)));
+  if (format === undefined) return null;
+  let file: FileHandle | undefined;
+  try {
+    const packed = await findSnapshot(source, format);
+    const path = join(scratch.directory, `quorate-unpacked-${randomUUID()}`);
+    file = await open(path, 'wx+', 0o600);
+    await rm(path);
+    const crc = await copy(packed.chunks(), file, scratch);
+    if (crc !== (packed.crc ?? crc))
+      source.refuse('is damaged: its content does not match the checksum of the archive');
+    return file;
+  } catch (error) {
+    await file?.close();
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (code?.startsWith('Z_') === true) source.refuse(`is a ${format} file that is damaged or cut short: ${message}`);
+    throw error;
+  }
+}
+
+/** An archive may hold other files too, as RKE's does. */
+async function findSnapshot(source: BoltSource, format: string): Promise<Packed> {
+  const found: Packed[] = [];
+  for (const packed of contentsOf(source, format)) {
+    const head = await headOf(packed.chunks());
+    if (hasMagic(head)) found.push(packed);
+    else if (formatOf(head) === 'tar') source.refuse(`is packed with tar and ${format}: unpack it`);
+  }
+  const [snapshot, other] = found;
+  if (snapshot === undefined) return source.refuse(`is a ${format} file without an etcd snapshot in it`);
+  if (other === undefined) return snapshot;
+  const names = [snapshot, other].map(({ name }) => JSON.stringify(name)).join(' and ');
+  return source.refuse(`holds several snapshots, such as ${names}: unpack the one that you want`);
+}
+
+function contentsOf(source: BoltSource, format: string): readonly Packed[] {
+  function* range(start: number, length: number): Generator<Buffer> {
+    for (let at = 0; at < length; at += CHUNK_BYTES) yield source.read(start + at, Math.min(CHUNK_BYTES, length - at));
+  }
+  const bytes = (start: number, length: number) => Readable.from(range(start, length), { objectMode: false });
+  // An error reaches the reader of the last stream.
+  const through = (input: Readable, create: typeof createGunzip) =>
+    pipeline(input, create({ chunkSize: CHUNK_BYTES }), () => undefined);
+  if (format === 'gzip') return [{ name: '', chunks: () => through(bytes(0, source.size), createGunzip) }];
+  if (format !== 'zip') source.refuse(`is packed with ${format}: unpack it`);
+  return zipEntries(source).map(({ name, start, length, isDeflated, crc }) => ({
+    name,
+    crc,
+    chunks: () => (isDeflated ? through(bytes(start, length), createInflateRaw) : bytes(start, length)),
+  }));
+}
+
+async function headOf(chunks: AsyncIterable<Buffer>): Promise<Buffer> {
+  let head = Buffer.alloc(0);
+  for await (const chunk of chunks) {
+    head = Buffer.concat([head, chunk]);
+    if (head.length >= HEAD_BYTES) break;
+  }
+  return head;
+}
+
+/** Returns the CRC-32. A small file can unpack to any size, so this stops before it has filled the disk. */
+async function copy(chunks: AsyncIterable<Buffer>, file: FileHandle, { directory, signal }: Scratch): Promise<number> {
+  const { bavail, blocks, bsize } = await statfs(directory);
+  let left_bytes = blocks === 0 ? Infinity : bavail * bsize - SPARE_BYTES;
+  let crc = 0;
+  for await (const chunk of chunks) {
+    signal?.throwIfAborted();
+    left_bytes -= chunk.length;
+    if (left_bytes < 0)
+      throw Object.assign(new Error(`no space to unpack the snapshot in ${directory}`), { code: 'ENOSPC' });
+    crc = crc32(chunk, crc);
+    await file.appendFile(chunk);
+  }
+  return crc;
+}

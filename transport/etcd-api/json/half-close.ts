@@ -1,0 +1,17 @@
+/** Answers HTTP/1 clients that close their sending side after the request, as `nc` does. */
+import type { Server } from 'node:http';
+
+/** These wait without end. To TCP a client that is gone looks like one that has half-closed, so they end with it. */
+const WAITING = /^[^?]*\/(watch|lock|campaign|observe)(\?|$)/;
+
+export function answeringHalfClosed(server: Server): Server {
+  server.on('connection', (socket) => (socket.allowHalfOpen = true));
+  server.on('request', ({ socket, url = '' }, response) => {
+    if (!WAITING.test(url)) return;
+    const end = (): void => socket.destroySoon();
+    socket.once('end', end);
+    response.once('close', () => socket.off('end', end));
+  });
+  // Node.js has this switch as a property only. Without it, open requests are dropped at the end of the input.
+  return Object.assign(server, { httpAllowHalfOpen: true });
+}
