@@ -104,7 +104,10 @@ function open(stream: StreamState): void {
     member === undefined
       ? clusterSubject(connection.cluster, 'watch.create')
       : memberSubject(connection.cluster, member, 'watch.create');
-  const headers = new Map<string, string>([[headerNames.pieces, 'yes']]);
+  const headers = new Map<string, string>([
+    [headerNames.pieces, 'yes'],
+    [headerNames.answersHeartbeats, 'yes'],
+  ]);
   if (connection.clusterHeader !== '') headers.set(headerNames.clusterId, connection.clusterHeader);
   const body = encodeOpening({ create: first.request(), window_bytes: WINDOW_BYTES }, 'msgpack');
   stream.creating.clear();

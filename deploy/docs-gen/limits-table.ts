@@ -166,8 +166,14 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
     bounds: 'bytes to a stream that its client has not acknowledged (one message is always sent)',
     then: 'its watchers lag: only the revision is kept from which each goes on',
   },
+  watch_bytes_per_second: {
+    bounds: 'events to a stream without `window_bytes`, after the first 16 MiB; the pieces of a long response',
+    then: 'its watchers lag; the next piece waits',
+  },
+  watch_unsent_bytes_max: { bounds: 'what waits for the NATS server when events are due', then: 'the watchers lag' },
   watch_message_bytes: { bounds: 'keys and values in one message to a stream', then: 'the next message' },
   watch_fragment_bytes: { bounds: 'the same, of a revision for a watcher that takes fragments', then: 'a fragment' },
+  watch_slice_events: { bounds: 'events in a fragment, and in a turn of the event loop', then: 'the rest later' },
   watch_reads_max: { bounds: 'watchers that catch up from the store at the same time', then: 'the others wait' },
   watch_read_bytes: {
     bounds: 'keys and values that one of them reads at once, and one `watch.history` or `kv.history`',
@@ -181,6 +187,10 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   watch_rest_each_ms: { bounds: 'how long events wait for each watcher that received the last ones', then: '' },
   watch_rest_ms_max: { bounds: 'the same for all of them', then: 'they leave together' },
   watch_heartbeat_ms: { bounds: 'between two heartbeats to a stream', then: '' },
+  watch_heartbeats_unanswered_max: {
+    bounds: 'heartbeats in a row without an answer, from a client that answers each, as ours does',
+    then: 'the stream ends; a client that lives opens another',
+  },
   watch_progress_ms: {
     bounds: 'idle time before a progress notification, for a watcher that asked for them',
     then: '',
@@ -218,6 +228,18 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   },
   drill_ms_max: { bounds: 'how long a drill may be ordered for', then: 'InvalidArgument' },
   event_feed_beat_ms: { bounds: 'between two heartbeats of the event feed', then: '' },
+  etcd_api_revision_bytes_max: {
+    bounds: 'the events of one revision for one watcher',
+    then: 'canceled: `quorate: the events of revision … have more than 512 MiB; …`',
+  },
+  etcd_api_revisions_held_bytes: {
+    bounds: 'large revisions that a server holds for its watchers, beside the one that is arriving',
+    then: 'its watchers wait',
+  },
+  etcd_api_watch_stall_ms: {
+    bounds: 'how long a client reads nothing of a large revision while others wait',
+    then: 'its stream ends with Unavailable',
+  },
   client_urls_max: {
     bounds: 'URLs of one member that clients dial',
     then: 'refused at start',

@@ -124,10 +124,16 @@ export const limits = {
   watch_ranges_max: 128,
   /** Messages to a session that it has not acknowledged, where it acknowledges; one more is always sent. */
   watch_window_bytes_max: 16 * MiB,
-  /** Keys and values in one message to a session; one revision always goes whole. */
+  /** How fast a client that sends no acknowledgements is taken to read, and any client a message in pieces. */
+  watch_bytes_per_second: 64 * MiB,
+  /** Events are sent only while less than this, answers included, waits for the NATS server. */
+  watch_unsent_bytes_max: 64 * MiB,
+  /** Keys and values in one message to a session, unless one response has more. */
   watch_message_bytes: 1 * MiB,
   /** Parts of a revision for a watcher that takes fragments. */
   watch_fragment_bytes: 2 * MiB,
+  /** Events that are read or delivered in one turn of the event loop. */
+  watch_slice_events: 2_000,
   /** Watchers that read from the store at the same time, and what each reads at once. */
   watch_reads_max: 8,
   watch_read_bytes: 512 * KiB,
@@ -139,6 +145,8 @@ export const limits = {
   watch_rest_ms_max: 30,
   hash_check_rest_ms: 600_000,
   watch_heartbeat_ms: 1_000,
+  /** Heartbeats that a client which answers each one may leave unanswered. */
+  watch_heartbeats_unanswered_max: 30,
   watch_progress_ms: 600_000,
   watch_progress_ms_min: 100,
 
@@ -169,6 +177,12 @@ export const limits = {
   /* the etcd API */
   /** Watchers on one stream of a client. */
   etcd_api_watchers_per_stream_max: 50_000,
+  /** The encoded events of one revision for one watcher. */
+  etcd_api_revision_bytes_max: 512 * MiB,
+  /** Large revisions that a server holds beside the one that is arriving. */
+  etcd_api_revisions_held_bytes: 128 * MiB,
+  /** How long a client may read nothing of a large revision while other watchers wait for its memory. */
+  etcd_api_watch_stall_ms: 10_000,
   /** Client URLs of one member. */
   client_urls_max: 32,
   client_url_length_max: 512,

@@ -78,10 +78,10 @@ export function clientApiWatchSuite(name: string, begin: () => Promise<ClientApi
     };
 
     /** Tries again while nobody serves: interest takes a moment to be known. */
-    const open = async (subject: string, body: Uint8Array) => {
+    const open = async (subject: string, body: Uint8Array, headers = PIECES) => {
       for (;;) {
         const received = queue<LinkMessage | LinkError>();
-        const stream = fixture.link.stream(subject, body, PIECES, { message: received.add, ended: received.add });
+        const stream = fixture.link.stream(subject, body, headers, { message: received.add, ended: received.add });
         const first = await received.next();
         if (!(first instanceof Error)) return { stream, first, next: received.next };
         assert.equal(first.reason, 'noResponders');
@@ -118,6 +118,34 @@ export function clientApiWatchSuite(name: string, begin: () => Promise<ClientApi
       const heartbeat = { ...message(1), heartbeat: { leader: true, behind: [3] }, ended: 'over' };
       stream.send(heartbeat);
       assert.deepEqual(decodeWatchMessage(((await next()) as LinkMessage).body), heartbeat);
+    });
+
+    test('a silent client loses its stream only if it is known to answer heartbeats, and is told', async () => {
+      const { cluster, opened, asked } = await openApi();
+      const promising = new Map([[headerNames.answersHeartbeats, 'yes']]);
+      const heartbeat = { ...message(1), heartbeat: { leader: true, behind: [] } };
+      for (const [encoding, headers, acknowledged, expected] of [
+        ['json', promising, [1], 30],
+        ['msgpack', PIECES, [1, 1], 30],
+        ['msgpack', PIECES, [1], 100],
+        ['json', PIECES, [1, 1], 100],
+      ] as const) {
+        const opened_by = open(memberSubject(cluster, 'n1', 'watch.create'), encodeOpening(opening, encoding), headers);
+        const { stream } = await opened.next();
+        for (let times = 0; times < 20; times++) stream.send(heartbeat);
+        const { first, next } = await opened_by;
+        for (const number of acknowledged) {
+          fixture.link.publish(first.reply ?? '', encodeWatchRequest({ type: 'acknowledge', number }, encoding));
+          await asked.next();
+        }
+        let sent = 0;
+        while (sent < 100 && stream.send(heartbeat) > 0) sent++;
+        assert.equal(sent, expected);
+        if (sent === 100) continue;
+        for (let times = 1; times < 20 + sent; times++) await next();
+        const { ended } = decodeWatchMessage(((await next()) as LinkMessage).body);
+        assert.equal(ended, 'the client has not answered 30 heartbeats');
+      }
     });
 
     test('JSON is answered in JSON that people can read, bytes that are no text as base64', async () => {

@@ -4,7 +4,8 @@ import { limits } from '../../machines/common/limits.js';
 import { replyError, sendBody } from './responses.js';
 import type { RequestHandlerOptions, RequestMessage } from './types.js';
 import { type OpenSession, openSession, type Sessions } from './sessions.js';
-import type { WatchListener, WatchStream } from '../ports.js';
+import { Liveness } from './watch-liveness.js';
+import type { WatchStream } from '../ports.js';
 import { decodeOpening, decodeWatchRequest } from '../wire/watch-requests.js';
 import { encodeWatchMessage } from '../wire/watch-responses.js';
 import type { Encoding } from '../wire/codec.js';
@@ -15,27 +16,23 @@ const NO_HEADERS: ReadonlyMap<string, string> = new Map();
 export function openWatch(options: RequestHandlerOptions, sessions: Sessions, message: RequestMessage): void {
   const { opening, encoding } = decodeOpening(message.body);
   const session = openSession(options, sessions, message);
-  const stream = streamTo(options, message, session, encoding);
+  const liveness = new Liveness(message, encoding);
+  const stream = streamTo(options, message, session, encoding, liveness);
   const listener = options.handlers.watching(stream, opening);
   session.begin({
-    receive: (body) => receiveRequest(options, listener, stream, body),
+    receive: (body) => {
+      try {
+        if (body.length > options.request_bytes_max) throw errorOf('RequestTooLarge');
+        const request = decodeWatchRequest(body);
+        liveness.received(request);
+        listener.asked(request);
+      } catch (error) {
+        if (!(error instanceof QuorateError)) throw error;
+        stream.complain(error);
+      }
+    },
     gone: () => listener.gone(),
   });
-}
-
-function receiveRequest(
-  options: RequestHandlerOptions,
-  listener: WatchListener,
-  stream: WatchStream,
-  body: Uint8Array,
-): void {
-  try {
-    if (body.length > options.request_bytes_max) throw errorOf('RequestTooLarge');
-    listener.asked(decodeWatchRequest(body));
-  } catch (error) {
-    if (!(error instanceof QuorateError)) throw error;
-    stream.complain(error);
-  }
 }
 
 function streamTo(
@@ -43,6 +40,7 @@ function streamTo(
   message: RequestMessage,
   session: OpenSession,
   encoding: Encoding,
+  liveness: Liveness,
 ): WatchStream {
   return {
     get isOpen() {
@@ -50,9 +48,11 @@ function streamTo(
     },
     send: (response) => {
       if (!session.isOpen) return 0;
-      const body = encodeWatchMessage(response, encoding);
+      const ended = response.heartbeat === null ? null : liveness.heartbeat();
+      const body = encodeWatchMessage(ended === null ? response : { ...response, heartbeat: null, ended }, encoding);
       if (options.unsentBytes() + body.length > limits.answers_unsent_bytes_max) return 0;
-      return sendBody(message, body, NO_HEADERS, options.maxPayload(), session.name) ? body.length : 0;
+      const sent = sendBody(message, body, NO_HEADERS, options.maxPayload(), session.name);
+      return sent && ended === null ? body.length : 0;
     },
     refuse: (error) => {
       if (!session.isOpen) return;

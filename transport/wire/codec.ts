@@ -27,6 +27,8 @@ export const headerNames = {
   pieces: 'Quorate-Pieces',
   /** `yes`: the client acknowledges the fragments of a large answer that have a reply subject. */
   acknowledges: 'Quorate-Acknowledges',
+  /** `yes`: the client answers each heartbeat of its watch stream, which may be ended when it does not. */
+  answersHeartbeats: 'Quorate-Answers-Heartbeats',
   /** The `max_payload` of the client's server, where that is below 1 MiB. */
   maxPayload: 'Quorate-Max-Payload',
   /** Names the client's connection, which the reply subject does not show through an import. */

@@ -1,0 +1,37 @@
+/**
+ * Finds the watch streams of dead clients by their silence. NATS reports that an inbox has no subscriber only while no
+ * wildcard subscription covers it.
+ */
+import { limits } from '../../machines/common/limits.js';
+import type { WatchRequest } from '../../machines/common/watch-types.js';
+import { type Encoding, headerNames } from '../wire/codec.js';
+import { takesPieces } from './large-responses.js';
+import type { RequestMessage } from './types.js';
+
+/** It counts heartbeats and not time, so a pause of this member is held against no client. */
+export class Liveness {
+  /** Only a client that is known to answer each heartbeat is judged: others may be silent for ever. */
+  private answers: boolean;
+  /** Earlier versions of our client answer without announcing it. They show it by acknowledging a number again. */
+  private readonly mayBeOurs: boolean;
+  private acknowledged = -1;
+  private unanswered = 0;
+
+  constructor(opening: RequestMessage, encoding: Encoding) {
+    this.answers = opening.header(headerNames.answersHeartbeats) === 'yes';
+    this.mayBeOurs = encoding === 'msgpack' && takesPieces(opening);
+  }
+
+  received(request: WatchRequest): void {
+    this.unanswered = 0;
+    if (request.type !== 'acknowledge') return;
+    this.answers ||= this.mayBeOurs && request.number === this.acknowledged;
+    this.acknowledged = request.number;
+  }
+
+  /** Counts a heartbeat that is due. Returns why the stream ends instead, or null. */
+  heartbeat(): string | null {
+    const most = limits.watch_heartbeats_unanswered_max;
+    return this.answers && ++this.unanswered > most ? `the client has not answered ${most} heartbeats` : null;
+  }
+}
