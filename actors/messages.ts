@@ -191,10 +191,10 @@ export type LessorMessage =
   | EffectOf<'openDoor' | 'closeDoor'>
   /** Entries were applied: the term of the last one, and their changes to leases. */
   | { readonly type: 'decided'; readonly term: Term; readonly leases: readonly LeaseChange[] }
-  /** Renewals have arrived; their quorum round is under way. */
+  /** A renewal or a revocation of these leases has arrived. */
   | { readonly type: 'awaited'; readonly ids: readonly bigint[] }
-  /** These renewals were answered, successfully or not. */
-  | { readonly type: 'answered'; readonly ids: readonly bigint[] }
+  /** It was answered, successfully or not. A revocation that timed out may still be in the log. */
+  | { readonly type: 'answered'; readonly ids: readonly bigint[]; readonly mayBeLogged: boolean }
   /** A renewal or TTL request, confirmed by a quorum round that began after it arrived. */
   | { readonly type: 'confirmed'; readonly question: LeaseQuestion; readonly answer: (answer: LeaseAnswer) => void }
   | Tick;

@@ -97,7 +97,7 @@ export interface Due {
   readonly notes: LeaseCheckpoint[];
 }
 
-/** Advances the wheel to now. A lease does not expire while `isAwaited`, that is, while a renewal is pending. */
+/** Advances the wheel to now. Nothing is due for a lease while `isAwaited`: a renewal or revocation is pending. */
 export function turnWheel(lessor: Lessor, now_ms: number, isAwaited: (id: bigint) => boolean): Due {
   const due: Due = { expired: [], notes: [] };
   const last = Math.floor(now_ms / TURN_MS);

@@ -13,14 +13,22 @@ export const sendToLessor =
     });
 
 /**
- * Wraps a renewal so that the lessor does not expire its leases until it is answered. Other requests pass unchanged.
+ * Wraps a renewal or a revocation, so that the lessor proposes nothing for its leases until it is settled. Other
+ * requests pass unchanged.
+ *
+ * [safety] An expiry or a checkpoint names only the id. Logged behind a revocation, it could meet a lease that was
+ * granted under the same id in between.
  */
-export function trackRenewal(system: System, pending: PendingRequest): PendingRequest {
-  if (pending.request.op !== 'lease.keepalive') return pending;
-  const { ids } = pending.request.body;
+export function holdLeases(system: System, pending: PendingRequest): PendingRequest {
+  const { op, body } = pending.request;
+  if (op !== 'lease.keepalive' && op !== 'lease.revoke') return pending;
+  const ids = op === 'lease.revoke' ? [body.id] : body.ids;
   post(system, 'leaseTicker', { type: 'awaited', ids });
+  let isHeld = true;
   const answer = (given: Answer): void => {
-    postIfOpen(system, 'leaseTicker', { type: 'answered', ids });
+    const mayBeLogged = !given.ok && given.error.maybe_applied;
+    if (isHeld) postIfOpen(system, 'leaseTicker', { type: 'answered', ids, mayBeLogged });
+    isHeld = false;
     pending.answer(given);
   };
   return { ...pending, answer };

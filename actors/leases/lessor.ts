@@ -39,8 +39,10 @@ interface LessorState extends LessorInput {
   /** The term being served. Leases are timed once an entry of it is applied. */
   serving: Term | null;
   lessor: Lessor | null;
-  /** Renewals that have arrived and are not answered. */
+  /** Renewals and revocations that have arrived and are not settled. */
   readonly awaited: Map<bigint, number>;
+  /** Revocations whose outcome is still unknown. The next tick tries again. */
+  readonly unsettled: (readonly bigint[])[];
   waiting: Map<bigint, Waiting[]>;
   readonly pulse: Pulse;
 }
@@ -52,6 +54,7 @@ export const lessorActor = fromCallback<LessorMessage, LessorInput>((actor) => {
     serving: null,
     lessor: null,
     awaited: new Map(),
+    unsettled: [],
     waiting: new Map(),
     pulse: { ticked_ms: actor.input.ports.clock.now_ms(), held_ms: null },
   };
@@ -71,7 +74,7 @@ function handle(state: LessorState, message: LessorMessage): void {
       for (const id of message.ids) state.awaited.set(id, (state.awaited.get(id) ?? 0) + 1);
       return;
     case 'answered':
-      return answered(state, message.ids);
+      return message.mayBeLogged ? releaseOnceApplied(state, message.ids) : release(state, message.ids);
     case 'confirmed':
       return confirmed(state, message.question, message.answer);
     case 'tick':
@@ -107,7 +110,17 @@ function decided(state: LessorState, term: Term, leases: readonly LeaseChange[])
   }
 }
 
-function answered(state: LessorState, ids: readonly bigint[]): void {
+/** An empty checkpoint is applied behind everything that this leader has logged before it. */
+function releaseOnceApplied(state: LessorState, ids: readonly bigint[]): void {
+  // A later lessor begins with all earlier entries applied.
+  if (state.serving === null) return release(state, ids);
+  checkpoint(state, [], (outcome) => {
+    if (outcome.ok) release(state, ids);
+    else state.unsettled.push(ids);
+  });
+}
+
+function release(state: LessorState, ids: readonly bigint[]): void {
   for (const id of ids) {
     const count = (state.awaited.get(id) ?? 0) - 1;
     if (count > 0) state.awaited.set(id, count);
@@ -185,13 +198,15 @@ function wait(state: LessorState, id: bigint, resume: Waiting): void {
 /** [safety] The next leader would start from the checkpoint, so a renewal counts only once that is cleared. */
 function clear(state: LessorState, lessor: Lessor, ids: readonly bigint[]): void {
   if (ids.length === 0) return;
+  const timers = ids.map((id) => lessor.rows.get(id));
   checkpoint(
     state,
     ids.map((id) => ({ id, remaining_ms: 0 })),
     (outcome) => {
       if (state.lessor !== lessor) return;
       const now_ms = state.ports.clock.now_ms();
-      for (const id of ids) {
+      // [safety] A lease that was granted again meanwhile has a new timer, and its own checkpoint to clear.
+      for (const id of ids.filter((each, n) => lessor.rows.get(each) === timers[n])) {
         if (outcome.ok) resumeAll(state, id, confirmCleared(lessor, id, now_ms) ? 'cleared' : 'gone');
         else {
           reviveLease(lessor, id);
@@ -208,6 +223,7 @@ function clear(state: LessorState, lessor: Lessor, ids: readonly bigint[]): void
 function tick(state: LessorState, now_ms: number): void {
   const { lessor, settings } = state;
   const held = holdsBack(state.pulse, now_ms, settings.tick_ms);
+  if (state.unsettled.length > 0) releaseOnceApplied(state, state.unsettled.splice(0).flat());
   if (lessor === null || held) return;
   const { expired, notes } = turnWheel(lessor, now_ms, (id) => state.awaited.has(id));
   if (notes.length > 0) checkpoint(state, notes, () => undefined);

@@ -6,7 +6,7 @@ import { routeOf, validate } from '../../machines/common/operations/registry.js'
 import type { AppliedEntry } from '../../store/ports.js';
 import type { Answer, PendingRequest } from '../../transport/ports.js';
 import { operationOf, toAnswer } from './responses.js';
-import { trackRenewal } from '../leases/lease-requests.js';
+import { holdLeases } from '../leases/lease-requests.js';
 import { failIn } from '../dispatch.js';
 import type { Outcome } from '../messages.js';
 import { isBeyondLog, refuseBeyondLog } from './foreign-writes.js';
@@ -22,7 +22,8 @@ export function admitAll(state: RequestsState, requests: readonly PendingRequest
   const now_ms = state.ports.clock.now_ms();
   const group: Group = { last: null };
   const admission = admissionStateOf(state, requestsWaiting(state));
-  for (const pending of requests) {
+  for (const given of requests) {
+    const pending = holdLeases(state.system, given);
     try {
       admit(state, admission, pending, now_ms, group);
     } catch (error) {
@@ -50,7 +51,7 @@ function admit(
     case 'readIndex':
       return addRead(state.reads, pending, route, now_ms, group);
     case 'leaderRead':
-      return addRead(state.reads, trackRenewal(state.system, pending), 'readIndex', now_ms, group);
+      return addRead(state.reads, pending, 'readIndex', now_ms, group);
     case 'delegate':
     case 'transfer':
       return handleAtLeader(state, pending, now_ms);
