@@ -6,6 +6,8 @@ import { invariant } from '../machines/common/invariant.js';
 import type { DirectoryLock } from './engine/directory-lock.js';
 import { foundedAt, type Lineage } from '../machines/common/lineage.js';
 import { formatIdentity, parseIdentity, PATH, RESTORING, type StoredIdentity } from './identity-format.js';
+import { formatAddresses, parseAddresses } from './member-addresses.js';
+import type { ClientAddresses } from '../machines/common/members.js';
 import {
   DamagedError,
   DirectoryError,
@@ -23,10 +25,13 @@ export const drawId: DrawId = () => randomBytes(8).readBigUInt64BE() as MemberId
 
 const OUTDATED = 'OUTDATED';
 const REMOVED = 'REMOVED';
+const ADDRESSES = 'members.json';
 
 export class FileIdentity implements IdentityStore {
   /** The identity as it is in the file. */
   #kept: StoredIdentity | null = null;
+  #addresses: readonly ClientAddresses[] = [];
+  #writingAddresses = Promise.resolve();
 
   constructor(
     private readonly disk: Disk,
@@ -58,6 +63,7 @@ export class FileIdentity implements IdentityStore {
         ...(found?.restored && { restored: found.restored }),
       } as const;
       await this.#keep({ ...identity, lineage: found?.lineage ?? foundedAt(0), next: found?.next ?? null });
+      this.#addresses = parseAddresses(await this.disk.read(ADDRESSES).catch(() => undefined));
       // [safety] Copies of a directory have the same boot count. A random part separates their epochs, and peers accept
       // the higher one.
       const chance = Number(this.draw() % BigInt(EPOCH_CHANCE));
@@ -97,6 +103,18 @@ export class FileIdentity implements IdentityStore {
     await this.#keep({ ...kept, member_id });
   }
 
+  get addresses(): readonly ClientAddresses[] {
+    return this.#addresses;
+  }
+
+  keepAddresses(addresses: readonly ClientAddresses[]): Promise<void> {
+    this.#addresses = addresses;
+    const text = formatAddresses(addresses);
+    const written = this.#writingAddresses.then(() => this.#write(ADDRESSES, text));
+    this.#writingAddresses = written.catch(() => undefined);
+    return written;
+  }
+
   markRemoved(): Promise<void> {
     return this.#write(REMOVED, new RemovedError().message);
   }
@@ -106,6 +124,7 @@ export class FileIdentity implements IdentityStore {
   }
 
   async close(): Promise<void> {
+    await this.#writingAddresses;
     await this.lock.release();
   }
 

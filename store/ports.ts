@@ -17,6 +17,7 @@ import type {
 import type { Clock } from '../machines/common/clock.js';
 import type { Lineage, RestoredState } from '../machines/common/lineage.js';
 import type { QuorateError } from '../machines/common/errors.js';
+import type { ClientAddresses } from '../machines/common/members.js';
 import type { Lease } from '../machines/common/leases.js';
 import type { RequestBody, ResultBody } from '../machines/common/operations/registry.js';
 import type { KeyRange, RevisionEvents, WatchEvent } from '../machines/common/watch-types.js';
@@ -196,6 +197,9 @@ export interface IdentityStore {
   adopt(id: MemberId): Promise<void>;
   /** Records, durably, that the member was removed. From then on `open` throws a RemovedError. */
   markRemoved(): Promise<void>;
+  /** The other members' URLs, as they were last kept. */
+  readonly addresses: readonly ClientAddresses[];
+  keepAddresses(addresses: readonly ClientAddresses[]): Promise<void>;
   /** Releases the lock that keeps a second process out of the directory. */
   close(): Promise<void>;
 }

@@ -18,7 +18,7 @@ import type {
   Term,
 } from '../machines/common/raft-types.js';
 import type { Operation, Request, Result } from '../machines/common/operations/registry.js';
-import type { MembershipMessage } from '../machines/common/members.js';
+import type { ClientAddresses, MembershipMessage } from '../machines/common/members.js';
 
 /* ---- peers ------------------------------------------------------------------------------------------------------- */
 
@@ -49,17 +49,7 @@ export type BootstrapMessage =
   /** The cluster is bootstrapped. A listed member whose log is empty takes this as its first entry. */
   | { readonly type: 'born'; readonly members: readonly Member[] };
 
-/** A member's etcd client URLs. It announces them itself, and other members pass them on while it is down. */
-export interface ClientAddresses {
-  readonly member: MemberId;
-  /** The epoch in which the member announced them. The latest wins. */
-  readonly epoch: Epoch;
-  readonly urls: readonly string[];
-  /** The newest format of log entries that it knows. Earlier versions neither report it nor pass it on. */
-  readonly format?: number;
-  /** Its --initial-advertise-peer-urls. The first configuration has no place for them. */
-  readonly peer_urls?: readonly string[];
-}
+export type { ClientAddresses };
 
 export interface PeerHandlers {
   message(message: PeerMessage): void;

@@ -1,4 +1,7 @@
-/** Gossips the members' URLs and log formats: each member sends its own and all that it has received. */
+/**
+ * Gossips the members' URLs and log formats: each member sends its own and all that it has received. It keeps those
+ * on disk too, so that a dead member is still listed with its URLs after the others have restarted.
+ */
 import { limits } from '../../machines/common/limits.js';
 import type { Configuration, MemberId } from '../../machines/common/raft-types.js';
 import type { ClientAddresses, Self } from '../../transport/ports.js';
@@ -14,7 +17,7 @@ export interface ClientUrls {
 }
 
 export interface ClientUrlsInput {
-  readonly ports: Pick<NodePorts, 'peers' | 'clock'>;
+  readonly ports: Pick<NodePorts, 'peers' | 'clock' | 'identity' | 'logger'>;
   readonly settings: Pick<NodeSettings, 'client_urls' | 'peer_urls'>;
   readonly self: Pick<Self, 'member' | 'epoch'>;
   readonly configuration: Configuration;
@@ -44,6 +47,17 @@ export function gossipClientUrls({ ports, settings, self, changed, ...input }: C
     return epoch === known.epoch && known.format === undefined && format !== undefined;
   };
 
+  const keep = (): void => {
+    const others = [...byMember.values()].filter(
+      ({ member, urls, peer_urls }) => member !== own && (urls.length > 0 || peer_urls !== undefined),
+    );
+    if (others.length + ports.identity.addresses.length === 0) return;
+    ports.identity.keepAddresses(others).catch((error: unknown) => {
+      ports.logger.warn("the members' URLs cannot be written to the data directory", { error });
+    });
+  };
+
+  for (const entry of ports.identity.addresses.filter(isNews)) byMember.set(entry.member, entry);
   byMember.set(own, {
     member: own,
     epoch: self.epoch,
@@ -56,7 +70,9 @@ export function gossipClientUrls({ ports, settings, self, changed, ...input }: C
     receive: (from, known) => {
       const news = known.filter(isNews);
       for (const entry of news) byMember.set(entry.member, entry);
-      if (news.length > 0) publish();
+      if (news.length === 0) return;
+      publish();
+      keep();
       // The sender has just started and may know nothing. It replies only if this member's epoch is new to it.
       if (news.some(({ member }) => member === from)) ports.peers.sendClientUrls([from], [...byMember.values()]);
     },

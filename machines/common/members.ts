@@ -1,7 +1,7 @@
 /** Queries on a configuration, and the messages with which nodes join and leave a cluster. */
 import { badRequest } from './errors.js';
 import type { Lineage, NameClaim } from './lineage.js';
-import type { ClusterId, Configuration, EffectOf, Member, MemberId } from './raft-types.js';
+import type { ClusterId, Configuration, EffectOf, Epoch, Member, MemberId } from './raft-types.js';
 
 /** The newest format of log entries that this build knows. Format 2 adds the optional fields of a configuration. */
 export const ENTRY_FORMAT = 2;
@@ -25,6 +25,18 @@ export const removedIds = (configuration: Configuration, first: readonly Member[
   (configuration.voters.length === 0 ? [] : (first ?? []))
     .map(({ id }) => id)
     .filter((id) => findMember(configuration, id) === undefined);
+
+/** A member's etcd client URLs. It announces them itself, and other members pass them on while it is down. */
+export interface ClientAddresses {
+  readonly member: MemberId;
+  /** The epoch in which the member announced them. The latest wins. */
+  readonly epoch: Epoch;
+  readonly urls: readonly string[];
+  /** The newest format of log entries that it knows. Earlier versions neither report it nor pass it on. */
+  readonly format?: number;
+  /** Its --initial-advertise-peer-urls. The first configuration has no place for them. */
+  readonly peer_urls?: readonly string[];
+}
 
 export const CATCH_UP_PHASES = ['silent', 'snapshot', 'log'] as const;
 

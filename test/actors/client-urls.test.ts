@@ -24,8 +24,9 @@ function begin() {
   const peers: Pick<PeerTransport, 'sendClientUrls'> = {
     sendClientUrls: (to, known) => void reported.push({ to, known }),
   };
+  const identity = { addresses: [], keepAddresses: () => Promise.resolve() };
   const addresses = gossipClientUrls({
-    ports: { peers: peers as PeerTransport, clock: { now_ms: () => 0 } as never },
+    ports: { peers: peers as PeerTransport, clock: { now_ms: () => 0 }, identity } as never,
     settings: { client_urls: ['http://one'], peer_urls: [] },
     self: { member: { id: one, name: 'n1' }, epoch: 2 as Epoch },
     configuration: all,

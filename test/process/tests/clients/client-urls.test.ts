@@ -1,6 +1,7 @@
 /** The member list names every member's client URLs, at every member: etcd clients find their endpoints there. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { pause } from '../../../../deploy/clock.js';
@@ -56,6 +57,13 @@ test('a member that is down keeps its URLs, and one that begins meanwhile learns
   await cluster.kill(follower, 'SIGTERM');
   await cluster.start(follower);
   await shownAt([follower, leader]);
+});
+
+test('it keeps them when all others restart together, although the file of one is damaged', async () => {
+  await Promise.all(['n1', 'n3'].map((name) => cluster.kill(name, 'SIGTERM')));
+  writeFileSync(join(cluster.dataDirectory('n3'), 'members.json'), '[{"member": 7');
+  await Promise.all(['n1', 'n3'].map((name) => cluster.start(name)));
+  await shownAt(['n1', 'n3']);
 });
 
 test('a member that restarts with another URL is shown with it everywhere', async () => {
