@@ -35,7 +35,7 @@ import type {
   WatchStream,
 } from '../transport/ports.js';
 import type { MemberState } from './member-state.js';
-import type { WatcherRecord } from './watch/session.js';
+import type { Group, Transfer } from './watch/session.js';
 import type { MembershipMessage } from '../machines/common/members.js';
 import type { MemberOperation } from '../machines/members/types.js';
 
@@ -143,10 +143,16 @@ export type Reading =
   | { readonly type: 'history'; readonly history: History }
   | { readonly type: 'compacted' };
 
+/** An actor's backlog has its next turn. */
+interface Continue {
+  readonly type: 'continue';
+}
+
 export type WatchHubMessage =
   | { readonly type: 'written'; readonly written: FlushResult }
   /** Applied up to this index, and possibly answered, but not flushed yet. */
   | { readonly type: 'decided'; readonly index: Index }
+  | Continue
   /** The pause between two deliveries is over. */
   | { readonly type: 'rested' }
   /** A snapshot has replaced the state. */
@@ -156,7 +162,9 @@ export type WatchHubMessage =
   /** The stream's client has gone. */
   | { readonly type: 'gone'; readonly stream: WatchStream }
   /** Results of the hub's own reads from the store. */
-  | { readonly type: 'read'; readonly row: WatcherRecord; readonly reading: Reading }
+  | { readonly type: 'read'; readonly group: Group; readonly reading: Reading }
+  | { readonly type: 'partRead'; readonly transfer: Transfer; readonly reading: Reading }
+  | { readonly type: 'responseSent'; readonly transfer: Transfer; readonly bytes: number }
   | { readonly type: 'previous'; readonly round: number; readonly writes: readonly RevisionEvents[] }
   | { readonly type: 'failed'; readonly error: unknown }
   | { readonly type: 'drain' }
@@ -206,7 +214,7 @@ export type LockServiceMessage =
   | Tick;
 
 export type EventFeedMessage =
-  EffectOf<'openDoor' | 'closeDoor'> | { readonly type: 'written'; readonly written: FlushResult } | Tick;
+  EffectOf<'openDoor' | 'closeDoor'> | { readonly type: 'written'; readonly written: FlushResult } | Continue | Tick;
 
 export type InspectorMessage =
   | { readonly type: 'opened'; readonly stream: InspectionStream; readonly request: InspectionRequest }

@@ -18,8 +18,8 @@ export type WatcherEvent =
   | { readonly type: 'windowOpened' }
   /** All events up to `upTo` were read from the store and sent. */
   | { readonly type: 'caughtUp'; readonly upTo: number; readonly published: number }
-  /** The state was replaced by a snapshot's, or a write did not follow the one before it. */
-  | { readonly type: 'stateReplaced'; readonly published: number }
+  /** Revisions are not published: a snapshot has replaced the state, a write is missing, or one is too large. */
+  | { readonly type: 'passedOver'; readonly published: number }
   /** Revisions before this one are gone. */
   | { readonly type: 'compacted'; readonly revision: number }
   | { readonly type: 'cancelled' };
@@ -56,8 +56,8 @@ export function advance(watcher: Watcher, event: WatcherEvent): Watcher {
       invariant(event.upTo + 1 >= watcher.next, 'a row that catches up never goes back', { watcher, news: event });
       // [safety] Live only if no write falls between the last one read and the next one published.
       return newWatcher(event.upTo + 1, event.published);
-    case 'stateReplaced':
-      // [safety] The new state's events were never published, so every watcher must catch up first.
+    case 'passedOver':
+      // [safety] It must read those revisions from the store before it sees later ones.
       return watcher.phase === 'live'
         ? { phase: 'catchingUp', next: positionOf(watcher, event.published) + 1 }
         : watcher;

@@ -15,7 +15,8 @@ import { applyBatch } from './apply/apply-batch.js';
 import { errorInCost } from './apply/command-cost.js';
 import { exportState } from './etcd-file/export.js';
 import { hashKv, hashState } from './read/hash.js';
-import { readHistory, readPage, readPrevious } from './read/history.js';
+import { readHistory, readPage } from './read/history.js';
+import { readPrevious } from './read/previous.js';
 import { readKeyChanges } from './read/key-changes.js';
 import { viewOf } from './state/lease-table.js';
 import type {

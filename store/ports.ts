@@ -326,6 +326,12 @@ export interface HistoryRequest {
   /** Limits on key and value bytes and on matching revisions. The result ends with the revision that reaches one. */
   readonly bytes_max: number;
   readonly revisions_max: number;
+  /** A revision that is larger than a fragment comes part by part. Otherwise it comes whole, up to a read's limit. */
+  readonly in_parts?: boolean;
+  /** Begins at this change of revision `from`. */
+  readonly sub?: number;
+  /** Ends before this change. The rest of its revision counts as scanned. */
+  readonly before?: { readonly main: number; readonly sub: number };
 }
 
 export interface History {
@@ -333,6 +339,8 @@ export interface History {
   readonly revisions: readonly RevisionEvents[];
   /** The last revision that was scanned. */
   readonly upTo: number;
+  /** Not 0: `revisions` holds only a part of the revision after `upTo`, which goes on at this change. */
+  readonly next_sub: number;
   /** The store's revision at the time of the scan. */
   readonly revision: number;
 }
@@ -395,11 +403,11 @@ export interface KvStore {
   read(txn: TxnRequest): Promise<TxnResult>;
   /** The leases as applied, which may be ahead of the flushed state. That is safe, because the log has the changes. */
   readonly leases: LeaseView;
-  /** The flushed events, in whole revisions. Throws QuorateError (Compacted). */
+  /** The flushed events. Throws QuorateError (Compacted, or too large). */
   history(request: HistoryRequest): Promise<History>;
   /** A page of one key's flushed changes, newest first. Throws QuorateError (FutureRev). */
   keyChanges(request: RequestBody<'kv.history'>): Promise<ResultBody<'kv.history'>>;
-  /** The events with the pairs as they were before; null where there was none, or it is compacted. */
+  /** The first events, as many as fit a fragment, with the pairs before them; null for none, or a compacted one. */
   previous(events: readonly StoreEvent[]): Promise<readonly WatchEvent[]>;
   /** Throws QuorateError (Compacted, FutureRev). */
   page(request: PageRequest): Promise<Page>;

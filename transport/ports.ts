@@ -5,7 +5,7 @@ import type { Header, RequestId, StoreEvent } from '../machines/common/commands.
 import type { Buckets } from '../machines/common/histogram.js';
 import type { QuorateError } from '../machines/common/errors.js';
 import type { Drill, InspectionFrame, InspectionRequest } from '../machines/common/inspection.js';
-import type { WatchCreate, WatchMessage, WatchRequest } from '../machines/common/watch-types.js';
+import type { WatchCreate, WatchEvent, WatchMessage, WatchRequest } from '../machines/common/watch-types.js';
 import type {
   ClusterId,
   Configuration,
@@ -163,14 +163,25 @@ export interface PendingRequest<Op extends Operation = Operation> {
 /** One client's stream of watches, as a node sees it. */
 export interface WatchStream {
   readonly isOpen: boolean;
-  /** Returns the bytes sent. 0: sending failed, and the stream now has a gap. */
+  /** So much waits for the NATS server that events should wait in the store. */
+  readonly isCongested: boolean;
+  /** Returns the bytes sent. 0: the stream now has a gap, or has ended. Throws if it cannot be encoded. */
   send(message: WatchMessage): number;
+  beginResponse(): LongResponse;
   /** Sends an error instead of the first message. */
   refuse(error: QuorateError): void;
   /** Sends the error of a malformed or refused request. The stream continues. */
   complain(error: QuorateError): void;
   /** Nothing more is sent or received. */
   close(): void;
+}
+
+/** A response whose events are encoded part by part. */
+export interface LongResponse {
+  /** Returns the bytes of all events so far. */
+  add(events: readonly WatchEvent[]): number;
+  /** Sends the events in the message's only response, in paced pieces. Resolves like `WatchStream.send`. */
+  send(message: WatchMessage): Promise<number>;
 }
 
 export interface WatchListener {

@@ -110,13 +110,14 @@ async function hasTurn(
   const own = toHex(contender.key);
   for (;;) {
     context.looking++;
+    const { largeRevisions } = context;
     let behind: string;
     try {
       const seen = looked((await transact(context, caller, look(contender, rev))).result, rev);
       if (seen.type !== 'behind') return seen.type === 'first';
       behind = toHex(seen.key);
-      // One of the two keys was deleted since the read.
-      if (context.ended.has(behind) || context.ended.has(own)) continue;
+      // One of the two keys may have been deleted since the read.
+      if (context.ended.has(behind) || context.ended.has(own) || context.largeRevisions > largeRevisions) continue;
     } finally {
       if (--context.looking === 0) context.ended.clear();
     }

@@ -52,6 +52,8 @@ export interface LockContext extends LockServiceInput {
   /** How many contenders are reading their queue. `ended` collects the keys deleted meanwhile. */
   looking: number;
   readonly ended: Set<string>;
+  /** Counts the revisions whose keys were too many for `ended`. */
+  largeRevisions: number;
   renewed_ms: number;
 }
 

@@ -37,6 +37,7 @@ export const lockServiceActor = fromCallback<LockServiceMessage, LockServiceInpu
     observers: new Set(),
     looking: 0,
     ended: new Set(),
+    largeRevisions: 0,
     renewed_ms: 0,
   };
   actor.receive((message) => handle(context, message));
@@ -53,8 +54,7 @@ function handle(context: LockContext, message: LockServiceMessage): void {
     case 'coordinate':
       return void serve(context, message.pending, message.request);
     case 'written':
-      noteChanges(context, message.written);
-      return noteEnds(context, message.written);
+      return noteWritten(context, message.written);
     case 'tick':
       return tick(context, message.now_ms);
     default:
@@ -110,6 +110,16 @@ async function answerTo(context: LockContext, caller: PendingRequest, request: C
 }
 
 /* ---- waking contenders ------------------------------------------------------------------------------------------ */
+
+/** Looking through a large revision would hold the event loop, so everything that waits reads again instead. */
+function noteWritten(context: LockContext, written: FlushResult): void {
+  if (written.events.some(({ events }) => events.length > limits.watch_slice_events)) {
+    context.largeRevisions++;
+    return resumeWhere(pending(context), () => true, 'freed');
+  }
+  noteChanges(context, written);
+  noteEnds(context, written);
+}
 
 function noteEnds(context: LockContext, written: FlushResult): void {
   if (context.looking === 0 && context.waiting.size === 0) return;

@@ -1,54 +1,99 @@
 /** Delivers writes to live watchers, without reading the events back from the store. */
+import type { StoreEvent } from '../../machines/common/commands.js';
 import { limits } from '../../machines/common/limits.js';
-import {
-  type RevisionEvents,
-  type WatchEvent,
-  type WatchFilter,
-  type WatchResponse,
-  watchResponse,
-} from '../../machines/common/watch-types.js';
+import { eventsBytes, grouped } from '../../machines/common/sizes.js';
+import { type RevisionEvents, type WatchEvent, watchResponse } from '../../machines/common/watch-types.js';
 import { advance } from '../../machines/watchers.js';
-import { failIn, postIfOpen } from '../dispatch.js';
-import {
-  type Bundle,
-  flush,
-  fragmented,
-  hasCapacity,
-  type WatcherRecord,
-  type Session,
-  enqueue,
-  weightOf,
-} from './session.js';
-import { type Channel, channelOf, headerNow, type Hub } from './hub-state.js';
-import { beginDelivery } from './throttle.js';
 import type { FlushResult } from '../../store/ports.js';
+import { failIn, postIfOpen } from '../dispatch.js';
+import { type Channel, channelOf, type Hub, isWatched } from './hub-state.js';
+import { flushOrEnd, holdBack, queueWatcher, sees, sendEvents } from './sending.js';
+import { type Bundle, hasCapacity, type Session, type Span, type WatcherRecord } from './session.js';
+import { beginDelivery } from './throttle.js';
 
 /* ---- new writes ------------------------------------------------------------------------------------------------ */
 
-/** Delivers writes in order. [safety] After a gap in the revisions, all watchers catch up from the store. */
-export function receiveWrites(hub: Hub, { revision, events }: FlushResult): void {
+/** A job that delivers writes in order. [safety] After a gap in the revisions, all watchers catch up from the store. */
+export function* receiveWrites(hub: Hub, { revision, events }: FlushResult): Generator<number, void> {
   if (revision <= hub.plain.delivered) return;
   beginDelivery(hub);
-  const writes = events
-    .filter((each) => each.revision > hub.plain.delivered)
-    .map((each) => ({ revision: each.revision, events: each.events.map((event) => ({ event, prev_kv: null })) }));
+  const writes = events.filter((each) => each.revision > hub.plain.delivered);
   const follows = writes[0]?.revision === hub.plain.delivered + 1 && writes.at(-1)?.revision === revision;
-  if (!follows) return replaceState(hub, revision);
-  deliver(hub, hub.plain, writes);
-  if (hub.previous.index.isEmpty && !hub.readingPrevious) {
-    moveTo(hub.previous, revision);
-    return;
+  if (!follows || !isWatched(hub)) return replaceState(hub, revision);
+  for (const slice of slicesOf(writes)) {
+    const [first] = slice as [FlushResult['events'][number]];
+    if (first.events.length > limits.watch_slice_events) {
+      yield* divert(hub, [hub.plain, hub.previous], first.revision, first.events);
+      publish(hub, [{ revision: first.revision, events: [] }]);
+      continue;
+    }
+    publish(hub, slice.map(withoutPrevious));
+    yield slice.reduce((sum, each) => sum + each.events.length, 0);
   }
+}
+
+const slicesOf = <Write extends { readonly events: readonly unknown[] }>(writes: readonly Write[]): Write[][] =>
+  grouped(writes, ({ events }) => events.length, limits.watch_slice_events);
+
+const withoutPrevious = ({ revision, events }: FlushResult['events'][number]): RevisionEvents => ({
+  revision,
+  events: events.map((event) => ({ event, prev_kv: null })),
+});
+
+function publish(hub: Hub, writes: readonly RevisionEvents[]): void {
+  deliver(hub, hub.plain, writes);
+  const revision = hub.plain.delivered;
+  if (hub.previous.index.isEmpty && hub.waiting.length === 0) return moveTo(hub.previous, revision);
   for (const write of writes) {
     hub.waiting.push(write);
-    hub.waiting_bytes += weightOf(write.events);
+    hub.waiting_bytes += eventsBytes(write.events);
   }
   if (hub.waiting_bytes > limits.watch_previous_bytes_max) catchUpAll(hub, hub.previous, revision);
   else readPrevious(hub);
 }
 
+/** A revision is too large to be delivered at once: the watchers that it has events for read it from the store. */
+function* divert(
+  hub: Hub,
+  channels: readonly Channel[],
+  revision: number,
+  events: readonly StoreEvent[],
+): Generator<number, void> {
+  // [safety] First, so that a watcher that joins between two steps is not live before it has read this revision.
+  for (const channel of channels) channel.settled = Math.max(channel.settled, revision);
+  const spans = new Map<Bundle, Span>();
+  for (const [sub, event] of events.entries()) {
+    let visits = 1;
+    const visit = (bundle: Bundle): void => {
+      visits++;
+      if (!sees(bundle, event)) return;
+      const span = spans.get(bundle);
+      if (span === undefined) spans.set(bundle, { revision, from: sub, to: sub + 1 });
+      else span.to = sub + 1;
+    };
+    for (const { index } of channels) if (!index.isEmpty) index.find(event.kv.key, visit);
+    yield visits / VISITS_PER_EVENT;
+  }
+  for (const [{ watchers }, span] of spans) {
+    for (const watcher of watchers) {
+      if (watcher.state.phase !== 'live' || watcher.state.next > revision) continue;
+      watcher.span = span;
+      fallBehind(hub, watcher);
+    }
+  }
+}
+
+/** So many look-ups cost about as much as delivering an event. */
+const VISITS_PER_EVENT = 8;
+
+function fallBehind(hub: Hub, watcher: WatcherRecord): void {
+  const { delivered } = channelOf(hub, watcher.bundle);
+  watcher.state = advance(watcher.state, { type: 'passedOver', published: delivered });
+  queueWatcher(hub, watcher);
+}
+
 /** [safety] The state has changed without events, so every watcher catches up before it sees more. */
-export function replaceState(hub: Hub, revision: number): void {
+function replaceState(hub: Hub, revision: number): void {
   for (const channel of [hub.plain, hub.previous]) catchUpAll(hub, channel, revision);
 }
 
@@ -61,9 +106,7 @@ function catchUpAll(hub: Hub, channel: Channel, revision: number): void {
   }
   for (const session of hub.sessions.values()) {
     for (const watcher of session.watchers.values()) {
-      if (channelOf(hub, watcher.bundle) !== channel) continue;
-      watcher.state = advance(watcher.state, { type: 'stateReplaced', published: channel.delivered });
-      if (watcher.state.phase === 'catchingUp' && !watcher.reading) hub.behind.add(watcher);
+      if (channelOf(hub, watcher.bundle) === channel) fallBehind(hub, watcher);
     }
   }
   moveTo(channel, revision);
@@ -76,48 +119,52 @@ function moveTo(channel: Channel, revision: number): void {
 
 /* ---- previous values ------------------------------------------------------------------------------------------- */
 
-const sees = (filters: readonly WatchFilter[], { event }: WatchEvent): boolean =>
-  filters.length === 0 || !filters.includes(event.type === 'put' ? 'noput' : 'nodelete');
-
-/** Reads the previous values of the waiting writes, for the events that a watcher wants. */
+/** Reads the previous values of the first waiting writes, for the events that a watcher wants. */
 function readPrevious(hub: Hub): void {
-  if (hub.readingPrevious || hub.waiting.length === 0) return;
-  const writes = hub.waiting;
+  if (hub.readingPrevious) return;
+  const [writes] = slicesOf(hub.waiting);
+  if (writes === undefined) return;
   const wanted = new Set<WatchEvent>();
   for (const { events } of writes) {
-    for (const event of events) {
-      hub.previous.index.find(event.event.kv.key, ({ create }) => sees(create.filters, event) && wanted.add(event));
+    for (const each of events) {
+      hub.previous.index.find(each.event.kv.key, (bundle) => sees(bundle, each.event) && wanted.add(each));
     }
   }
-  hub.waiting = [];
   // [safety] A watcher that joins from now on reads these from the store: its previous values were not fetched.
-  hub.previous.settled = writes.at(-1)?.revision ?? hub.previous.settled;
+  hub.previous.settled = Math.max(hub.previous.settled, writes.at(-1)?.revision ?? 0);
   if (wanted.size === 0) return receivePrevious(hub, hub.round, writes);
   hub.readingPrevious = true;
   const { round } = hub;
   const list = [...wanted];
   hub.ports.kv.previous(list.map(({ event }) => event)).then(
     (found) => {
-      const known = new Map(list.map((event, n) => [event, found[n] ?? event]));
-      const filled = writes.map(({ revision, events }) => ({
-        revision,
-        events: events.map((event) => known.get(event) ?? event),
-      }));
+      const known = new Map(found.map((event, n) => [list[n], event]));
+      const unread = list[found.length]?.event.kv.mod_revision ?? Infinity;
+      const filled = writes
+        .filter(({ revision }) => revision < unread)
+        .map(({ revision, events }) => ({ revision, events: events.map((event) => known.get(event) ?? event) }));
       postIfOpen(hub.system, 'watchHub', { type: 'previous', round, writes: filled });
     },
     failIn(hub.system, 'watchHub'),
   );
 }
 
+/** `writes` are the first that wait. None: the previous values of the first one are too large to read at once. */
 export function receivePrevious(hub: Hub, round: number, writes: readonly RevisionEvents[]): void {
   if (round !== hub.round) return;
   hub.readingPrevious = false;
-  for (const { events } of writes) for (const each of events) hub.waiting_bytes -= weightOf([withoutPrevious(each)]);
-  deliver(hub, hub.previous, writes);
+  const taken = hub.waiting.splice(0, Math.max(1, writes.length));
+  for (const { events } of taken) hub.waiting_bytes -= eventsBytes(events);
+  if (writes.length > 0) deliver(hub, hub.previous, writes);
+  else {
+    const [{ revision, events }] = taken as [RevisionEvents];
+    const changes = events.map(({ event }) => event);
+    // At most a slice, so all steps at once.
+    Array.from(divert(hub, [hub.previous], revision, changes));
+    moveTo(hub.previous, revision);
+  }
   readPrevious(hub);
 }
-
-const withoutPrevious = ({ event }: WatchEvent): WatchEvent => ({ event, prev_kv: null });
 
 /* ---- sending --------------------------------------------------------------------------------------------------- */
 
@@ -127,14 +174,8 @@ function deliver(hub: Hub, channel: Channel, writes: readonly RevisionEvents[]):
     moveTo(channel, writes.at(-1)?.revision ?? channel.delivered);
     return;
   }
-  for (let from = 0; from < writes.length;) {
-    let bytes = 0;
-    let to = from;
-    while (to < writes.length && bytes < limits.watch_message_bytes) {
-      bytes += weightOf((writes[to++] as RevisionEvents).events);
-    }
-    deliverStep(hub, channel, writes.slice(from, to));
-    from = to;
+  for (const step of grouped(writes, ({ events }) => eventsBytes(events), limits.watch_message_bytes)) {
+    deliverStep(hub, channel, step);
   }
 }
 
@@ -143,7 +184,7 @@ function deliverStep(hub: Hub, channel: Channel, writes: readonly RevisionEvents
   for (const { events } of writes) {
     for (const event of events) {
       channel.index.find(event.event.kv.key, (bundle) => {
-        if (!sees(bundle.create.filters, event)) return;
+        if (!sees(bundle, event.event)) return;
         const seen = hits.get(bundle);
         if (seen === undefined) hits.set(bundle, [event]);
         else seen.push(event);
@@ -180,46 +221,4 @@ function sendToBundle(hub: Hub, bundle: Bundle, events: readonly WatchEvent[], u
     if (later.length > 0) sendEvents(hub, session, create, watchResponse([watcher.id], upTo, { events: later }));
   }
   if (ids.length > 0) sendEvents(hub, session, create, watchResponse(ids, upTo, { events }));
-}
-
-export function sendEvents(hub: Hub, session: Session, create: Bundle['create'], response: WatchResponse): void {
-  const { length } = response.watch_ids;
-  hub.pace.receivers += length;
-  hub.events += length * response.events.length;
-  for (const part of fragmented(create, response)) enqueue(session, part);
-}
-
-/** Pauses a watcher whose window is full. Only the revision to resume from is kept. */
-export function holdBack(watcher: WatcherRecord, delivered: number): void {
-  watcher.state = advance(watcher.state, { type: 'windowFull', published: delivered });
-  watcher.bundle.session.lagging.add(watcher);
-}
-
-export const seenBy = (bundle: Bundle, event: WatchEvent): boolean => sees(bundle.create.filters, event);
-
-/** A failed send leaves a gap, so the session ends and its client resumes elsewhere. */
-export function flushOrEnd(hub: Hub, session: Session): void {
-  if (session.outbox.length > 0 && !flush(session, headerNow(hub))) endSession(hub, session);
-}
-
-export function endSession(hub: Hub, session: Session): void {
-  if (session.ended) return;
-  session.ended = true;
-  hub.sessions.delete(session.stream);
-  for (const watcher of [...session.watchers.values()]) removeWatcher(hub, watcher);
-  session.stream.close();
-}
-
-export function removeWatcher(hub: Hub, watcher: WatcherRecord): void {
-  const { bundle } = watcher;
-  const { session } = bundle;
-  if (watcher.state.phase !== 'closed') watcher.state = advance(watcher.state, { type: 'cancelled' });
-  session.watchers.delete(watcher.id);
-  session.lagging.delete(watcher);
-  session.notified.delete(watcher);
-  hub.behind.delete(watcher);
-  bundle.watchers.delete(watcher);
-  if (bundle.watchers.size > 0) return;
-  session.bundles.delete(bundle.name);
-  for (const range of bundle.ranges) channelOf(hub, bundle).index.remove(range, bundle);
 }

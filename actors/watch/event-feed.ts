@@ -9,8 +9,10 @@ import { limits } from '../../machines/common/limits.js';
 import type { Revision, Term } from '../../machines/common/raft-types.js';
 import type { RaftInput } from '../../machines/raft/context.js';
 import type { FlushResult } from '../../store/ports.js';
+import { postIfOpen } from '../dispatch.js';
 import type { EventFeedMessage } from '../messages.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
+import { Backlog, type Job } from './backlog.js';
 
 export interface EventFeedInput {
   readonly ports: NodePorts;
@@ -23,6 +25,7 @@ interface FeedState {
   readonly ports: NodePorts;
   readonly term: Term;
   readonly numbers: Numbers;
+  readonly backlog: Backlog;
   revision: Revision;
   unsent_revision: Revision;
   /** The client API's count of interruptions that `unsent_revision` already covers. */
@@ -31,13 +34,14 @@ interface FeedState {
 }
 
 export const eventFeedActor = fromCallback<EventFeedMessage, EventFeedInput>(
-  ({ input: { ports, settings, raft }, receive }) => {
+  ({ input: { ports, settings, raft }, receive, system }) => {
     let state: FeedState | null = null;
     let term: Term | null = null;
     let { applied } = raft;
+    const later = (): void => ports.clock.soon(() => postIfOpen(system, 'eventFeed', { type: 'continue' }));
     /** [safety] Not while the state is rebuilt from the log: those events are no news. */
     const beginIfDue = (): void => {
-      if (state === null && term !== null && applied >= raft.hardState.commit) state = begin(ports, term);
+      if (term !== null && applied >= raft.hardState.commit) state ??= begin(ports, term, new Backlog(later));
     };
     receive((message) => {
       switch (message.type) {
@@ -49,8 +53,10 @@ export const eventFeedActor = fromCallback<EventFeedMessage, EventFeedInput>(
           return;
         case 'written':
           applied = message.written.applied;
-          if (state !== null) publishAll(state, message.written);
+          state?.backlog.add(publishAll(state, message.written), message.written.events);
           return beginIfDue();
+        case 'continue':
+          return state?.backlog.work();
         case 'tick':
           if (state !== null && message.now_ms - state.beat_ms >= limits.event_feed_beat_ms)
             sendHeartbeat(state, message.now_ms);
@@ -63,16 +69,19 @@ export const eventFeedActor = fromCallback<EventFeedMessage, EventFeedInput>(
 );
 
 /** The previous leader may not have published everything, so all earlier revisions count as unsent. */
-function begin(ports: NodePorts, term: Term): FeedState {
+function begin(ports: NodePorts, term: Term, backlog: Backlog): FeedState {
   const { revision } = ports.kv.status;
   const { interruptions } = ports.clientApi.feed;
   const numbers = newNumbers();
-  const state = { ports, term, numbers, revision, unsent_revision: revision, interruptions, beat_ms: 0 };
+  const state = { ports, term, numbers, backlog, revision, unsent_revision: revision, interruptions, beat_ms: 0 };
   sendHeartbeat(state, ports.clock.now_ms());
   return state;
 }
 
-function publishAll(state: FeedState, written: FlushResult): void {
+/** Publishing an event costs about twice as much as handing it to watchers. */
+const EVENT_COST = 2;
+
+function* publishAll(state: FeedState, written: FlushResult): Job {
   const { ports, term, numbers } = state;
   for (const { revision, events } of written.events) {
     for (const [sub, event] of events.entries()) {
@@ -87,6 +96,7 @@ function publishAll(state: FeedState, written: FlushResult): void {
         event,
       });
       if (!sent) state.unsent_revision = revision;
+      yield EVENT_COST;
     }
   }
   state.revision = written.revision;
@@ -95,8 +105,10 @@ function publishAll(state: FeedState, written: FlushResult): void {
 function sendHeartbeat(state: FeedState, now_ms: number): void {
   const { feed } = state.ports.clientApi;
   // Any event published just before the connection broke may be lost.
-  if (feed.interruptions !== state.interruptions) state.unsent_revision = state.revision;
-  state.interruptions = feed.interruptions;
+  if (feed.interruptions !== state.interruptions)
+    state.unsent_revision = Math.max(state.unsent_revision, state.revision) as Revision;
+  // That includes the events of a write that is half published, so the count is kept until it is done.
+  if (state.backlog.isEmpty) state.interruptions = feed.interruptions;
   state.beat_ms = now_ms;
   feed.beat({ term: state.term, revision: state.revision, unsent_revision: state.unsent_revision });
 }

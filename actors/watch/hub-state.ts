@@ -7,7 +7,8 @@ import type { WatchStream } from '../../transport/ports.js';
 import { headerOf } from '../requests/responses.js';
 import type { System } from '../dispatch.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
-import type { Bundle, WatcherRecord, Session } from './session.js';
+import type { Backlog } from './backlog.js';
+import type { Bundle, Group, WatcherRecord, Session, Transfer } from './session.js';
 
 /** Watchers that are served in step: either those without `prev_kv` or those with it. */
 export interface Channel {
@@ -35,6 +36,8 @@ export interface Hub {
   readonly cluster: ClusterId;
   readonly member: MemberId;
   readonly sessions: Map<WatchStream, Session>;
+  /** Writes that are being delivered. */
+  readonly backlog: Backlog;
   readonly plain: Channel;
   readonly previous: Channel;
   /** Writes whose previous values are not read yet, oldest first. */
@@ -45,7 +48,14 @@ export interface Hub {
   round: number;
   /** Watchers queued for a catch-up read, oldest first. */
   readonly behind: Set<WatcherRecord>;
-  reading: number;
+  /** The groups whose reads are in progress. */
+  readonly reading: Set<Group>;
+  /** In the order of their turns. */
+  readonly transfers: Set<Transfer>;
+  readingPart: boolean;
+  /** A transfer is for watchers that take no fragments. */
+  joiningResponse: boolean;
+  ticked_ms: number;
   term: Term;
   leader: boolean;
   learner: boolean;
@@ -93,6 +103,8 @@ export function watchStats({ sessions, waiting, events }: Hub): WatchStats {
 }
 
 export const newChannel = (delivered: number): Channel => ({ index: makeRangeIndex(), delivered, settled: delivered });
+
+export const isWatched = ({ plain, previous }: Hub): boolean => !plain.index.isEmpty || !previous.index.isEmpty;
 
 export const channelOf = (hub: Hub, { create }: Bundle): Channel => (create.prev_kv ? hub.previous : hub.plain);
 

@@ -15,11 +15,14 @@ import { post, postIfOpen, type System } from '../dispatch.js';
 import type { WatchHubMessage } from '../messages.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import { answerWaiting, receiveRequest, sendProgress } from './requests.js';
-import { cancelCompacted, receiveHistory, startReads } from './catch-up.js';
-import { endSession, flushOrEnd, receivePrevious, receiveWrites, replaceState } from './delivery.js';
+import { Backlog, type Job } from './backlog.js';
+import { receiveHistory, releaseLagging, startReads } from './catch-up.js';
+import { receivePrevious, receiveWrites } from './delivery.js';
+import { cancelCompacted, endSession, flushOrEnd } from './sending.js';
+import { noteResponseSent, receivePart } from './transfers.js';
 import { endPace, hasRested, newPace } from './throttle.js';
-import { newSession, type WatcherRecord, sendControl, type Session, enqueue } from './session.js';
-import { channelOf, headerNow, type Hub, indexNow, newChannel, watchStats } from './hub-state.js';
+import { assumeRead, newSession, type WatcherRecord, sendControl, type Session, enqueue } from './session.js';
+import { channelOf, headerNow, type Hub, indexNow, isWatched, newChannel, watchStats } from './hub-state.js';
 import { isJoining } from '../../machines/common/members.js';
 
 export interface WatchHubInput {
@@ -61,6 +64,7 @@ function newHub({ ports, settings, self, cluster, raft }: WatchHubInput, system:
     cluster,
     member: self.member.id,
     sessions: new Map(),
+    backlog: new Backlog(() => ports.clock.soon(() => postIfOpen(system, 'watchHub', { type: 'continue' }))),
     plain: newChannel(revision),
     previous: newChannel(revision),
     waiting: [],
@@ -68,7 +72,11 @@ function newHub({ ports, settings, self, cluster, raft }: WatchHubInput, system:
     readingPrevious: false,
     round: 0,
     behind: new Set(),
-    reading: 0,
+    reading: new Set(),
+    transfers: new Set(),
+    readingPart: false,
+    joiningResponse: false,
+    ticked_ms: ports.clock.now_ms(),
     term: 0 as Term,
     leader: false,
     learner: false,
@@ -86,17 +94,19 @@ function newHub({ ports, settings, self, cluster, raft }: WatchHubInput, system:
 function handle(hub: Hub, message: WatchHubMessage): void {
   switch (message.type) {
     case 'written':
-      return written(hub, message.written);
+      hub.backlog.add(written(hub, message.written), message.written.events);
+      return deliverApplied(hub);
+    case 'continue':
+      hub.backlog.work();
+      startReads(hub);
+      return deliverApplied(hub);
     case 'decided':
       hub.decided = Math.max(hub.decided, message.index);
       return deliverApplied(hub);
     case 'rested':
       return deliverApplied(hub);
     case 'switched':
-      hub.applied = message.written.applied;
-      replaceState(hub, message.written.revision);
-      answerWaiting(hub);
-      return startReads(hub);
+      return hub.backlog.add(written(hub, message.written), []);
     case 'opened':
       return opened(hub, message.stream, message.opening);
     case 'asked': {
@@ -108,7 +118,13 @@ function handle(hub: Hub, message: WatchHubMessage): void {
       return session === undefined ? undefined : endSession(hub, session);
     }
     case 'read':
-      return receiveHistory(hub, message.row, message.reading);
+      return receiveHistory(hub, message.group, message.reading);
+    case 'partRead':
+      receivePart(hub, message.transfer, message.reading);
+      return startReads(hub);
+    case 'responseSent':
+      noteResponseSent(hub, message.transfer, message.bytes);
+      return startReads(hub);
     case 'previous':
       receivePrevious(hub, message.round, message.writes);
       return startReads(hub);
@@ -129,18 +145,17 @@ function handle(hub: Hub, message: WatchHubMessage): void {
   }
 }
 
-function written(hub: Hub, result: FlushResult): void {
+/** The state of a snapshot comes without events, so it makes every watcher catch up. */
+function* written(hub: Hub, result: FlushResult): Job {
   hub.applied = result.applied;
-  receiveWrites(hub, result);
+  yield* receiveWrites(hub, result);
   answerWaiting(hub);
   startReads(hub);
-  deliverApplied(hub);
 }
 
 /** Delivers what is applied and not flushed: from memory if it can, or else by requesting the flush. */
 function deliverApplied(hub: Hub): void {
-  const isWatched = !hub.plain.index.isEmpty || !hub.previous.index.isEmpty;
-  if (!isWatched || hub.decided <= indexNow(hub) || !hasRested(hub)) return;
+  if (!isWatched(hub) || !hub.backlog.isEmpty || hub.decided <= indexNow(hub) || !hasRested(hub)) return;
   if (needsStore(hub)) {
     hub.pace.since_ms = hub.ports.clock.now_ms();
     return post(hub.system, 'state', { type: 'flushRequested' });
@@ -151,12 +166,14 @@ function deliverApplied(hub: Hub): void {
   hub.ahead = { applied: unflushed.applied, revision: unflushed.revision };
   // [safety] First, so that a watcher that reads what it was sent finds it.
   post(hub.system, 'requests', { type: 'delivered', index: unflushed.applied, revision: unflushed.revision });
-  receiveWrites(hub, unflushed);
+  hub.backlog.add(receiveWrites(hub, unflushed), unflushed.events);
 }
 
 /** [safety] Previous values, catching up and new watchers rest on the flushed state, so delivery must not outrun it. */
-function needsStore({ previous, readingPrevious, behind, reading, sessions }: Hub): boolean {
-  if (!previous.index.isEmpty || readingPrevious || behind.size > 0 || reading > 0) return true;
+function needsStore({ ports, previous, readingPrevious, behind, reading, sessions }: Hub): boolean {
+  // So many events take too long to gather in one turn, and their flush is due anyway.
+  if (ports.kv.unwritten_bytes > limits.unwritten_bytes_before_flush) return true;
+  if (!previous.index.isEmpty || readingPrevious || behind.size > 0 || reading.size > 0) return true;
   for (const { waiting } of sessions.values()) if (waiting.length > 0) return true;
   return false;
 }
@@ -178,6 +195,8 @@ function opened(hub: Hub, stream: WatchStream, { create, window_bytes }: WatchOp
 function tick(hub: Hub, now_ms: number): void {
   if (hub.sessions.size > 0) postIfOpen(hub.system, 'peers', { type: 'waiting' });
   for (const session of hub.sessions.values()) {
+    assumeRead(session, now_ms - hub.ticked_ms);
+    releaseLagging(hub, session);
     sendProgress(hub, session);
     for (const watcher of session.notified) notify(hub, watcher, now_ms);
     // [safety] A heartbeat has a revision, and that of a state that is being rebuilt is long past.
@@ -185,6 +204,7 @@ function tick(hub: Hub, now_ms: number): void {
     if (isDue) sendHeartbeat(hub, session, now_ms);
     flushOrEnd(hub, session);
   }
+  hub.ticked_ms = now_ms;
   startReads(hub);
 }
 
@@ -204,7 +224,8 @@ function sendHeartbeat(hub: Hub, session: Session, now_ms: number): void {
   for (const watcher of [...session.watchers.values()]) {
     watcher.state = advance(watcher.state, { type: 'compacted', revision: compact_revision });
     if (watcher.state.phase === 'closed') cancelCompacted(hub, watcher);
-    else if (watcher.state.phase !== 'live') behind.push(watcher.id);
+    // [safety] The outbox of a blocked session may hold events that the heartbeat passes.
+    else if (watcher.state.phase !== 'live' || session.blocked) behind.push(watcher.id);
   }
   flushOrEnd(hub, session);
   const revision = Math.min(hub.plain.delivered, hub.previous.delivered);

@@ -8,9 +8,9 @@ import { newWatcher, hasBegun } from '../../machines/watchers.js';
 import { isEmptyRange } from '../../machines/common/bytes.js';
 import { isFetchingState } from '../consensus/raft.js';
 import { post } from '../dispatch.js';
-import { queueWatcher, startReads, releaseLagging } from './catch-up.js';
-import { endSession, flushOrEnd, removeWatcher } from './delivery.js';
-import { channelOf, type Hub, revisionNow } from './hub-state.js';
+import { startReads, releaseLagging } from './catch-up.js';
+import { cancelWatcher, endSession, flushOrEnd, queueWatcher } from './sending.js';
+import { channelOf, type Hub } from './hub-state.js';
 import { acknowledge, type Bundle, type WatcherRecord, type Session, enqueue } from './session.js';
 
 /** Requests are handled in order, except `acknowledge` and `end`, which need no store and never wait. */
@@ -54,15 +54,20 @@ function answer(hub: Hub, session: Session, request: WatchRequest): void {
     case 'create':
       createWatcher(hub, session, request.create);
       break;
-    case 'cancel':
-      cancelWatcher(hub, session, request.watch_id);
+    case 'cancel': {
+      // As in etcd, an unknown id gets no response.
+      const watcher = session.watchers.get(request.watch_id);
+      if (watcher !== undefined) cancelWatcher(hub, watcher);
       break;
+    }
     case 'progress':
       session.progressAsked = true;
       sendProgress(hub, session);
       break;
     case 'acknowledge':
-      if (acknowledge(session, request.number)) releaseLagging(hub, session.lagging);
+      acknowledge(session, request.number);
+      releaseLagging(hub, session);
+      startReads(hub);
       break;
     case 'end':
       return endSession(hub, session);
@@ -101,6 +106,7 @@ function addWatcher(hub: Hub, session: Session, create: WatchCreate, id: number,
     state: create.initial_state ? { phase: 'catchingUp', next: first } : initialState,
     initial: create.initial_state ? { revision: first - 1, after: create.initial_after } : null,
     reading: false,
+    span: null,
     responded_ms: hub.ports.clock.now_ms(),
   };
   bundle.watchers.add(watcher);
@@ -138,14 +144,6 @@ function bundleFor(hub: Hub, session: Session, create: WatchCreate): Bundle {
   session.bundles.set(name, bundle);
   for (const range of ranges) channelOf(hub, bundle).index.add(range, bundle);
   return bundle;
-}
-
-/** As in etcd, an unknown id gets no response. */
-function cancelWatcher(hub: Hub, session: Session, id: number): void {
-  const watcher = session.watchers.get(id);
-  if (watcher === undefined) return;
-  enqueue(session, watchResponse([id], revisionNow(hub), { canceled: true }));
-  removeWatcher(hub, watcher);
 }
 
 /** B-36: once for all watchers of the session, when all of them have seen everything up to one revision. */

@@ -4,14 +4,13 @@ import { limits } from '../../machines/common/limits.js';
 import type {
   KeyRange,
   WatchCreate,
-  WatchEvent,
   WatchMessage,
   WatchRequest,
   WatchResponse,
 } from '../../machines/common/watch-types.js';
 import type { Watcher } from '../../machines/watchers.js';
-import { pairBytes } from '../../machines/common/sizes.js';
-import type { WatchStream } from '../../transport/ports.js';
+import { eventsBytes, grouped } from '../../machines/common/sizes.js';
+import type { LongResponse, WatchStream } from '../../transport/ports.js';
 
 /** Watchers of one session with the same ranges and options. They share responses. */
 export interface Bundle {
@@ -23,22 +22,51 @@ export interface Bundle {
   readonly watchers: Set<WatcherRecord>;
 }
 
+/** The changes of a revision from `from` on, and before `to`. */
+export interface Span {
+  readonly revision: number;
+  readonly from: number;
+  to: number;
+}
+
 export interface WatcherRecord {
   readonly id: number;
   readonly bundle: Bundle;
   state: Watcher;
   /** The part of the initial state that is still to be sent. */
   initial: { readonly revision: number; after: Uint8Array } | null;
-  /** A catch-up read is in progress. */
+  /** A catch-up read or a transfer is in progress. */
   reading: boolean;
+  /** Where its events lie in the last large revision that it fell behind at. */
+  span: Span | null;
   /** When it was last sent a response. */
   responded_ms: number;
 }
 
+/** Watchers of a bundle that read from the store together. */
+export interface Group {
+  readonly bundle: Bundle;
+  /** The revision that they go on from. */
+  readonly next: number;
+  watchers: readonly WatcherRecord[];
+}
+
+/** A large revision on its way to a group (transfers.ts). */
+export interface Transfer extends Group {
+  /** The changes that are not read yet. */
+  rest: Span;
+  phase: 'queued' | 'idle' | 'reading' | 'sending';
+  /** Whether a part had events for the group. */
+  hasEvents: boolean;
+  /** The events so far, for watchers that take no fragments. */
+  whole: LongResponse | null;
+}
+
 export interface Session {
   readonly stream: WatchStream;
-  /** 0: the client sends no acknowledgements, and there is no window. */
   readonly window_bytes: number;
+  /** If the client sends no acknowledgements, the window empties at a fixed rate. */
+  readonly acknowledges: boolean;
   readonly watchers: Map<number, WatcherRecord>;
   readonly bundles: Map<string, Bundle>;
   /** Watchers that the window holds back. */
@@ -51,6 +79,10 @@ export interface Session {
   /** Sent and not acknowledged, oldest first. */
   flying: { readonly number: number; readonly bytes: number }[];
   flying_bytes: number;
+  /** One of its watchers is being sent a large revision. */
+  transferring: boolean;
+  /** A long message is on its way in pieces, and only heartbeats may pass it. */
+  blocked: boolean;
   nextId: number;
   beat_ms: number;
   progressAsked: boolean;
@@ -61,7 +93,8 @@ export interface Session {
 
 export const newSession = (stream: WatchStream, window_bytes: number, now_ms: number): Session => ({
   stream,
-  window_bytes: Math.min(window_bytes, limits.watch_window_bytes_max),
+  window_bytes: Math.min(window_bytes || Infinity, limits.watch_window_bytes_max),
+  acknowledges: window_bytes > 0,
   watchers: new Map(),
   bundles: new Map(),
   lagging: new Set(),
@@ -71,6 +104,8 @@ export const newSession = (stream: WatchStream, window_bytes: number, now_ms: nu
   number: 0,
   flying: [],
   flying_bytes: 0,
+  transferring: false,
+  blocked: false,
   nextId: 0,
   beat_ms: now_ms,
   progressAsked: false,
@@ -78,15 +113,16 @@ export const newSession = (stream: WatchStream, window_bytes: number, now_ms: nu
   ended: false,
 });
 
+const canSend = ({ blocked, stream }: Session): boolean => !blocked && !stream.isCongested;
+
 export const hasCapacity = (session: Session): boolean =>
-  session.window_bytes === 0 || session.flying_bytes + session.outbox_bytes < session.window_bytes;
+  session.flying_bytes + session.outbox_bytes < session.window_bytes && canSend(session);
 
-/** Half of the window is free again: enough to be worth going on. */
-const isHalfFree = (session: Session): boolean =>
-  session.window_bytes === 0 || session.flying_bytes * 2 <= session.window_bytes;
+/** Half of the window is free: enough to be worth going on. */
+export const isHalfFree = (session: Session): boolean =>
+  session.flying_bytes * 2 <= session.window_bytes && canSend(session);
 
-/** Returns true if lagging watchers may resume. */
-export function acknowledge(session: Session, number: number): boolean {
+export function acknowledge(session: Session, number: number): void {
   let count = 0;
   for (const message of session.flying) {
     if (message.number > number) break;
@@ -94,33 +130,41 @@ export function acknowledge(session: Session, number: number): boolean {
     count++;
   }
   session.flying.splice(0, count);
-  return session.lagging.size > 0 && isHalfFree(session);
 }
 
-/** Queues a response for the next `flush`. */
+/** Takes for read what a client that does not acknowledge can have read in this time. */
+export function assumeRead(session: Session, elapsed_ms: number): void {
+  if (session.acknowledges) return;
+  session.flying_bytes = Math.max(0, session.flying_bytes - (limits.watch_bytes_per_second * elapsed_ms) / 1_000);
+}
+
+/** Queues a response for the next `flushOrEnd`. */
 export function enqueue(session: Session, response: WatchResponse): void {
   session.outbox.push(response);
-  session.outbox_bytes += weightOf(response.events);
+  session.outbox_bytes += eventsBytes(response.events);
 }
 
-/** Sends the outbox. Returns false if a send failed, which leaves a gap in the stream. */
-export function flush(session: Session, header: Header): boolean {
-  if (session.ended) return true;
-  const responses = session.outbox;
+/** Empties the outbox into the responses of each message. */
+export function takeOutbox(session: Session): readonly (readonly WatchResponse[])[] {
+  const messages = grouped(session.outbox, ({ events }) => eventsBytes(events), limits.watch_message_bytes);
   session.outbox = [];
   session.outbox_bytes = 0;
-  return messagesOf(responses).every((each) => send(session, header, each));
+  return messages;
 }
 
-function send(session: Session, header: Header, responses: readonly WatchResponse[]): boolean {
-  const number = ++session.number;
-  const bytes = session.stream.send({ header, number, responses, heartbeat: null, ended: '' });
-  if (bytes === 0) return false;
-  if (session.window_bytes > 0) {
-    session.flying.push({ number, bytes });
-    session.flying_bytes += bytes;
-  }
-  return true;
+export const nextMessage = (session: Session, header: Header, responses: readonly WatchResponse[]): WatchMessage => ({
+  header,
+  number: session.number + 1,
+  responses,
+  heartbeat: null,
+  ended: '',
+});
+
+/** Counts the next message as sent. */
+export function noteSent(session: Session, bytes: number): void {
+  session.number++;
+  session.flying_bytes += bytes;
+  if (session.acknowledges) session.flying.push({ number: session.number, bytes });
 }
 
 /** Sends a heartbeat or the end of the stream. Neither counts against the window. */
@@ -130,44 +174,9 @@ export const sendControl = (
   rest: Pick<WatchMessage, 'heartbeat' | 'ended'>,
 ): boolean => session.stream.send({ header, number: session.number, responses: [], ...rest }) > 0;
 
-function messagesOf(responses: readonly WatchResponse[]): readonly (readonly WatchResponse[])[] {
-  const messages: WatchResponse[][] = [];
-  let bytes = Infinity;
-  for (const response of responses) {
-    const size = weightOf(response.events);
-    if (bytes + size > limits.watch_message_bytes) {
-      messages.push([]);
-      bytes = 0;
-    }
-    messages.at(-1)?.push(response);
-    bytes += size;
-  }
-  return messages;
-}
-
-export const weightOf = (events: readonly WatchEvent[]): number => {
-  let bytes = 0;
-  for (const { event, prev_kv } of events) {
-    bytes += pairBytes(event.kv);
-    if (prev_kv !== null) bytes += pairBytes(prev_kv);
-  }
-  return bytes;
-};
-
 /** Splits a large response, if the watcher accepts fragments. */
 export function fragmented(create: WatchCreate, response: WatchResponse): readonly WatchResponse[] {
-  const whole = !create.fragment || weightOf(response.events) <= limits.watch_fragment_bytes;
-  if (whole) return [response];
-  const parts: WatchEvent[][] = [[]];
-  let bytes = 0;
-  for (const event of response.events) {
-    const size = weightOf([event]);
-    if (bytes > 0 && bytes + size > limits.watch_fragment_bytes) {
-      parts.push([]);
-      bytes = 0;
-    }
-    parts.at(-1)?.push(event);
-    bytes += size;
-  }
-  return parts.map((events, n) => ({ ...response, events, fragment: n < parts.length - 1 }));
+  if (!create.fragment || eventsBytes(response.events) <= limits.watch_fragment_bytes) return [response];
+  const parts = grouped(response.events, (event) => eventsBytes([event]), limits.watch_fragment_bytes);
+  return parts.map((events, n) => ({ ...response, events, fragment: response.fragment || n < parts.length - 1 }));
 }

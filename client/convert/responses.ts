@@ -70,7 +70,7 @@ const toKeyValue = (kv: WireKeyValue): KeyValue => ({
   lease: kv.lease,
 });
 
-export const toWatchEvent = ({ event, prev_kv }: WireEvent): WatchEvent => ({
+const toWatchEvent = ({ event, prev_kv }: WireEvent): WatchEvent => ({
   type: event.type,
   kv: toKeyValue(event.kv),
   ...(prev_kv === null ? {} : { prevKv: toKeyValue(prev_kv) }),

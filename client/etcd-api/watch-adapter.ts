@@ -22,7 +22,9 @@ export function listen(
   let reportedRevision = 0;
   const subscriber: Subscriber = {
     created: (header, revision) => listener.created(header, revision),
-    received: ({ header, wire: { revision, store_revision } }, events) => {
+    fragment: ({ wire }) => listener.fragment(wire.revision, wire.events),
+    dropFragments: () => listener.dropFragments(),
+    received: ({ header, wire: { revision, store_revision, events } }) => {
       reportedRevision = Math.max(reportedRevision, revision, store_revision);
       subscription.raiseProgress(reportedRevision);
       listener.events(header, reportedRevision, events);

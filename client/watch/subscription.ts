@@ -1,9 +1,9 @@
 /** A watcher's subscription: tracks its position in the history, so that it can leave a stream and resume on any. */
 import type { Header } from '../../machines/common/commands.js';
 import { type QuorateError, errorOf } from '../../machines/common/errors.js';
-import type { WatchCreate, WatchEvent, WatchResponse as WireResponse } from '../../machines/common/watch-types.js';
+import type { WatchCreate, WatchResponse as WireResponse } from '../../machines/common/watch-types.js';
 import type { ConnectionState } from '../connection/state.js';
-import { toWatchEvent, toWatchResponse } from '../convert/responses.js';
+import { toWatchResponse } from '../convert/responses.js';
 import type { WatchResponse } from '../watch-types.js';
 
 export interface WatchStream {
@@ -27,10 +27,8 @@ export class SharedResponse {
     readonly wire: WireResponse,
   ) {}
 
-  /** `events` differ from `wire.events` if earlier fragments were joined to them. */
-  toPublic(events: readonly WatchEvent[]): WatchResponse {
-    this.converted ??= toWatchResponse(this.header, this.wire);
-    return events === this.wire.events ? this.converted : { ...this.converted, events: events.map(toWatchEvent) };
+  toPublic(): WatchResponse {
+    return (this.converted ??= toWatchResponse(this.header, this.wire));
   }
 }
 
@@ -38,8 +36,12 @@ export class SharedResponse {
 export interface Subscriber {
   /** A member has accepted the watcher for the first time. */
   created(header: Header, revision: number): void;
-  /** A response is complete. `events` include those of its earlier fragments. */
-  received(response: SharedResponse, events: readonly WatchEvent[]): void;
+  /** The beginning of a response, to be kept until the rest is `received`. */
+  fragment(response: SharedResponse): void;
+  /** The rest will not come: the response is sent again from its start. */
+  dropFragments(): void;
+  /** A response, or the last part of one. */
+  received(response: SharedResponse): void;
   /** Everything up to `revision` was delivered, with no new events. `requested`: this answers `requestProgress`. */
   progress(header: Header, revision: number, requested: boolean): void;
   connected(member: string): void;
@@ -55,6 +57,7 @@ export class Subscription {
   /** Null while detached. */
   private stream: WatchStream | null = null;
   private begun = false;
+  private hasFragments = false;
   /** `due`: the member has answered, but the position cannot be reported yet. */
   private progress: 'none' | 'requested' | 'due' = 'none';
   private progressFrom: number;
@@ -88,8 +91,12 @@ export class Subscription {
     if (stream === null) return;
     this.stream = null;
     stream.remove(this);
-    // Fragments of an incomplete response are dropped.
-    this.position = { ...this.position, parts: [] };
+    this.dropFragments();
+  }
+
+  private dropFragments(): void {
+    if (this.hasFragments) this.subscriber.dropFragments();
+    this.hasFragments = false;
   }
 
   /** Requests the revision up to which everything was delivered. */
@@ -114,10 +121,11 @@ export class Subscription {
 
   /** The create request for the current position. */
   request(): WatchCreate {
-    return resume(this.create, this.position, this.id, this.connection.highestIndex);
+    return { ...resume(this.create, this.position, this.id, this.connection.highestIndex), fragment: true };
   }
 
   created(header: Header, revision: number): void {
+    this.dropFragments();
     this.position = afterCreated(this.create, this.position, revision);
     if (this.begun) return;
     this.begun = true;
@@ -125,10 +133,12 @@ export class Subscription {
   }
 
   response(response: SharedResponse): void {
-    const { position, events } = afterResponse(this.position, response.wire);
-    this.position = position;
-    if (events === null) return;
-    if (events.length > 0 || response.wire.initial) this.subscriber.received(response, events);
+    const { wire } = response;
+    const { hasFragments } = this;
+    this.hasFragments = wire.fragment;
+    if (wire.fragment) return this.subscriber.fragment(response);
+    this.position = afterResponse(this.position, wire);
+    if (wire.events.length > 0 || wire.initial || hasFragments) this.subscriber.received(response);
     else if (this.hasProgress) this.reportProgress(response.header, false);
   }
 
@@ -160,6 +170,7 @@ export class Subscription {
   }
 
   disconnected(reason: string): void {
+    this.dropFragments();
     this.subscriber.disconnected(reason);
   }
 }
@@ -172,11 +183,9 @@ interface ResumePosition {
   readonly upTo: number | null;
   /** The rest of the initial state, still to be received: after this key, at this revision. */
   readonly initial: { readonly revision: number; readonly after: Uint8Array } | null;
-  /** Fragments of an incomplete response. */
-  readonly parts: readonly WatchEvent[];
 }
 
-const firstPosition: ResumePosition = { upTo: null, initial: null, parts: [] };
+const firstPosition: ResumePosition = { upTo: null, initial: null };
 
 /** The create request that resumes without a gap or a repeat. */
 function resume(create: WatchCreate, position: ResumePosition, watch_id: number, seen_index: number): WatchCreate {
@@ -189,47 +198,27 @@ function resume(create: WatchCreate, position: ResumePosition, watch_id: number,
   return { ...create, watch_id, initial_state: false, start_revision: position.upTo + 1 };
 }
 
-/** The position after a member accepted the watcher at `revision`. Fragments received before are dropped. */
+/** The position after a member accepted the watcher at `revision`. */
 function afterCreated(create: WatchCreate, position: ResumePosition, revision: number): ResumePosition {
-  if (position.upTo !== null) return { ...position, parts: [] };
+  if (position.upTo !== null) return position;
   const start = create.start_revision === 0 ? revision : create.start_revision;
-  if (create.initial_state)
-    return { upTo: start, initial: { revision: start, after: create.initial_after }, parts: [] };
-  return { upTo: create.start_revision === 0 ? revision : start - 1, initial: null, parts: [] };
+  if (create.initial_state) return { upTo: start, initial: { revision: start, after: create.initial_after } };
+  return { upTo: create.start_revision === 0 ? revision : start - 1, initial: null };
 }
 
 /** The position after the member reported that everything up to `revision` was delivered. */
 const afterMark = (position: ResumePosition, revision: number): ResumePosition =>
-  position.upTo === null || position.initial !== null || revision <= position.upTo
-    ? position
-    : after(revision, position.parts);
-
-const NONE: readonly WatchEvent[] = [];
+  position.upTo === null || position.initial !== null || revision <= position.upTo ? position : after(revision);
 
 /** The last position made. The watchers of a stream mostly reach the same one, and share the object. */
-let latest: ResumePosition = { upTo: 0, initial: null, parts: NONE };
+let latest: ResumePosition = { upTo: 0, initial: null };
 
-function after(revision: number, parts: readonly WatchEvent[]): ResumePosition {
-  if (parts.length > 0) return { upTo: revision, initial: null, parts };
-  if (latest.upTo !== revision) latest = { upTo: revision, initial: null, parts: NONE };
-  return latest;
-}
+const after = (revision: number): ResumePosition =>
+  latest.upTo === revision ? latest : (latest = { upTo: revision, initial: null });
 
-/** The position after a response, and its complete events; null while more fragments are to come. */
-function afterResponse(
-  position: ResumePosition,
-  response: WireResponse,
-): { readonly position: ResumePosition; readonly events: readonly WatchEvent[] | null } {
-  if (response.initial) {
-    const last = response.events.at(-1)?.event.kv.key ?? position.initial?.after ?? new Uint8Array(0);
-    const initial = response.more ? { revision: response.revision, after: last } : null;
-    return { position: { upTo: response.revision, initial, parts: [] }, events: response.events };
-  }
-  // Fast path: most responses are not fragmented, and may go to very many watchers.
-  if (position.parts.length === 0 && !response.fragment) {
-    return { position: afterMark(position, response.revision), events: response.events };
-  }
-  const events = [...position.parts, ...response.events];
-  if (response.fragment) return { position: { ...position, parts: events }, events: null };
-  return { position: afterMark({ ...position, parts: [] }, response.revision), events };
+/** The position after a complete response. */
+function afterResponse(position: ResumePosition, response: WireResponse): ResumePosition {
+  if (!response.initial) return afterMark(position, response.revision);
+  const last = response.events.at(-1)?.event.kv.key ?? position.initial?.after ?? new Uint8Array(0);
+  return { upTo: response.revision, initial: response.more ? { revision: response.revision, after: last } : null };
 }

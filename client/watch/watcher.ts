@@ -1,7 +1,7 @@
 /** The public `Watcher`: an async iterator and an event emitter over a subscription. */
 import type { Header } from '../../machines/common/commands.js';
 import { errorOf, QuorateError } from '../../machines/common/errors.js';
-import type { WatchCreate, WatchEvent as WireEvent } from '../../machines/common/watch-types.js';
+import type { WatchCreate } from '../../machines/common/watch-types.js';
 import { onAbort } from '../connection/abort-signals.js';
 import { closedClient } from '../connection/retry-policy.js';
 import type { ConnectionState } from '../connection/state.js';
@@ -28,6 +28,7 @@ class WatcherState implements Subscriber, BufferOwner {
   readonly buffer: WatchBuffer;
   /** One of the `DATA` events has a listener. */
   private listened = false;
+  private fragments: WatchResponse[] | null = null;
   iterated = false;
   /** Detached while the buffer is full. */
   readonly subscription: Subscription;
@@ -55,9 +56,20 @@ class WatcherState implements Subscriber, BufferOwner {
     this.begin(toHeader({ ...header, revision }));
   }
 
-  received(response: SharedResponse, events: readonly WireEvent[]): void {
-    const converted = response.toPublic(events);
-    this.deliver(this.view === undefined ? converted : this.view(converted));
+  fragment(response: SharedResponse): void {
+    (this.fragments ??= []).push(response.toPublic());
+  }
+
+  dropFragments(): void {
+    this.fragments = null;
+  }
+
+  received(response: SharedResponse): void {
+    const { fragments } = this;
+    const last = response.toPublic();
+    const whole = fragments === null ? last : { ...last, events: [...fragments, last].flatMap(({ events }) => events) };
+    this.fragments = null;
+    this.deliver(this.view === undefined ? whole : this.view(whole));
   }
 
   progress(header: Header, revision: number): void {

@@ -157,6 +157,15 @@ export const isError = (error: unknown, name: ErrorName): boolean =>
 export const futureRevision = (given: number, latest: number): QuorateError =>
   detailedError('FutureRev', `revision ${given} was given, and the latest is ${latest}`);
 
+export const revisionTooLarge = (revision: number, bytes_max: number, advice: string): QuorateError =>
+  new QuorateError(
+    'ResourceExhausted',
+    `quorate: the events of revision ${revision} have more than ${bytes_max / 2 ** 20} MiB; ${advice}`,
+  );
+
+export const eventsNotEncoded = (cause: unknown): QuorateError =>
+  new QuorateError('Internal', `quorate: the events for this watcher cannot be encoded: ${String(cause)}`);
+
 /** Drops the particulars of a `detailedError`: etcd's clients recognise an error only by its exact text. */
 export const withoutDetail = ({ code, message, maybe_applied }: QuorateError): QuorateError =>
   new QuorateError(code, message.replace(/^(etcdserver: [^;]*); .*/, '$1'), maybe_applied);

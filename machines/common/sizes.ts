@@ -1,9 +1,15 @@
 /** The bytes of keys and values in pairs, ranges and transactions, for limits, buffers and the quota. */
 import type { PutRequest, TxnOperation, TxnRequest } from './commands.js';
-import type { KeyRange } from './watch-types.js';
+import type { KeyRange, WatchEvent } from './watch-types.js';
 
 export const pairBytes = (pair: { readonly key: Uint8Array; readonly value: Uint8Array }): number =>
   pair.key.length + pair.value.length;
+
+export function eventsBytes(events: readonly WatchEvent[]): number {
+  let bytes = 0;
+  for (const { event, prev_kv } of events) bytes += pairBytes(event.kv) + (prev_kv === null ? 0 : pairBytes(prev_kv));
+  return bytes;
+}
 
 export const rangeBytes = (range: KeyRange): number => range.key.length + range.range_end.length;
 
@@ -35,3 +41,19 @@ const branchCost = (operations: readonly TxnOperation[]): number =>
     if ('put' in operation) return sum + putCost(operation.put);
     return 'txn' in operation ? sum + txnCost(operation.txn) : sum;
   }, 0);
+
+/** Cuts a list into groups of at most `bytes_max`. A larger item is a group of its own. */
+export function grouped<Item>(items: readonly Item[], bytesOf: (item: Item) => number, bytes_max: number): Item[][] {
+  const groups: Item[][] = [];
+  let bytes = 0;
+  for (const item of items) {
+    const size = bytesOf(item);
+    if (groups.length === 0 || bytes + size > bytes_max) {
+      groups.push([]);
+      bytes = 0;
+    }
+    groups.at(-1)?.push(item);
+    bytes += size;
+  }
+  return groups;
+}

@@ -1,96 +1,144 @@
-/** Reads past events, previous values and pages of the state, for watchers that are catching up. */
+/** Reads past events and pages of the state, for watchers that are catching up. */
 import type { KeyValue, StoreEvent } from '../../machines/common/commands.js';
-import { errorOf } from '../../machines/common/errors.js';
+import { errorOf, revisionTooLarge } from '../../machines/common/errors.js';
 import type { Clock } from '../../machines/common/clock.js';
 import type { KeyRange, RevisionEvents, WatchEvent } from '../../machines/common/watch-types.js';
-import { pairBytes } from '../../machines/common/sizes.js';
+import { limits } from '../../machines/common/limits.js';
+import { eventsBytes, pairBytes } from '../../machines/common/sizes.js';
+import { RECORD_WORK } from '../../machines/common/time-slices.js';
 import { type RevisionLocation, locationAt, visitFrom } from '../state/key-history.js';
 import { keyRange, type KeyRange as Span } from '../state/key-index.js';
 import { numberOfKey, partOfKey, toLatin1 } from '../state/keys.js';
 import { DamagedStateError, type History, type HistoryRequest, type Page, type PageRequest } from '../ports.js';
+import { readPrevious } from './previous.js';
 import { resolveRevision } from './reads.js';
 import { fetchLocations } from './records.js';
-import { decodeRecord, eventOfRecord, keyOfRecord, revisionKey } from '../state/revision-record.js';
+import { eventOfRecord, keyOfRecord, revisionKey } from '../state/revision-record.js';
 import type { StoreState } from '../state/store-state.js';
 
 /** Bytes scanned in one call, whether they match or not. */
 const SCANNED_BYTES_MAX = 4 * 1024 * 1024;
-const PAGE_BYTES = 256 * 1024;
+const PAGE_BYTES = 64 * 1024;
 /** Records may be as large as requests. */
 const RECORDS_PER_FETCH = 16;
 
 export async function readHistory(state: StoreState, request: HistoryRequest): Promise<History> {
+  const history = await readPart(state, request);
+  return request.in_parts === true || history.next_sub === 0 ? history : readRest(state, request, history);
+}
+
+/** Completes the revision that `first` has the beginning of. */
+async function readRest(state: StoreState, request: HistoryRequest, first: History): Promise<History> {
+  const from = first.upTo + 1;
+  const events: WatchEvent[] = [];
+  const share = state.budget.enter();
+  try {
+    for (let part = first, bytes = 0; ;) {
+      const some = part.revisions[0]?.events ?? [];
+      const more = eventsBytes(some);
+      if ((bytes += more) > limits.read_bytes_max) throw revisionTooLarge(from, limits.read_bytes_max, ADVICE);
+      await share.takeKeys(some.length * (request.prev_kv ? 2 : 1), 0);
+      await share.takeValues(more);
+      for (const event of some) events.push(event);
+      if (part.next_sub === 0) return { ...part, revisions: [{ revision: from, events }] };
+      await state.budget.pace(some.length * RECORD_WORK);
+      part = await readPart(state, { ...request, from, sub: part.next_sub, before: { main: from + 1, sub: 0 } });
+    }
+  } finally {
+    share.leave();
+  }
+}
+
+const ADVICE = 'watch it with fragment, or go on from the next revision';
+
+/** Whole revisions, or else a part of one that has more than a fragment holds. */
+async function readPart(state: StoreState, request: HistoryRequest): Promise<History> {
   const { revision } = state.written;
-  refuseCompacted(state, request.from);
+  const { from, sub = 0, before } = request;
+  refuseCompacted(state, from);
   const spans = request.ranges.map(({ key, range_end }) => keyRange(key, range_end));
-  const found = makeFound(request, revision);
-  if (request.from <= revision) {
-    if (spans.every((span) => span.single)) await collectFromIndex(state, spans, request.from, found);
-    else await scan(state, spans, request.from, found);
+  const end = before !== undefined && before.main <= revision ? before : { main: revision + 1, sub: 0 };
+  const found = new Found(request, { main: from, sub }, end);
+  if (from <= revision) {
+    if (spans.every((span) => span.single)) await collectFromIndex(state, spans, found);
+    else await scan(state, spans, found);
   }
   // A concurrent compaction may have removed some of the events.
-  refuseCompacted(state, request.from);
-  if (!request.prev_kv) return found.history();
-  const history = found.history();
-  const revisions: RevisionEvents[] = [];
-  for (const each of history.revisions) {
-    const events = each.events.map(({ event }) => event);
-    revisions.push({ revision: each.revision, events: await readPrevious(state, events) });
+  refuseCompacted(state, from);
+  const events = request.prev_kv
+    ? await readPrevious(state, found.events)
+    : found.events.map((event) => ({ event, prev_kv: null }));
+  const revisions = byRevision(events);
+  const stop = found.locations[events.length] ?? found.stop;
+  // A request for a future revision has missed nothing before it.
+  const upTo = Math.max(from - 1, stop === null ? end.main - Number(end.sub === 0) : stop.main - 1);
+  if (revisions.at(-1)?.revision !== stop?.main || stop === null) return { revisions, upTo, revision, next_sub: 0 };
+  // [safety] A revision that is cut is never returned beside whole ones.
+  if (revisions.length > 1) return { revisions: revisions.slice(0, -1), upTo, revision, next_sub: 0 };
+  return { revisions, upTo, revision, next_sub: stop.sub };
+}
+
+function byRevision(events: readonly WatchEvent[]): readonly RevisionEvents[] {
+  const revisions: { revision: number; events: WatchEvent[] }[] = [];
+  for (const each of events) {
+    const last = revisions.at(-1);
+    if (last?.revision === each.event.kv.mod_revision) last.events.push(each);
+    else revisions.push({ revision: each.event.kv.mod_revision, events: [each] });
   }
-  return { ...history, revisions };
+  return revisions;
 }
 
 function refuseCompacted(state: StoreState, from: number): void {
   if (from < state.written.compact_revision) throw errorOf('Compacted');
 }
 
-interface Found {
-  readonly revision: number;
-  /** Adds the event. False if a limit is reached and the event begins another revision. */
-  take(event: StoreEvent): boolean;
-  /** Everything before `main` was looked at, and that is as far as this call goes. */
-  stopBefore(main: number): void;
-  history(): History;
+/** The events that a call has found from `start` on, and before `end`. */
+class Found {
+  readonly events: StoreEvent[] = [];
+  readonly locations: RevisionLocation[] = [];
+  /** The first change that was passed over, if a limit ended the call. */
+  stop: RevisionLocation | null = null;
+  private bytes = 0;
+  private revisions = 0;
+
+  constructor(
+    private readonly request: HistoryRequest,
+    readonly start: RevisionLocation,
+    readonly end: RevisionLocation,
+  ) {}
+
+  /** Adds the event, unless a limit is reached. */
+  take(record: Uint8Array, location: RevisionLocation): boolean {
+    const { bytes, revisions, request, events } = this;
+    const begins = this.locations.at(-1)?.main !== location.main;
+    const isEnough = revisions > 0 && (bytes >= request.bytes_max || revisions >= request.revisions_max);
+    if ((begins && isEnough) || bytes >= limits.watch_fragment_bytes || events.length >= limits.watch_slice_events) {
+      this.stop = location;
+      return false;
+    }
+    const event = eventOfRecord(record, location.main);
+    events.push(event);
+    this.locations.push(location);
+    this.bytes += pairBytes(event.kv);
+    this.revisions += Number(begins);
+    return true;
+  }
 }
 
-function makeFound({ from, bytes_max, revisions_max }: HistoryRequest, revision: number): Found {
-  const revisions: { revision: number; events: WatchEvent[] }[] = [];
-  let bytes = 0;
-  // A request for a future revision has missed nothing before it.
-  let upTo = Math.max(revision, from - 1);
-  return {
-    revision,
-    take: (event) => {
-      const main = event.kv.mod_revision;
-      let last = revisions.at(-1);
-      if (last?.revision !== main) {
-        // [safety] Only between revisions: one is never cut in half.
-        if (last !== undefined && (bytes >= bytes_max || revisions.length >= revisions_max)) {
-          upTo = main - 1;
-          return false;
-        }
-        last = { revision: main, events: [] };
-        revisions.push(last);
-      }
-      bytes += pairBytes(event.kv);
-      last.events.push({ event, prev_kv: null });
-      return true;
-    },
-    stopBefore: (main) => void (upTo = main - 1),
-    history: () => ({ revisions, upTo, revision }),
-  };
-}
+const compare = (a: RevisionLocation, b: RevisionLocation): number => a.main - b.main || a.sub - b.sub;
 
 /** Single keys: the index knows where their changes stand. */
-async function collectFromIndex(state: StoreState, spans: readonly Span[], from: number, found: Found): Promise<void> {
-  const locations: RevisionLocation[] = [];
+async function collectFromIndex(state: StoreState, spans: readonly Span[], found: Found): Promise<void> {
+  const { start, end } = found;
+  const from = start.main;
+  const all: RevisionLocation[] = [];
   for (const { from: key } of spans) {
     const history = state.index.get(key);
-    if (history !== undefined) visitFrom(history, from, (location) => locations.push(location));
+    if (history !== undefined) visitFrom(history, from, (location) => all.push(location));
   }
-  locations.sort((a, b) => a.main - b.main || a.sub - b.sub);
+  const locations = all.filter((each) => compare(each, start) >= 0 && compare(each, end) < 0).sort(compare);
   for (let at = 0; at < locations.length; at += RECORDS_PER_FETCH) {
-    const some = locations.slice(at, at + RECORDS_PER_FETCH).filter(({ main }) => main <= found.revision);
+    const some = locations.slice(at, at + RECORDS_PER_FETCH);
     const records = await state.engine.getMany(some.map(({ main, sub }) => revisionKey(main, sub)));
     for (const [n, location] of some.entries()) {
       const record = records[n];
@@ -100,27 +148,28 @@ async function collectFromIndex(state: StoreState, spans: readonly Span[], from:
         if (location.main <= state.written.compact_revision) continue;
         throw new DamagedStateError(`store: the record of revision ${location.main}.${location.sub} is missing`);
       }
-      if (!found.take(eventOfRecord(record, location.main))) return;
+      if (!found.take(record, location)) return;
     }
   }
 }
 
 /** Ranges: every change from the revision on is looked at, in the order in which they were made. */
-async function scan(state: StoreState, spans: readonly Span[], from: number, found: Found): Promise<void> {
+async function scan(state: StoreState, spans: readonly Span[], found: Found): Promise<void> {
+  const { start, end } = found;
   let scanned = 0;
-  let last = from;
-  const inOrder = makeOrderCheck(state.written.compact_revision, from);
-  const to = revisionKey(found.revision + 1, 0);
-  for await (const page of state.engine.iterate(revisionKey(from, 0), to, PAGE_BYTES)) {
+  let last = start.main;
+  const inOrder = makeOrderCheck(state.written.compact_revision, start);
+  const [from, to] = [revisionKey(start.main, start.sub), revisionKey(end.main, end.sub)];
+  for await (const page of state.engine.iterate(from, to, PAGE_BYTES)) {
     for (const [stored, record] of page) {
-      const main = numberOfKey(stored);
-      if (main !== last && scanned >= SCANNED_BYTES_MAX) return found.stopBefore(main);
+      const [main, sub] = [numberOfKey(stored), partOfKey(stored)];
+      if (main !== last && scanned >= SCANNED_BYTES_MAX) return void (found.stop = { main, sub });
       last = main;
-      inOrder(main, partOfKey(stored));
+      inOrder(main, sub);
       scanned += record.length;
       const { key } = keyOfRecord(record);
       if (!spans.some((span) => key >= span.from && key < span.to)) continue;
-      if (!found.take(eventOfRecord(record, main))) return;
+      if (!found.take(record, { main, sub })) return;
     }
   }
 }
@@ -129,9 +178,9 @@ async function scan(state: StoreState, spans: readonly Span[], from: number, fou
  * [safety] A revision has at least one record, and its records are numbered from 0: a row that iterating passes over
  * would be an event that a watcher never sees.
  */
-function makeOrderCheck(compact_revision: number, from: number): (main: number, sub: number) => void {
+function makeOrderCheck(compact_revision: number, start: RevisionLocation): (main: number, sub: number) => void {
   // Revision 1 is the empty store; of the compacted revision itself some records may be gone.
-  let [main, sub] = [Math.max(from - 1, compact_revision, 1), 0];
+  let [main, sub] = [Math.max(start.main - Number(start.sub === 0), compact_revision, 1), start.sub - 1];
   return (nextMain, nextSub) => {
     if (nextMain <= compact_revision) return;
     const follows = nextSub === 0 ? nextMain === main + 1 : nextMain === main && nextSub === sub + 1;
@@ -139,29 +188,6 @@ function makeOrderCheck(compact_revision: number, from: number): (main: number, 
       throw new DamagedStateError(`store: records between ${main}.${sub} and ${nextMain}.${nextSub} are missing`);
     [main, sub] = [nextMain, nextSub];
   };
-}
-
-/** The pairs just before the events, where they are still kept; a key that was created had none. */
-export async function readPrevious(state: StoreState, events: readonly StoreEvent[]): Promise<readonly WatchEvent[]> {
-  const prev: (KeyValue | null)[] = events.map(() => null);
-  const absent: { readonly n: number; readonly location: RevisionLocation }[] = [];
-  for (const [n, { type, kv }] of events.entries()) {
-    const before = kv.mod_revision - 1;
-    if ((type === 'put' && kv.version === 1) || before < state.written.compact_revision) continue;
-    const key = toLatin1(kv.key);
-    const history = state.index.get(key);
-    const location = history === undefined ? undefined : locationAt(history, before);
-    if (location === undefined) continue;
-    const cached = state.cache.get(key, location);
-    if (cached === undefined) absent.push({ n, location });
-    else prev[n] = cached;
-  }
-  const records = await state.engine.getMany(absent.map(({ location }) => revisionKey(location.main, location.sub)));
-  for (const [i, { n, location }] of absent.entries()) {
-    const record = records[i];
-    if (record !== undefined) prev[n] = decodeRecord(record, location.main);
-  }
-  return events.map((event, n) => ({ event, prev_kv: prev[n] ?? null }));
 }
 
 /** Part of the state at a revision, in key order, over all ranges. */

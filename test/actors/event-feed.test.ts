@@ -6,6 +6,7 @@ import { eventFeedActor, type EventFeedInput } from '../../actors/watch/event-fe
 import type { EventFeedMessage } from '../../actors/messages.js';
 import type { NodePorts, NodeSettings } from '../../actors/ports.js';
 import { fromText } from '../../machines/common/bytes.js';
+import { limits } from '../../machines/common/limits.js';
 import { index, revision, type Term } from '../../machines/common/raft-types.js';
 import type { FeedBeat, FeedEvent } from '../../transport/ports.js';
 
@@ -26,14 +27,23 @@ function startActor(event_feed = true, commit = 0) {
       return clientApi.interruptions;
     },
   };
+  const turns: (() => void)[] = [];
   const kv = { status: { revision: revision(10) } };
-  const ports = { clientApi: { feed }, clock: { now_ms: () => 0 }, kv } as unknown as NodePorts;
+  const ports = {
+    clientApi: { feed },
+    clock: { now_ms: () => 0, soon: (work: () => void) => turns.push(work) },
+    kv,
+  } as unknown as NodePorts;
   const raft = { applied: 0, hardState: { commit } } as EventFeedInput['raft'];
-  const actor = createActor(eventFeedActor, { input: { ports, raft, settings: { event_feed } as NodeSettings } });
+  const actor = createActor(eventFeedActor, {
+    systemId: 'eventFeed',
+    input: { ports, raft, settings: { event_feed } as NodeSettings },
+  });
   actor.start();
   const send = (message: EventFeedMessage): void => actor.send(message);
   return {
     clientApi,
+    turns,
     open: (term: number) => send({ type: 'openDoor', term: term as Term }),
     close: (term: number) => send({ type: 'closeDoor', term: term as Term }),
     tick: (now_ms: number) => send({ type: 'tick', now_ms }),
@@ -66,6 +76,20 @@ test('a leader that rebuilds its state from its log publishes nothing of that, a
   actor.write(10, 'old');
   actor.write(11, 'new');
   assert.deepEqual(actor.heard(), ['beat 3 10 10', 'put new 3 11.0 [1]']);
+});
+
+test('a large revision is published over several turns, in order, and no heartbeat covers it before its end', () => {
+  const actor = startActor();
+  actor.open(3);
+  actor.write(11, ...Array.from({ length: limits.watch_slice_events }, (_, n) => `k${n}`));
+  actor.write(12, 'next');
+  actor.tick(5_000);
+  const first = actor.heard();
+  assert.equal(first.at(-1), 'beat 3 10 10');
+  assert.ok(first.length < limits.watch_slice_events);
+  while (actor.turns.length > 0) actor.turns.shift()?.();
+  const all = [...first, ...actor.heard()].filter((line) => line.startsWith('put'));
+  assert.deepEqual([all.length, all.at(-1)], [limits.watch_slice_events + 1, `put next 3 12.0 [${all.length}]`]);
 });
 
 test('only a leader publishes events, each with its position, its numbers and the term', () => {

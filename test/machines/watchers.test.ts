@@ -35,12 +35,12 @@ describe('a watcher', () => {
   });
 
   test('[safety] catches up when the state is replaced under it', () => {
-    assert.deepEqual(advance({ phase: 'live', next: 3 }, { type: 'stateReplaced', published: 7 }), {
+    assert.deepEqual(advance({ phase: 'live', next: 3 }, { type: 'passedOver', published: 7 }), {
       phase: 'catchingUp',
       next: 8,
     });
     const lagging: Watcher = { phase: 'lagging', next: 4 };
-    assert.equal(advance(lagging, { type: 'stateReplaced', published: 7 }), lagging);
+    assert.equal(advance(lagging, { type: 'passedOver', published: 7 }), lagging);
   });
 
   test('that needs what is compacted is closed; the compacted revision itself is still there', () => {

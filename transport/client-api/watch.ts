@@ -1,13 +1,16 @@
 /** Opens watch streams, and decodes the requests that clients send on them. */
+import { concatBytes } from '../../machines/common/bytes.js';
 import { errorOf, QuorateError } from '../../machines/common/errors.js';
 import { limits } from '../../machines/common/limits.js';
+import { pieceBytes, wholeBytes } from './large-responses.js';
+import { partsOf, pieceHeaders } from '../wire/fragment-headers.js';
 import { replyError, sendBody } from './responses.js';
 import type { RequestHandlerOptions, RequestMessage } from './types.js';
 import { type OpenSession, openSession, type Sessions } from './sessions.js';
 import { Liveness } from './watch-liveness.js';
 import type { WatchStream } from '../ports.js';
 import { decodeOpening, decodeWatchRequest } from '../wire/watch-requests.js';
-import { encodeWatchMessage } from '../wire/watch-responses.js';
+import { encodeWatchMessage, LongMessage } from '../wire/watch-responses.js';
 import type { Encoding } from '../wire/codec.js';
 
 const NO_HEADERS: ReadonlyMap<string, string> = new Map();
@@ -46,6 +49,19 @@ function streamTo(
     get isOpen() {
       return session.isOpen;
     },
+    get isCongested() {
+      return options.unsentBytes() > limits.watch_unsent_bytes_max;
+    },
+    beginResponse: () => {
+      const long = new LongMessage(encoding);
+      return {
+        add: (events) => {
+          long.add(events);
+          return long.bytes;
+        },
+        send: (response) => sendPaced(options, message, session, long.finish(response)),
+      };
+    },
     send: (response) => {
       if (!session.isOpen) return 0;
       const ended = response.heartbeat === null ? null : liveness.heartbeat();
@@ -62,4 +78,26 @@ function streamTo(
     complain: (error) => replyError(message, error, encoding),
     close: () => session.end(),
   };
+}
+
+/** Sends one message in pieces, slowly enough that the NATS server does not cut off its reader. */
+async function sendPaced(
+  options: RequestHandlerOptions,
+  message: RequestMessage,
+  session: OpenSession,
+  parts: readonly Uint8Array[],
+): Promise<number> {
+  const { clock } = options;
+  const piece_bytes = pieceBytes(message, options.maxPayload());
+  if (piece_bytes <= 0) return 0;
+  const bytes = parts.reduce((sum, { length }) => sum + length, 0);
+  const isWhole = bytes <= wholeBytes(message, options.maxPayload());
+  const pieces = isWhole ? [concatBytes(parts)] : parts.flatMap((part) => partsOf(part, piece_bytes));
+  for (const [index, piece] of pieces.entries()) {
+    const headers = isWhole ? NO_HEADERS : pieceHeaders(index + 1, pieces.length, piece);
+    if (!session.isOpen || !message.reply(piece, headers, session.name)) return 0;
+    const rest_ms = (1_000 * piece.length) / limits.watch_bytes_per_second;
+    await new Promise<void>((resolve) => clock.setTimeout(resolve, rest_ms));
+  }
+  return bytes;
 }

@@ -18,6 +18,10 @@ export interface RequestOptions {
 export interface WatchListener {
   /** The watcher was accepted, and watches from the state at `revision`. */
   created(header: Header, revision: number): void;
+  /** The first events of a large response, which `events` completes. Watchers that share it get the same lists. */
+  fragment(revision: number, events: readonly WatchEvent[]): void;
+  /** The response will not be completed. It is sent again from its start, if the watcher goes on. */
+  dropFragments(): void;
   /**
    * Events of whole revisions. As in etcd, `revision` is the store's: a watcher that is catching up may still get more
    * events up to it.

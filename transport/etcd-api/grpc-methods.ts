@@ -68,6 +68,7 @@ function openStream(method: StreamMethod, { request, response }: MethodSchema, c
         ? call.sendParts(writeParts(response, message))
         : call.send(encodeMessage(response, message));
     },
+    sendInSteps: (head, items) => call.sendInSteps([head, ...items]),
     pause: () => call.pause(),
     resume: () => call.resume(),
     end: (error) => call.end(error === undefined ? undefined : statusOf(error)),

@@ -107,7 +107,8 @@ function servicesOf(context: ServiceContext, options: EtcdServerOptions, pacer: 
   const { clock, member, isLearner = () => false } = options;
   const maintenance = (): Service => maintenanceService(context, { clock, member, isLearner });
   const kv = (): Service => kvService(context, pacer.turn);
-  const etcd = [kv, watchService, leaseService, clusterService, maintenance, authService];
+  const watch = (): Service => watchService(context, clock, pacer.turn);
+  const etcd = [kv, watch, leaseService, clusterService, maintenance, authService];
   const made = [...etcd, lockService, electionService].map((service) => guardLearner(service(context), isLearner));
   return [...made, healthService(new Set(made.map(({ name }) => name)))];
 }

@@ -16,6 +16,11 @@ export interface Caller {
 export interface Streaming extends Caller {
   /** Sends a message, which may be encoded already. After false, wait for `drained`. */
   send(message: Message | Uint8Array): boolean;
+  /**
+   * Sends one encoded message: `head`, then `items`, which each hold some items of its one repeated field. Each step
+   * writes a part, and yields what `send` returns. Nothing else may be sent before the last step.
+   */
+  sendInSteps(head: Uint8Array, items: readonly Uint8Array[]): Iterable<boolean>;
   /** Nothing more is received until `resume`. */
   pause(): void;
   resume(): void;

@@ -80,9 +80,12 @@ export class Call<Peer> implements GrpcCall<Peer>, StreamHandler, Expiring {
   }
 
   sendParts(parts: readonly Uint8Array[]): boolean {
-    let takesMore = this.beginMessage(parts.reduce((sum, part) => sum + part.length, 0));
-    for (const part of parts) takesMore = this.stream.write(part);
-    return takesMore;
+    return [...this.sendInSteps(parts)].at(-1) === true;
+  }
+
+  *sendInSteps(parts: readonly Uint8Array[]): Generator<boolean> {
+    yield this.beginMessage(parts.reduce((sum, part) => sum + part.length, 0));
+    for (const part of parts) yield this.stream.write(part);
   }
 
   end(status: GrpcStatus = OK): void {

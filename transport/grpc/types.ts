@@ -17,6 +17,8 @@ export interface GrpcCall<Peer> {
   send(message: Uint8Array): boolean;
   /** Sends one message that consists of these parts, without joining them first. */
   sendParts(parts: readonly Uint8Array[]): boolean;
+  /** The same, a part in each step. Nothing else may be sent before the last one. */
+  sendInSteps(parts: readonly Uint8Array[]): Iterable<boolean>;
   /** Ends the call; without a status it ended well. */
   end(status?: GrpcStatus): void;
   /** Nothing more is received until `resume`. */

@@ -64,6 +64,9 @@ function toJson(this: Readonly<Record<string, unknown>>, name: string, written: 
 
 function toBase64(bytes: Uint8Array): string {
   const parts: string[] = [];
-  for (let i = 0; i < bytes.length; i += 0x2000) parts.push(String.fromCharCode(...bytes.subarray(i, i + 0x2000)));
+  for (let i = 0; i < bytes.length; i += 0x2000) {
+    // Spreading the bytes would take many times as long.
+    parts.push(Reflect.apply(String.fromCharCode, null, bytes.subarray(i, i + 0x2000)) as string);
+  }
   return btoa(parts.join(''));
 }

@@ -76,6 +76,37 @@ function extendable(map: Fields): Uint8Array {
   return bytes;
 }
 
+/** Encodes a message with one response, whose events come part by part. */
+export class LongMessage {
+  bytes = 0;
+  private count = 0;
+  private readonly parts: Uint8Array[] = [];
+
+  constructor(private readonly encoding: Encoding) {}
+
+  add(events: readonly WatchEvent[]): void {
+    if (events.length === 0) return;
+    const fields = events.map(writeEvent);
+    const part =
+      this.encoding === 'json'
+        ? fromText(`${this.count > 0 ? ',' : ''}${printText(fields).slice(1, -1)}`)
+        : pack(fields).subarray(packListHead(events.length).length);
+    this.parts.push(part);
+    this.count += events.length;
+    this.bytes += part.length;
+  }
+
+  /** The bytes of the message, in parts. Its own list of events is empty, and comes last in either encoding. */
+  finish(message: WatchMessage): readonly Uint8Array[] {
+    const empty = encodeWatchMessage(message, this.encoding);
+    if (this.encoding === 'json') return [empty.subarray(0, -JSON_END), ...this.parts, empty.subarray(-JSON_END)];
+    return [concatBytes([empty.subarray(0, -1), packListHead(this.count)]), ...this.parts];
+  }
+}
+
+/** Closes the events, the response, the responses and the message. */
+const JSON_END = ']}]}'.length;
+
 /* ---- reading --------------------------------------------------------------------------------------------------- */
 
 /** Throws the error that the node sent, or InvalidArgument if the message is malformed. */

@@ -38,6 +38,7 @@ function guarded(leader: Leader, started: Promise<void> = Promise.resolve()) {
     const streaming: Streaming = {
       ...callerOf(requireLeader),
       send: () => true,
+      sendInSteps: () => [],
       pause: () => undefined,
       resume: () => undefined,
       end: (error) => {

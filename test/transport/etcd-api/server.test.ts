@@ -70,6 +70,7 @@ function streamSlowly(meanwhile: () => Promise<unknown>, through: ClusterPort = 
       requireLeader: false,
       connection: { seen_index: 0 },
       signal: new AbortController().signal,
+      sendInSteps: () => [],
       pause: () => undefined,
       resume: () => undefined,
       end: (error) => (error === undefined ? resolve(bodies) : reject(error)),

@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, test } from 'node:test';
 import { openClusterClient, type ClusterClient } from '../../../client/etcd-api/cluster-client.js';
+import { realClock } from '../../../deploy/clock.js';
+import { makeTurns } from '../../../machines/common/time-slices.js';
 import { fromText } from '../../../machines/common/bytes.js';
 import { revision } from '../../../machines/common/raft-types.js';
 import { type WatchEvent, watchResponse } from '../../../machines/common/watch-types.js';
@@ -25,7 +27,7 @@ beforeEach(async () => {
   cluster = await openClusterClient(link, 'quorate', null);
   const context = createServiceContext({ cluster, member: null, version: '3.6.0', message_bytes_max: 1 << 20 });
   sent = [];
-  const open = watchService(context).streams['Watch'];
+  const open = watchService(context, realClock, makeTurns(realClock)).streams['Watch'];
   assert.ok(open !== undefined);
   listener = open({
     remaining_ms: Infinity,
@@ -35,6 +37,10 @@ beforeEach(async () => {
     send: (message) => {
       sent = [...sent, lineOf(message instanceof Uint8Array ? message : type().encode(message).finish())];
       return true;
+    },
+    sendInSteps: function* (head, items) {
+      sent = [...sent, lineOf(Buffer.concat([head, ...items]))];
+      yield true;
     },
     pause: () => undefined,
     resume: () => undefined,

@@ -9,6 +9,7 @@ import type { Connection } from '../connections.js';
 import { isGatewayPath, type Route, routes } from './gateway-routes.js';
 import { fromJson, toJson } from './json-codec.js';
 import { createJsonCutter, parse } from './json-stream.js';
+import { lineWriter } from './json-lines.js';
 import { sendLongJson } from './long-json.js';
 import { isLong } from '../long-responses.js';
 import type { Pacer } from '../pacer.js';
@@ -131,10 +132,7 @@ function openStream(
   caller: Caller,
 ): void {
   let over = false;
-  const write = (line: unknown): boolean => {
-    if (!response.headersSent) response.writeHead(200, { 'content-type': 'application/json' });
-    return response.write(`${JSON.stringify(line)}\n`);
-  };
+  const lines = lineWriter(response, route.response);
   const close = (): void => {
     if (over) return;
     over = true;
@@ -142,14 +140,15 @@ function openStream(
   };
   const streaming: Streaming = {
     ...caller,
-    send: (message) => over || write({ result: toJson(route.response, message) }),
+    send: (message) => over || lines.write({ result: toJson(route.response, message) }),
+    sendInSteps: (head, items) => lines.writeInSteps(head, items),
     pause: () => void request.pause(),
     resume: () => void request.resume(),
     end: (error) => {
       if (over) return;
       if (error !== undefined && !response.headersSent) sendError(response, error);
       else {
-        if (error !== undefined) write({ error: errorLine(error) });
+        if (error !== undefined) lines.write({ error: errorLine(error) });
         response.end();
       }
       close();

@@ -69,6 +69,8 @@ export function observe(context: ServiceContext, streaming: Streaming): StreamLi
     const asked = { ...defaultWatch(candidates(name)), start_revision: revision + 1 };
     const watch = context.cluster.watch(asked, {
       created: () => undefined,
+      fragment: () => undefined,
+      dropFragments: () => undefined,
       events: () => void lookAgain(name),
       progress: () => undefined,
       // After a compaction, read the state again and watch from there.

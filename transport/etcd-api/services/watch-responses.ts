@@ -1,59 +1,48 @@
 /** Encodes events for etcd's Watch service, once for all watchers of a server that receive them. */
+import { grouped } from '../../../machines/common/sizes.js';
 import type { WatchEvent } from '../../../machines/common/watch-types.js';
 import { writePair } from './kv-responses.js';
 import { encodeMessage } from '../protobuf-writer.js';
 import { type Message, messageType } from '../schema.js';
 
 const DELETE = 1;
+/** What is written to a stream in one turn of the event loop, of a large revision. */
+const CHUNK_BYTES = 256 * 1024;
 
 /** Each event encoded as a protobuf field. A response is its other fields followed by these. */
 const written = new WeakMap<WatchEvent, Uint8Array>();
-const together = new WeakMap<readonly WatchEvent[], Uint8Array>();
+const together = new WeakMap<readonly WatchEvent[], readonly Uint8Array[]>();
 
-/**
- * The responses that carry `events`, each of at most `bytes_max` unless a single event is larger. All but the last are
- * marked as fragments.
- */
-export function writeEvents(
-  header: Message,
-  watch_id: number,
-  events: readonly WatchEvent[],
-  bytes_max: number,
-): readonly Uint8Array[] {
-  const all = writeAll(events);
-  if (all.length <= bytes_max) return [encode({ header, watch_id }, all)];
-  const parts: Uint8Array[][] = [[]];
-  let bytes = 0;
-  for (const event of events) {
-    const one = writeOne(event);
-    if (bytes > 0 && bytes + one.length > bytes_max) {
-      parts.push([]);
-      bytes = 0;
-    }
-    parts.at(-1)?.push(one);
-    bytes += one.length;
-  }
-  return parts.map((part, at) =>
-    encode(at === parts.length - 1 ? { header, watch_id } : { header, watch_id, fragment: true }, Buffer.concat(part)),
-  );
+/** One response. `items` are its encoded events. */
+export interface EncodedResponse {
+  readonly head: Message;
+  readonly items: readonly Uint8Array[];
 }
 
-const encode = (fields: Message, events?: Uint8Array): Uint8Array =>
-  encodeMessage(messageType('etcdserverpb.WatchResponse'), fields, events);
-
-function writeAll(events: readonly WatchEvent[]): Uint8Array {
-  if (events.length === 1) return writeOne(events[0] as WatchEvent);
+/** Encodes the events in chunks of at most `bytes_max`, unless a single one is larger. */
+export function writeChunks(events: readonly WatchEvent[], bytes_max: number): readonly Uint8Array[] {
+  if (events.length === 1) return [writeOne(events[0] as WatchEvent)];
   const known = together.get(events);
   if (known !== undefined) return known;
-  const made = Buffer.concat(events.map(writeOne));
+  const groups = grouped(events.map(writeOne), ({ length }) => length, Math.min(bytes_max, CHUNK_BYTES));
+  const made = groups.map((group) => (group.length === 1 ? (group[0] as Uint8Array) : Buffer.concat(group)));
   together.set(events, made);
   return made;
 }
 
+/** The responses that carry the chunks, each of at most `bytes_max`. All but the last are marked as fragments. */
+export function responsesOf(head: Message, chunks: readonly Uint8Array[], bytes_max: number): EncodedResponse[] {
+  const groups = grouped(chunks, ({ length }) => length, bytes_max);
+  return groups.map((items, at) => ({ head: at < groups.length - 1 ? { ...head, fragment: true } : head, items }));
+}
+
+export const encodeResponse = (fields: Message, events?: Uint8Array): Uint8Array =>
+  encodeMessage(messageType('etcdserverpb.WatchResponse'), fields, events);
+
 function writeOne(event: WatchEvent): Uint8Array {
   const known = written.get(event);
   if (known !== undefined) return known;
-  const made = encode({ events: [eventMessage(event)] });
+  const made = encodeResponse({ events: [eventMessage(event)] });
   written.set(event, made);
   return made;
 }

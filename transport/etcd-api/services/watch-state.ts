@@ -4,6 +4,8 @@ import type { Streaming } from '../service-types.js';
 import type { ClusterWatch } from '../cluster-port.js';
 import type { ServiceContext } from '../service-context.js';
 import { createTurns, type Turn, type Turns } from './ordered-responses.js';
+import type { Hold, WatchMemory } from './watch-memory.js';
+import { WatchSender, type WatchServer } from './watch-sender.js';
 
 export interface WatcherRecord {
   readonly id: number;
@@ -12,6 +14,8 @@ export interface WatcherRecord {
   /** The turn of its `created` response. */
   readonly turn: Turn;
   begun: boolean;
+  /** The large revision whose fragments are arriving. */
+  arriving: Hold | null;
   /** The turn of its `canceled` response, if it was cancelled before the cluster accepted it. */
   cancelled: Turn | null;
 }
@@ -34,9 +38,10 @@ export interface Stream {
   nextId: number;
   /** The highest revision sent. Responses that this server makes itself must not show a lower one. */
   sent_revision: number;
-  /** Bytes queued since the client stopped reading. */
-  unsent_bytes: number;
-  full: boolean;
+  readonly sender: WatchSender;
+  readonly memory: WatchMemory;
+  /** The large revisions that are arriving, or being sent. */
+  readonly holds: Set<Hold>;
   readonly paused: Set<WatcherRecord>;
   progress: Progress | null;
   /** Progress requests on a stream without watchers, which wait for the store's revision. */
@@ -51,21 +56,31 @@ export interface Progress {
   revision: number;
 }
 
-export const newStream = (context: ServiceContext, streaming: Streaming): Stream => ({
-  context,
-  streaming,
-  watchers: new Map(),
-  leaving: new Set(),
-  turns: createTurns(),
-  nextId: 0,
-  sent_revision: 0,
-  unsent_bytes: 0,
-  full: false,
-  paused: new Set(),
-  progress: null,
-  revisionsAwaited: 0,
-  finished: false,
-});
+export function newStream(context: ServiceContext, server: WatchServer, streaming: Streaming): Stream {
+  const stream: Stream = {
+    context,
+    streaming,
+    watchers: new Map(),
+    leaving: new Set(),
+    turns: createTurns(),
+    nextId: 0,
+    sent_revision: 0,
+    sender: new WatchSender(server, streaming, () => relieved(stream)),
+    memory: server.memory,
+    holds: new Set(),
+    paused: new Set(),
+    progress: null,
+    revisionsAwaited: 0,
+    finished: false,
+  };
+  return stream;
+}
+
+function relieved(stream: Stream): void {
+  for (const { watch } of stream.paused) watch.resume();
+  stream.paused.clear();
+  endIfDone(stream);
+}
 
 type ResponseFields = Readonly<Record<string, unknown>>;
 
@@ -76,19 +91,14 @@ export function sendLatest(stream: Stream, fields: ResponseFields): void {
 }
 
 export function sendResponse(stream: Stream, header: Header, revision: number, fields: ResponseFields): void {
-  const { context, streaming } = stream;
+  const { context, sender } = stream;
   stream.sent_revision = Math.max(stream.sent_revision, revision);
-  if (!streaming.send({ header: context.header(header, revision), ...fields })) stream.full = true;
-}
-
-export function send(stream: Stream, bytes: Uint8Array): void {
-  if (!stream.streaming.send(bytes)) stream.full = true;
-  if (stream.full) stream.unsent_bytes += bytes.length;
+  sender.send({ header: context.header(header, revision), ...fields });
 }
 
 /** A client that has closed its sending side still receives events. Once nothing more can come, the stream ends. */
-export function endIfDone({ finished, watchers, leaving, revisionsAwaited, streaming }: Stream): void {
-  if (finished && watchers.size + leaving.size + revisionsAwaited === 0) streaming.end();
+export function endIfDone({ finished, watchers, leaving, revisionsAwaited, streaming, sender }: Stream): void {
+  if (finished && !sender.isBusy && watchers.size + leaving.size + revisionsAwaited === 0) streaming.end();
 }
 
 /** Counts up, skipping ids that the client chose. */
@@ -98,5 +108,5 @@ export function unusedId(stream: Stream): number {
 }
 
 export function resume(stream: Stream, watcher: WatcherRecord): void {
-  if (!stream.full && stream.paused.delete(watcher)) watcher.watch.resume();
+  if (!stream.sender.full && stream.paused.delete(watcher)) watcher.watch.resume();
 }

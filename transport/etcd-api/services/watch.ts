@@ -1,8 +1,10 @@
 /** etcd's Watch service: many watchers on one stream. */
+import type { Clock } from '../../../machines/common/clock.js';
+import type { TakeTurn } from '../../../machines/common/time-slices.js';
 import type { Header } from '../../../machines/common/commands.js';
-import { errors } from '../../../machines/common/errors.js';
+import { errors, eventsNotEncoded, QuorateError } from '../../../machines/common/errors.js';
 import { limits } from '../../../machines/common/limits.js';
-import { NO_WATCH_ID, type WatchEvent } from '../../../machines/common/watch-types.js';
+import { NO_WATCH_ID } from '../../../machines/common/watch-types.js';
 import { isEmptyRange, NUL } from '../../../machines/common/bytes.js';
 import { defaultRange } from '../../../machines/common/default-requests.js';
 import type { Service, Streaming, StreamListener } from '../service-types.js';
@@ -10,18 +12,17 @@ import type { WatchEnd, WatchListener } from '../cluster-port.js';
 import { type ServiceContext, resultOf } from '../service-context.js';
 import { type Int64, toNumber } from '../int64.js';
 import { asQuorateError } from '../status-codes.js';
-import { writeEvents } from './watch-responses.js';
+import { addFragment, dropFragments, release, sendEvents } from './watch-events.js';
+import { WatchMemory } from './watch-memory.js';
 import { type CreateMessage, readCreate } from './watch-requests.js';
 import type { Turn } from './ordered-responses.js';
 import {
   endIfDone,
   newStream,
   NO_WATCH,
-  resume,
   unusedId,
   type Progress,
   type WatcherRecord,
-  send,
   sendLatest,
   sendResponse,
   type Stream,
@@ -33,17 +34,14 @@ interface WatchMessage {
   readonly progress_request: object | null;
 }
 
-/** The buffer for a client that does not read. Beyond it, watchers pause and later resume where they were. */
-const UNSENT_BYTES_MAX = 4 * 1024 * 1024;
+export function watchService(context: ServiceContext, clock: Clock, turn: TakeTurn): Service {
+  const server = { clock, turn, memory: new WatchMemory(context.message_bytes_max) };
+  const Watch = (streaming: Streaming): StreamListener => listenTo(newStream(context, server, streaming));
+  return { name: 'etcdserverpb.Watch', unary: {}, streams: { Watch } };
+}
 
-export const watchService = (context: ServiceContext): Service => ({
-  name: 'etcdserverpb.Watch',
-  unary: {},
-  streams: { Watch: (streaming) => openStream(context, streaming) },
-});
-
-function openStream(context: ServiceContext, streaming: Streaming): StreamListener {
-  const stream = newStream(context, streaming);
+function listenTo(stream: Stream): StreamListener {
+  const { streaming, sender } = stream;
   return {
     // A message of a kind that is not known is passed over, as etcd does.
     received: (message: WatchMessage) => {
@@ -59,14 +57,14 @@ function openStream(context: ServiceContext, streaming: Streaming): StreamListen
       stream.finished = true;
       endIfDone(stream);
     },
-    drained: () => {
-      stream.full = false;
-      stream.unsent_bytes = 0;
-      for (const { watch } of stream.paused) watch.resume();
-      stream.paused.clear();
-    },
+    drained: () => sender.drained(),
     closed: () => {
-      for (const { watch } of [...stream.watchers.values(), ...stream.leaving]) watch.cancel();
+      sender.close();
+      for (const watcher of [...stream.watchers.values(), ...stream.leaving]) {
+        stream.memory.waiting.delete(watcher);
+        watcher.watch.cancel();
+      }
+      for (const hold of stream.holds) release(stream, hold);
       stream.watchers.clear();
       stream.leaving.clear();
       stream.paused.clear();
@@ -97,12 +95,16 @@ function create(stream: Stream, message: CreateMessage): void {
     watch: NO_WATCH,
     turn,
     begun: false,
+    arriving: null,
     cancelled: null,
   };
   watchers.set(id, watcher);
   watcher.watch = context.cluster.watch(request, {
     created: (header, revision) => begin(stream, watcher, header, revision),
-    events: (header, revision, events) => sendEvents(stream, watcher, header, revision, events),
+    fragment: (revision, events) => orCancel(stream, watcher, () => addFragment(stream, watcher, revision, events)),
+    dropFragments: () => dropFragments(stream, watcher),
+    events: (header, revision, events) =>
+      orCancel(stream, watcher, () => sendEvents(stream, watcher, header, revision, events)),
     progress: (header, revision, answers) => {
       if (answers) noteProgress(stream, watcher, header, revision);
       else watcher.turn.run(() => sendResponse(stream, header, revision, { watch_id: id }));
@@ -175,24 +177,18 @@ function begin(stream: Stream, watcher: WatcherRecord, header: Header, revision:
   if (watcher.cancelled !== null) endCancelled(stream, watcher, watcher.cancelled);
 }
 
-function sendEvents(
-  stream: Stream,
-  watcher: WatcherRecord,
-  header: Header,
-  revision: number,
-  events: readonly WatchEvent[],
-): void {
-  const { context } = stream;
-  stream.sent_revision = Math.max(stream.sent_revision, revision);
-  const most = watcher.fragment ? context.message_bytes_max : Infinity;
-  watcher.turn.run(() => {
-    for (const bytes of writeEvents(context.header(header, revision), watcher.id, events, most)) send(stream, bytes);
-  });
-  if (stream.unsent_bytes <= UNSENT_BYTES_MAX && watcher.turn.isOver) return;
-  if (stream.paused.has(watcher)) return;
-  stream.paused.add(watcher);
-  watcher.watch.pause();
-  if (!watcher.turn.isOver) watcher.turn.run(() => resume(stream, watcher));
+/** Events that are too large or cannot be encoded end their watcher alone. */
+function orCancel(stream: Stream, watcher: WatcherRecord, work: () => void): void {
+  try {
+    work();
+  } catch (error) {
+    watcher.watch.cancel();
+    dropFragments(stream, watcher);
+    ended(stream, watcher, {
+      compact_revision: 0,
+      error: error instanceof QuorateError ? error : eventsNotEncoded(error),
+    });
+  }
 }
 
 function noteProgress(stream: Stream, watcher: WatcherRecord, header: Header, revision: number): void {
@@ -241,6 +237,7 @@ function refuse(stream: Stream, cancel_reason: string, turn = stream.turns.take(
 function drop(stream: Stream, watcher: WatcherRecord): void {
   if (stream.watchers.get(watcher.id) === watcher) stream.watchers.delete(watcher.id);
   stream.paused.delete(watcher);
+  stream.memory.waiting.delete(watcher);
   const { progress } = stream;
   if (progress?.awaited.delete(watcher) === true && progress.awaited.size === 0) requestProgress(stream);
 }

@@ -1,0 +1,68 @@
+/** A read of past events for a group of watchers: what catching up and transfers have in common. */
+import { QuorateError } from '../../machines/common/errors.js';
+import { limits } from '../../machines/common/limits.js';
+import { type WatchResponse, watchResponse } from '../../machines/common/watch-types.js';
+import { advance } from '../../machines/watchers.js';
+import type { History, HistoryRequest } from '../../store/ports.js';
+import { failIn, postIfOpen } from '../dispatch.js';
+import type { Reading, WatchHubMessage } from '../messages.js';
+import { channelOf, type Hub } from './hub-state.js';
+import { flushOrEnd, queueWatcher, sees } from './sending.js';
+import type { Group, Bundle, Span, WatcherRecord } from './session.js';
+
+/** Those that were not cancelled during the read. */
+export const openOf = ({ watchers }: Group): WatcherRecord[] =>
+  watchers.filter(({ state }) => state.phase !== 'closed');
+
+/** Reads from revision `from` on, up to the end of `span` if that lies ahead, and nothing else of its revision. */
+export async function readHistory(hub: Hub, bundle: Bundle, from: number, span: Span | null): Promise<Reading> {
+  const history = await hub.ports.kv.history({
+    ranges: bundle.ranges,
+    from,
+    prev_kv: bundle.create.prev_kv,
+    bytes_max: limits.watch_read_bytes,
+    revisions_max: limits.watch_read_revisions,
+    in_parts: true,
+    ...boundsOf(from, span),
+  });
+  return { type: 'history', history };
+}
+
+function boundsOf(from: number, span: Span | null): Pick<HistoryRequest, 'sub' | 'before'> {
+  if (span === null || span.revision < from) return {};
+  if (span.revision > from) return { before: { main: span.revision, sub: 0 } };
+  return { sub: span.from, before: span.to === Infinity ? { main: from + 1, sub: 0 } : { main: from, sub: span.to } };
+}
+
+/** Sends the hub the outcome of a read. */
+export function reportTo(hub: Hub, reading: Promise<Reading>, messageOf: (found: Reading) => WatchHubMessage): void {
+  const done = (found: Reading): void => postIfOpen(hub.system, 'watchHub', messageOf(found));
+  reading.then(done, (error: unknown) => {
+    if (error instanceof QuorateError && error.code === 'OutOfRange') done({ type: 'compacted' });
+    else failIn(hub.system, 'watchHub')(error);
+  });
+}
+
+export function responseOf(group: Group, { revisions, upTo, revision, next_sub }: History): WatchResponse {
+  const events = revisions.flatMap((each) => each.events).filter(({ event }) => sees(group.bundle, event));
+  const ids = openOf(group).map(({ id }) => id);
+  const fragment = next_sub > 0;
+  const last = upTo + Number(fragment);
+  return watchResponse(ids, last, { events, fragment, store_revision: revision > last ? revision : 0 });
+}
+
+/** All events up to this revision were sent to the group. */
+export function markRead(hub: Hub, group: Group, upTo: number): void {
+  const published = channelOf(hub, group.bundle).settled;
+  for (const watcher of group.watchers) watcher.state = advance(watcher.state, { type: 'caughtUp', upTo, published });
+}
+
+/** Sends what the read has queued. Watchers that are still behind read again. */
+export function endReading(hub: Hub, { bundle, watchers }: Group): void {
+  flushOrEnd(hub, bundle.session);
+  for (const watcher of watchers) {
+    watcher.reading = false;
+    watcher.responded_ms = hub.ports.clock.now_ms();
+    queueWatcher(hub, watcher);
+  }
+}

@@ -1,0 +1,98 @@
+/** Sends responses to a session's watchers, holds watchers back, and ends them. */
+import type { StoreEvent } from '../../machines/common/commands.js';
+import { eventsNotEncoded } from '../../machines/common/errors.js';
+import { type WatchResponse, watchResponse } from '../../machines/common/watch-types.js';
+import { advance } from '../../machines/watchers.js';
+import { channelOf, headerNow, type Hub, revisionNow } from './hub-state.js';
+import {
+  type Bundle,
+  enqueue,
+  fragmented,
+  nextMessage,
+  noteSent,
+  type Session,
+  takeOutbox,
+  type WatcherRecord,
+} from './session.js';
+
+export function sendEvents(hub: Hub, session: Session, create: Bundle['create'], response: WatchResponse): void {
+  const { length } = response.watch_ids;
+  hub.pace.receivers += length;
+  hub.events += length * response.events.length;
+  for (const part of fragmented(create, response)) enqueue(session, part);
+}
+
+/** Pauses a watcher whose window is full. Only the revision to resume from is kept. */
+export function holdBack(watcher: WatcherRecord, delivered: number): void {
+  watcher.state = advance(watcher.state, { type: 'windowFull', published: delivered });
+  watcher.bundle.session.lagging.add(watcher);
+}
+
+export function queueWatcher(hub: Hub, watcher: WatcherRecord): void {
+  if (watcher.state.phase === 'catchingUp' && !watcher.reading) hub.behind.add(watcher);
+}
+
+export const sees = ({ create: { filters } }: Bundle, { type }: StoreEvent): boolean =>
+  filters.length === 0 || !filters.includes(type === 'put' ? 'noput' : 'nodelete');
+
+/** A failed send leaves a gap, so the session ends and its client resumes elsewhere. */
+export function flushOrEnd(hub: Hub, session: Session): void {
+  if (session.outbox.length === 0 || session.blocked || session.ended) return;
+  const failed = new Set<number>();
+  if (!takeOutbox(session).every((responses) => send(hub, session, responses, failed))) endSession(hub, session);
+  flushOrEnd(hub, session);
+}
+
+/** A response that cannot be encoded cancels its watchers. [safety] They are in `failed`, and get nothing later. */
+function send(hub: Hub, session: Session, all: readonly WatchResponse[], failed: Set<number>): boolean {
+  const responses = failed.size === 0 ? all : all.flatMap((response) => without(response, failed));
+  if (responses.length === 0) return true;
+  try {
+    const bytes = session.stream.send(nextMessage(session, headerNow(hub), responses));
+    noteSent(session, bytes);
+    return bytes > 0;
+  } catch (error) {
+    if (responses.length > 1) return responses.every((response) => send(hub, session, [response], failed));
+    const [{ watch_ids, events }] = responses as [WatchResponse];
+    for (const id of watch_ids) failed.add(id);
+    const watchers = watch_ids.flatMap((id) => session.watchers.get(id) ?? []);
+    for (const watcher of watchers) cancelWatcher(hub, watcher, { cancel_reason: eventsNotEncoded(error).message });
+    return events.length > 0;
+  }
+}
+
+function without(response: WatchResponse, failed: ReadonlySet<number>): readonly WatchResponse[] {
+  const watch_ids = response.watch_ids.filter((id) => !failed.has(id));
+  return watch_ids.length === 0 ? [] : [{ ...response, watch_ids }];
+}
+
+export function cancelWatcher(hub: Hub, watcher: WatcherRecord, why: Partial<WatchResponse> = {}): void {
+  enqueue(watcher.bundle.session, watchResponse([watcher.id], revisionNow(hub), { ...why, canceled: true }));
+  removeWatcher(hub, watcher);
+}
+
+/** Reports the oldest revision that can still be watched. */
+export const cancelCompacted = (hub: Hub, watcher: WatcherRecord): void =>
+  cancelWatcher(hub, watcher, { compact_revision: hub.ports.kv.status.compact_revision });
+
+export function endSession(hub: Hub, session: Session): void {
+  if (session.ended) return;
+  session.ended = true;
+  hub.sessions.delete(session.stream);
+  for (const watcher of [...session.watchers.values()]) removeWatcher(hub, watcher);
+  session.stream.close();
+}
+
+function removeWatcher(hub: Hub, watcher: WatcherRecord): void {
+  const { bundle } = watcher;
+  const { session } = bundle;
+  if (watcher.state.phase !== 'closed') watcher.state = advance(watcher.state, { type: 'cancelled' });
+  session.watchers.delete(watcher.id);
+  session.lagging.delete(watcher);
+  session.notified.delete(watcher);
+  hub.behind.delete(watcher);
+  bundle.watchers.delete(watcher);
+  if (bundle.watchers.size > 0) return;
+  session.bundles.delete(bundle.name);
+  for (const range of bundle.ranges) channelOf(hub, bundle).index.remove(range, bundle);
+}

@@ -1,0 +1,51 @@
+/** Reads the pairs as they were before events, for watchers with `prev_kv`. */
+import type { KeyValue, StoreEvent } from '../../machines/common/commands.js';
+import { limits } from '../../machines/common/limits.js';
+import { pairBytes } from '../../machines/common/sizes.js';
+import type { WatchEvent } from '../../machines/common/watch-types.js';
+import { locationAt, type RevisionLocation } from '../state/key-history.js';
+import { toLatin1 } from '../state/keys.js';
+import { decodeRecord, revisionKey } from '../state/revision-record.js';
+import type { StoreState } from '../state/store-state.js';
+
+/** A record's size is not known before it is read: a fetch has as many as are likely to fit, within these bounds. */
+const RECORDS_AT_FIRST = 8;
+const RECORDS_PER_FETCH_MAX = 64;
+
+/** The first events with their previous pairs: at least one, and no more once those fill a fragment. */
+export async function readPrevious(state: StoreState, events: readonly StoreEvent[]): Promise<readonly WatchEvent[]> {
+  const found: WatchEvent[] = [];
+  let bytes = 0;
+  for (let count = RECORDS_AT_FIRST; found.length < events.length;) {
+    for (const each of await fetchPrevious(state, events.slice(found.length, found.length + count))) {
+      found.push(each);
+      if (each.prev_kv !== null) bytes += pairBytes(each.prev_kv);
+      if (bytes >= limits.watch_fragment_bytes) return found;
+    }
+    count = Math.min(RECORDS_PER_FETCH_MAX, Math.ceil(((limits.watch_fragment_bytes - bytes) * found.length) / bytes));
+  }
+  return found;
+}
+
+/** Null where the key was created, or the pair is compacted. */
+async function fetchPrevious(state: StoreState, events: readonly StoreEvent[]): Promise<readonly WatchEvent[]> {
+  const prev: (KeyValue | null)[] = events.map(() => null);
+  const absent: { readonly n: number; readonly location: RevisionLocation }[] = [];
+  for (const [n, { type, kv }] of events.entries()) {
+    const before = kv.mod_revision - 1;
+    if ((type === 'put' && kv.version === 1) || before < state.written.compact_revision) continue;
+    const key = toLatin1(kv.key);
+    const history = state.index.get(key);
+    const location = history === undefined ? undefined : locationAt(history, before);
+    if (location === undefined) continue;
+    const cached = state.cache.get(key, location);
+    if (cached === undefined) absent.push({ n, location });
+    else prev[n] = cached;
+  }
+  const records = await state.engine.getMany(absent.map(({ location }) => revisionKey(location.main, location.sub)));
+  for (const [i, { n, location }] of absent.entries()) {
+    const record = records[i];
+    if (record !== undefined) prev[n] = decodeRecord(record, location.main);
+  }
+  return events.map((event, n) => ({ event, prev_kv: prev[n] ?? null }));
+}

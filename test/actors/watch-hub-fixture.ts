@@ -1,0 +1,151 @@
+/** The watch hub on a real store, with streams that record what they are sent. */
+import assert from 'node:assert/strict';
+import { createActor, fromCallback, fromTransition, setup } from 'xstate';
+import { toText } from '../../machines/common/bytes.js';
+import type { Operation } from '../../machines/common/commands.js';
+import type { ClusterId, Index } from '../../machines/common/raft-types.js';
+import type { WatchCreate, WatchEvent, WatchMessage, WatchRequest } from '../../machines/common/watch-types.js';
+import { newInboundHandlers } from '../../actors/inbound.js';
+import { post, type System } from '../../actors/dispatch.js';
+import type { WatchHubMessage } from '../../actors/messages.js';
+import type { NodePorts, NodeSettings } from '../../actors/ports.js';
+import { watchHubActor } from '../../actors/watch/hub.js';
+import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
+import { MvccStore } from '../../store/mvcc.js';
+import { defaultWatch } from '../../machines/common/default-requests.js';
+import type { WatchStream } from '../../transport/ports.js';
+import { bytesOf, Driver, eagerClock, memberOf } from '../store/kv-steps.js';
+
+/** An event of this key cannot be encoded. */
+export const UNENCODABLE = 'unencodable';
+
+function encode(events: readonly WatchEvent[]): readonly WatchEvent[] {
+  if (events.some(({ event }) => toText(event.kv.key) === UNENCODABLE)) throw new RangeError('Invalid string length');
+  return events;
+}
+
+export const create = (given: Partial<WatchCreate> = {}): WatchCreate => ({
+  ...defaultWatch({ key: bytesOf('\0'), range_end: bytesOf('\0') }),
+  ...given,
+});
+
+/** `commit`: what the member knew to be committed when it started. */
+export async function openHub(commit = 0) {
+  const kv = new MvccStore(new MemoryEngineFactory(), eagerClock);
+  await kv.open('store/0');
+  const driver = new Driver(kv);
+  let now_ms = 0;
+  const clock = { ...eagerClock, now_ms: () => now_ms };
+  const ports = { kv, clock, logger: { warn: () => undefined } } as unknown as NodePorts;
+  const settings = { watch_progress_ms: 5_000 } as unknown as NodeSettings;
+  const self = { member: memberOf(1n, 'n1'), cluster_name: 'c', epoch: 1 };
+  const inbound = newInboundHandlers(ports, () => undefined);
+  const input = {
+    ports,
+    settings,
+    self,
+    inbound,
+    cluster: 1n as ClusterId,
+    raft: { applied: 0, hardState: { commit } },
+  };
+  let flushRequested = 0;
+  const state = fromCallback(({ receive }) => receive(() => void flushRequested++));
+  const shown: number[] = [];
+  const requests = fromCallback<{ type: string; index: number }>(({ receive }) =>
+    receive(({ index }) => shown.push(index)),
+  );
+  const raftContext = { behind: false, installing: null as string | null };
+  const raft = fromTransition((context) => context, raftContext);
+  const actors = setup({ actors: { watchHub: watchHubActor, state, requests, raft } }).createMachine({
+    invoke: [
+      { src: 'raft', systemId: 'raft' },
+      { src: 'requests', systemId: 'requests' },
+      { src: 'state', systemId: 'state' },
+      { src: 'watchHub', systemId: 'watchHub', input: input as never },
+    ],
+  });
+  const actor = createActor(actors);
+  actor.start();
+  const system = actor.system as System;
+  const deliver = (message: WatchHubMessage): void => post(system, 'watchHub', message);
+
+  /** Writes, and notifies the hub unless the test delays or drops that. */
+  const write = async (...operations: Operation[]) => {
+    await driver.apply(...operations);
+    const written = await kv.flush();
+    return { written, told: () => deliver({ type: 'written', written }) };
+  };
+  const run = async (...operations: Operation[]): Promise<void> => (await write(...operations)).told();
+
+  const open = (first: WatchCreate, window_bytes = 0, bytes = 10) => {
+    const received: WatchMessage[] = [];
+    let closed = false;
+    let refused: string | null = null;
+    const stream: WatchStream = {
+      isOpen: true,
+      isCongested: false,
+      send: (message) => {
+        if (closed) return 0;
+        for (const { events } of message.responses) encode(events);
+        received.push(message);
+        return bytes;
+      },
+      beginResponse: () => {
+        const events: WatchEvent[] = [];
+        return {
+          add: (more) => events.push(...encode(more)) * bytes,
+          send: async ({ responses, ...rest }) => {
+            await new Promise((resolve) => setImmediate(resolve));
+            return stream.send({ ...rest, responses: responses.map((response) => ({ ...response, events })) });
+          },
+        };
+      },
+      refuse: (error) => (refused = error.message),
+      complain: (error) => assert.fail(error.message),
+      close: () => (closed = true),
+    };
+    const listener = inbound.watching?.(stream, { create: first, window_bytes });
+    assert.ok(listener !== undefined);
+    return {
+      said: received,
+      pending: (request: WatchRequest) => listener.asked(request),
+      gone: () => listener.gone(),
+      get isClosed() {
+        return closed;
+      },
+      get refused() {
+        return refused;
+      },
+      /** The revisions of all events so far, those before them in brackets. */
+      revisions: () =>
+        received
+          .flatMap(({ responses }) => responses)
+          .flatMap(({ events }) => events)
+          .map(({ event, prev_kv }) =>
+            prev_kv === null ? `${event.kv.mod_revision}` : `${event.kv.mod_revision}[${prev_kv.mod_revision}]`,
+          ),
+    };
+  };
+  return {
+    kv,
+    raft: raftContext,
+    flushRequested: () => flushRequested,
+    /** The indexes that reads were told not to fall behind. */
+    shown,
+    /** Applies without a flush. */
+    apply: async (...operations: Operation[]) => {
+      await driver.apply(...operations);
+      deliver({ type: 'decided', index: driver.index as Index });
+    },
+    flush: async () => deliver({ type: 'written', written: await kv.flush() }),
+    run,
+    write,
+    deliver,
+    open,
+    tick: (ms: number) => deliver({ type: 'tick', now_ms: (now_ms += ms) }),
+    /** Lets what the store was asked for come back. */
+    settle: async () => {
+      for (let turn = 0; turn < 100; turn++) await new Promise((resolve) => setImmediate(resolve));
+    },
+  };
+}

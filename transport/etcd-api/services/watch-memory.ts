@@ -1,0 +1,62 @@
+/**
+ * The large revisions that a server holds for its watchers. etcd's clients need a revision in one message, or in
+ * fragments with nothing between them, so it is held whole: encoded, and once for all watchers that get the same.
+ */
+import { limits } from '../../../machines/common/limits.js';
+import type { WatchEvent } from '../../../machines/common/watch-types.js';
+import { writeChunks } from './watch-responses.js';
+
+interface HeldRevision {
+  readonly chunks: Uint8Array[];
+  bytes: number;
+  holders: number;
+  /** The events that were added last. Each holder adds them, and only the first counts. */
+  last: readonly WatchEvent[] | null;
+}
+
+/** One watcher's share in a revision. */
+export interface Hold {
+  readonly revision: HeldRevision;
+}
+
+export class WatchMemory {
+  private bytes = 0;
+  private readonly byFirstEvents = new WeakMap<readonly WatchEvent[], HeldRevision>();
+  /** Called when there is space again. */
+  readonly waiting = new Map<object, () => void>();
+
+  constructor(private readonly chunk_bytes_max: number) {}
+
+  hold(first: readonly WatchEvent[]): Hold {
+    const known = this.byFirstEvents.get(first);
+    const revision =
+      known !== undefined && known.holders > 0 ? known : { chunks: [], bytes: 0, holders: 0, last: null };
+    this.byFirstEvents.set(first, revision);
+    revision.holders++;
+    return { revision };
+  }
+
+  add({ revision }: Hold, events: readonly WatchEvent[]): void {
+    if (revision.last === events) return;
+    for (const chunk of writeChunks(events, this.chunk_bytes_max)) {
+      revision.chunks.push(chunk);
+      revision.bytes += chunk.length;
+      this.bytes += chunk.length;
+    }
+    revision.last = events;
+  }
+
+  /** Whether other revisions leave this one no space. */
+  isCrowded({ revision }: Hold): boolean {
+    return this.bytes - revision.bytes > limits.etcd_api_revisions_held_bytes;
+  }
+
+  release({ revision }: Hold): void {
+    if (--revision.holders > 0) return;
+    this.bytes -= revision.bytes;
+    if (this.bytes > limits.etcd_api_revisions_held_bytes) return;
+    const waiting = [...this.waiting.values()];
+    this.waiting.clear();
+    for (const resume of waiting) resume();
+  }
+}

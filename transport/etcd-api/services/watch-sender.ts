@@ -1,0 +1,121 @@
+/** Sends the responses of one Watch stream in order: small ones at once, a large revision as the client reads it. */
+import type { Clock } from '../../../machines/common/clock.js';
+import { QuorateError } from '../../../machines/common/errors.js';
+import { limits } from '../../../machines/common/limits.js';
+import type { TakeTurn } from '../../../machines/common/time-slices.js';
+import type { Message } from '../schema.js';
+import type { Streaming } from '../service-types.js';
+import { asQuorateError } from '../status-codes.js';
+import type { WatchMemory } from './watch-memory.js';
+import { type EncodedResponse, encodeResponse } from './watch-responses.js';
+
+/** What the Watch streams of a server share. */
+export interface WatchServer {
+  readonly clock: Clock;
+  readonly turn: TakeTurn;
+  readonly memory: WatchMemory;
+}
+
+/** Fewer bytes of events are copied into each response. More are shared between the responses that carry them. */
+const SHARED_BYTES_MIN = 64 * 1024;
+
+const STALLED = 'quorate: this stream has stopped reading a large revision while other watchers wait for the memory';
+
+export class WatchSender {
+  /** The client has stopped reading, or has a large revision to read. */
+  full = false;
+  /** Bytes queued since then. */
+  unsent_bytes = 0;
+  /** A large revision, and what has come since. Each step writes something, and yields whether to go on. */
+  private readonly queue: (() => Iterable<boolean>)[] = [];
+  private wake: (() => void) | null = null;
+  private isClosed = false;
+
+  /** `relieved` is called when `full` has become false. */
+  constructor(
+    private readonly server: WatchServer,
+    private readonly streaming: Streaming,
+    private readonly relieved: () => void,
+  ) {}
+
+  get isBusy(): boolean {
+    return this.queue.length > 0;
+  }
+
+  send(message: Message): void {
+    this.write(() => [this.streaming.send(message)], 0);
+  }
+
+  sendEvents(response: EncodedResponse): void {
+    this.write(() => this.stepsOf(response), bytesOf(response));
+  }
+
+  /** `sent` is not called if the stream closes first. */
+  sendLarge(responses: readonly EncodedResponse[], sent: () => void): void {
+    const isFirst = !this.isBusy;
+    this.full = true;
+    for (const response of responses) {
+      this.unsent_bytes += bytesOf(response);
+      this.queue.push(() => this.stepsOf(response));
+    }
+    this.queue.push(() => (sent(), []));
+    if (isFirst) this.sendQueue().catch((error: unknown) => this.streaming.end(asQuorateError(error)));
+  }
+
+  drained(): void {
+    if (this.isBusy) return this.wake?.();
+    this.full = false;
+    this.unsent_bytes = 0;
+    this.relieved();
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.queue.length = 0;
+    this.wake?.();
+  }
+
+  private stepsOf(response: EncodedResponse): Iterable<boolean> {
+    const { head, items } = response;
+    const isSmall = items.length === 1 && bytesOf(response) < SHARED_BYTES_MIN;
+    if (isSmall) return [this.streaming.send(encodeResponse(head, items[0]))];
+    return this.streaming.sendInSteps(encodeResponse(head), items);
+  }
+
+  private write(steps: () => Iterable<boolean>, bytes: number): void {
+    if (this.isBusy) this.queue.push(steps);
+    else for (const takesMore of steps()) if (!takesMore) this.full = true;
+    if (this.full) this.unsent_bytes += bytes;
+  }
+
+  /** Requests wait meanwhile, so that their responses cannot pile up. */
+  private async sendQueue(): Promise<void> {
+    this.streaming.pause();
+    await this.server.turn();
+    for (let [steps] = this.queue; steps !== undefined; [steps] = this.queue) {
+      for (const takesMore of steps()) {
+        if (!takesMore && !this.isClosed) await this.awaitDrained();
+        await this.server.turn();
+        if (this.isClosed) return;
+      }
+      this.queue.shift();
+    }
+    if (this.isClosed) return;
+    this.drained();
+    this.streaming.resume();
+  }
+
+  private async awaitDrained(): Promise<void> {
+    const { clock, memory } = this.server;
+    const check = (): void => {
+      if (memory.waiting.size > 0) this.streaming.end(new QuorateError('Unavailable', STALLED));
+      else timer = clock.setTimeout(check, limits.etcd_api_watch_stall_ms);
+    };
+    let timer = clock.setTimeout(check, limits.etcd_api_watch_stall_ms);
+    await new Promise<void>((resolve) => (this.wake = resolve));
+    clock.clearTimeout(timer);
+    this.wake = null;
+  }
+}
+
+const bytesOf = ({ items }: EncodedResponse): number => items.reduce((sum, { length }) => sum + length, 0);
