@@ -3,7 +3,6 @@
  * in one process.
  */
 import 'reflect-metadata';
-import { getHeapStatistics } from 'node:v8';
 import { container, type DependencyContainer, instanceCachingFactory } from 'tsyringe';
 import type { Logger, NodePorts, NodeSettings } from '../actors/ports.js';
 import { CLOCK, RANDOM } from '../machines/common/clock.js';
@@ -11,7 +10,6 @@ import type { Clock, Random } from '../machines/common/clock.js';
 import { copyFilesIn } from '../store/backup/copy-file.js';
 import { DIRECTORY_LOCK, SocketLock } from '../store/engine/directory-lock.js';
 import { FileDisk } from '../store/engine/file-disk.js';
-import { limits } from '../machines/common/limits.js';
 import { CheckedEngineFactory } from '../store/engine/checked-engine.js';
 import { ROCKS_PACKAGE, RocksEngineFactory, type RocksPackage } from '../store/engine/rocks-engine.js';
 import { DRAW_ID, FileIdentity, drawId } from '../store/identity.js';
@@ -39,6 +37,7 @@ import type { NatsSettings } from '../transport/nats/peers.js';
 import { CLIENT_API, PEER_TRANSPORT } from '../transport/ports.js';
 import type { ClientApi, PeerTransport } from '../transport/ports.js';
 import { realClock, realRandom } from './clock.js';
+import { requestMemoryBytesMax } from './heap.js';
 import { faultsOf } from './fault-injection.js';
 import { openRuntimeStats } from './metrics/runtime.js';
 
@@ -65,9 +64,6 @@ const injected = <Parts extends unknown[], T>(
   useFactory: instanceCachingFactory((node) => new Adapter(...(tokens.map((token) => node.resolve(token)) as Parts))),
 });
 
-/** One request must leave half of the heap to everything else. */
-const requestMemory = (): number => Math.min(limits.request_memory_bytes_max, getHeapStatistics().heap_size_limit / 2);
-
 /**
  * The ports of one node, not yet opened: the node's lifecycle opens them in order. Tests use `adapt` to replace
  * adapters.
@@ -92,7 +88,7 @@ export function composeNode(
   node.register<LogStore>(LOG_STORE, injected(RaftLog, DISK, LOG_OPTIONS));
   node.register<KvStore>(KV_STORE, {
     useFactory: instanceCachingFactory(
-      (parts) => new MvccStore(parts.resolve(ENGINE_FACTORY), parts.resolve(CLOCK), requestMemory()),
+      (parts) => new MvccStore(parts.resolve(ENGINE_FACTORY), parts.resolve(CLOCK), requestMemoryBytesMax()),
     ),
   });
   node.register<SnapshotStore>(SNAPSHOT_STORE, injected(StateDirectories, DISK, ENGINE_FACTORY));
@@ -137,5 +133,6 @@ const natsSettings = (
   silence_ms: settings.election_ticks * settings.tick_ms,
   peer_key,
   request_bytes_max: settings.request_bytes_max,
+  request_memory_bytes_max: requestMemoryBytesMax(),
   version: settings.version,
 });

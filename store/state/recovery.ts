@@ -52,7 +52,11 @@ export async function recoverState(
   const request_rows = await loadRequests(engine, written.index, requests);
   const leases = await loadLeases(engine, PAGE_BYTES);
   const cache = makeValueCache(limits.value_cache_bytes);
-  const budget = makeReadBudget(clock, { ...limits, request_memory_bytes_max: memory_bytes_max });
+  const budget = makeReadBudget(clock, {
+    read_bytes_max: limits.read_bytes_max,
+    reads_bytes_max: Math.min(limits.reads_bytes_max, memory_bytes_max / 4),
+    request_memory_bytes_max: memory_bytes_max,
+  });
   return {
     engine,
     index,

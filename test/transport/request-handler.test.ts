@@ -29,6 +29,7 @@ function openHandler(unsent = 0) {
     clock: realClock,
     sessionName: () => 'session',
     request_bytes_max: limits.request_bytes_max,
+    request_memory_bytes_max: 8 * MiB,
     maxPayload: () => 4 * MiB,
     unsentBytes: () => unsent,
   });
@@ -89,6 +90,19 @@ test('a batch holds its bytes until its last answer', () => {
   assert.equal(send('batch', body).length, 1, 'still full');
   pending[1]?.answer(found(Uint8Array.of(1)));
   assert.equal(send('batch', body).length, 0);
+});
+
+test('answers of many small pairs wait to be encoded only as far as the heap allows, and one always does', async () => {
+  const { pending, send, settled } = openHandler();
+  const request = () => send('kv.range', encodeRequest(range(Uint8Array.of(1)), 'msgpack'));
+  const replies = [request(), request()];
+  for (const each of pending) each.answer(found(Uint8Array.of(1), 10_000));
+  await settled();
+  replies.push(request());
+  pending[2]?.answer(found(Uint8Array.of(1), 10_000));
+  await settled();
+  const messages = replies.map(([reply = new Uint8Array(0)]) => messageOf(decodeAnswer('kv.range', reply)));
+  assert.deepEqual(messages, ['', 'etcdserver: too many requests', '']);
 });
 
 test('while too much was sent and has not passed, large answers are refused, and small ones leave', () => {

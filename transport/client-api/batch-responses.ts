@@ -3,7 +3,7 @@
  * last message is marked `done`.
  */
 import type { QuorateError } from '../../machines/common/errors.js';
-import { isLarge, weightOf } from '../wire/message-size.js';
+import { isLarge, rowsOf, weightOf } from '../wire/message-size.js';
 import { encodeIfPossible, type Outbound, SMALL_BYTES, whyHeldBack, withoutResult } from './responses.js';
 import type { RequestMessage } from './types.js';
 import { answerTooLarge, type LargeAnswer, takesPieces, wholeBytes } from './large-responses.js';
@@ -82,7 +82,7 @@ export class BatchAnswers {
     for (const body of bodies) {
       inPieces ||= body.length > wholeBytes(this.message, this.outbound.maxPayload());
       // The message marked `done` must not overtake the others.
-      if (inPieces) this.sendLarge({ body, weight: body.length, refuse: () => undefined });
+      if (inPieces) this.sendLarge({ body, weight: body.length, pairs: 0, refuse: () => undefined });
       else this.message.reply(body, NO_HEADERS);
     }
   }
@@ -138,6 +138,7 @@ export class BatchAnswers {
     this.sendLarge({
       body: lateBatchAnswer({ number, answer }, done),
       weight,
+      pairs: rowsOf(answer),
       refuse: (reason) => {
         this.sentDone = false;
         this.ready.push(this.shorten(without, reason));
@@ -145,7 +146,7 @@ export class BatchAnswers {
     });
   }
 
-  private sendLarge(answer: Pick<LargeAnswer, 'body' | 'weight' | 'refuse'>): void {
+  private sendLarge(answer: Pick<LargeAnswer, 'body' | 'weight' | 'pairs' | 'refuse'>): void {
     const { message, encoding } = this;
     const ended = () => {
       this.in_flight -= 1;

@@ -8,6 +8,7 @@ import { failure } from './failure.js';
 import { timeout } from './headers.js';
 import { openSession, type Sessions } from './sessions.js';
 import { partsOf, pieceHeaders } from '../wire/fragment-headers.js';
+import { HeldAnswers } from '../wire/held-answers.js';
 import { type Readers, SendWindow } from './flow-control.js';
 import { type Encoded, encodeInSlices, type LateFields } from '../wire/sliced-encoding.js';
 import { decodeWatchRequest } from '../wire/watch-requests.js';
@@ -26,6 +27,8 @@ export interface LargeAnswer {
   readonly body: LateFields | Uint8Array;
   /** The approximate size of its keys and values. */
   readonly weight: number;
+  /** How many pairs `body` holds as objects. */
+  readonly pairs: number;
   /** Called if the answer cannot be sent; the caller sends a short one instead. */
   refuse(why: QuorateError): void;
   /** Called last, whether the answer was sent or not. */
@@ -63,7 +66,7 @@ export function createLargeAnswers(options: RequestHandlerOptions, sessions: Ses
   const readers: Readers = new Map();
   /** The tail of each send queue: one per request message, and one per connection for the largest answers. */
   const last = new Map<RequestMessage | string, Promise<void>>();
-  let held_bytes = 0;
+  const held = new HeldAnswers(options.request_memory_bytes_max);
 
   const encode = async ({ message, encoding, body }: LargeAnswer, yieldTurn: TakeTurn): Promise<Encoded | null> => {
     const capacity = wholeBytes(message, options.maxPayload());
@@ -102,13 +105,13 @@ export function createLargeAnswers(options: RequestHandlerOptions, sessions: Ses
 
   return {
     send: (answer) => {
-      const { weight, body } = answer;
-      const full = options.unsentBytes() + held_bytes + weight > limits.answers_unsent_bytes_max;
-      if (full && !(body instanceof Uint8Array)) {
+      const { weight, pairs, body } = answer;
+      const size = { pairs, bytes: weight };
+      if (!held.fits(size, options.unsentBytes()) && !(body instanceof Uint8Array)) {
         answer.refuse(errorOf('RequestTooManyRequests'));
         return answer.ended();
       }
-      held_bytes += weight;
+      const release = held.hold(size);
       const { message } = answer;
       // A client that waits too long retries; the second answer must not slow down the first.
       const queues = weight > MESSAGE_BYTES_MAX && message.inbox !== undefined ? [message, message.inbox] : [message];
@@ -117,7 +120,7 @@ export function createLargeAnswers(options: RequestHandlerOptions, sessions: Ses
         .then(() => send(answer))
         .catch((error: unknown) => answer.refuse(failure(options.handlers, error)))
         .finally(() => {
-          held_bytes -= weight;
+          release();
           for (const key of queues) if (last.get(key) === sent) last.delete(key);
           answer.ended();
         });

@@ -2,7 +2,7 @@
  * Decodes client messages into requests, checks their headers and size, and sends the answers. The NATS and memory
  * adapters only carry the bytes.
  */
-import { badRequest, errorOf, type QuorateError } from '../../machines/common/errors.js';
+import { errorOf, type QuorateError } from '../../machines/common/errors.js';
 import { invariant } from '../../machines/common/invariant.js';
 import { limits } from '../../machines/common/limits.js';
 import type { ClusterId } from '../../machines/common/raft-types.js';
@@ -154,9 +154,6 @@ function receiveOne(state: HandlerState, message: RequestMessage, op: Operation)
 function receiveBatch(state: HandlerState, message: RequestMessage): void {
   const { handlers, request_bytes_max, clock } = state.options;
   const { client, items, encoding } = decodeBatch(message.body);
-  if (items.length > limits.batch_requests_max) {
-    throw badRequest(`batch: ${items.length} requests given; at most ${limits.batch_requests_max} go in one batch`);
-  }
   const timeout_ms = timeout(message);
   const operations = new Map<number, Operation>();
   const answers = new BatchAnswers(message, encoding, items.length, operations, state.outbound);

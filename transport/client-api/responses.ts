@@ -3,7 +3,7 @@ import { errorOf, type QuorateError } from '../../machines/common/errors.js';
 import { limits } from '../../machines/common/limits.js';
 import type { Clock } from '../../machines/common/clock.js';
 import type { RequestMessage, SessionMessage } from './types.js';
-import { isLarge, weightOf } from '../wire/message-size.js';
+import { isLarge, rowsOf, weightOf } from '../wire/message-size.js';
 import { answerTooLarge, type LargeAnswers, pieceBytes, takesPieces, wholeBytes } from './large-responses.js';
 import { writeLater } from '../wire/long-lists.js';
 import { partsOf, pieceHeaders } from '../wire/fragment-headers.js';
@@ -52,6 +52,7 @@ function replyLarge(
     encoding,
     body: writeAnswer(answer, null, writeLater),
     weight: weightOf(answer),
+    pairs: rowsOf(answer),
     refuse: (reason) => {
       const { body, headers } = encodeAnswer(shortened(without, op, reason), encoding);
       message.reply(body, headers);

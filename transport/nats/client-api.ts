@@ -84,6 +84,7 @@ export class NatsClientApi implements ClientApi {
       handlers,
       clock: this.clock,
       request_bytes_max: this.settings.request_bytes_max,
+      request_memory_bytes_max: this.settings.request_memory_bytes_max,
       // Cryptographically random: knowing the name is enough to control the session.
       sessionName: () => randomBytes(12).toString('hex'),
       maxPayload: () => link.max_payload,

@@ -47,6 +47,7 @@ export interface NatsSettings {
   /** The cluster's secret; null: peer frames are not authenticated. */
   readonly peer_key: Uint8Array | null;
   readonly request_bytes_max: number;
+  readonly request_memory_bytes_max?: number;
   /** Quorate's version, as service discovery shows it. */
   readonly version: string;
 }

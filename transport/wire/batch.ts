@@ -1,5 +1,6 @@
 /** Encodes and decodes batches: several requests or answers in one message, with shared fields written once. */
 import { badRequest, QuorateError } from '../../machines/common/errors.js';
+import { limits } from '../../machines/common/limits.js';
 import type { Header } from '../../machines/common/commands.js';
 import type { Fields, Value } from '../../machines/common/codec/msgpack-decode.js';
 import {
@@ -74,7 +75,11 @@ export function decodeBatch(body: Uint8Array): {
     throw badRequest(`batch: field "client": ${client.length} bytes given; it must be ${CLIENT_BYTES}`);
   }
   const since = readInteger('batch', fields, 'since');
-  const items = readList('batch', fields, 'requests').map((value) => readItem(value, since, client.length > 0));
+  const requests = readList('batch', fields, 'requests');
+  if (requests.length > limits.batch_requests_max) {
+    throw badRequest(`batch: ${requests.length} requests given; at most ${limits.batch_requests_max} go in one batch`);
+  }
+  const items = requests.map((value) => readItem(value, since, client.length > 0));
   if (new Set(items.map((item) => item.number)).size !== items.length) {
     throw badRequest('batch: two requests have the same number');
   }

@@ -51,7 +51,8 @@ export const isLarge = (answer: Answer, weight: number): boolean =>
 const ROWS_AT_ONCE = 1_000;
 const BYTES_AT_ONCE = 256 * 1024;
 
-function rowsOf(answer: Answer): number {
+/** The pairs, or other rows, in an answer. Each response of a transaction is one too. */
+export function rowsOf(answer: Answer): number {
   if (!answer.ok || 'truncated' in answer) return 0;
   const { result } = answer;
   switch (result.op) {
@@ -74,9 +75,9 @@ function rowsOf(answer: Answer): number {
 
 const rowsOfTxn = (txn: TxnResult): number =>
   txn.responses.reduce((sum, response) => {
-    if ('range' in response) return sum + response.range.kvs.length;
+    if ('range' in response) return sum + 1 + response.range.kvs.length;
     if ('put' in response) return sum + 1;
-    return sum + ('delete' in response ? response.delete.prev_kvs.length : rowsOfTxn(response.txn));
+    return sum + 1 + ('delete' in response ? response.delete.prev_kvs.length : rowsOfTxn(response.txn));
   }, 0);
 
 /** A long list is sampled, because visiting every pair would be a large part of the cost of the answer. */

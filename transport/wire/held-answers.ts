@@ -1,0 +1,35 @@
+/** Bounds the long answers that wait to be encoded or read: the budget of the store counts them no more. */
+import { limits } from '../../machines/common/limits.js';
+
+export interface AnswerSize {
+  readonly pairs: number;
+  /** Of their keys and values. */
+  readonly bytes: number;
+}
+
+export class HeldAnswers {
+  #pairs = 0;
+  #bytes = 0;
+  readonly #pairs_max: number;
+
+  /** The pairs may take half of what one request may. */
+  constructor(request_memory_bytes_max: number = limits.request_memory_bytes_max) {
+    this.#pairs_max = request_memory_bytes_max / 2 / limits.key_memory_bytes;
+  }
+
+  /** `unsent_bytes` are encoded already, and count too. One answer's pairs always fit. */
+  fits({ pairs, bytes }: AnswerSize, unsent_bytes = 0): boolean {
+    if (this.#pairs > 0 && this.#pairs + pairs > this.#pairs_max) return false;
+    return unsent_bytes + this.#bytes + bytes <= limits.answers_unsent_bytes_max;
+  }
+
+  /** Counts it until the returned function is called. */
+  hold({ pairs, bytes }: AnswerSize): () => void {
+    this.#pairs += pairs;
+    this.#bytes += bytes;
+    return () => {
+      this.#pairs -= pairs;
+      this.#bytes -= bytes;
+    };
+  }
+}
