@@ -256,6 +256,6 @@ test('the option `member` asks that member', async () => {
   ]);
   for (const message of messages) message.answerAll();
   await Promise.all(calls);
-  const error = await errorOfCall(client.kv.get('a', { member: 'no.such' }));
-  assert.match(error.message, /member name "no.such" is not valid/);
+  const error = await errorOfCall(client.kv.get('a', { member: 'no such' }));
+  assert.match(error.message, /member name "no such" is not valid/);
 });

@@ -29,7 +29,7 @@ test('the error for an unknown name lists the members', async () => {
   const call = errorOfCall(client.maintenance.moveLeader('n9'));
   for (const list of await sent()) list.answerAll();
   assert.equal((await call).message, 'quorate: client: no member is named "n9"; the members are n1, n2');
-  assert.match((await errorOfCall(client.maintenance.moveLeader('n.1'))).message, /member name "n.1" is not valid/);
+  assert.match((await errorOfCall(client.maintenance.moveLeader('n 1'))).message, /member name "n 1" is not valid/);
 });
 
 test('a former leader’s refusal is retried, a transfer that took too long is not', async () => {

@@ -77,7 +77,7 @@ test('a member that is not in the cluster yet is answered by name, if it is a na
   const openedFrom = (name: string) =>
     openFrame(gateOf(bob, null), sealBootstrap(gateOf({ ...alice, name }, null), 'bob', asked));
   assert.equal(openedFrom('alice').kind, 'birth');
-  for (const name of ['', 'a.b', '*', 'a b', 'x 0\r\n\r\nPUB c.events.k 0', 'a'.repeat(33)]) {
+  for (const name of ['', 'a~b', '*', 'a b', 'x 0\r\n\r\nPUB c.events.k 0', 'a'.repeat(254)]) {
     assert.equal(openedFrom(name).kind, 'dropped', JSON.stringify(name));
   }
 });

@@ -36,7 +36,7 @@ async function hold(
     return {
       key,
       revision: fencingToken,
-      lost: Promise.race([session.lost, deletionOf(key, fencingToken, session)]),
+      lost: Promise.race([session.lost, deletionOf(key, session)]),
       renew: async () => (await client.lease.keepAliveOnce(session.lease, { signal: session.signal })).ttlMs,
       release: () => session.close(),
     };
@@ -47,10 +47,14 @@ async function hold(
 }
 
 /** The next holder begins when the key goes, while the session notices a revocation only at its next renewal. */
-async function deletionOf(key: string, revision: number, { client, signal }: Session): Promise<Error> {
+async function deletionOf(key: string, { client, signal }: Session): Promise<Error> {
+  const deleted = new Error(`${key} was deleted`);
   try {
-    for await (const { events } of client.watch(key, { startRevision: revision + 1, signal })) {
-      if (events.some(({ type }) => type === 'delete')) return new Error(`${key} was deleted`);
+    // After a long wait, the revision that made the key may be compacted.
+    const { header, count } = await client.kv.get(key, { signal });
+    if (count === 0) return deleted;
+    for await (const { events } of client.watch(key, { startRevision: header.revision + 1, signal })) {
+      if (events.some(({ type }) => type === 'delete')) return deleted;
     }
   } catch {
     // Without the watch, the session's end still counts.

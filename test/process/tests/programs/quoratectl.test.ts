@@ -102,7 +102,7 @@ describe('the next holder begins after all processes of the last one have ended'
   };
   for (const [name, [script, signal]] of Object.entries(endings)) {
     test(name, async () => {
-      const holder = run('lock', name, '--ttl=4', '--kill-after=1', '--', 'sh', '-c', script);
+      const holder = run('lock', name, '--ttl=5', '--kill-after=1', '--', 'sh', '-c', script);
       const pid = await pidOf(holder);
       if (signal !== undefined) holder.child.kill(signal);
       const next = await run('lock', name, '--', ...hasEnded(pid)).ended();
