@@ -135,8 +135,8 @@ export interface Engine {
   deleteRange(from: Uint8Array, to: Uint8Array): Promise<void>;
   /** Bytes on disk, estimated. */
   size_bytes(): Promise<number>;
-  /** Frees the disk space of deleted rows by rewriting the rest. */
-  reclaim(): Promise<void>;
+  /** Frees the disk space of deleted rows by rewriting the rest. Throws QuorateError if `kept_bytes` do not fit. */
+  reclaim(kept_bytes?: number): Promise<void>;
   close(): Promise<void>;
 }
 export type EnginePair = readonly [key: Uint8Array, value: Uint8Array];
@@ -419,7 +419,7 @@ export interface KvStore {
   compacted(revision: number): Promise<void>;
   /** Free disk space is released in the background when there is much of it; at the quota, when there is some. */
   noteAtQuota(isAtQuota: boolean): void;
-  /** Releases it now, with all that the flushed compaction frees. Reads and writes go on meanwhile. */
+  /** Releases it now, with all that the flushed compaction frees. Throws QuorateError if the disk is too full. */
   reclaim(): Promise<void>;
   /** Reads everything. Throws DamagedStateError unless the state as written is whole. */
   verify(): Promise<void>;

@@ -103,8 +103,8 @@ class CheckedEngine implements Engine {
     return this.bare.size_bytes();
   }
 
-  reclaim(): Promise<void> {
-    return this.bare.reclaim();
+  reclaim(kept_bytes?: number): Promise<void> {
+    return this.bare.reclaim(kept_bytes);
   }
 
   close(): Promise<void> {

@@ -3,10 +3,11 @@
  * support different platforms.
  */
 import 'reflect-metadata';
-import { copyFile, link, mkdir, readdir, rename, rm } from 'node:fs/promises';
+import { copyFile, link, mkdir, readdir, rename, rm, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { inject, Lifecycle, scoped } from 'tsyringe';
 import { type BatchPages, pagesOfBatch } from './batch-pages.js';
+import { QuorateError } from '../../machines/common/errors.js';
 import { type FileChecksums, openChecksums } from './file-checksums.js';
 import { ignoreMissing } from './ignore-missing.js';
 import { asBuffer } from '../state/keys.js';
@@ -96,7 +97,7 @@ export class RocksEngineFactory implements EngineFactory {
     const checksums = await openChecksums(path);
     const db = await call('open', () => this.rocksdb.open(path));
     void checksums.update();
-    return new RocksEngine(db, checksums);
+    return new RocksEngine(db, checksums, path);
   }
 
   async destroy(directory: string): Promise<void> {
@@ -154,6 +155,7 @@ class RocksEngine implements Engine {
   constructor(
     private readonly db: RocksDatabase,
     private readonly checksums: FileChecksums,
+    private readonly path: string,
   ) {}
 
   async getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
@@ -185,8 +187,15 @@ class RocksEngine implements Engine {
   }
 
   /** By itself RocksDB compacts only after hundreds of megabytes more were written. */
-  async reclaim(): Promise<void> {
+  async reclaim(kept_bytes = 0): Promise<void> {
+    const { bavail, bsize } = await statfs(this.path);
     this.#mustBeOpen();
+    // A rewrite that fills the disk would end the node. It first writes the write buffer out, whole.
+    const needed_bytes = kept_bytes + Math.min(this.db.size_bytes(), rocksLimits.write_buffer_bytes);
+    if (bavail * bsize < needed_bytes) {
+      const text = `quorate: rewriting the store needs ${needed_bytes} bytes of free disk space, and there are`;
+      throw new QuorateError('ResourceExhausted', `${text} ${bavail * bsize}`);
+    }
     await (this.#reclaiming = call('reclaim', () => this.db.compact()));
   }
 

@@ -1,5 +1,6 @@
 /** A store's background work: physical compaction, index checkpoints, reclaiming disk space and measuring its size. */
 import type { Clock } from '../../machines/common/clock.js';
+import { QuorateError } from '../../machines/common/errors.js';
 import { limits } from '../../machines/common/limits.js';
 import { sweep, type Waiters } from './compaction.js';
 import { checkpointIndex, isCheckpointDue } from './index-checkpoint.js';
@@ -16,8 +17,8 @@ const WORTH_RECLAIMING = { share: 1 / 2, bytes: limits.free_bytes_before_reclaim
 const WORTH_RECLAIMING_AT_QUOTA = { share: 1 / 16, bytes: 128 * 1024 };
 
 /**
- * A rewrite leaves the engine's overhead, and what a backup or snapshot still reads. Any more than the overhead is
- * tried again after `HELD_MS`.
+ * A rewrite leaves the engine's overhead, what a backup or snapshot still reads, and all if the disk is too full for
+ * it. Any more than the overhead is tried again after `HELD_MS`.
  */
 const OVERHEAD_SHARE_MAX = 1 / 4;
 const HELD_MS = 60_000;
@@ -89,7 +90,10 @@ export async function runBackgroundWork(
   // Only a checkpoint takes compacted keys out of the stored index.
   if (isReclaiming || isCheckpointDue(state, context.journal_bytes_before_fold)) await checkpointIndex(state, clock);
   if (state.closed || !isReclaiming) return;
-  await state.engine.reclaim();
+  await state.engine.reclaim(Math.ceil(bytesInUse(state) * (1 + OVERHEAD_SHARE_MAX))).catch((error: unknown) => {
+    if (!(error instanceof QuorateError)) throw error;
+    waiters.reclaimed.rejectAll(error);
+  });
   work.stuck_bytes = Infinity;
   work.reclaimed_ms = clock.now_ms();
   await measure(state, work, clock);

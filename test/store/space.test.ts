@@ -145,6 +145,19 @@ test('space that a snapshot held during a rewrite is released later', async (t) 
   await store.close();
 });
 
+test('a rewrite for which the disk is too full is refused, and the store goes on', async (t) => {
+  const factory = await engines(t);
+  const engine = await factory.open(DIRECTORY);
+  const reclaim = engine.reclaim.bind(engine);
+  t.mock.method(engine, 'reclaim', () => reclaim(2 ** 60));
+  t.mock.method(factory, 'open', () => Promise.resolve(engine));
+  const { store, run, rows } = await openKvFixture(factory);
+  await assert.rejects(store.reclaim(), /rewriting the store needs \d+ bytes of free disk space, and there are \d+$/);
+  await run(put('a', '1'));
+  assert.deepEqual(await rows(), ['a=1@2']);
+  await store.close();
+});
+
 test('closing the store ends the wait for a reclaim(), at any step of it', async (t) => {
   const factory = await engines(t);
   for (let turns = 1; turns < 2_000; turns *= 4) {
