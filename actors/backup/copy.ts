@@ -74,7 +74,7 @@ const inMiB = (bytes: number): string => `${Math.floor(bytes / 2 ** 20)} MiB`;
  */
 async function checkSpace(file: CopyFile, bytes: number, at: number): Promise<void> {
   const left_bytes = Math.max(0, (await file.free_bytes()) - bytes);
-  const reserve_bytes = Math.min(limits.segment_bytes + at, limits.backup_free_bytes_min);
+  const reserve_bytes = Math.min(limits.backup_free_bytes_min + at, limits.backup_free_bytes_max);
   if (left_bytes >= reserve_bytes) return;
   const reserve = inMiB(reserve_bytes);
   throw new QuorateError(

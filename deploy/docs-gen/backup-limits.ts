@@ -8,9 +8,10 @@ export const backupRows = {
   backup_sync_bytes: { bounds: 'unsynced bytes of a snapshot file', then: 'it is synced' },
   backup_copy_ms_max: { bounds: 'writing a snapshot file, and waiting for its turn before', then: FAILS },
   backup_free_bytes_min: {
-    bounds: 'disk space that a member’s snapshot file must leave free; for a smaller file, 64 MiB and its size',
+    bounds: 'disk space that a member’s snapshot file must leave free, plus its own size',
     then: FAILS,
   },
+  backup_free_bytes_max: { bounds: 'that sum', then: 'no more has to stay free' },
   backup_idle_ms: { bounds: 'how long a snapshot download may go unread', then: 'it ends, and its file is dropped' },
   backup_downloads_max: { bounds: 'snapshot downloads at one member', then: REFUSED },
   backup_files_max: { bounds: 'files that a member keeps for them', then: REFUSED },

@@ -253,7 +253,8 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   },
   drain_max_ms: { bounds: 'a clean shutdown', then: 'the node closes all the same' },
   members_max: { bounds: 'members', then: 'refused at start, or when added', flag: '--initial-members' },
-  name_length_max: { bounds: 'characters of a name', then: 'refused at start', flag: '--name, --cluster-name' },
+  name_length_max: { bounds: 'characters of a cluster’s name', then: 'refused at start', flag: '--cluster-name' },
+  member_name_length_max: { bounds: 'characters of a member’s name', then: 'refused', flag: '--name' },
 };
 
 const clientRows: Record<keyof typeof bounds, LimitDescription> = {

@@ -108,7 +108,8 @@ export const limits = {
   backup_bytes_per_second_max: 64 * MiB,
   backup_sync_bytes: 8 * MiB,
   backup_copy_ms_max: 600_000,
-  backup_free_bytes_min: 2 * 1024 * MiB,
+  backup_free_bytes_min: 64 * MiB,
+  backup_free_bytes_max: 2 * 1024 * MiB,
   backup_idle_ms: 60_000,
   /** Downloads at one member, the files that it keeps for them, and their reads under way. */
   backup_downloads_max: 64,
@@ -193,6 +194,8 @@ export const limits = {
   drain_max_ms: 5_000,
   members_max: 31,
   name_length_max: 32,
+  /** That of a host name. */
+  member_name_length_max: 253,
 } as const;
 
 invariant(

@@ -1,5 +1,6 @@
 /** Queries on a configuration, and the messages with which nodes join and leave a cluster. */
 import { badRequest } from './errors.js';
+import { limits } from './limits.js';
 import type { Lineage, NameClaim } from './lineage.js';
 import type { ClusterId, Configuration, EffectOf, Epoch, Member, MemberId } from './raft-types.js';
 
@@ -78,7 +79,7 @@ export type MembershipMessage =
     ));
 
 /** A member's name may be a host name. */
-const NAME_LENGTH_MAX = 253;
+const NAME_LENGTH_MAX = limits.member_name_length_max;
 export const MEMBER_NAME_RULE = `1 to ${NAME_LENGTH_MAX} of the characters A-Z a-z 0-9 _ - . (no dot first)`;
 
 export const isMemberName = (name: string): boolean => name.length <= NAME_LENGTH_MAX && /^[\w-][\w.-]*$/.test(name);

@@ -153,7 +153,7 @@ test('a copy leaves the reserve of the disk free, or gives up', async (t) => {
   const { write, done, files } = await start(t, 3);
   let written = 0;
   files.before = (operation, bytes) => operation === 'write' && (written += bytes);
-  files.free_bytes = limits.segment_bytes + 2 * MiB;
+  files.free_bytes = limits.backup_free_bytes_min + 2 * MiB;
   await assert.rejects(done(write('f')), { code: 'ResourceExhausted', message: /6\d MiB must stay free/ });
   assert.ok(written > 0 && written <= 2 * MiB, String(written));
   assert.deepEqual([files.open, files.published.size], [0, 0]);
