@@ -94,6 +94,8 @@ export function requestError(reason: RefusalReason): QuorateError {
   }
 }
 
+const WITHOUT_NATS = 'quorate: its connection for clients is lost, or NATS refuses its subscriptions; its log says which';
+
 export function statusOf(of: {
   readonly self: { readonly member: { readonly id: MemberId } };
   readonly ports: NodePorts;
@@ -123,6 +125,7 @@ export function statusOf(of: {
       ...(fillsQuota(db_size_in_use, of.settings.quota_bytes) ? [`memberID:${of.self.member.id} alarm:NOSPACE`] : []),
       ...(of.memberState.corrupt ? [`memberID:${of.self.member.id} alarm:CORRUPT`] : []),
       ...stalledWrites(vitals, of.settings),
+      ...(of.ports.clientApi.meters.links.every(({ connected }) => connected) ? [] : [WITHOUT_NATS]),
     ],
     backup_error: of.memberState.backup?.error ?? '',
     role: of.memberState.joining ? 'learner' : of.memberState.role,
