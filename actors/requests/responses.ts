@@ -94,7 +94,8 @@ export function requestError(reason: RefusalReason): QuorateError {
   }
 }
 
-const WITHOUT_NATS = 'quorate: its connection for clients is lost, or NATS refuses its subscriptions; its log says which';
+const WITHOUT_NATS =
+  'quorate: its connection for clients is lost, or NATS refuses its subscriptions; its log says which';
 
 export function statusOf(of: {
   readonly self: { readonly member: { readonly id: MemberId } };

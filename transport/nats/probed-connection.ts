@@ -133,7 +133,7 @@ export class ProbedConnection {
   }
 
   /** A subscription was refused or ended: counts as silent until a new connection may subscribe. */
-  markDenied(): void {
+  private markDenied(): void {
     if (this.closed || this.denied || this.dialling) return;
     this.denied = true;
     this.fallSilent();
