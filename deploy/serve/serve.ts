@@ -17,6 +17,7 @@ import { nodeSettings, serveOptions } from '../options/node-options.js';
 import { openLogger } from '../logger.js';
 import { readPeerKey } from '../options/peer-key.js';
 import { onStop, surviveHangup } from '../process-control.js';
+import { untilCaughtUp } from './readiness.js';
 import { loadRocksdb } from './rocksdb-package.js';
 import { etcdVersion } from '../version.js';
 import { warnOfEmptyConfig, warnOfUnprotectedAccess, warnOfSetting, warnOfVariables } from './startup-warnings.js';
@@ -89,7 +90,7 @@ export async function serve(given: Given, compose: typeof composeNode = composeN
     if (api === null) void node.stop();
     else void within(API_DRAIN_MS, api.close()).then(() => node.stop());
   });
-  void node.serving.then(() => {
+  void untilCaughtUp(node, settings).then(() => {
     process.stdout.write(`ready: node ${settings.name}, cluster ${settings.cluster_name}\n`);
   });
   const outcome = await node.closed;

@@ -18,10 +18,12 @@ async function writeMuch(round: string): Promise<void> {
   }
 }
 
-test('a member that was away while the log was trimmed installs a snapshot', async () => {
+test('a member that was away while the log was trimmed installs a snapshot, and is ready only then', async () => {
   await cluster.kill('n3');
   await writeMuch('first');
+  const { header } = await client.kv.get('first');
   await cluster.start('n3');
+  assert.equal((await client.maintenance.status('n3')).header.revision, header.revision);
   await cluster.logged('n3', /snapshot received/);
   await assertSameState(client, cluster.names);
   assert.equal((await client.kv.get('first/', { prefix: true, countOnly: true, member: 'n3' })).count, 1_000);
@@ -52,6 +54,7 @@ test('kill -9 of the leader that a member fetches a snapshot from: the two that 
   const source = members.find(({ id }) => id === leader)?.name ?? '';
   const far = cluster.names.find((name) => name !== source) ?? '';
   await cluster.kill(far);
+  await writeMuch('trimmed');
   // Large enough that the leader is dead before all of it is fetched.
   const value = 'v'.repeat(100_000);
   for (let turn = 0; turn < 20; turn++) {
