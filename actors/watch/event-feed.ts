@@ -9,6 +9,7 @@ import { limits } from '../../machines/common/limits.js';
 import type { Revision, Term } from '../../machines/common/raft-types.js';
 import type { RaftInput } from '../../machines/raft/context.js';
 import type { FlushResult } from '../../store/ports.js';
+import type { FeedEvent } from '../../transport/ports.js';
 import { postIfOpen } from '../dispatch.js';
 import type { EventFeedMessage } from '../messages.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
@@ -87,19 +88,21 @@ function* publishAll(state: FeedState, written: FlushResult): Job {
     for (const [sub, event] of events.entries()) {
       const tokens = tokensOf(event.kv.key);
       // [safety] An event is numbered even if it is not sent, so that subscribers see the gap.
-      const sent = ports.clientApi.feed.send({
-        term,
-        revision,
-        sub,
-        tokens,
-        numbers: numberEvent(numbers, tokens),
-        event,
-      });
+      const sent = publish(ports, { term, revision, sub, tokens, numbers: numberEvent(numbers, tokens), event });
       if (!sent) state.unsent_revision = revision;
       yield EVENT_COST;
     }
   }
   state.revision = written.revision;
+}
+
+/** An event that cannot be encoded is lost like any other. */
+function publish({ clientApi }: NodePorts, event: FeedEvent): boolean {
+  try {
+    return clientApi.feed.send(event);
+  } catch {
+    return false;
+  }
 }
 
 function sendHeartbeat(state: FeedState, now_ms: number): void {

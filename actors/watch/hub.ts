@@ -167,6 +167,7 @@ function deliverApplied(hub: Hub): void {
   // [safety] First, so that a watcher that reads what it was sent finds it.
   post(hub.system, 'requests', { type: 'delivered', index: unflushed.applied, revision: unflushed.revision });
   hub.backlog.add(receiveWrites(hub, unflushed), unflushed.events);
+  startReads(hub);
 }
 
 /** [safety] Previous values, catching up and new watchers rest on the flushed state, so delivery must not outrun it. */

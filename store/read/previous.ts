@@ -9,7 +9,7 @@ import { decodeRecord, revisionKey } from '../state/revision-record.js';
 import type { StoreState } from '../state/store-state.js';
 
 /** A record's size is not known before it is read: a fetch has as many as are likely to fit, within these bounds. */
-const RECORDS_AT_FIRST = 8;
+const RECORDS_AT_FIRST = 2;
 const RECORDS_PER_FETCH_MAX = 64;
 
 /** The first events with their previous pairs: at least one, and no more once those fill a fragment. */
@@ -42,7 +42,8 @@ async function fetchPrevious(state: StoreState, events: readonly StoreEvent[]): 
     if (cached === undefined) absent.push({ n, location });
     else prev[n] = cached;
   }
-  const records = await state.engine.getMany(absent.map(({ location }) => revisionKey(location.main, location.sub)));
+  const keys = absent.map(({ location }) => revisionKey(location.main, location.sub));
+  const records = keys.length === 0 ? [] : await state.engine.getMany(keys);
   for (const [i, { n, location }] of absent.entries()) {
     const record = records[i];
     if (record !== undefined) prev[n] = decodeRecord(record, location.main);

@@ -16,6 +16,7 @@ function startActor(event_feed = true, commit = 0) {
   const clientApi = { leaves: true, interruptions: 0 };
   const feed = {
     send: ({ term, revision: at, sub, tokens, numbers, event }: FeedEvent): boolean => {
+      if (tokens[0] === 'unencodable') throw new RangeError('Invalid string length');
       if (clientApi.leaves) reported.push(`${event.type} ${tokens.join('.')} ${term} ${at}.${sub} [${numbers.join()}]`);
       return clientApi.leaves;
     },
@@ -90,6 +91,14 @@ test('a large revision is published over several turns, in order, and no heartbe
   while (actor.turns.length > 0) actor.turns.shift()?.();
   const all = [...first, ...actor.heard()].filter((line) => line.startsWith('put'));
   assert.deepEqual([all.length, all.at(-1)], [limits.watch_slice_events + 1, `put next 3 12.0 [${all.length}]`]);
+});
+
+test('an event that cannot be encoded shows as a gap, and the feed goes on', () => {
+  const actor = startActor();
+  actor.open(3);
+  actor.write(11, 'unencodable', 'a');
+  actor.tick(5_000);
+  assert.deepEqual(actor.heard(), ['beat 3 10 10', 'put a 3 11.1 [2]', 'beat 3 11 11']);
 });
 
 test('only a leader publishes events, each with its position, its numbers and the term', () => {

@@ -1,7 +1,7 @@
 /** When a test cluster's time moves, and when it stands still. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { createQueue, openSession } from '../../client/index.js';
+import { createQueue, openSession, type WatchResponse } from '../../client/index.js';
 import { testCluster } from '../../deploy/testing/index.js';
 import { doSomethingElse, mutexOf, valueOf } from './support.js';
 
@@ -20,6 +20,18 @@ describe('time stands still', () => {
     await client.kv.compact(4, { physical: true });
     await doSomethingElse();
     assert.equal(cluster.now, 0);
+  });
+
+  test('for a revision that comes in fragments', async () => {
+    await using cluster = await testCluster({ members: 1 });
+    const client = await cluster.client();
+    await Promise.all(Array.from({ length: 2_001 }, (_, n) => client.kv.put(`key/${n}`, '')));
+    const watcher = client.watch('key/', { prefix: true });
+    const response = new Promise<WatchResponse>((resolve) => watcher.on('response', resolve));
+    await watcher.created;
+    const before = cluster.now;
+    await client.kv.delete('key/', { prefix: true });
+    assert.deepEqual([(await response).events.length, cluster.now], [2_001, before]);
   });
 
   test('while every member learns of a write', async () => {

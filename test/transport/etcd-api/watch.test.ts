@@ -5,6 +5,7 @@ import { openClusterClient, type ClusterClient } from '../../../client/etcd-api/
 import { realClock } from '../../../deploy/clock.js';
 import { makeTurns } from '../../../machines/common/time-slices.js';
 import { fromText } from '../../../machines/common/bytes.js';
+import { limits } from '../../../machines/common/limits.js';
 import { revision } from '../../../machines/common/raft-types.js';
 import { type WatchEvent, watchResponse } from '../../../machines/common/watch-types.js';
 import type { StreamListener } from '../../../transport/etcd-api/service-types.js';
@@ -154,4 +155,41 @@ test('an id is free once its watcher was cancelled, though the member has not an
   assert.deepEqual(sent, ['5 created@9', '5 canceled@9', '5 created@9']);
   create(0, 5);
   assert.deepEqual(sent.slice(3), ['-1 canceled@9'], 'the new one has it');
+});
+
+/** A watcher's revision 8 has begun to arrive, with a fragment of one event. */
+async function beginLarge(): Promise<Opened> {
+  create(8);
+  const member = await memberOf();
+  member.send({ number: 1, heartbeat: null, responses: [watchResponse([1], 9, { created: true })] });
+  const fragment = watchResponse([1], 8, { events: [putAt(8)], fragment: true });
+  member.send({ number: 2, heartbeat: null, responses: [fragment] });
+  return member;
+}
+
+test('[safety] fragments of a lost member are dropped, and later responses wait behind the whole revision', async () => {
+  (await beginLarge()).send({ number: 9, heartbeat: null, responses: [] });
+  const second = await memberOf(2);
+  const events = [putAt(8)];
+  const responses = [
+    watchResponse([1], 9, { created: true }),
+    watchResponse([1], 8, { events, fragment: true }),
+    watchResponse([1], 8, { events }),
+    watchResponse([1], 9, { events: [putAt(9)] }),
+  ];
+  second.send({ number: 1, heartbeat: null, responses });
+  while (sent.length < 3) await turn();
+  assert.deepEqual(sent, ['0 created@9', '0 [8,8]@8', '0 [9]@9']);
+});
+
+test('a revision beyond the bound cancels its watcher, and the stream goes on', async (t) => {
+  const { etcd_api_revision_bytes_max } = limits;
+  t.after(() => Object.assign(limits, { etcd_api_revision_bytes_max }));
+  Object.assign(limits, { etcd_api_revision_bytes_max: 1 });
+  await beginLarge();
+  create(9, 5);
+  const member = await memberOf(2);
+  const responses = [watchResponse([2], 9, { created: true }), watchResponse([2], 9, { events: [putAt(9)] })];
+  member.send({ number: 1, heartbeat: null, responses });
+  assert.deepEqual(sent, ['0 created@9', '0 canceled@9', '5 created@9', '5 [9]@9']);
 });
