@@ -167,7 +167,7 @@ async function beginLarge(): Promise<Opened> {
   return member;
 }
 
-test('[safety] fragments of a lost member are dropped, and later responses wait behind the whole revision', async () => {
+test('[safety] fragments of a lost member are dropped, and later responses wait behind the revision', async () => {
   (await beginLarge()).send({ number: 9, heartbeat: null, responses: [] });
   const second = await memberOf(2);
   const events = [putAt(8)];

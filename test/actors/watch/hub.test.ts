@@ -1,12 +1,12 @@
 /** The watch hub on a real store, with a recorded stream: windows, catching up, replaced states. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { WatchHubMessage } from '../../actors/messages.js';
-import { errors } from '../../machines/common/errors.js';
-import { limits } from '../../machines/common/limits.js';
-import type { Index } from '../../machines/common/raft-types.js';
-import { bytesOf, compact, put, remove } from '../store/kv-steps.js';
-import { create, openHub } from './watch-hub-fixture.js';
+import type { WatchHubMessage } from '../../../actors/messages.js';
+import { errors } from '../../../machines/common/errors.js';
+import { limits } from '../../../machines/common/limits.js';
+import type { Index } from '../../../machines/common/raft-types.js';
+import { bytesOf, compact, put, remove } from '../../store/kv-steps.js';
+import { create, openHub } from './hub-fixture.js';
 
 test('a full window keeps the revision and not the events; acknowledged, they come from the store', async () => {
   const hub = await openHub();

@@ -1,10 +1,10 @@
 /** The watch hub and revisions that are too large to be delivered at once. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { limits } from '../../machines/common/limits.js';
-import type { WatchCreate, WatchMessage } from '../../machines/common/watch-types.js';
-import { bytesOf, compact, put, remove } from '../store/kv-steps.js';
-import { create, openHub, UNENCODABLE } from './watch-hub-fixture.js';
+import { limits } from '../../../machines/common/limits.js';
+import type { WatchCreate, WatchMessage } from '../../../machines/common/watch-types.js';
+import { bytesOf, compact, put, remove } from '../../store/kv-steps.js';
+import { create, openHub, UNENCODABLE } from './hub-fixture.js';
 
 const SLICE = limits.watch_slice_events;
 const KEYS = 10 * SLICE + 5;
@@ -29,7 +29,7 @@ const shapeOf = ({ said }: { readonly said: readonly WatchMessage[] }, id = 0): 
     );
 const allFragments = [...Array.from({ length: 10 }, () => `${SLICE}+`), '5'];
 
-test('[safety] each watcher gets its events of the revision whole, and then the next, live or catching up', async () => {
+test('[safety] each watcher gets its events of the revision whole, then the next, live or catching up', async () => {
   const hub = await filledHub();
   const kinds = [
     watching('k', 'l', { fragment: true }),
