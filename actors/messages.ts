@@ -144,9 +144,7 @@ export type Reading =
   | { readonly type: 'compacted' };
 
 /** An actor's backlog has its next turn. */
-interface Continue {
-  readonly type: 'continue';
-}
+type Continue = Readonly<Record<'type', 'continue'>>;
 
 export type WatchHubMessage =
   | { readonly type: 'written'; readonly written: FlushResult }
