@@ -1,6 +1,6 @@
 /** Waits until a node has caught up with its cluster, so that the next one may be stopped. */
 import type { RunningNode } from '../../actors/node.js';
-import type { NodeSettings } from '../../actors/ports.js';
+import type { NodePorts, NodeSettings } from '../../actors/ports.js';
 import type { Answer } from '../../transport/ports.js';
 import { pause, within } from '../clock.js';
 
@@ -8,11 +8,17 @@ type Node = Pick<RunningNode, 'serving' | 'request' | 'isLearner'>;
 
 const BETWEEN_MS = 20;
 
-/** Never resolves if the node ends first. */
-export async function untilCaughtUp(node: Node, { election_ticks, tick_ms }: NodeSettings): Promise<void> {
+/** Also waits while NATS refuses a subscription. Never resolves if the node ends first. */
+export async function untilCaughtUp(
+  node: Node,
+  ports: NodePorts,
+  { election_ticks, tick_ms }: NodeSettings,
+): Promise<void> {
   await node.serving;
+  const isConnected = () =>
+    [...ports.peers.meters.links, ...ports.clientApi.meters.links].every((link) => link.connected);
   // A read that takes longer shows only that the node has reached what was committed long ago.
-  while (!(await hasCaughtUp(node, 2 * election_ticks * tick_ms))) await pause(BETWEEN_MS);
+  while (!isConnected() || !(await hasCaughtUp(node, 2 * election_ticks * tick_ms))) await pause(BETWEEN_MS);
 }
 
 /**

@@ -90,7 +90,7 @@ export async function serve(given: Given, compose: typeof composeNode = composeN
     if (api === null) void node.stop();
     else void within(API_DRAIN_MS, api.close()).then(() => node.stop());
   });
-  void untilCaughtUp(node, settings).then(() => {
+  void untilCaughtUp(node, ports, settings).then(() => {
     process.stdout.write(`ready: node ${settings.name}, cluster ${settings.cluster_name}\n`);
   });
   const outcome = await node.closed;
