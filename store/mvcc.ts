@@ -18,7 +18,6 @@ import { hashKv, hashState } from './read/hash.js';
 import { readHistory, readPage } from './read/history.js';
 import { readPrevious } from './read/previous.js';
 import { readKeyChanges } from './read/key-changes.js';
-import { viewOf } from './state/lease-table.js';
 import type {
   AppliedEntry,
   EngineFactory,
@@ -28,7 +27,7 @@ import type {
   SnapshotSource,
   FlushResult,
 } from './ports.js';
-import { readApplied, readCached, readRange, readTxn } from './read/reads.js';
+import { readApplied, readCached, readLeaseKeys, readRange, readTxn } from './read/reads.js';
 import { recoverState } from './state/recovery.js';
 import type { StoreState } from './state/store-state.js';
 import { streamOf } from './snapshot/snapshot-stream.js';
@@ -153,14 +152,14 @@ export class MvccStore implements KvStore {
   }
 
   get leases(): LeaseView {
-    const { leases, overlay } = this.#open();
-    return viewOf(leases, () => overlay.changes);
+    return this.#open().leases;
   }
 
   readonly range: KvStore['range'] = (request) => this.#read((state) => readRange(state, request));
   readonly rangeCached: KvStore['rangeCached'] = (request) => readCached(this.#open(), request);
   readonly rangeApplied: KvStore['rangeApplied'] = (request) => readApplied(this.#open(), request);
   readonly read: KvStore['read'] = (txn) => this.#read((state) => readTxn(state, txn));
+  readonly leaseKeys: KvStore['leaseKeys'] = (id) => this.#read((state) => readLeaseKeys(state, this.clock, id));
   readonly history: KvStore['history'] = (request) => this.#read((state) => readHistory(state, request));
   readonly keyChanges: KvStore['keyChanges'] = (request) => this.#read((state) => readKeyChanges(state, request));
   readonly previous: KvStore['previous'] = (events) => this.#read((state) => readPrevious(state, events));

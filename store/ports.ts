@@ -311,8 +311,6 @@ export interface LeaseView {
   get(id: bigint): Lease | undefined;
   all(): Iterable<Lease>;
   readonly size: number;
-  /** The keys attached to the lease, in order. */
-  keysOf(id: bigint): readonly Uint8Array[];
 }
 
 /** A request for the events in some key ranges, from a revision on. */
@@ -403,6 +401,8 @@ export interface KvStore {
   read(txn: TxnRequest): Promise<TxnResult>;
   /** The leases as applied, which may be ahead of the flushed state. That is safe, because the log has the changes. */
   readonly leases: LeaseView;
+  /** The keys attached to a lease in the applied state, in order. */
+  leaseKeys(id: bigint): Promise<readonly Uint8Array[]>;
   /** The flushed events. Throws QuorateError (Compacted, or too large). */
   history(request: HistoryRequest): Promise<History>;
   /** A page of one key's flushed changes, newest first. Throws QuorateError (FutureRev). */

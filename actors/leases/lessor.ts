@@ -140,13 +140,13 @@ function confirmed(state: LessorState, question: LeaseQuestion, answer: (answer:
   const { lessor, ports } = state;
   if (lessor === null) return answer({ ok: false, error: errorOf('LeaderChanged') });
   if (question.op === 'lease.keepalive') return renewAll(state, lessor, question.body.ids, answer);
-  const { id, keys } = question.body;
+  const { id } = question.body;
   const remaining_ms = remainingOf(lessor, id, ports.clock.now_ms());
   const body = {
     id,
     ttl_ms: remaining_ms === undefined ? -1 : Math.floor(remaining_ms),
     granted_ttl_ms: ttlOf(lessor, id),
-    keys: keys && remaining_ms !== undefined ? ports.kv.leases.keysOf(id) : [],
+    keys: [],
   };
   answer({ ok: true, result: { op: 'lease.timetolive', body } });
 }

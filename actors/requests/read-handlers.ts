@@ -37,7 +37,12 @@ const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>
   'kv.txn': (txn, { ports }) => ports.kv.read(txn),
   'kv.history': (query, { ports }) => ports.kv.keyChanges(query),
   'lease.keepalive': fromLessor('lease.keepalive'),
-  'lease.timetolive': fromLessor('lease.timetolive'),
+  'lease.timetolive': async (body, node, applied) => {
+    // The keys first: a lease that still lives afterwards has not lost them by its end.
+    const keys = body.keys ? await node.ports.kv.leaseKeys(body.id) : [];
+    const lease = await fromLessor('lease.timetolive')(body, node, applied);
+    return lease.ttl_ms < 0 ? lease : { ...lease, keys };
+  },
   'lease.list': (_, { ports }) => ({ leases: Array.from(ports.kv.leases.all(), ({ id }) => id) }),
   'cluster.list': memberList,
   'maintenance.status': (_, node, applied) => statusOf({ ...node, applied }),

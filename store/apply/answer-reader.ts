@@ -7,6 +7,7 @@ import { limits } from '../../machines/common/limits.js';
 import type { Revision } from '../../machines/common/raft-types.js';
 import { keyBytesOf, type Reading } from '../read/locate.js';
 import { type Located, returnsAllRows } from '../read/range.js';
+import { UNCOUNTED } from '../read/read-budget.js';
 import { rangeAt } from '../read/reads.js';
 import { readRecords } from '../read/records.js';
 import type { StoreState } from '../state/store-state.js';
@@ -41,8 +42,8 @@ export class AnswerReader {
   }
 
   async previous(located: readonly Located[]): Promise<readonly KeyValue[]> {
-    const rows = await this.#read(true, async (reading) => {
-      await reading.share.takeKeys(located.length, keyBytesOf(located));
+    const rows = await this.#read(true, (reading) => {
+      reading.share.takeKeys(located.length, keyBytesOf(located));
       return readRecords(reading, located, true);
     });
     return rows ?? [];
@@ -51,7 +52,7 @@ export class AnswerReader {
   /** `isReturned`: all that `work` reads is part of the result. Null once the answer is given up. */
   async #read<T>(isReturned: boolean, work: (reading: Reading) => Promise<T>): Promise<T | null> {
     if (this.isGivenUp) return null;
-    const take = (rows: number, bytes: number): undefined => {
+    const take = (rows: number, bytes: number): void => {
       this.read_bytes += rows * ROW_BYTES + bytes;
       if (isReturned) this.#weight += rows * KV_WEIGHT + bytes;
       if (this.read_bytes > limits.write_read_bytes_max) throw GIVEN_UP;
@@ -59,7 +60,11 @@ export class AnswerReader {
     };
     const { state } = this;
     try {
-      return await work({ state, pace: state.pace, share: { takeKeys: take, takeValues: (bytes) => take(0, bytes) } });
+      return await work({
+        state,
+        pace: state.pace,
+        share: { ...UNCOUNTED, takeKeys: take, takeValues: (bytes) => take(0, bytes) },
+      });
     } catch (error) {
       if (error !== GIVEN_UP) throw error;
       this.isGivenUp = true;

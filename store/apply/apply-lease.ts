@@ -15,7 +15,8 @@ export function applyGrant(overlay: StateOverlay, { id, ttl_ms }: LeaseGrantRequ
 /** Deletes the lease and all its keys, in key order, in one revision (B-52). */
 export async function applyRevoke({ overlay, pace }: StoreState, id: bigint, expired: boolean): Promise<Decision> {
   if (overlay.leases.get(id) === undefined) return refuse(overlay, 'LeaseNotFound');
-  await overlay.delete(overlay.leases.keysOf(id), expired ? 'lease expired' : 'lease revoked', pace);
+  const cause = expired ? 'lease expired' : 'lease revoked';
+  for (const keys of overlay.leases.keysOf(id)) await overlay.delete(keys, cause, pace);
   overlay.setLease(id, null);
   return { type: 'lease.revoke', revoke: { revision: overlay.visibleRevision as Revision } };
 }

@@ -3,7 +3,7 @@
  * each start. It takes the sums that the key index keeps, and reads no key. Both branches of a transaction count.
  */
 import { countBelow, isNul } from '../../machines/common/bytes.js';
-import type { Operation, PutRequest, RangeRequest, TxnRequest } from '../../machines/common/commands.js';
+import type { DeleteRequest, Operation, PutRequest, RangeRequest, TxnRequest } from '../../machines/common/commands.js';
 import { QuorateError } from '../../machines/common/errors.js';
 import { limits } from '../../machines/common/limits.js';
 import { workOfBytes } from '../../machines/common/time-slices.js';
@@ -47,7 +47,7 @@ class Estimate {
   ) {}
 
   addTxn({ compare, success, failure }: TxnRequest): void {
-    for (const each of compare) this.#addRange(each, Infinity, false);
+    for (const each of compare) this.#addRange(each, Infinity, 0);
     for (const operation of [...success, ...failure]) {
       if ('txn' in operation) this.addTxn(operation.txn);
       else if ('put' in operation) this.addPut(operation.put);
@@ -56,8 +56,8 @@ class Estimate {
     }
   }
 
-  addDelete(range: KeyRange): void {
-    const deleted = this.#addRange(range, Infinity, true);
+  addDelete(request: DeleteRequest): void {
+    const deleted = this.#addRange(request, Infinity, request.prev_kv ? 2 : 1);
     this.#deleted += deleted;
   }
 
@@ -72,13 +72,13 @@ class Estimate {
 
   #addRead(range: RangeRequest): void {
     const rows_max = needsLastRows(range) ? range.limit : rowsWanted(range);
-    this.#addRange(range, rows_max, true);
+    this.#addRange(range, rows_max, 1);
     // Its count at an earlier revision may look at every key.
-    if (range.revision > 0 && rows_max < Infinity) this.#addRange(range, Infinity, false);
+    if (range.revision > 0 && rows_max < Infinity) this.#addRange(range, Infinity, 0);
   }
 
-  /** Returns how many keys it finds. */
-  #addRange(range: KeyRange, rows_max: number, isHeld: boolean): number {
+  /** `held`: how often each key is kept in memory. Returns how many keys it finds. */
+  #addRange(range: KeyRange, rows_max: number, held: number): number {
     if (range.range_end.length === 0 || this.#work > limits.write_keys_max) return 0;
     const { from, to } = keyRange(range.key, range.range_end);
     const { keys, alive, bytes } = this.state.index.measure(from, to);
@@ -87,7 +87,7 @@ class Estimate {
     const visited = Math.min(keys, rows + keys - alive + this.#deleted) + puts;
     const key_bytes = keys === 0 ? 0 : bytes / keys;
     this.#work += RANGE_WORK + visited * (1 + workOfBytes(key_bytes));
-    if (isHeld) this.#memory_bytes += rows * (limits.key_memory_bytes + key_bytes);
+    this.#memory_bytes += held * rows * (limits.key_memory_bytes + key_bytes);
     return rows;
   }
 

@@ -87,14 +87,12 @@ export class StateOverlay {
     this.#add(key, kv, undefined);
   }
 
+  /** `keys` is one slice. */
   async delete(keys: readonly string[], cause: DeleteCause, pace: Pace): Promise<void> {
-    for (let at = 0; at < keys.length; at += SLICE_KEYS) {
-      const some = keys.slice(at, at + SLICE_KEYS);
-      for (const [n, bytes] of manyFromLatin1(some).entries()) {
-        this.#add(some[n] as string, tombstoneOf(bytes, this.revision + 1), cause);
-      }
-      await pace(some.length * RECORD_WORK);
+    for (const [n, bytes] of manyFromLatin1(keys).entries()) {
+      this.#add(keys[n] as string, tombstoneOf(bytes, this.revision + 1), cause);
     }
+    await pace(keys.length * RECORD_WORK);
   }
 
   /** Also moves the key to its new lease, if that differs, and records the move in the change (B-51). */

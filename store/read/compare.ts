@@ -7,13 +7,23 @@ import { keyRange } from '../state/key-index.js';
 import { tombstoneOf } from '../state/revision-record.js';
 import { locateOne, type Reading, scanKeys } from './locate.js';
 import type { Located } from './range.js';
-import { UNCOUNTED } from './read-budget.js';
+import { type Share, UNCOUNTED } from './read-budget.js';
 import { visitRecords } from './records.js';
 
 const ZEROS = tombstoneOf(EMPTY, 0);
 
+/** A comparison waits its turn as other reads do, but keeps nothing of what it reads. */
+const withoutKeeping = (share: Share): Share => ({
+  ...UNCOUNTED,
+  get isBlocked() {
+    return share.isBlocked;
+  },
+  released: () => share.released(),
+  reserve: (bytes) => share.reserve(bytes),
+});
+
 export async function allHold(given: Reading, compares: readonly Compare[], revision: number): Promise<boolean> {
-  const reading = { ...given, share: UNCOUNTED };
+  const reading = given.share === UNCOUNTED ? given : { ...given, share: withoutKeeping(given.share) };
   for (const [n, compare] of compares.entries()) {
     if (n > 0) await reading.pace(RECORD_WORK);
     if (!(await holds(reading, compare, revision))) return false;

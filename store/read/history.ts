@@ -37,11 +37,12 @@ async function readRest(state: StoreState, request: HistoryRequest, first: Histo
       const some = part.revisions[0]?.events ?? [];
       const more = eventsBytes(some);
       if ((bytes += more) > limits.read_bytes_max) throw revisionTooLarge(from, limits.read_bytes_max, ADVICE);
-      await share.takeKeys(some.length * (request.prev_kv ? 2 : 1), 0);
-      await share.takeValues(more);
+      share.takeKeys(some.length * (request.prev_kv ? 2 : 1), 0);
+      share.takeValues(more);
       for (const event of some) events.push(event);
       if (part.next_sub === 0) return { ...part, revisions: [{ revision: from, events }] };
       await state.budget.pace(some.length * RECORD_WORK);
+      while (share.isBlocked) await share.released();
       part = await readPart(state, { ...request, from, sub: part.next_sub, before: { main: from + 1, sub: 0 } });
     }
   } finally {

@@ -52,7 +52,7 @@ interface Scan {
 
 /** Yields the keys that exist, in order. */
 export async function* scanKeys(
-  { state, pace }: Reading,
+  { state, pace, share }: Reading,
   range: KeyRange,
   { revision, keys_max = Infinity, backward = false, withMetadata = false }: Scan,
 ): AsyncGenerator<readonly Located[]> {
@@ -64,6 +64,7 @@ export async function* scanKeys(
     // Deleted keys are visited too, so the steps grow with their number.
     const step = Math.min(most, wanted + deleted);
     if (most > FEW_KEYS + 1) await pace(step);
+    while (share.isBlocked) await share.released();
     const some: Located[] = [];
     const take = (key: string, history?: KeyHistory): void => {
       const located = locateIn(state, key, history, revision, withMetadata);
@@ -77,8 +78,9 @@ export async function* scanKeys(
     const indexed = some.length;
     const unflushed = changed?.forRange(low, high, false, (key) => void (index.has(key) || take(key))) ?? 0;
     if (some.length > indexed) some.sort((a, b) => (a.key < b.key === backward ? 1 : -1));
-    if (unflushed > 0) await pace(unflushed);
     if (some.length > wanted) some.length = wanted;
+    share.takeKeys(some.length, keyBytesOf(some));
+    if (unflushed > 0) await pace(unflushed);
     wanted -= some.length;
     [from, to] = backward ? [from, low] : [high, to];
     if (some.length > 0) yield some;
@@ -97,13 +99,12 @@ export async function locate(reading: Reading, request: RangeRequest, revision: 
   if (range.single) {
     const one = locateOne(reading.state, range.from, revision, withMetadata);
     if (one === undefined || keys_max === 0) return { count: Number(one !== undefined), located: [] };
-    await reading.share.takeKeys(1, one.key.length);
+    reading.share.takeKeys(1, one.key.length);
     return { count: 1, located: [one] };
   }
   const located: Located[] = [];
   for await (const some of scanKeys(reading, range, { revision, keys_max, backward, withMetadata })) {
     for (const each of some) located.push(each);
-    await reading.share.takeKeys(some.length, keyBytesOf(some));
   }
   if (backward) located.reverse();
   return { count: located.length < keys_max ? located.length : await countKeys(reading, range, revision), located };

@@ -10,15 +10,29 @@ export interface ReadBudget {
   readonly pace: Pace;
 }
 
-/** One read's share of the budget. */
+/**
+ * One read's share of the budget. A read waits while `isBlocked`, and then takes or reserves in the same tick: else all
+ * that were woken together would go on together.
+ */
 export interface Share {
-  /** Counts keys that were found, and their bytes. Resolves when it may go on. Throws when it alone holds too much. */
-  takeKeys(count: number, bytes: number): Promise<void> | undefined;
-  takeValues(bytes: number): Promise<void> | undefined;
+  readonly isBlocked: boolean;
+  /** Resolves when `isBlocked` may have changed. */
+  released(): Promise<void>;
+  /** Counts keys that were found, and their bytes. Throws when this read alone holds too much. */
+  takeKeys(count: number, bytes: number): void;
+  takeValues(bytes: number): void;
+  /** For what a fetch may bring, until the next call. */
+  reserve(bytes: number): void;
 }
 
 /** For reads that keep nothing, or no more than their request names. */
-export const UNCOUNTED: Share = { takeKeys: () => undefined, takeValues: () => undefined };
+export const UNCOUNTED: Share = {
+  isBlocked: false,
+  released: () => Promise.resolve(),
+  takeKeys: () => undefined,
+  takeValues: () => undefined,
+  reserve: () => undefined,
+};
 
 export interface ReadLimits {
   readonly read_bytes_max: number;
@@ -26,52 +40,92 @@ export interface ReadLimits {
   readonly request_memory_bytes_max: number;
 }
 
-/** A read of up to this many keys never waits for others. */
+/** A read of up to this many keys does not wait for large ones. */
 export const FEW_KEYS = 16;
 
 const MiB = 1024 * 1024;
+const WOKEN_AT_ONCE = 32;
+
+/** What the shares of a budget have in common. */
+interface Pool {
+  readonly bounds: ReadLimits;
+  /** In the order in which they came. */
+  readonly shares: Set<CountedShare>;
+  readonly waiting: Map<CountedShare, () => void>;
+  bytes: number;
+}
 
 export function makeReadBudget(clock: Clock, bounds: ReadLimits): ReadBudget {
-  /** In the order in which they came. */
-  const held = new Map<Share, number>();
-  let total = 0;
-  let waiting: (() => void)[] = [];
-  const mayGoOn = (share: Share): boolean => total <= bounds.reads_bytes_max || held.keys().next().value === share;
-  const hold = async (share: Share, bytes: number): Promise<void> => {
-    total += bytes - (held.get(share) ?? 0);
-    held.set(share, bytes);
-    while (!mayGoOn(share)) await new Promise<void>((resolve) => waiting.push(resolve));
-  };
-  const enter: ReadBudget['enter'] = () => {
-    let [keys, key_bytes, value_bytes] = [0, 0, 0];
-    const check = (): Promise<void> | undefined => {
-      const memory = key_bytes + keys * limits.key_memory_bytes;
-      if (key_bytes + value_bytes > bounds.read_bytes_max) throw tooMuch(bounds.read_bytes_max);
-      if (memory > bounds.request_memory_bytes_max) throw tooMany(bounds.request_memory_bytes_max);
-      return keys > FEW_KEYS ? hold(share, memory + value_bytes) : undefined;
-    };
-    const share: ReturnType<ReadBudget['enter']> = {
-      takeKeys(count, bytes) {
-        keys += count;
-        key_bytes += bytes;
-        return check();
-      },
-      takeValues(bytes) {
-        value_bytes += bytes;
-        return check();
-      },
-      leave() {
-        if (!held.has(share)) return;
-        total -= held.get(share) ?? 0;
-        held.delete(share);
-        const woken = waiting;
-        waiting = [];
-        for (const wake of woken) wake();
-      },
-    };
-    return share;
-  };
-  return { enter, pace: makePace(clock) };
+  const pool: Pool = { bounds, shares: new Set(), waiting: new Map(), bytes: 0 };
+  return { enter: () => new CountedShare(pool), pace: makePace(clock) };
+}
+
+const oldestIn = ({ shares }: Pool): CountedShare | undefined => shares.values().next().value;
+
+/** Not all of them, which would take quadratic time: each that goes on wakes others later. */
+function wakeSome(pool: Pool): void {
+  const woken = [oldestIn(pool)];
+  for (const share of pool.waiting.keys()) if (woken.push(share) > WOKEN_AT_ONCE) break;
+  for (const share of woken as CountedShare[]) {
+    pool.waiting.get(share)?.();
+    pool.waiting.delete(share);
+  }
+}
+
+class CountedShare implements Share {
+  #keys = 0;
+  #key_bytes = 0;
+  #value_bytes = 0;
+  #reserved_bytes = 0;
+  /** What the pool counts for it. */
+  #bytes = 0;
+
+  constructor(private readonly pool: Pool) {
+    pool.shares.add(this);
+  }
+
+  get isBlocked(): boolean {
+    const { bytes, bounds } = this.pool;
+    if (bytes <= bounds.reads_bytes_max) return false;
+    const oldest = oldestIn(this.pool) ?? this;
+    return oldest !== this && (this.#keys > FEW_KEYS || bytes - oldest.#bytes > 2 * bounds.reads_bytes_max);
+  }
+
+  released(): Promise<void> {
+    return new Promise((resolve) => this.pool.waiting.set(this, resolve));
+  }
+
+  takeKeys(count: number, bytes: number): void {
+    this.#keys += count;
+    this.#key_bytes += bytes;
+    this.takeValues(0);
+  }
+
+  takeValues(bytes: number): void {
+    const { read_bytes_max, request_memory_bytes_max } = this.pool.bounds;
+    this.#value_bytes += bytes;
+    const memory = this.#key_bytes + this.#keys * limits.key_memory_bytes;
+    if (this.#key_bytes + this.#value_bytes > read_bytes_max) throw tooMuch(read_bytes_max);
+    if (memory > request_memory_bytes_max) throw tooMany(request_memory_bytes_max);
+    this.#hold(memory + this.#value_bytes + this.#reserved_bytes);
+  }
+
+  reserve(bytes: number): void {
+    this.#hold(this.#bytes - this.#reserved_bytes + bytes);
+    this.#reserved_bytes = bytes;
+    if (bytes === 0 && this.pool.waiting.size > 0) wakeSome(this.pool);
+  }
+
+  leave(): void {
+    this.#hold(0);
+    this.pool.shares.delete(this);
+    if (this.pool.waiting.size > 0) wakeSome(this.pool);
+  }
+
+  #hold(bytes: number): void {
+    this.pool.bytes += bytes - this.#bytes;
+    this.#bytes = bytes;
+  }
 }
 
 const tooMuch = (bytes_max: number): QuorateError =>

@@ -8,9 +8,10 @@ import type {
 } from '../../machines/common/commands.js';
 import { type ErrorName, errorOf } from '../../machines/common/errors.js';
 import { invariant } from '../../machines/common/invariant.js';
+import type { Clock } from '../../machines/common/clock.js';
 import type { Index, Revision } from '../../machines/common/raft-types.js';
 import { RECORD_WORK } from '../../machines/common/time-slices.js';
-import { holdLaterSweeps } from '../state/compaction.js';
+import { holdLaterSweeps, pause } from '../state/compaction.js';
 import { type KeyRange, keyRange } from '../state/key-index.js';
 import type { KvStore } from '../ports.js';
 import { allHold } from './compare.js';
@@ -18,7 +19,7 @@ import { locate, locateOne, type Reading } from './locate.js';
 import { finishLongRange, finishRange, needsLastRows, needsValues, rowsWanted } from './range.js';
 import { cachedRecord, readRecords, SLICE_RECORDS } from './records.js';
 import type { StoreState } from '../state/store-state.js';
-import { toLatin1 } from '../state/keys.js';
+import { manyFromLatin1, toLatin1 } from '../state/keys.js';
 import { SHORT_RANGE_KEYS } from '../state/range-cache.js';
 
 /** The revisions that can be read. */
@@ -88,6 +89,24 @@ export const readTxn = (state: StoreState, txn: TxnRequest): Promise<TxnResult> 
     }
     return { revision: written.revision as Revision, succeeded, responses };
   });
+
+export async function readLeaseKeys(state: StoreState, clock: Clock, id: bigint): Promise<readonly Uint8Array[]> {
+  // [safety] The lease table shows a command that is half applied.
+  while (state.overlay.changes.length > 0 && !state.closed) await pause(clock, 1);
+  return withReading(state, async ({ pace, share }) => {
+    const keys: Uint8Array[] = [];
+    for (const some of state.leases.keysOf(id)) {
+      await pace(some.length);
+      while (share.isBlocked) await share.released();
+      share.takeKeys(
+        some.length,
+        some.reduce((sum, { length }) => sum + length, 0),
+      );
+      for (const key of manyFromLatin1(some)) keys.push(key);
+    }
+    return keys;
+  });
+}
 
 /** Reads one key, or a short range at the current revision, synchronously; null unless all of it is cached. */
 export function readCached(state: StoreState, request: RangeRequest): RangeResult | null {

@@ -1,6 +1,7 @@
 /** Gets the records of located keys: from memory where they are, else from the engine, in pages. */
 import { EMPTY } from '../../machines/common/bytes.js';
 import type { KeyValue } from '../../machines/common/commands.js';
+import { limits } from '../../machines/common/limits.js';
 import { pairBytes } from '../../machines/common/sizes.js';
 import { RECORD_WORK } from '../../machines/common/time-slices.js';
 import { DamagedStateError } from '../ports.js';
@@ -41,6 +42,7 @@ export async function visitRecords(
   for (let first = 0; first < wanted.length; first += SLICE_RECORDS) {
     const slice = wanted.slice(first, first + SLICE_RECORDS);
     if (!isFew) await pace(slice.length * RECORD_WORK);
+    while (share.isBlocked) await share.released();
     const absent: number[] = [];
     let value_bytes = 0;
     for (const [n, kv] of recordsInMemory(state, slice, withValues).entries()) {
@@ -49,10 +51,12 @@ export async function visitRecords(
       value_bytes += kv?.value.length ?? 0;
     }
     // Rows from memory count too: whether a read is refused must not depend on what is cached.
-    if (withValues) await share.takeValues(value_bytes);
+    if (withValues) share.takeValues(value_bytes);
     for (let from = 0; from < absent.length;) {
       const some = absent.slice(from, (from += page));
       const locations = some.map((n) => (wanted[n] as Located).location);
+      while (share.isBlocked) await share.released();
+      share.reserve(Math.min(some.length, FEW_KEYS) * limits.request_bytes_max);
       const records = await (isFew ? fetchShared : fetchLocations)(state, locations);
       state.fetch_count++;
       fillsCache ??= state.cache.admits(wanted.length);
@@ -64,7 +68,8 @@ export async function visitRecords(
       }
       const bytes = records.reduce((sum, kv) => sum + pairBytes(kv), 1);
       page = Math.max(1, Math.min(RECORDS_PER_FETCH, Math.floor((some.length * BYTES_PER_FETCH) / bytes)));
-      if (withValues) await share.takeValues(records.reduce((sum, kv) => sum + kv.value.length, 0));
+      if (withValues) share.takeValues(records.reduce((sum, kv) => sum + kv.value.length, 0));
+      share.reserve(0);
     }
   }
 }

@@ -7,8 +7,8 @@
 import SortedBTree from 'sorted-btree';
 import type { Lease } from '../../machines/common/leases.js';
 import { invariant } from '../../machines/common/invariant.js';
-import { attachmentPrefix, fromLatin1, leaseKey, leasePrefix, manyFromLatin1, prefixRange } from './keys.js';
-import type { Engine, EngineWrite, LeaseChange, LeaseView } from '../ports.js';
+import { attachmentPrefix, fromLatin1, leaseKey, leasePrefix, prefixRange } from './keys.js';
+import type { Engine, EngineWrite, LeaseChange } from '../ports.js';
 
 /** A key that went from one lease to another; 0 is none. */
 export interface Move {
@@ -20,8 +20,8 @@ export interface LeaseTable {
   get(id: bigint): Lease | undefined;
   /** 0 for none. */
   leaseOf(key: string): bigint;
-  /** In order. */
-  keysOf(id: bigint): readonly string[];
+  /** In order, in slices, as they are at the call. */
+  keysOf(id: bigint): Iterable<readonly string[]>;
   countOf(id: bigint): number;
   all(): Iterable<Lease>;
   readonly size: number;
@@ -36,6 +36,18 @@ const BTree = SortedBTree.default;
 type Tree<Key, Value> = InstanceType<typeof BTree<Key, Value>>;
 const order = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
 
+const SLICE_KEYS = 1_000;
+
+function* slicesOf(keys: Iterable<string>): Iterable<readonly string[]> {
+  let slice: string[] = [];
+  for (const key of keys) {
+    if (slice.push(key) < SLICE_KEYS) continue;
+    yield slice;
+    slice = [];
+  }
+  if (slice.length > 0) yield slice;
+}
+
 function makeLeaseTable(): LeaseTable {
   const leases = new Map<bigint, Lease>();
   const byKey = new Map<string, bigint>();
@@ -45,7 +57,8 @@ function makeLeaseTable(): LeaseTable {
   return {
     get: (id) => leases.get(id),
     leaseOf: (key) => (byKey.size === 0 ? 0n : (byKey.get(key) ?? 0n)),
-    keysOf: (id) => byLease.get(id)?.keysArray() ?? [],
+    // A clone shares its nodes until one of the two is changed.
+    keysOf: (id) => slicesOf(byLease.get(id)?.clone().keys() ?? []),
     countOf: (id) => byLease.get(id)?.size ?? 0,
     all: () => leases.values(),
     get size() {
@@ -97,30 +110,6 @@ export function* moveWrites(key: string, { from, to }: Move): Iterable<EngineWri
   if (from !== 0n) yield { type: 'delete', key: attachmentKey(from, key) };
   if (to !== 0n) yield { type: 'put', key: attachmentKey(to, key), value: ATTACHED };
 }
-
-/** A change of a key, as far as it concerns leases. */
-interface Moved {
-  readonly key: string;
-  readonly moved?: Move | undefined;
-}
-
-/** [safety] `underWay` are the changes of a command that is half applied. A lease's keys are shown as before it. */
-export const viewOf = (table: LeaseTable, underWay: () => readonly Moved[]): LeaseView => ({
-  get: (id) => table.get(id),
-  all: () => table.all(),
-  get size() {
-    return table.size;
-  },
-  keysOf(id) {
-    const before = new Map<string, bigint>();
-    for (const { key, moved } of underWay()) {
-      if ((moved?.from === id || moved?.to === id) && !before.has(key)) before.set(key, moved.from);
-    }
-    if (before.size === 0) return manyFromLatin1(table.keysOf(id));
-    const detached = [...before.keys()].filter((key) => before.get(key) === id);
-    return manyFromLatin1([...detached, ...table.keysOf(id).filter((key) => !before.has(key))].sort());
-  },
-});
 
 export async function loadLeases(engine: Engine, page_bytes: number): Promise<LeaseTable> {
   const table = makeLeaseTable();

@@ -14,15 +14,17 @@ const note = (id: bigint, remaining_ms: number): Operation => ({
 });
 
 /** Every lease with its numbers and its keys. */
-const leasesOf = ({ store }: Pick<KvFixture, 'store'>): unknown =>
-  [...store.leases.all()]
-    .sort((a, b) => (a.id < b.id ? -1 : 1))
-    .map(({ id, ttl_ms, remaining_ms }) => [
-      Number(id),
-      ttl_ms,
-      remaining_ms,
-      store.leases.keysOf(id).map((key) => plain(key)),
-    ]);
+const leasesOf = ({ store }: Pick<KvFixture, 'store'>): Promise<unknown> =>
+  Promise.all(
+    [...store.leases.all()]
+      .sort((a, b) => (a.id < b.id ? -1 : 1))
+      .map(async ({ id, ttl_ms, remaining_ms }) => [
+        Number(id),
+        ttl_ms,
+        remaining_ms,
+        plain(await store.leaseKeys(id)),
+      ]),
+  );
 
 const deletedIn = (events: readonly StoreEvent[]): unknown =>
   events.map(({ type, kv, cause }) => [type, plain(kv.key), kv.mod_revision, cause]);
@@ -33,7 +35,7 @@ export function describeLeases(kvTest: KvTest): void {
     assert.deepEqual(granted, { type: 'lease.grant', grant: { revision: 1, id: 7n, ttl_ms: 5_000 } });
     isError(await fixture.run(grant(7n, 9_000)), 'LeaseExist', 1);
     await fixture.run(grant(-(2n ** 63n), 1));
-    assert.deepEqual(leasesOf(fixture), [
+    assert.deepEqual(await leasesOf(fixture), [
       [-(2 ** 63), 1, 0, []],
       [7, 5_000, 0, []],
     ]);
@@ -41,25 +43,19 @@ export function describeLeases(kvTest: KvTest): void {
 
   kvTest('B-51 a key is attached to one lease at most: moved, detached, deleted, kept', async (fixture) => {
     const { run } = fixture;
-    const keys = () =>
-      [1n, 2n].map((id) =>
-        fixture.store.leases
-          .keysOf(id)
-          .map((key) => plain(key))
-          .join(),
-      );
+    const keys = () => Promise.all([1n, 2n].map(async (id) => String(plain(await fixture.store.leaseKeys(id)))));
     await run(grant(1n), grant(2n), put('a', '1', { lease: 1n }), put('b', '1', { lease: 1n }));
-    assert.deepEqual(keys(), ['a,b', '']);
+    assert.deepEqual(await keys(), ['a,b', '']);
     await run(put('a', '2', { lease: 2n }));
-    assert.deepEqual(keys(), ['b', 'a']);
+    assert.deepEqual(await keys(), ['b', 'a']);
     await run(put('a', '3', { ignore_lease: true }));
-    assert.deepEqual(keys(), ['b', 'a']);
+    assert.deepEqual(await keys(), ['b', 'a']);
     assert.equal((await fixture.get('a'))?.lease, 2n);
     await run(put('a', '4'));
-    assert.deepEqual(keys(), ['b', '']);
+    assert.deepEqual(await keys(), ['b', '']);
     assert.equal((await fixture.get('a'))?.lease, 0n);
     await run(remove('b'));
-    assert.deepEqual(keys(), ['', '']);
+    assert.deepEqual(await keys(), ['', '']);
     await run(put('b', '5'));
     await run(revoke(1n));
     assert.deepEqual(await fixture.rows(), ['a=4@6', 'b=5@8'], 'what hung on it before does no more');
@@ -82,7 +78,7 @@ export function describeLeases(kvTest: KvTest): void {
     isError(await run(revoke(2n)), 'LeaseNotFound', 8);
     await run(grant(3n));
     assert.deepEqual(await run(revoke(3n)), { type: 'lease.revoke', revoke: { revision: 8 } }, 'without keys: none');
-    assert.deepEqual(leasesOf(fixture), []);
+    assert.deepEqual(await leasesOf(fixture), []);
   });
 
   kvTest(
@@ -94,12 +90,16 @@ export function describeLeases(kvTest: KvTest): void {
         [1, 60_000, 0, []],
         [2, 8_000, 3_000, ['a', 'b']],
       ];
-      assert.deepEqual(leasesOf(fixture), before);
+      assert.deepEqual(await leasesOf(fixture), before);
       await fixture.driver.apply(note(2n, 0), put('a', '3'), grant(4n));
       const again = await fixture.reopen();
-      assert.deepEqual(leasesOf(again), before);
+      assert.deepEqual(await leasesOf(again), before);
       await again.run(note(2n, 0), note(9n, 5));
-      assert.deepEqual(leasesOf(again), [before[0], [2, 8_000, 0, ['a', 'b']]], 'a note taken back; one of no lease');
+      assert.deepEqual(
+        await leasesOf(again),
+        [before[0], [2, 8_000, 0, ['a', 'b']]],
+        'a note taken back; one of no lease',
+      );
       const third = await again.reopen();
       await third.run(revoke(2n));
       assert.deepEqual(await third.rows(), []);
@@ -118,10 +118,10 @@ export function describeLeases(kvTest: KvTest): void {
       [5, 4_000, 0, ['a']],
       [6, 1_000, 0, ['c', 'd']],
     ];
-    assert.deepEqual(leasesOf(fixture), leases);
+    assert.deepEqual(await leasesOf(fixture), leases);
     isError(await run(txn([], [{ put: putRequest('e') }, withOwn('f', 6n)])), 'LeaseExist', 3);
     assert.deepEqual(await fixture.rows(), ['a=1@2', 'c=1@3', 'd=@3'], 'and nothing of it was done');
-    assert.deepEqual(leasesOf(fixture), leases);
+    assert.deepEqual(await leasesOf(fixture), leases);
     await run(revoke(6n, true));
     assert.deepEqual(await fixture.rows(), ['a=1@2']);
   });
@@ -147,10 +147,10 @@ export function describeLeases(kvTest: KvTest): void {
       [3, 60_000, 0, ['b']],
       [4, 50, 0, ['c']],
     ];
-    assert.deepEqual(leasesOf(again), after);
+    assert.deepEqual(await leasesOf(again), after);
     await again.store.flush();
     const third = await again.reopen();
-    assert.deepEqual(leasesOf(third), after);
+    assert.deepEqual(await leasesOf(third), after);
     await third.store.close();
   });
 

@@ -161,7 +161,7 @@ async function resultOf(store: MvccStore, request: Request): Promise<Result> {
       const ttl_ms = granted_ttl_ms === 0 ? -1 : granted_ttl_ms - 1;
       return {
         op: 'lease.timetolive',
-        body: { id, ttl_ms, granted_ttl_ms, keys: keys ? store.leases.keysOf(id) : [] },
+        body: { id, ttl_ms, granted_ttl_ms, keys: keys ? await store.leaseKeys(id) : [] },
       };
     }
     default:

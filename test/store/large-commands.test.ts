@@ -55,7 +55,7 @@ for (const [what, operation] of Object.entries(deletions)) {
         const applied = store.rangeApplied(rangeRequest(key))?.result;
         assert.equal(applied?.count, expected(store.applied_revision, 1));
       }
-      assert.equal(store.leases.keysOf(LEASE).length, expected(store.applied_revision, count));
+      const attached = store.leaseKeys(LEASE);
       const short = rangeRequest('k/', { range_end: keyOf(10) });
       const cached = store.rangeCached(short);
       if (cached !== null) assert.equal(cached.kvs.length, expected(cached.revision, 10));
@@ -67,6 +67,7 @@ for (const [what, operation] of Object.entries(deletions)) {
       assert.equal(first.count, expected(first.revision, count));
       const read = await store.read(txn([compare(keyOf(0), 'version', 'equal', { version: 1 })], []).txn);
       assert.equal(read.succeeded, read.revision === before);
+      assert.ok([0, count].includes((await attached).length));
     };
     const turnsOf = async (work: Promise<unknown>): Promise<number> => {
       let [turns, isDone] = [0, false];

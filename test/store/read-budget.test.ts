@@ -5,6 +5,8 @@ import { limits } from '../../machines/common/limits.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
 import { FEW_KEYS, makeReadBudget, type Share } from '../../store/read/read-budget.js';
+import type { Engine } from '../../store/ports.js';
+import { replace } from '../simulation/checks/committed-log.js';
 import { ALL, Driver, eagerClock, put, rangeRequest } from './kv-steps.js';
 
 /** Lets everything go on that can. */
@@ -15,33 +17,59 @@ const MiB = 1024 * 1024;
 test('beyond the bound only the oldest read goes on, and the others once it has left', async () => {
   const budget = makeReadBudget(eagerClock, { ...limits, reads_bytes_max: 100 * MiB });
   const [first, second, third] = [budget.enter(), budget.enter(), budget.enter()];
-  for (const share of [first, second, third]) await share.takeKeys(FEW_KEYS + 1, 0);
+  for (const share of [first, second, third]) share.takeKeys(FEW_KEYS + 1, 0);
   const order: string[] = [];
   const take = async (name: string, share: Share, mebibytes: number): Promise<void> => {
-    await share.takeValues(mebibytes * MiB);
+    while (share.isBlocked) await share.released();
+    share.takeValues(mebibytes * MiB);
     order.push(name);
   };
-  await take('second', second, 60);
-  void take('second again', second, 30);
+  await take('second', second, 110);
   void take('third', third, 30);
   await take('first', first, 90);
   await take('small', budget.enter(), 20);
   await settle();
-  assert.deepEqual(order, ['second', 'second again', 'first', 'small'], 'the third waits');
+  assert.deepEqual(order, ['second', 'first', 'small'], 'the third waits');
   first.leave();
   await settle();
-  assert.equal(order.length, 4, 'the second is the oldest now, and holds too much for the third');
+  assert.equal(order.length, 3, 'the second is the oldest now, and holds too much for the third');
   second.leave();
   await settle();
   assert.equal(order.at(-1), 'third');
 });
 
+test('of many short ranges at once, only a few fetch at a time, and all are answered', async () => {
+  const engines = new MemoryEngineFactory();
+  let [fetching, most] = [0, 0];
+  const counting = (engine: Engine): Engine =>
+    replace(engine, {
+      getMany: async (keys) => {
+        most = Math.max(most, ++fetching);
+        await settle();
+        fetching--;
+        return engine.getMany(keys);
+      },
+    });
+  const store = new MvccStore(
+    replace(engines, { open: async (name) => counting(await engines.open(name)) }),
+    eagerClock,
+  );
+  await store.open('store/0');
+  const keys = Array.from({ length: 16 * 300 }, (_, n) => `k${10_000 + n}`);
+  await new Driver(store).run(...keys.map((key) => put(key)));
+  await store.close().then(() => store.open('store/0'));
+  const firsts = keys.filter((_, n) => n % 16 === 0);
+  const found = await Promise.all(firsts.map((key) => store.range(rangeRequest(key, { range_end: ALL, limit: 16 }))));
+  assert.equal(found.flatMap(({ kvs }) => kvs).length, keys.length);
+  assert.ok(most > 1 && most < 16, `${most} fetches at once`);
+});
+
 test('a read that alone would hold too much is refused, with what to do', async () => {
   const budget = makeReadBudget(eagerClock, { ...limits, read_bytes_max: MiB, request_memory_bytes_max: 2 * MiB });
   const [large, many] = [budget.enter(), budget.enter()];
-  await large.takeValues(MiB);
+  large.takeValues(MiB);
   assert.throws(() => large.takeValues(1), /^QuorateError: quorate: more than 1 MiB of keys and values .* use limit, /);
-  await many.takeKeys(4_000, 4_000);
+  many.takeKeys(4_000, 4_000);
   assert.throws(() => many.takeKeys(1_000, 1_000), /would take more than 2 MiB of memory; use limit, /);
 });
 
