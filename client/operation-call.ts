@@ -1,11 +1,10 @@
 /** Calls a declared operation: the step that all methods of the client's API share. */
-import { badRequest } from '../machines/common/errors.js';
+import { badRequest, truncatedError } from '../machines/common/errors.js';
 import type { RequestBody, ResultBody } from '../machines/common/operations/registry.js';
 import type { Operation, Request } from '../transport/ports.js';
 import { checkName } from '../transport/subjects.js';
 import type { Succeeded } from './connection/call.js';
 import type { Connection } from './connection/connection.js';
-import { truncatedError } from './connection/retry-policy.js';
 import { routeTo } from './connection/routing.js';
 import { type CamelCased, camelCased } from './convert/camel-case.js';
 import { toHeader } from './convert/responses.js';

@@ -96,11 +96,3 @@ export const abortError = (call: Call, reason: unknown): QuorateError =>
 export const closedClient = (): QuorateError => new QuorateError('Canceled', 'quorate: the client is closed');
 
 export const closedError = (call: Call): QuorateError => withDoubt(call, closedClient(), call.possibleDeliveries > 0);
-
-/** The command was applied, but its answer is too long to be kept or sent. */
-export const truncatedError = (revision: number): QuorateError =>
-  new QuorateError(
-    'ResourceExhausted',
-    `quorate: the request was applied at or before revision ${revision}, but its answer is no longer kept`,
-    true,
-  );

@@ -59,6 +59,10 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
     then: '`etcdserver: request is too large`',
     flag: '--max-request-bytes',
   },
+  request_values_max: {
+    bounds: 'fields and list items of one message, at any depth: a transaction of about 125,000 puts',
+    then: '`etcdserver: request is too large`, before it is decoded',
+  },
   txn_ops_max: {
     bounds: 'comparisons, or operations of one branch',
     then: '`etcdserver: too many operations in txn request`',
@@ -92,7 +96,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
     then: 'ResourceExhausted: `quorate: more than 128 MiB … use limit, a narrower range, keys_only or count_only`',
   },
   reads_bytes_max: {
-    bounds: 'the same, and `key_memory_bytes`, for all reads under way together (but those of up to 16 keys)',
+    bounds: 'the same, and `key_memory_bytes`, for all reads under way; twice as much for those of up to 16 keys',
     then: 'the oldest goes on, the others wait',
   },
   answer_bytes_max: {

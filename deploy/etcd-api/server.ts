@@ -12,6 +12,7 @@ import type { TlsRefusal } from '../../transport/http2/tls-refusals.js';
 import type { Loopback } from '../../transport/ports.js';
 import { every, realClock, within } from '../clock.js';
 import { errorText } from '../error-text.js';
+import { requestMemoryBytesMax } from '../heap.js';
 import { inListeningOrder, listenAt } from '../listen.js';
 import { etcdVersion } from '../version.js';
 import { linkNowOrLater } from './late-link.js';
@@ -69,6 +70,7 @@ export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi> {
     isLearner: settings.isLearner,
     version: etcdVersion,
     request_bytes_max: settings.request_bytes_max,
+    request_memory_bytes_max: requestMemoryBytesMax(),
     clock: realClock,
     ...(settings.started === undefined ? {} : { started: settings.started }),
     otherwise: settings.otherwise(cluster),

@@ -154,6 +154,9 @@ export const detailedError = (name: ErrorName, detail: string): QuorateError =>
 export const isError = (error: unknown, name: ErrorName): boolean =>
   error instanceof QuorateError && error.message === errors[name].message;
 
+export const tooManyValues = (values_max: number): QuorateError =>
+  detailedError('RequestTooLarge', `it has more than ${values_max} fields and list items`);
+
 export const futureRevision = (given: number, latest: number): QuorateError =>
   detailedError('FutureRev', `revision ${given} was given, and the latest is ${latest}`);
 
@@ -169,6 +172,14 @@ export const eventsNotEncoded = (cause: unknown): QuorateError =>
 /** Drops the particulars of a `detailedError`: etcd's clients recognise an error only by its exact text. */
 export const withoutDetail = ({ code, message, maybe_applied }: QuorateError): QuorateError =>
   new QuorateError(code, message.replace(/^(etcdserver: [^;]*); .*/, '$1'), maybe_applied);
+
+/** The command was applied, but its answer is too long to be kept or sent. */
+export const truncatedError = (revision: number): QuorateError =>
+  new QuorateError(
+    'ResourceExhausted',
+    `quorate: the request was applied at or before revision ${revision}, but its answer is no longer kept`,
+    true,
+  );
 
 /** Bad input that etcd has no text for. */
 export const badRequest = (what: string): QuorateError => new QuorateError('InvalidArgument', `quorate: ${what}`);

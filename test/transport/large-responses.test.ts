@@ -153,6 +153,15 @@ function read(messages: readonly LinkMessage[], operations: readonly Request[]) 
 describe('on their way', () => {
   const pieces = { [headerNames.pieces]: 'yes' };
 
+  test("a retry's truncated answer does not overtake the whole one", async () => {
+    const { pending, send, until } = openHandler();
+    const [first, retry] = [send([get], pieces), send([put], pieces)];
+    pending[0]?.answer(found(pairs(30_000, 1)));
+    pending[1]?.answer({ ok: true, header, truncated: true });
+    await until(() => retry.length > 0);
+    assert.equal(read(first, [get]).length, 1);
+  });
+
   test('small answers of the same batch do not wait for large ones, and the last message says that it is', async () => {
     const { handler, pending, send } = openHandler();
     const requests = [get, get, put];

@@ -41,7 +41,7 @@ export class BatchAnswers {
   add(answer: BatchAnswer): void {
     this.left -= 1;
     const bytes = weightOf(answer.answer);
-    if (isLarge(answer.answer, bytes)) this.addLarge(answer, bytes);
+    if (isLarge(answer.answer, bytes) || 'truncated' in answer.answer) this.addLarge(answer, bytes);
     else {
       const bytes_max = Math.min(BYTES_PER_MESSAGE, FILLED * this.outbound.maxPayload());
       if (this.ready.length > 0 && this.ready_bytes + bytes > bytes_max) this.sendReady(false);
@@ -134,19 +134,23 @@ export class BatchAnswers {
 
   private addLarge({ number, answer }: BatchAnswer, weight: number): void {
     const without = { number, answer: withoutResult(answer) };
+    const isTruncated = 'truncated' in answer;
     const done = () => (this.sentDone = this.left === 0 && this.in_flight === 1 && this.ready.length === 0);
     this.sendLarge({
       body: lateBatchAnswer({ number, answer }, done),
       weight,
       pairs: rowsOf(answer),
+      isTruncated,
       refuse: (reason) => {
         this.sentDone = false;
-        this.ready.push(this.shorten(without, reason));
+        const short = this.shorten(without, reason);
+        if (short.answer.ok && !isTruncated) this.addLarge(short, 0);
+        else this.ready.push(short);
       },
     });
   }
 
-  private sendLarge(answer: Pick<LargeAnswer, 'body' | 'weight' | 'pairs' | 'refuse'>): void {
+  private sendLarge(answer: Pick<LargeAnswer, 'body' | 'weight' | 'pairs' | 'isTruncated' | 'refuse'>): void {
     const { message, encoding } = this;
     const ended = () => {
       this.in_flight -= 1;

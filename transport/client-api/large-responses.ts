@@ -18,6 +18,8 @@ import { type Encoding, headerNames, MESSAGE_BYTES_MAX, messageBytes } from '../
 const HEADER_BYTES = 2048;
 /** A client cannot ask for smaller pieces than this. */
 const MESSAGE_BYTES_MIN = 2 * HEADER_BYTES;
+/** About what an encoded pair takes besides its key and value. */
+const PAIR_BYTES = 64;
 const NO_HEADERS: ReadonlyMap<string, string> = new Map();
 
 export interface LargeAnswer {
@@ -29,6 +31,8 @@ export interface LargeAnswer {
   readonly weight: number;
   /** How many pairs `body` holds as objects. */
   readonly pairs: number;
+  /** It is all that was kept of a write's answer, which may still be on its way whole. */
+  readonly isTruncated?: boolean;
   /** Called if the answer cannot be sent; the caller sends a short one instead. */
   refuse(why: QuorateError): void;
   /** Called last, whether the answer was sent or not. */
@@ -113,8 +117,9 @@ export function createLargeAnswers(options: RequestHandlerOptions, sessions: Ses
       }
       const release = held.hold(size);
       const { message } = answer;
-      // A client that waits too long retries; the second answer must not slow down the first.
-      const queues = weight > MESSAGE_BYTES_MAX && message.inbox !== undefined ? [message, message.inbox] : [message];
+      // A client that waits too long retries; the second answer must neither slow down nor overtake the first.
+      const isQueued = answer.isTruncated === true || weight + pairs * PAIR_BYTES > MESSAGE_BYTES_MAX;
+      const queues = isQueued && message.inbox !== undefined ? [message, message.inbox] : [message];
       const before = Promise.all(queues.map((key) => last.get(key) ?? Promise.resolve()));
       const sent = before
         .then(() => send(answer))

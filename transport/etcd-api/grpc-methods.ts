@@ -1,13 +1,12 @@
 /** The etcd services as methods of the gRPC server: decodes requests, encodes responses, reads etcd's metadata. */
 import { isUtf8 } from 'node:buffer';
-import type protobuf from 'protobufjs';
 import { errorOf } from '../../machines/common/errors.js';
 import { invariant } from '../../machines/common/invariant.js';
-import { Status, StatusError } from '../grpc/status.js';
 import type { CallListener, GrpcCall, GrpcMethod } from '../grpc/types.js';
 import type { Connection } from './connections.js';
 import { isLong, writeLong, writeParts } from './long-responses.js';
 import type { Pacer } from './pacer.js';
+import { decodeMessage } from './protobuf-reader.js';
 import { encodeMessage } from './protobuf-writer.js';
 import { type Message, type MethodSchema, methodsOf } from './schema.js';
 import { type Caller, noopListener, type Service, type StreamMethod, type UnaryMethod } from './service-types.js';
@@ -35,8 +34,9 @@ function unaryMethod(method: UnaryMethod, { request, response }: MethodSchema, p
     try {
       if (!hasValidVersion(call)) throw errorOf('InvalidClientAPIVersion');
       const message = await method(decoded as never, new GrpcCaller(call));
-      if (isLong(message)) call.sendParts(await writeLong(response, message, pacer.turn));
-      else {
+      if (isLong(message)) {
+        await pacer.holding(message, async () => void call.sendParts(await writeLong(response, message, pacer.turn)));
+      } else {
         if (pacer.isSpent) await pacer.turn();
         const bytes = encodeMessage(response, message);
         pacer.spend(bytes.length);
@@ -48,7 +48,7 @@ function unaryMethod(method: UnaryMethod, { request, response }: MethodSchema, p
       call.end(statusOf(call.remaining_ms <= 1 ? errorOf('DeadlineExceeded') : error));
     }
   };
-  return { kind: 'unary', run: (bytes, call) => void answer(decode(request, bytes), call) };
+  return { kind: 'unary', run: (bytes, call) => void answer(decodeMessage(request, bytes), call) };
 }
 
 function openStream(method: StreamMethod, { request, response }: MethodSchema, call: Call): CallListener {
@@ -73,15 +73,7 @@ function openStream(method: StreamMethod, { request, response }: MethodSchema, c
     resume: () => call.resume(),
     end: (error) => call.end(error === undefined ? undefined : statusOf(error)),
   });
-  return { ...listener, received: (bytes) => listener.received(decode(request, bytes) as never) };
-}
-
-function decode(type: protobuf.Type, bytes: Buffer): Message {
-  try {
-    return type.decode(bytes) as unknown as Message;
-  } catch (error) {
-    throw new StatusError(Status.Internal, `grpc: error unmarshalling request: ${(error as Error).message}`);
-  }
+  return { ...listener, received: (bytes) => listener.received(decodeMessage(request, bytes) as never) };
 }
 
 /** A class, because every call makes one: a literal with getters costs a hundred times as much. */

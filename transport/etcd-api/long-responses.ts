@@ -18,10 +18,15 @@ export const isLargeValue = (value: unknown): value is Uint8Array =>
 export const isLargePair = (pair: unknown): boolean => isMessage(pair) && isLargeValue(pair['value']);
 
 /** No message has more than one of the fields that may be long. */
-export const isLong = ({ kvs, prev_kvs, responses, prev_kv, kv, range_response }: Message): boolean =>
-  (kvs ?? prev_kvs ?? responses) instanceof LongList ||
-  isLargePair(prev_kv ?? kv) ||
-  (isMessage(range_response) && isLong(range_response));
+export function longListOf({ kvs, prev_kvs, responses, keys, leases }: Message): LongList | null {
+  const list = kvs ?? prev_kvs ?? responses ?? keys ?? leases;
+  return list instanceof LongList ? list : null;
+}
+
+export const isLong = (message: Message): boolean =>
+  longListOf(message) !== null ||
+  isLargePair(message['prev_kv'] ?? message['kv']) ||
+  (isMessage(message['range_response']) && isLong(message['range_response']));
 
 /** The same bytes as in one go, in parts. */
 export async function writeLong(type: protobuf.Type, message: Message, turn: TakeTurn): Promise<readonly Uint8Array[]> {

@@ -1,6 +1,10 @@
 /** Spreads the encoding of responses over turns of the event loop: one read index can release thousands at once. */
 import type { Clock } from '../../machines/common/clock.js';
+import { errorOf, truncatedError } from '../../machines/common/errors.js';
 import { makeTurns, type TakeTurn } from '../../machines/common/time-slices.js';
+import { HeldAnswers } from '../wire/held-answers.js';
+import { longListOf } from './long-responses.js';
+import type { Message } from './schema.js';
 
 const BYTES_PER_TURN = 1024 * 1024;
 /** A smaller response costs no more than reading its request did, and that is done in slices already. */
@@ -10,8 +14,28 @@ export class Pacer {
   readonly turn: TakeTurn;
   private bytes = 0;
 
-  constructor(private readonly clock: Clock) {
+  constructor(
+    private readonly clock: Clock,
+    private readonly held = new HeldAnswers(),
+  ) {
     this.turn = makeTurns(clock);
+  }
+
+  /** Counts a long response while `send` runs. Throws if too many wait already. */
+  async holding(response: Message, send: () => Promise<void>): Promise<void> {
+    const size = longListOf(response)?.size;
+    if (size === undefined) return send();
+    if (!this.held.fits(size)) {
+      const mayHaveWritten = 'prev_kvs' in response || 'responses' in response;
+      const { revision = 0 } = response['header'] as { readonly revision?: number };
+      throw mayHaveWritten ? truncatedError(revision) : errorOf('RequestTooManyRequests');
+    }
+    const release = this.held.hold(size);
+    try {
+      await send();
+    } finally {
+      release();
+    }
   }
 
   /** If so, the next response waits for a `turn` before it is encoded. */

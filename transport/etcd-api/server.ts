@@ -25,6 +25,7 @@ import { lockService } from './services/lock.js';
 import { maintenanceService } from './services/maintenance.js';
 import { createOpenStreams } from './open-streams.js';
 import { createLockWaiters } from './lock-waiters.js';
+import { HeldAnswers } from '../wire/held-answers.js';
 import { Pacer } from './pacer.js';
 import { createProtocolDetector } from './protocol-detection.js';
 import { watchService } from './services/watch.js';
@@ -43,6 +44,8 @@ export interface EtcdServerOptions extends Pick<AcceptorOptions, 'onRefusal'> {
   /** The etcd version that is reported to clients. */
   readonly version: string;
   readonly request_bytes_max: number;
+  /** Where the heap allows less than the limit of that name. */
+  readonly request_memory_bytes_max?: number;
   readonly clock: Clock;
   /** Times how long there has been no leader, for a cluster whose time is not that of the sockets. */
   readonly clusterClock?: Clock;
@@ -68,7 +71,7 @@ export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
   const { member, version, started, clock, otherwise, onError, intercept = (service) => service } = options;
   const waiters = createLockWaiters(options.cluster, clock);
   const cluster = { ...options.cluster, contend: waiters.contend };
-  const pacer = new Pacer(clock);
+  const pacer = new Pacer(clock, new HeldAnswers(options.request_memory_bytes_max));
   const context = createServiceContext({ cluster, member, version, message_bytes_max, started });
   const guard = guardLeader(context, options.clusterClock ?? clock, started ?? Promise.resolve());
   const streams = createOpenStreams();

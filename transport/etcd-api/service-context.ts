@@ -1,6 +1,6 @@
 /** The context that all etcd services share: the cluster, and the member in whose name they answer. */
 import type { Header } from '../../machines/common/commands.js';
-import { errorOf, errors, QuorateError } from '../../machines/common/errors.js';
+import { errorOf, errors, QuorateError, truncatedError } from '../../machines/common/errors.js';
 import { limits } from '../../machines/common/limits.js';
 import type { Request, Result } from '../ports.js';
 import type { Caller } from './service-types.js';
@@ -131,11 +131,7 @@ type ResultOf<Op extends Result['op']> = Extract<Result, { readonly op: Op }>['b
 
 /** Throws where the answer is no longer kept: it was applied, and that is all that is known. */
 export function resultOf<Op extends Result['op']>(answered: Answered, op: Op): ResultOf<Op> {
-  if ('truncated' in answered) {
-    const { revision } = answered.header;
-    const text = `quorate: the request was applied at or before revision ${revision}, but its answer is no longer kept`;
-    throw new QuorateError('ResourceExhausted', text, true);
-  }
+  if ('truncated' in answered) throw truncatedError(answered.header.revision);
   if (answered.result.op === op) return answered.result.body as ResultOf<Op>;
   throw new QuorateError('Internal', `quorate: ${answered.result.op} was answered where ${op} was asked`);
 }

@@ -20,7 +20,7 @@ import type { LateFields } from './sliced-encoding.js';
 import { OPERATIONS } from '../subjects.js';
 import { readAnswer, readError, writeAnswer } from './responses.js';
 import { readHeader, writeHeader } from './response-header.js';
-import { type Encoding, encodingOf, parse, print } from './values.js';
+import { type Encoding, encodingOf, parse, parseAnswer, print } from './values.js';
 import { readRequest, writeRequest } from './requests.js';
 
 export interface BatchRequest {
@@ -162,7 +162,7 @@ export function decodeBatchAnswers(
   body: Uint8Array,
   opOf: (number: number) => Operation | undefined,
 ): { readonly answers: readonly BatchAnswer[]; readonly done: boolean } {
-  const value = parse('batch: answer', body);
+  const value = parseAnswer('batch: answer', body);
   if (!isMap(value)) throw badRequest('batch: the answer is not a map');
   // A node that refuses the whole batch answers with one error.
   if (isMap(value['error'])) throw readError(value['error']);

@@ -7,7 +7,7 @@ import type { ClusterId } from '../../machines/common/raft-types.js';
 import { shortName } from '../../machines/common/operations/operation.js';
 import { type Answer, isWrite, type Operation, type Request } from '../ports.js';
 import { readAnswer, writeAnswer } from './responses.js';
-import { type Encoding, encodingOf, parse, print } from './values.js';
+import { type Encoding, encodingOf, parse, parseAnswer, print } from './values.js';
 import { readRequest, writeRequest } from './requests.js';
 
 export { requestFields } from './requests.js';
@@ -84,7 +84,7 @@ function errorHeaders(error: QuorateError): Headers {
 
 /** The answer to a request of `op`. Throws InvalidArgument if it is malformed. */
 export const decodeAnswer = (op: Operation, body: Uint8Array): Answer =>
-  readAnswer(op, parse(`${shortName(op)}: answer`, body));
+  readAnswer(op, parseAnswer(`${shortName(op)}: answer`, body));
 
 /* ---- headers --------------------------------------------------------------------------------------------------- */
 

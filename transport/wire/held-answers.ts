@@ -7,6 +7,9 @@ export interface AnswerSize {
   readonly bytes: number;
 }
 
+/** An answer with no more pairs than this is never refused for their number. */
+export const FEW_PAIRS = 16;
+
 export class HeldAnswers {
   #pairs = 0;
   #bytes = 0;
@@ -19,7 +22,7 @@ export class HeldAnswers {
 
   /** `unsent_bytes` are encoded already, and count too. One answer's pairs always fit. */
   fits({ pairs, bytes }: AnswerSize, unsent_bytes = 0): boolean {
-    if (this.#pairs > 0 && this.#pairs + pairs > this.#pairs_max) return false;
+    if (pairs > FEW_PAIRS && this.#pairs > FEW_PAIRS && this.#pairs + pairs > this.#pairs_max) return false;
     return unsent_bytes + this.#bytes + bytes <= limits.answers_unsent_bytes_max;
   }
 

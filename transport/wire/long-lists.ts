@@ -1,6 +1,7 @@
 /** Long lists in an answer, whose items are converted only when the encoder reaches them. */
 import type { Value } from '../../machines/common/codec/msgpack-decode.js';
 import type { WriteList } from '../../machines/common/operations/message.js';
+import type { AnswerSize } from './held-answers.js';
 
 /** Items that become values only when they are encoded. */
 export class LongList {
@@ -8,11 +9,14 @@ export class LongList {
     readonly length: number,
     readonly at: (position: number) => Value,
     readonly holdsLists: boolean,
+    /** What it keeps in memory, where that is counted. */
+    readonly size: AnswerSize = { pairs: length, bytes: 0 },
   ) {}
 }
 
 /** Only sliced-encoding.ts can encode the result. */
 export const writeLater: WriteList = (items, write, kind) => {
+  if (items.length <= 1 && kind === undefined) return items.map(write);
   const list = new LongList(
     items.length,
     (position) => write(items[position] as (typeof items)[number]),

@@ -48,7 +48,7 @@ export const areMany = (kvs: readonly KeyValue[]): boolean =>
 export const isLarge = (answer: Answer, weight: number): boolean =>
   weight > BYTES_AT_ONCE || rowsOf(answer) > ROWS_AT_ONCE;
 
-const ROWS_AT_ONCE = 1_000;
+export const ROWS_AT_ONCE = 1_000;
 const BYTES_AT_ONCE = 256 * 1024;
 
 /** The pairs, or other rows, in an answer. Each response of a transaction is one too. */
@@ -81,7 +81,7 @@ const rowsOfTxn = (txn: TxnResult): number =>
   }, 0);
 
 /** A long list is sampled, because visiting every pair would be a large part of the cost of the answer. */
-function weightOfAll(kvs: readonly KeyValue[]): number {
+export function weightOfAll(kvs: readonly KeyValue[]): number {
   const stride = Math.ceil(kvs.length / ROWS_AT_ONCE) || 1;
   let sum = 0;
   for (let position = 0; position < kvs.length; position += stride) sum += pairBytes(kvs[position] as KeyValue);

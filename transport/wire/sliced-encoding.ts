@@ -29,15 +29,16 @@ export function* encodeInSlices(
   bytes_max: number,
 ): Generator<undefined, Encoded | null> {
   const parts = new Parts(part_bytes);
+  let small = 0;
   for (const bytes of encodeValue(fields as Fields, encoding === 'json' ? json : messagePack)) {
     parts.add(bytes);
     if (parts.bytes > bytes_max) return null;
-    if (bytes.length > SMALL) yield;
+    if (bytes.length > SMALL || ++small % ITEMS === 0) yield;
   }
   return parts.finish();
 }
 
-/** Heads and names do not end a slice. */
+/** Heads and names end a slice only when they are many. */
 const SMALL = 1024;
 
 class Parts {
@@ -117,9 +118,15 @@ const json: Format = {
 function* encodeValue(given: Value | LongList | (() => Value), format: Format): Generator<Uint8Array> {
   const value = typeof given === 'function' ? given() : given;
   if (value instanceof LongList) yield* encodeList(value, format);
-  else if (isMap(value)) yield* encodeMap(value, format);
+  else if (isMap(value) && !isPlain(value)) yield* encodeMap(value, format);
   else yield once(value, format);
 }
+
+/** Whether it has no long list and no late field, so that it can be encoded in one go. */
+const isPlain = (value: unknown): boolean =>
+  !(value instanceof LongList) &&
+  typeof value !== 'function' &&
+  (!isMap(value as Value) || Object.values(value as Fields).every(isPlain));
 
 const once = (value: Value, format: Format): Uint8Array => {
   let given = false;

@@ -1,5 +1,6 @@
 /** Converts between the bytes of a message, in JSON or MessagePack, and plain values. */
-import { badRequest } from '../../machines/common/errors.js';
+import { badRequest, tooManyValues } from '../../machines/common/errors.js';
+import { limits } from '../../machines/common/limits.js';
 import { pack } from './msgpack-encode.js';
 import { type Fields, MalformedError, unpack, type Value } from '../../machines/common/codec/msgpack-decode.js';
 
@@ -17,13 +18,19 @@ export function encodingOf(bytes: Uint8Array): Encoding {
     : 'json';
 }
 
-/** The value in a message. Throws InvalidArgument, and nothing else, on any bytes. */
-export function parse(what: string, bytes: Uint8Array): Value {
-  if (encodingOf(bytes) === 'msgpack') return parseMessagePack(what, bytes);
+/** The value in a request. Throws InvalidArgument, and nothing else, on any bytes. */
+export const parse = (what: string, bytes: Uint8Array): Value => parseWithin(what, bytes, limits.request_values_max);
+
+/** The same for what a node sends, which may have any number of values. */
+export const parseAnswer = (what: string, bytes: Uint8Array): Value => parseWithin(what, bytes, Infinity);
+
+function parseWithin(what: string, bytes: Uint8Array, values_max: number): Value {
+  if (encodingOf(bytes) === 'msgpack') return parseMessagePack(what, bytes, values_max);
   const first = bytes[0];
   const json = first === undefined || first === 0x7b || first === 0x5b || isSpace(first);
   if (!json) throw badRequest(`${what}: the body is neither a JSON nor a MessagePack map (first byte 0x${hex(first)})`);
   if (bytes.every(isSpace)) return EMPTY_MAP;
+  if (hasMoreValues(bytes, values_max)) throw tooManyValues(values_max);
   try {
     return JSON.parse(utf8.decode(bytes)) as Value;
   } catch (error) {
@@ -31,9 +38,24 @@ export function parse(what: string, bytes: Uint8Array): Value {
   }
 }
 
-function parseMessagePack(what: string, bytes: Uint8Array): Value {
+const [QUOTE, BACKSLASH, COMMA, LIST, MAP] = toUtf8.encode('"\\,[{');
+
+/** Whether the JSON has more fields and list items: each follows a bracket or a comma outside of any text. */
+export function hasMoreValues(bytes: Uint8Array, values_max: number): boolean {
+  if (bytes.length <= values_max) return false;
+  let [values, isInText] = [0, false];
+  for (let at = 0; at < bytes.length; at++) {
+    const byte = bytes[at];
+    if (byte === QUOTE) isInText = !isInText;
+    else if (isInText) at += Number(byte === BACKSLASH);
+    else if (byte === COMMA || byte === LIST || byte === MAP) values++;
+  }
+  return values > values_max;
+}
+
+function parseMessagePack(what: string, bytes: Uint8Array, values_max: number): Value {
   try {
-    return unpack(bytes);
+    return unpack(bytes, 'short', values_max);
   } catch (error) {
     if (!(error instanceof MalformedError)) throw error;
     throw badRequest(`${what}: the body is not MessagePack: ${error.message}`);

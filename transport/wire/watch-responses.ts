@@ -9,7 +9,7 @@ import { readEvent, writeEvent } from '../../machines/common/operations/watch-fi
 import { pack, packListHead } from './msgpack-encode.js';
 import { readError } from './responses.js';
 import { readHeader, writeHeader } from './response-header.js';
-import { type Encoding, parse, printText } from './values.js';
+import { type Encoding, parseAnswer, printText } from './values.js';
 
 /* ---- writing --------------------------------------------------------------------------------------------------- */
 
@@ -111,7 +111,7 @@ const JSON_END = ']}]}'.length;
 
 /** Throws the error that the node sent, or InvalidArgument if the message is malformed. */
 export function decodeWatchMessage(body: Uint8Array): WatchMessage {
-  const message = readMap('watch', parse('watch: message', body));
+  const message = readMap('watch', parseAnswer('watch: message', body));
   if (isMap(message['error'])) throw readError(message['error']);
   const heartbeat = message['heartbeat'];
   return {

@@ -3,6 +3,7 @@
  * replaces a library because every message passes through it: a general decoder costs several times as much, and one
  * that trusts an array's length can be made to fill the memory with a few bytes.
  */
+import { tooManyValues } from '../errors.js';
 import { type PackedName, PAIR_TYPE, pairNames } from './msgpack-pair.js';
 
 export type Value = null | boolean | number | bigint | string | Uint8Array | readonly Value[] | Fields;
@@ -24,12 +25,18 @@ let view = new DataView(buffer);
 let at = 0;
 let depth = 0;
 let wide: Wide = 'short';
+let [values_seen, values_max] = [0, Infinity];
 
 /** How a 64-bit integer is decoded: as a number where that is exact, or always as a bigint. */
 type Wide = 'short' | 'bigint';
 
-/** The one value that `message` holds. Bytes in it are views of `message`. Throws MalformedError only. */
-export function unpack(message: Uint8Array, integers64: Wide = 'short'): Value {
+/**
+ * The one value that `message` holds. Bytes in it are views of `message`. Throws MalformedError only, but for a message
+ * with more than `most` fields and list items.
+ */
+export function unpack(message: Uint8Array, integers64: Wide = 'short', most = Infinity): Value {
+  values_seen = 0;
+  values_max = most;
   bytes = message;
   wide = integers64;
   ({ buffer, byteOffset: offset } = message);
@@ -144,7 +151,7 @@ function readText(length: number): string {
 }
 
 function readList(length: number): Value[] {
-  enter(length);
+  enter(length, 1);
   const list: Value[] = [];
   for (let i = 0; i < length; i++) list.push(readValue());
   depth--;
@@ -152,7 +159,7 @@ function readList(length: number): Value[] {
 }
 
 function readMap(length: number): Fields {
-  enter(length * 2);
+  enter(length, 2);
   const map: Record<string, Value> = {};
   for (let i = 0; i < length; i++) {
     const name = readName();
@@ -189,8 +196,9 @@ function readPairField(position: number): Value {
 }
 
 /** A container cannot hold more values than bytes are left: nothing is allocated on a forged length. */
-function enter(values: number): void {
-  if (values > bytes.length - at) throw new MalformedError('the message ends in the middle of a value');
+function enter(length: number, bytes_each: number): void {
+  if (length * bytes_each > bytes.length - at) throw new MalformedError('the message ends in the middle of a value');
+  if ((values_seen += length || 1) > values_max) throw tooManyValues(values_max);
   if (++depth > DEPTH_MAX) throw new MalformedError(`nested deeper than ${DEPTH_MAX}`);
 }
 

@@ -142,3 +142,16 @@ test('text that is no object, ends early or is too long is refused', () => {
   cutter.add('{"a":');
   refused(() => cutter.end(), /ends early/);
 });
+
+test('JSON that is endlessly nested, padded or quoted is refused as bad input, in linear time', () => {
+  const read = (text: string) => () => fromJson('etcdserverpb.TxnRequest', parse(text));
+  const nested = `${'{"success":[{"request_txn":'.repeat(20_000)}{}${'}]}'.repeat(20_000)}`;
+  assert.throws(read(nested), /too many operations in txn request/);
+  assert.throws(
+    read(`{"compare":[{"key":${'['.repeat(50_000)}${']'.repeat(50_000)}}]}`),
+    /key is \[{64}; it must be bytes/,
+  );
+  // In quadratic time, each of these would take an hour.
+  assert.throws(read(`{"compare":[{"key":"${'='.repeat(3_000_000)}A"}]}`), /it must be bytes in base64/);
+  assert.throws(read(`{"a":[1e1,"${'\\"'.repeat(1_000_000)}`), /this is no JSON/);
+});

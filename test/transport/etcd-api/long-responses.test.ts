@@ -7,7 +7,8 @@ import { toJson } from '../../../transport/etcd-api/json/json-codec.js';
 import { writeDelete, writePut, writeRange, writeTxn } from '../../../transport/etcd-api/services/kv-responses.js';
 import { isLong, writeLong } from '../../../transport/etcd-api/long-responses.js';
 import { type Message, messageType } from '../../../transport/etcd-api/schema.js';
-import { LongList } from '../../../transport/wire/long-lists.js';
+import { LongList, writeLater } from '../../../transport/wire/long-lists.js';
+import { HeldAnswers } from '../../../transport/wire/held-answers.js';
 import { textsOf } from '../../../transport/etcd-api/json/long-json.js';
 import { Pacer } from '../../../transport/etcd-api/pacer.js';
 import { realClock } from '../../../deploy/clock.js';
@@ -56,6 +57,8 @@ const messages: readonly (readonly [name: string, message: Message])[] = [
   ['RangeResponse', writeRange(header, { ...short, kvs: [...short.kvs, large, ...short.kvs] })],
   ['TxnResponse', writeTxn(header, { ...txn, responses: [{ put }, { put }] })],
   ['TxnResponse', writeTxn(header, { ...txn, responses: [medium, medium, medium] })],
+  ['TxnResponse', writeTxn(header, { ...txn, responses: Array(1_001).fill({ txn: { ...txn, responses: [] } }) })],
+  ['LeaseTimeToLiveResponse', { header, keys: writeLater(long.kvs, ({ key }) => key) }],
 ];
 
 test('a long answer has the bytes that it would have in one go', async () => {
@@ -99,4 +102,19 @@ test('responses of medium size use up a turn, and small ones do not', async () =
   assert.equal(pacer.isSpent, true);
   await pacer.turn();
   assert.equal(pacer.isSpent, false);
+});
+
+test('long responses wait for their readers as far as the heap allows; a write is not called refused', async () => {
+  const pacer = new Pacer(realClock, new HeldAnswers(4_000_000));
+  const sent = (): Promise<void> => Promise.resolve();
+  await pacer.holding(writeRange(header, long), async () => {
+    await assert.rejects(pacer.holding(writeRange(header, long), sent), /too many requests/);
+    await assert.rejects(pacer.holding(writeTxn(header, txn), sent), /was applied at or before revision 7/);
+    await pacer.holding(writeRange(header, { ...short, kvs: [large] }), sent);
+  });
+  await assert.rejects(
+    pacer.holding(writeTxn(header, txn), () => Promise.reject(new Error('gone'))),
+    /gone/,
+  );
+  await pacer.holding(writeRange(header, long), sent);
 });

@@ -79,10 +79,12 @@ async function answerOnce(
     const text = await bodyOf(request, body_bytes_max);
     const message = fromJson(route.request, text.trim() === '' ? {} : parse(text));
     const answer = await method(message as never, caller);
-    if (pacer.isSpent) await pacer.turn();
-    const json = toJson(route.response, answer);
-    if (isLong(answer)) await sendLongJson(response, json, pacer.turn);
-    else pacer.spend(sendJson(response, 200, json));
+    if (isLong(answer)) {
+      await pacer.holding(answer, () => sendLongJson(response, toJson(route.response, answer), pacer.turn));
+    } else {
+      if (pacer.isSpent) await pacer.turn();
+      pacer.spend(sendJson(response, 200, toJson(route.response, answer)));
+    }
   } catch (error) {
     sendError(response, asQuorateError(error));
   } finally {

@@ -1,6 +1,7 @@
 /** etcd's messages as JSON, as its gateway has them: bytes in base64, 64-bit numbers as text, zero values left out. */
 import protobuf from 'protobufjs';
-import { badRequest } from '../../../machines/common/errors.js';
+import { badRequest, errorOf } from '../../../machines/common/errors.js';
+import { limits } from '../../../machines/common/limits.js';
 import type { Value } from '../../../machines/common/codec/msgpack-decode.js';
 import { LongList } from '../../wire/long-lists.js';
 import { fromId, type Int64, readWhole, toId } from '../int64.js';
@@ -14,10 +15,12 @@ type Field = protobuf.Field;
 
 /** Names are taken as etcd writes them and in camelCase; unknown fields are ignored, as in etcd. */
 export function fromJson(name: string, json: unknown): Message {
-  return readMessage(messageType(name), json, '');
+  return readMessage(messageType(name), json, '', 0);
 }
 
-function readMessage(type: protobuf.Type, json: unknown, path: string): Message {
+function readMessage(type: protobuf.Type, json: unknown, path: string, depth: number): Message {
+  // Two messages for each transaction. The node refuses one that is nested too deeply in the same words.
+  if (depth > 2 * limits.txn_depth_max) throw errorOf('TooManyOps');
   if (typeof json !== 'object' || json === null || Array.isArray(json)) throw wrong(path, json, 'an object');
   const given = json as Readonly<Record<string, unknown>>;
   const fields: Record<string, unknown> = {};
@@ -27,8 +30,9 @@ function readMessage(type: protobuf.Type, json: unknown, path: string): Message 
     if (value === undefined || value === null) continue;
     const at = pathTo(path, field.name);
     checkAlone(field, at, chosen);
-    if (!field.repeated) fields[field.name] = readValue(field, value, at);
-    else if (Array.isArray(value)) fields[field.name] = value.map((item, n) => readValue(field, item, `${at}[${n}]`));
+    if (!field.repeated) fields[field.name] = readValue(field, value, at, depth);
+    else if (Array.isArray(value))
+      fields[field.name] = value.map((item, n) => readValue(field, item, `${at}[${n}]`, depth));
     else throw wrong(at, value, 'a list');
   }
   return type.create(fields) as unknown as Message;
@@ -36,8 +40,11 @@ function readMessage(type: protobuf.Type, json: unknown, path: string): Message 
 
 const pathTo = (path: string, name: string): string => (path === '' ? name : `${path}.${name}`);
 
+const camelCased = new Map<string, string>();
+
 function valueOf({ name }: Field, given: Readonly<Record<string, unknown>>, path: string): unknown {
-  const other = protobuf.util.camelCase(name);
+  let other = camelCased.get(name);
+  if (other === undefined) camelCased.set(name, (other = protobuf.util.camelCase(name)));
   const [value, alias] = [given[name], other === name ? undefined : given[other]];
   if (value === undefined || alias === undefined) return value ?? alias;
   throw badRequest(`${pathTo(path, name)} is given twice, the second time as ${other}; give one of them`);
@@ -53,9 +60,9 @@ function checkAlone({ partOf, resolvedType }: Field, at: string, chosen: Map<pro
   chosen.set(partOf, at);
 }
 
-function readValue(field: Field, value: unknown, at: string): unknown {
+function readValue(field: Field, value: unknown, at: string, depth: number): unknown {
   const { resolvedType } = field;
-  if (resolvedType instanceof Type) return readMessage(resolvedType, value, at);
+  if (resolvedType instanceof Type) return readMessage(resolvedType, value, at, depth + 1);
   if (resolvedType instanceof Enum) return readEnum(resolvedType, value, at);
   switch (field.type) {
     case 'bytes':
@@ -86,7 +93,7 @@ function readBase64(value: unknown, at: string): Uint8Array {
     .replace(/[\r\n]+/g, '')
     .replaceAll('-', '+')
     .replaceAll('_', '/')
-    .replace(/=+$/, '');
+    .replace(/(?<!=)=+$/, '');
   if (!/^[A-Za-z0-9+/]*$/.test(text) || text.length % 4 === 1) throw wrong(at, value, takes);
   return Buffer.from(text, 'base64');
 }
@@ -107,11 +114,14 @@ function wholeNumber(value: unknown): bigint | undefined {
   return typeof value === 'string' ? readWhole(value) : undefined;
 }
 
+const SHOWN_MAX = 64;
+
 const wrong = (at: string, value: unknown, takes: string) => {
-  const given = JSON.stringify(value, (_, part: unknown) => (typeof part === 'bigint' ? String(part) : part)).slice(
-    0,
-    64,
-  );
+  // Each part takes a character at least, so what is shown is among the first. The rest may be nested without end.
+  let parts = 0;
+  const shown = (_: string, part: unknown): unknown =>
+    parts++ > SHOWN_MAX ? null : typeof part === 'bigint' ? String(part) : part;
+  const given = JSON.stringify(value, shown).slice(0, SHOWN_MAX);
   return badRequest(at === '' ? `${given} given; it must be ${takes}` : `${at} is ${given}; it must be ${takes}`);
 };
 

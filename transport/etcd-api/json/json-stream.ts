@@ -1,5 +1,7 @@
 /** Splits a text stream into consecutive JSON values, and parses them without rounding 64-bit integers. */
-import { badRequest } from '../../../machines/common/errors.js';
+import { badRequest, errorOf } from '../../../machines/common/errors.js';
+import { limits } from '../../../machines/common/limits.js';
+import { hasMoreValues } from '../../wire/values.js';
 import { readWhole } from '../int64.js';
 
 export interface JsonCutter {
@@ -56,7 +58,8 @@ export function createJsonCutter(bytes_max: number): JsonCutter {
 
 /** Whether there is a number that a double may not hold; may also match inside a string. */
 const LARGE_NUMBER = /[:,[\s]-?(?:[\d.]{16}|[\d.]+[eE])/;
-const TEXT_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+/** Also a text without its end: searching it again from each quote in it would take quadratic time. */
+const TEXT_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"?|-?\d[\d.eE+-]*/g;
 const JSON_NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/;
 /** Prefixes the string that stands in for such a number. No base64, number or name starts with it. */
 const MARK = '\0';
@@ -78,6 +81,8 @@ const exactNumber = (text: string): bigint | number => readWhole(text) ?? Number
 
 /** Throws InvalidArgument. Whole numbers that a double does not hold are bigints. */
 export function parse(text: string): unknown {
+  const most = limits.request_values_max;
+  if (text.length > most && hasMoreValues(Buffer.from(text), most)) throw errorOf('RequestTooLarge');
   try {
     return parseExactly(text);
   } catch (error) {

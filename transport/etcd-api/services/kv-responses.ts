@@ -8,8 +8,9 @@ import type {
   TxnResult,
 } from '../../../machines/common/commands.js';
 import type { Fields } from '../../../machines/common/codec/msgpack-decode.js';
-import { areMany } from '../../wire/message-size.js';
-import { writeLater } from '../../wire/long-lists.js';
+import { type AnswerSize, FEW_PAIRS } from '../../wire/held-answers.js';
+import { areMany, ROWS_AT_ONCE, weightOfAll } from '../../wire/message-size.js';
+import { LongList } from '../../wire/long-lists.js';
 import { fromId } from '../int64.js';
 import { isLargePair } from '../long-responses.js';
 import type { Message } from '../schema.js';
@@ -29,9 +30,17 @@ export const writePair = (kv: KeyValue): Message => ({
 
 const isLongList = (kvs: readonly KeyValue[]): boolean => areMany(kvs) || kvs.some(isLargePair);
 
+/** The bytes of a few pairs do not count: concurrent reads of the same keys share them. */
+function sizeOf(lists: readonly (readonly KeyValue[])[]): AnswerSize {
+  const pairs = lists.reduce((sum, { length }) => sum + length, 0);
+  return { pairs, bytes: pairs > FEW_PAIRS ? lists.reduce((sum, kvs) => sum + weightOfAll(kvs), 0) : 0 };
+}
+
 /** A long list is converted only while it is being encoded (transport/etcd-api/long-responses.ts). */
 export const writePairs = (kvs: readonly KeyValue[]): unknown =>
-  isLongList(kvs) ? writeLater(kvs, (kv) => writePair(kv) as Fields) : kvs.map(writePair);
+  isLongList(kvs)
+    ? new LongList(kvs.length, (n) => writePair(kvs[n] as KeyValue) as Fields, false, sizeOf([kvs]))
+    : kvs.map(writePair);
 
 export const writeRange = (header: Message, range: RangeResult): Message => ({
   header,
@@ -49,26 +58,25 @@ export const writeDelete = (header: Message, result: DeleteResult): Message => (
   prev_kvs: writePairs(result.prev_kvs),
 });
 
-export const writeTxn = (header: Message, txn: TxnResult): Message => ({
-  header,
-  succeeded: unlessZero(txn.succeeded),
-  responses: isLongTxn(txn)
-    ? writeLater(txn.responses, (each) => writeOperation(each) as Fields, 'holds lists')
-    : txn.responses.map(writeOperation),
-});
-
-/** Many short results can make a long response too. */
-function isLongTxn(txn: TxnResult): boolean {
+export function writeTxn(header: Message, txn: TxnResult): Message {
   const lists = listsOf(txn);
-  return lists.some(isLongList) || (lists.length > 1 && areMany(lists.flat()));
+  // Many short results can make a long response too.
+  const isLong = lists.length > ROWS_AT_ONCE || lists.some(isLongList) || (lists.length > 1 && areMany(lists.flat()));
+  const at = (n: number): Fields => writeOperation(txn.responses[n] as OperationResult) as Fields;
+  return {
+    header,
+    succeeded: unlessZero(txn.succeeded),
+    responses: isLong ? new LongList(txn.responses.length, at, true, sizeOf(lists)) : txn.responses.map(writeOperation),
+  };
 }
 
+/** One list for each operation at any depth. */
 function listsOf({ responses }: TxnResult, lists: (readonly KeyValue[])[] = []): (readonly KeyValue[])[] {
   for (const result of responses) {
     if ('range' in result) lists.push(result.range.kvs);
     else if ('delete' in result) lists.push(result.delete.prev_kvs);
-    else if ('txn' in result) listsOf(result.txn, lists);
-    else if (result.put.prev_kv !== null) lists.push([result.put.prev_kv]);
+    else if ('put' in result) lists.push(result.put.prev_kv === null ? [] : [result.put.prev_kv]);
+    else listsOf(result.txn, lists).push([]);
   }
   return lists;
 }

@@ -1,5 +1,8 @@
 /** etcd's Lease service. Its TTLs are whole seconds, while Quorate's are milliseconds. */
 import { errorOf } from '../../../machines/common/errors.js';
+import type { Value } from '../../../machines/common/codec/msgpack-decode.js';
+import { writeLater } from '../../wire/long-lists.js';
+import { ROWS_AT_ONCE } from '../../wire/message-size.js';
 import { limits } from '../../../machines/common/limits.js';
 import { grantedSeconds } from '../../../machines/common/operations/lease-fields.js';
 import { type Service, type Streaming, type StreamListener, noopListener } from '../service-types.js';
@@ -42,17 +45,26 @@ export const leaseService = (context: ServiceContext): Service => ({
       const header = context.header(answered.header);
       if (lease.ttl_ms < 0) return { header, ID, TTL: -1 };
       const TTL = Math.floor(lease.ttl_ms / SECOND_MS);
-      return { header, ID, TTL, grantedTTL: grantedSeconds(lease.granted_ttl_ms), keys: lease.keys };
+      return {
+        header,
+        ID,
+        TTL,
+        grantedTTL: grantedSeconds(lease.granted_ttl_ms),
+        keys: listOf(lease.keys, (key) => key),
+      };
     },
     LeaseLeases: async (_message, caller) => {
       const answered = await context.request({ op: 'lease.list', body: {} }, caller);
       const { leases } = resultOf(answered, 'lease.list');
-      return { header: context.header(answered.header), leases: leases.map((id) => ({ ID: fromId(id) })) };
+      return { header: context.header(answered.header), leases: listOf(leases, (id) => ({ ID: fromId(id) })) };
     },
     ...declaredMethods(context, 'Lease'),
   },
   streams: { LeaseKeepAlive: (streaming) => keepAlive(context, streaming) },
 });
+
+const listOf = <T>(items: readonly T[], write: (item: T) => unknown): unknown =>
+  items.length > ROWS_AT_ONCE ? writeLater(items, write as (item: T) => Value) : items.map(write);
 
 /** The node checks the TTL's limit. Only values that might not fit a double are refused here. */
 function readTtl(seconds: Int64): number {

@@ -1,0 +1,28 @@
+/** Requests whose few bytes would become too many objects are refused before they are decoded, in every encoding. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { encode } from '@msgpack/msgpack';
+import { limits } from '../../../machines/common/limits.js';
+import { parse as parseJson } from '../../../transport/etcd-api/json/json-stream.js';
+import { decodeMessage } from '../../../transport/etcd-api/protobuf-reader.js';
+import { messageType } from '../../../transport/etcd-api/schema.js';
+import { parse } from '../../../transport/wire/values.js';
+
+const type = messageType('etcdserverpb.TxnRequest');
+const readers: readonly ((txn: object) => unknown)[] = [
+  (txn) => decodeMessage(type, Buffer.from(type.encode(txn).finish())),
+  (txn) => parseJson(JSON.stringify(txn)),
+  (txn) => parse('txn', Buffer.from(JSON.stringify(txn))),
+  (txn) => parse('txn', encode(txn)),
+];
+
+test('too many nested values are refused, and as many brackets in a text are not', () => {
+  const compare = Array<object>(1_000).fill({});
+  const many = { success: Array<object>(limits.request_values_max / 2_000).fill({ request_txn: { compare } }) };
+  const text = { success: [{ request_put: { value: '[{,"\\A'.repeat(limits.request_values_max) } }] };
+  for (const read of readers) assert.throws(() => read(many), /etcdserver: request is too large/);
+  for (const read of readers.slice(1)) read(text);
+  readers[0]?.({
+    success: [{ request_put: { value: Buffer.alloc(1_000_000, 0x0a00) } }, ...many.success.slice(0, 10)],
+  });
+});
