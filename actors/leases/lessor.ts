@@ -3,49 +3,23 @@
  * remaining TTL of the others (machines/lessor.ts). Followers do not time leases (B-47).
  */
 import { fromCallback } from 'xstate';
-import type { LeaseCheckpoint } from '../../machines/common/leases.js';
-import { errorOf, type QuorateError } from '../../machines/common/errors.js';
+import { errorOf } from '../../machines/common/errors.js';
 import { unreachable } from '../../machines/common/invariant.js';
 import type { Term } from '../../machines/common/raft-types.js';
 import {
   addLease,
-  confirmCleared,
   dropLease,
   holdsBack,
   type Lessor,
   openLessor,
-  type Pulse,
-  remainingOf,
-  renewLease,
   reviveLease,
-  ttlOf,
   turnWheel,
 } from '../../machines/lessor.js';
 import type { LeaseChange } from '../../store/ports.js';
-import { post, type System } from '../dispatch.js';
-import type { LeaseAnswer, LeaseQuestion, LessorMessage, Outcome } from '../messages.js';
-import type { NodePorts, NodeSettings } from '../ports.js';
-
-export interface LessorInput {
-  readonly ports: NodePorts;
-  readonly settings: NodeSettings;
-}
-
-/** A renewal that waits: for its lease's revocation, or for a checkpoint to be cleared. */
-type Waiting = (outcome: 'gone' | 'cleared' | QuorateError) => void;
-
-interface LessorState extends LessorInput {
-  readonly system: System;
-  /** The term being served. Leases are timed once an entry of it is applied. */
-  serving: Term | null;
-  lessor: Lessor | null;
-  /** Renewals and revocations that have arrived and are not settled. */
-  readonly awaited: Map<bigint, number>;
-  /** Revocations whose outcome is still unknown. The next tick tries again. */
-  readonly unsettled: (readonly bigint[])[];
-  waiting: Map<bigint, Waiting[]>;
-  readonly pulse: Pulse;
-}
+import { post } from '../dispatch.js';
+import type { LessorMessage, Outcome } from '../messages.js';
+import { checkpoint, type LessorInput, type LessorState, resumeAll } from './lessor-state.js';
+import { confirmed } from './renewals.js';
 
 export const lessorActor = fromCallback<LessorMessage, LessorInput>((actor) => {
   const state: LessorState = {
@@ -128,95 +102,6 @@ function release(state: LessorState, ids: readonly bigint[]): void {
   }
 }
 
-function resumeAll(state: LessorState, id: bigint, outcome: Parameters<Waiting>[0]): void {
-  const list = state.waiting.get(id);
-  state.waiting.delete(id);
-  for (const resume of list ?? []) resume(outcome);
-}
-
-/* ---- renewals --------------------------------------------------------------------------------------------------- */
-
-function confirmed(state: LessorState, question: LeaseQuestion, answer: (answer: LeaseAnswer) => void): void {
-  const { lessor, ports } = state;
-  if (lessor === null) return answer({ ok: false, error: errorOf('LeaderChanged') });
-  if (question.op === 'lease.keepalive') return renewAll(state, lessor, question.body.ids, answer);
-  const { id } = question.body;
-  const remaining_ms = remainingOf(lessor, id, ports.clock.now_ms());
-  const body = {
-    id,
-    ttl_ms: remaining_ms === undefined ? -1 : Math.floor(remaining_ms),
-    granted_ttl_ms: ttlOf(lessor, id),
-    keys: [],
-  };
-  answer({ ok: true, result: { op: 'lease.timetolive', body } });
-}
-
-/** Answers once all of them are renewed or gone. */
-function renewAll(
-  state: LessorState,
-  lessor: Lessor,
-  ids: readonly bigint[],
-  answer: (answer: LeaseAnswer) => void,
-): void {
-  const now_ms = state.ports.clock.now_ms();
-  const leases = ids.map((id) => ({ id, ttl_ms: 0 }));
-  const toClear: bigint[] = [];
-  let open = 1;
-  let failed = false;
-  const close = (): void => {
-    if (--open === 0 && !failed) answer({ ok: true, result: { op: 'lease.keepalive', body: { leases } } });
-  };
-  ids.forEach((id, n) => {
-    const renewed = (): void => {
-      state.ports.vitals.counts.leases_renewed++;
-      leases[n] = { id, ttl_ms: ttlOf(lessor, id) };
-    };
-    const renewal = renewLease(lessor, id, now_ms);
-    if (renewal === 'renewed') return renewed();
-    if (renewal === 'gone') return;
-    open++;
-    if (renewal === 'clear' && !state.waiting.has(id)) toClear.push(id);
-    wait(state, id, (outcome) => {
-      if (outcome === 'cleared') renewed();
-      else if (outcome !== 'gone' && !failed) {
-        failed = true;
-        answer({ ok: false, error: outcome });
-      }
-      close();
-    });
-  });
-  clear(state, lessor, toClear);
-  close();
-}
-
-function wait(state: LessorState, id: bigint, resume: Waiting): void {
-  const list = state.waiting.get(id);
-  if (list === undefined) state.waiting.set(id, [resume]);
-  else list.push(resume);
-}
-
-/** [safety] The next leader would start from the checkpoint, so a renewal counts only once that is cleared. */
-function clear(state: LessorState, lessor: Lessor, ids: readonly bigint[]): void {
-  if (ids.length === 0) return;
-  const timers = ids.map((id) => lessor.rows.get(id));
-  checkpoint(
-    state,
-    ids.map((id) => ({ id, remaining_ms: 0 })),
-    (outcome) => {
-      if (state.lessor !== lessor) return;
-      const now_ms = state.ports.clock.now_ms();
-      // [safety] A lease that was granted again meanwhile has a new timer, and its own checkpoint to clear.
-      for (const id of ids.filter((each, n) => lessor.rows.get(each) === timers[n])) {
-        if (outcome.ok) resumeAll(state, id, confirmCleared(lessor, id, now_ms) ? 'cleared' : 'gone');
-        else {
-          reviveLease(lessor, id);
-          resumeAll(state, id, outcome.error);
-        }
-      }
-    },
-  );
-}
-
 /* ---- expiry ----------------------------------------------------------------------------------------------------- */
 
 /** No lease expires right after a stall: renewals that arrived during it go first. */
@@ -228,13 +113,6 @@ function tick(state: LessorState, now_ms: number): void {
   const { expired, notes } = turnWheel(lessor, now_ms, (id) => state.awaited.has(id));
   if (notes.length > 0) checkpoint(state, notes, () => undefined);
   if (expired.length > 0) revoke(state, lessor, expired);
-}
-
-function checkpoint(state: LessorState, leases: readonly LeaseCheckpoint[], done: (outcome: Outcome) => void): void {
-  const { serving, system } = state;
-  if (serving === null) return;
-  const operation = { type: 'lease.checkpoint', leases } as const;
-  post(system, 'requests', { type: 'propose', proposals: [{ operation, term: serving, done }] });
 }
 
 function revoke(state: LessorState, lessor: Lessor, ids: readonly bigint[]): void {

@@ -61,8 +61,8 @@ test('no two operations share a name or a gRPC method', () => {
 
 test('the leader serves every operation that is batched or changes the cluster', () => {
   for (const each of declarations) {
-    // A download changes only the member that serves it.
-    if (each.name.startsWith('snapshot.')) continue;
+    // These change only the member that serves them.
+    if (each.name.startsWith('snapshot.') || each.name === 'maintenance.defragment') continue;
     if (each.batched || each.effect !== 'read') assert.equal(each.servedBy, 'leader', each.name);
   }
 });
