@@ -79,7 +79,8 @@ async function killAt(s: Scene, change: Change, victim: 'leader' | 'subject', st
   await s.until('time passes', () => hasLeader() || cluster.world.now_ms() >= back_ms);
   cluster.start(machine);
   if (change.command !== undefined) await s.done(change.command);
-  await s.until('the change finishes', isOver);
+  // Two voters may split their votes for longer than the client waits for a leader.
+  await s.until('the change finishes, and a member leads', () => isOver() && hasLeader());
   await s.done(s.client.kv.put('after', 'v'));
   await s.level(change.voters);
   const hosts = (machines: readonly ClusterMember[]) => machines.map(({ host }) => host).sort();
