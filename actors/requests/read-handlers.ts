@@ -3,6 +3,7 @@ import { invariant } from '../../machines/common/invariant.js';
 import { limits } from '../../machines/common/limits.js';
 import type { RequestBody, ResultBody, RoutedTo } from '../../machines/common/operations/registry.js';
 import { type Configuration, type Index, revision } from '../../machines/common/raft-types.js';
+import type { WatchEvent } from '../../machines/common/watch-types.js';
 import { normalize } from '../../machines/ranges.js';
 import type { KvStore } from '../../store/ports.js';
 import type { Operation, Request, Result } from '../../transport/ports.js';
@@ -99,7 +100,8 @@ export async function readHistory(
   });
   return {
     revision: revision(found.revision),
-    events: found.revisions.flatMap(({ events }) => events),
+    // Not `flatMap`, which is slow for a revision of a million events.
+    events: found.revisions.reduce<readonly WatchEvent[]>((all, { events }) => all.concat(events), []),
     more: found.upTo < found.revision,
     next_revision: Math.max(query.start_revision, found.upTo + 1),
   };

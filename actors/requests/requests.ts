@@ -45,68 +45,68 @@ import { type RequestsState, requestsWaiting } from './state.js';
 import { isJoining } from '../../machines/common/members.js';
 import type { EffectOf } from '../../machines/common/raft-types.js';
 
-export const requestsActor = fromCallback<RequestsMessage, RequestsInput & { readonly awaited: AwaitedEntries }>(
-  (actor) => {
-    const { input, receive } = actor;
-    const system: System = actor.system;
-    const memberState = initialState();
-    const requestFlush = (): void => post(system, 'state', { type: 'flushRequested' });
-    const reads = openReads({
+type ActorInput = RequestsInput & { readonly awaited: AwaitedEntries };
+
+export const requestsActor = fromCallback<RequestsMessage, ActorInput>((actor) => {
+  const { input, receive } = actor;
+  const system: System = actor.system;
+  const memberState = initialState();
+  const requestFlush = (): void => post(system, 'state', { type: 'flushRequested' });
+  const reads = openReads({
+    ...input,
+    system,
+    memberState,
+    failures: trackFailures(input.ports, failIn(system, 'requests')),
+    requestFlush,
+    lessor: sendToLessor(system),
+    committedMembers: () => {
+      const raft = raftNow(system);
+      return raft === undefined ? null : committedConfiguration(raft.context);
+    },
+  });
+  const counters = { flushing: false, ticks: 0, drainTicks: 0, drained: false };
+  const writes = openWrites(input.ports.vitals.counts);
+  const transfers = openTransfers(system, reads);
+  const state: RequestsState = {
+    ...input,
+    ...counters,
+    system,
+    memberState,
+    writes,
+    roundDelay: new RoundDelay(input.ports.clock, () => flushSoon(state)),
+    repeats: new Set(),
+    reads,
+    transfers,
+  };
+  input.inbound.clientApi = {
+    asked: (requests) => post(system, 'requests', { type: 'asked', requests: requests }),
+    link: (change) => linkChanged(input.ports.logger, system, 'door', change),
+  };
+  input.awaited.has = (index) => writes.appended.get(index) !== undefined;
+  input.inbound.stats = () =>
+    nodeStatsOf({
       ...input,
       system,
       memberState,
-      failures: trackFailures(input.ports, failIn(system, 'requests')),
-      requestFlush,
-      lessor: sendToLessor(system),
-      committedMembers: () => {
-        const raft = raftNow(system);
-        return raft === undefined ? null : committedConfiguration(raft.context);
-      },
+      applied: reads.applied,
+      proposals_pending: writesWaiting(state.writes),
     });
-    const counters = { flushing: false, ticks: 0, drainTicks: 0, drained: false };
-    const writes = openWrites(input.ports.vitals.counts);
-    const transfers = openTransfers(system, reads);
-    const state: RequestsState = {
-      ...input,
-      ...counters,
-      system,
-      memberState,
-      writes,
-      roundDelay: new RoundDelay(input.ports.clock, () => flushSoon(state)),
-      repeats: new Set(),
-      reads,
-      transfers,
-    };
-    input.inbound.clientApi = {
-      asked: (requests) => post(system, 'requests', { type: 'asked', requests: requests }),
-      link: (change) => linkChanged(input.ports.logger, system, 'door', change),
-    };
-    input.awaited.has = (index) => writes.appended.get(index) !== undefined;
-    input.inbound.stats = () =>
-      nodeStatsOf({
-        ...input,
-        system,
-        memberState,
-        applied: reads.applied,
-        proposals_pending: writesWaiting(state.writes),
-      });
-    const detach = (): void => {
-      state.roundDelay.cancel();
-      input.inbound.clientApi = null;
-      input.inbound.stats = null;
-    };
-    receive((message) => {
-      try {
-        handle(state, message);
-      } catch (error) {
-        // XState runs no cleanup for an actor that fails, and the transport calls its handlers until it is closed.
-        detach();
-        throw error;
-      }
-    });
-    return detach;
-  },
-);
+  const detach = (): void => {
+    state.roundDelay.cancel();
+    input.inbound.clientApi = null;
+    input.inbound.stats = null;
+  };
+  receive((message) => {
+    try {
+      handle(state, message);
+    } catch (error) {
+      // XState runs no cleanup for an actor that fails, and the transport calls its handlers until it is closed.
+      detach();
+      throw error;
+    }
+  });
+  return detach;
+});
 
 function handle(state: RequestsState, message: RequestsMessage): void {
   const { memberState, writes, reads, roundDelay } = state;

@@ -89,7 +89,10 @@ export function weightOfAll(kvs: readonly KeyValue[]): number {
 }
 
 const weightOfEvents = (events: readonly WatchEvent[]): number =>
-  events.reduce((sum, { event, prev_kv }) => sum + weightOfAll(prev_kv === null ? [event.kv] : [event.kv, prev_kv]), 0);
+  events.reduce(
+    (sum, { event, prev_kv }) => sum + pairBytes(event.kv) + (prev_kv === null ? 0 : pairBytes(prev_kv)),
+    0,
+  );
 
 const weightOfTxn = (txn: TxnResult): number =>
   txn.responses.reduce((sum, response) => sum + weightOfOperation(response), 0);
