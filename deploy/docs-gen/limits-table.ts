@@ -61,7 +61,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
     flag: '--max-request-bytes',
   },
   request_values_max: {
-    bounds: 'fields and list items of one message, at any depth: a transaction of about 125,000 puts',
+    bounds: 'fields and list items of one message, at any depth: a transaction of about 110,000 puts',
     then: '`etcdserver: request is too large`, before it is decoded',
   },
   txn_ops_max: {

@@ -38,7 +38,7 @@ export const limits = {
   /* requests */
   request_bytes_max: 1536 * KiB,
   /** Fields and list items of one message, at any depth. Decoded, each takes far more than its few bytes. */
-  request_values_max: 750_000,
+  request_values_max: 450_000,
   txn_ops_max: 128,
   /** Transactions within transactions. */
   txn_depth_max: 64,

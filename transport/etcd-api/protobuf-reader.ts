@@ -16,7 +16,7 @@ export function decodeMessage(type: protobuf.Type, bytes: Buffer): Message {
   throw new StatusError(Status.InvalidArgument, errors.RequestTooLarge.message);
 }
 
-/** A field that holds a message counts twice. It reads each field as the decoder does: by the schema's type. */
+/** An empty message counts as one too. Each field is read as the decoder does: by the schema's type. */
 function countValues(outermost: protobuf.Type, bytes: Buffer): number {
   const reader = protobuf.Reader.create(bytes);
   const open = [{ type: outermost, end: bytes.length }];
@@ -32,7 +32,7 @@ function countValues(outermost: protobuf.Type, bytes: Buffer): number {
     if (field?.resolvedType instanceof protobuf.Type) {
       const length = reader.uint32();
       open.push({ type: field.resolvedType, end: reader.pos + length });
-      values++;
+      if (length === 0) values++;
     } else if (field === undefined || (field.repeated && field.resolvedType !== null)) reader.skipType(tag & 7);
     else reader.skipType(field.type === 'bytes' || field.type === 'string' ? LENGTH_DELIMITED : VARINT);
   }
