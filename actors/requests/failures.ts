@@ -3,27 +3,19 @@ import { QuorateError } from '../../machines/common/errors.js';
 import { isWrite } from '../../machines/common/operations/registry.js';
 import { DamagedError, DiskError } from '../../store/ports.js';
 import type { Answer, PendingRequest } from '../../transport/ports.js';
-import { createLogThrottle } from '../log-throttle.js';
-import type { NodePorts } from '../ports.js';
+import type { LogThrottle } from '../log-throttle.js';
 
 export interface Failures {
   /** Answers with the error. [safety] A damaged store or a failing disk is no fault of it, and ends the node. */
   fail(pending: PendingRequest, error: unknown): void;
   /** `pending.answer`, which never throws. */
   answer(pending: PendingRequest, answer: Answer): void;
-  tick(): void;
 }
 
-export function trackFailures(
-  { clock, logger }: Pick<NodePorts, 'clock' | 'logger'>,
-  endNode: (error: unknown) => void,
-): Failures {
-  const log = createLogThrottle<{ readonly op: string; readonly error: string }>(clock, (failure, times) =>
-    logger.error('a request failed unexpectedly', { ...failure, times }),
-  );
+export function trackFailures(log: LogThrottle<unknown>, endNode: (error: unknown) => void): Failures {
   const unexpected = ({ request: { op } }: PendingRequest, error: unknown, maybe_applied: boolean): QuorateError => {
-    log.note(op, { op, error: (error instanceof Error && error.stack) || String(error) });
-    return new QuorateError('Internal', `quorate: ${op} failed unexpectedly: ${String(error)}`, maybe_applied);
+    log.note(op, error);
+    return new QuorateError('Internal', `quorate: the request failed: ${String(error)}`, maybe_applied);
   };
   const answer: Failures['answer'] = (pending, given) => {
     try {
@@ -39,6 +31,5 @@ export function trackFailures(
       if (error instanceof DamagedError || error instanceof DiskError) return endNode(error);
       answer(pending, { ok: false, error: error instanceof QuorateError ? error : unexpected(pending, error, false) });
     },
-    tick: () => log.tick(),
   };
 }

@@ -56,7 +56,7 @@ export const requestsActor = fromCallback<RequestsMessage, ActorInput>((actor) =
     ...input,
     system,
     memberState,
-    failures: trackFailures(input.ports, failIn(system, 'requests')),
+    failures: trackFailures(input.inbound.failed, failIn(system, 'requests')),
     requestFlush,
     lessor: sendToLessor(system),
     committedMembers: () => {
@@ -214,7 +214,7 @@ function tick(state: RequestsState, now_ms: number): void {
   expireWrites(state.writes, now_ms);
   expireReads(state.reads, now_ms);
   expireTransfers(state.transfers, now_ms);
-  state.reads.of.failures.tick();
+  state.inbound.failed.tick();
   if (state.memberState.draining && !state.drained) drain(state);
 }
 

@@ -22,6 +22,13 @@ export function txnBytes(txn: TxnRequest, overhead = 0): number {
   return sum;
 }
 
+/** Comparisons and operations, at any depth. */
+export function txnSize({ compare, success, failure }: TxnRequest): number {
+  let size = compare.length + success.length + failure.length;
+  for (const branch of [success, failure]) for (const each of branch) if ('txn' in each) size += txnSize(each.txn);
+  return size;
+}
+
 function operationBytes(operation: TxnOperation, overhead: number): number {
   if ('put' in operation) return overhead + pairBytes(operation.put);
   if ('txn' in operation) return txnBytes(operation.txn, overhead);

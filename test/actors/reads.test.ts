@@ -1,6 +1,7 @@
 /** Which reads wait for a flush, on a real store. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { createLogThrottle } from '../../actors/log-throttle.js';
 import { initialState } from '../../actors/member-state.js';
 import { addRead, openReads, type Reads, serveDecided, serveWritten } from '../../actors/requests/reads.js';
 import { trackFailures } from '../../actors/requests/failures.js';
@@ -19,9 +20,9 @@ async function openMember() {
   const driver = new Driver(kv);
   const counts = { flushes: 0, reports: 0 };
   const failures = { logged: [] as string[], fatal: [] as unknown[] };
-  const logger = { info: () => undefined, warn: () => undefined, error: (what: string) => failures.logged.push(what) };
+  const log = createLogThrottle<unknown>(eagerClock, (error) => failures.logged.push(String(error)));
   const reads = openReads({
-    failures: trackFailures({ clock: eagerClock, logger }, (error) => failures.fatal.push(error)),
+    failures: trackFailures(log, (error) => failures.fatal.push(error)),
     self: { epoch: 1, member: memberOf(1n, 'n1') },
     applied: 0,
     committed: 0,
@@ -109,13 +110,10 @@ test('an exception in a read or in its answer fails that read, and only a damage
       const request = { op: 'kv.range', body: { ...all, keys_only: true } } as const;
       addRead(reads, { request, id: null, timeout_ms: 1, term: null, answer }, 'local', 0, { last: null });
     });
-  assert.equal(
-    await errorOf(true),
-    'Internal: quorate: kv.range failed unexpectedly: RangeError: Invalid string length',
-  );
+  assert.equal(await errorOf(true), 'Internal: quorate: the request failed: RangeError: Invalid string length');
   Object.assign(kv, { range: () => Promise.reject(new TypeError('a bug')) });
   assert.match(await errorOf(false), /^Internal: .* TypeError: a bug$/);
-  assert.deepEqual(failures, { logged: ['a request failed unexpectedly'], fatal: [] });
+  assert.deepEqual(failures, { logged: ['RangeError: Invalid string length'], fatal: [] });
 
   const damage = new DamagedStateError('a row is missing');
   Object.assign(kv, {

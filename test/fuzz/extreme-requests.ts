@@ -52,8 +52,8 @@ export function shapesOf(chance: Chance): readonly (() => Shaped)[] {
   let made = 0;
   return [
     () => txn('nested deletes', { success: [tree(12, 4, () => ({ delete: { key: 'none' } }))] }),
+    () => txn('many long transactions', { success: [tree(16, 4, () => ({ txn: {} }))] }, 10),
     () => txn('nested deletes of a range', { success: [tree(10, 4, () => ({ delete: whole(region()) }))] }),
-    () => txn('nested empty transactions', { success: [tree(16, 4, () => ({ txn: {} }))] }),
     () =>
       txn('nested puts and counts', {
         success: [

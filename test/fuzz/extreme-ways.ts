@@ -17,7 +17,11 @@ export interface Way {
 
 /** Fits a message of a NATS server with default settings. */
 const BYTES = 1_000_000;
+const deep = { maxDepth: 500 };
 const WAIT_MS = 120_000;
+
+const atOnce = <T>(copies: number, body: T, send: (body: T) => Promise<string>): Promise<string[]> =>
+  Promise.all(times(copies, () => send(body)));
 
 const jsonValues: Readonly<Record<string, string>> = {
   long: `"${'A'.repeat(BYTES)}"`,
@@ -59,7 +63,7 @@ export function natsWays(raw: RawNats, cluster: string): readonly Way[] {
     wrap: (field: string, value: T) => Uint8Array | string,
   ): Way => ({
     name,
-    send: ({ op, body, copies = 1 }) => Promise.all(times(copies, () => send(op, print(body)))),
+    send: ({ op, body, copies = 1 }) => atOnce(copies, print(body), (bytes) => send(op, bytes)),
     inflated: () =>
       fields.flatMap(([op, field]) =>
         Object.entries(values).map(
@@ -70,7 +74,19 @@ export function natsWays(raw: RawNats, cluster: string): readonly Way[] {
   const batch: Way = {
     name: 'batch',
     send: async ({ op, body, copies = 1 }) => [
-      await send('batch', encode({ requests: times(copies, (number) => ({ number, op, body })) }, { maxDepth: 500 })),
+      await send(
+        'batch',
+        encode(
+          {
+            requests: times(Math.min(copies, Math.floor(BYTES / encode(body, deep).length) || 1), (number) => ({
+              number,
+              op,
+              body,
+            })),
+          },
+          deep,
+        ),
+      ),
     ],
     inflated: () => [],
   };
@@ -78,7 +94,7 @@ export function natsWays(raw: RawNats, cluster: string): readonly Way[] {
     way('NATS JSON', JSON.stringify, jsonValues, (field, value) => `{"${field}":${value}}`),
     way(
       'NATS MessagePack',
-      (body) => encode(body, { maxDepth: 500 }),
+      (body) => encode(body, deep),
       packedValues,
       (field, value) => Buffer.concat([Buffer.of(0x81), encode(field), value]),
     ),
@@ -138,8 +154,8 @@ export function etcdWays(session: RawSession, port: number): readonly Way[] {
     const { status, message } = await session.say(`/${service}/${method}`, framed(body), {
       'grpc-timeout': `${wait_ms}m`,
     });
-    if (status === null) throw new Error(`no answer to ${method}`);
-    return `${status} ${message.slice(0, 300)}`;
+    // A stream is reset when too much waits to be read.
+    return `${status ?? 'reset'} ${message.slice(0, 300)}`;
   };
   const post = async ({ path }: Route, body: string): Promise<string> => {
     const response = await fetch(`http://127.0.0.1:${port}${path}`, {
@@ -172,7 +188,7 @@ export function etcdWays(session: RawSession, port: number): readonly Way[] {
     {
       name: 'gRPC',
       send: ({ op, body, copies = 1 }) =>
-        Promise.all(times(copies, () => call(routeOf(op), encoded(routeOf(op), body), WAIT_MS))),
+        atOnce(copies, encoded(routeOf(op), body), (bytes) => call(routeOf(op), bytes, WAIT_MS)),
       inflated: () =>
         fields.flatMap(([route, { id, name }]) =>
           Object.entries(protoValues).map(
@@ -183,7 +199,7 @@ export function etcdWays(session: RawSession, port: number): readonly Way[] {
     {
       name: 'HTTP JSON',
       send: ({ op, body, copies = 1 }) =>
-        Promise.all(times(Math.min(copies, 50), () => post(routeOf(op), JSON.stringify(forEtcd(body))))),
+        atOnce(Math.min(copies, 50), JSON.stringify(forEtcd(body)), (text) => post(routeOf(op), text)),
       inflated: () =>
         fields
           .filter(([{ method }]) => !['Lock', 'Campaign', 'Observe'].includes(method))

@@ -69,7 +69,7 @@ test(`no request of an extreme shape ends a node, now or at its next start (seed
       );
     assert.doesNotMatch(
       String(answers),
-      /unexpectedly|"Internal"|^13 (?!grpc: error unmarshalling)|"code":13|RangeError|TypeError/,
+      /the request failed|"Internal"|^13 (?!grpc: error unmarshalling)|"code":13|RangeError|TypeError/,
       what,
     );
     await Promise.race([client.kv.put('after', what.slice(0, 100)), ended]);

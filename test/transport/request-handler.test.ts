@@ -92,6 +92,16 @@ test('a batch holds its bytes until its last answer', () => {
   assert.equal(send('batch', body).length, 0);
 });
 
+test('long transactions wait for their answers only as far as the heap allows', () => {
+  const { pending, send } = openHandler();
+  const success = Array.from({ length: 6_000 }, () => ({ put: putRequest('k') }));
+  const body = encodeRequest({ op: 'kv.txn', body: { compare: [], success, failure: [] } }, 'msgpack');
+  assert.deepEqual(send('kv.txn', body), []);
+  assert.equal(messageOf(decodeAnswer('kv.txn', send('kv.txn', body)[0] ?? body)), 'etcdserver: too many requests');
+  pending[0]?.answer({ ok: true, header, truncated: true });
+  assert.deepEqual(send('kv.txn', body), []);
+});
+
 test('answers of many small pairs wait to be encoded only as far as the heap allows, and one always does', async () => {
   const { pending, send, settled } = openHandler();
   const request = () => send('kv.range', encodeRequest(range(Uint8Array.of(1)), 'msgpack'));

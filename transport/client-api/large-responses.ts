@@ -8,7 +8,7 @@ import { failure } from './failure.js';
 import { timeout } from './headers.js';
 import { openSession, type Sessions } from './sessions.js';
 import { partsOf, pieceHeaders } from '../wire/fragment-headers.js';
-import { HeldAnswers } from '../wire/held-answers.js';
+import { HeldMessages } from '../wire/held-messages.js';
 import { type Readers, SendWindow } from './flow-control.js';
 import { type Encoded, encodeInSlices, type LateFields } from '../wire/sliced-encoding.js';
 import { decodeWatchRequest } from '../wire/watch-requests.js';
@@ -70,7 +70,7 @@ export function createLargeAnswers(options: RequestHandlerOptions, sessions: Ses
   const readers: Readers = new Map();
   /** The tail of each send queue: one per request message, and one per connection for the largest answers. */
   const last = new Map<RequestMessage | string, Promise<void>>();
-  const held = new HeldAnswers(options.request_memory_bytes_max);
+  const held = new HeldMessages(options.request_memory_bytes_max);
 
   const encode = async ({ message, encoding, body }: LargeAnswer, yieldTurn: TakeTurn): Promise<Encoded | null> => {
     const capacity = wholeBytes(message, options.maxPayload());

@@ -73,7 +73,7 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
     cluster: null,
     requiresClusterId: false,
     open: 0,
-    memory: createRequestMemory(),
+    memory: createRequestMemory(options.request_memory_bytes_max),
     outbound: {
       clock: options.clock,
       maxPayload: () => options.maxPayload(),
@@ -144,7 +144,7 @@ function receiveOne(state: HandlerState, message: RequestMessage, op: Operation)
   if (refusal !== null) throw refusal;
   const id = requestId(message);
   const timeout_ms = timeout(message);
-  const release = state.memory.hold(message.body.length, 1);
+  const release = state.memory.hold(message.body.length, [request]);
   const answer = answerOnce(state, message, kindOf(request), options.clock.now_ms(), release, (given) =>
     replyOne(message, op, given, encoding, state.outbound),
   );
@@ -159,7 +159,8 @@ function receiveBatch(state: HandlerState, message: RequestMessage): void {
   const answers = new BatchAnswers(message, encoding, items.length, operations, state.outbound);
   const requests: PendingRequest[] = [];
   const refused: (() => void)[] = [];
-  const release = state.memory.hold(message.body.length, items.length);
+  const decoded = items.map((item) => ('error' in item ? null : item.request));
+  const release = state.memory.hold(message.body.length, decoded);
   const arrived_ms = clock.now_ms();
   for (const item of items) {
     const kind = 'error' in item ? null : kindOf(item.request);

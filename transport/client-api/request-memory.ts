@@ -1,27 +1,41 @@
-/** Bounds the bytes held by messages whose requests are not answered yet. */
+/** Bounds the memory held by messages whose requests are not answered yet. */
 import { errorOf } from '../../machines/common/errors.js';
 import { limits } from '../../machines/common/limits.js';
+import { txnSize } from '../../machines/common/sizes.js';
+import type { Request } from '../ports.js';
+import { HeldMessages } from '../wire/held-messages.js';
 
 export interface RequestMemory {
   /** Throws if `bytes` more would exceed the bound. The message was not processed, so it is safe to retry. */
   check(bytes: number): void;
-  /** Reserves `bytes` until the returned function has been called once per request. Its last call returns true. */
-  hold(bytes: number, requests: number): () => boolean;
+  /**
+   * Reserves `bytes`, and what the decoded requests take, until the returned function has been called once for each.
+   * Its last call returns true. Throws as `check` does. Null stands for a request that could not be read.
+   */
+  hold(bytes: number, requests: readonly (Request | null)[]): () => boolean;
 }
 
-export function createRequestMemory(): RequestMemory {
+export function createRequestMemory(request_memory_bytes_max?: number): RequestMemory {
+  const transactions = new HeldMessages(request_memory_bytes_max);
   let held = 0;
   return {
     check: (bytes) => {
       if (held > 0 && held + bytes > limits.requests_waiting_bytes_max) throw errorOf('RequestTooManyRequests');
     },
     hold: (bytes, requests) => {
-      if (requests > 0) held += bytes;
-      let left = requests;
+      const size = {
+        pairs: requests.reduce((sum, each) => sum + (each?.op === 'kv.txn' ? txnSize(each.body) : 0), 0),
+        bytes: 0,
+      };
+      if (!transactions.fits(size)) throw errorOf('RequestTooManyRequests');
+      const release = transactions.hold(size);
+      let left = requests.length;
+      if (left > 0) held += bytes;
       return () => {
-        left -= 1;
-        if (left === 0) held -= bytes;
-        return left === 0;
+        if (--left > 0) return false;
+        held -= bytes;
+        release();
+        return true;
       };
     },
   };

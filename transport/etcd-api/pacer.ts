@@ -2,7 +2,7 @@
 import type { Clock } from '../../machines/common/clock.js';
 import { errorOf, truncatedError } from '../../machines/common/errors.js';
 import { makeTurns, type TakeTurn } from '../../machines/common/time-slices.js';
-import { HeldAnswers } from '../wire/held-answers.js';
+import { HeldMessages } from '../wire/held-messages.js';
 import { longListOf } from './long-responses.js';
 import type { Message } from './schema.js';
 
@@ -16,7 +16,7 @@ export class Pacer {
 
   constructor(
     private readonly clock: Clock,
-    private readonly held = new HeldAnswers(),
+    private readonly held = new HeldMessages(),
   ) {
     this.turn = makeTurns(clock);
   }
@@ -30,12 +30,7 @@ export class Pacer {
       const { revision = 0 } = response['header'] as { readonly revision?: number };
       throw mayHaveWritten ? truncatedError(revision) : errorOf('RequestTooManyRequests');
     }
-    const release = this.held.hold(size);
-    try {
-      await send();
-    } finally {
-      release();
-    }
+    return this.held.holding(size, send);
   }
 
   /** If so, the next response waits for a `turn` before it is encoded. */

@@ -25,7 +25,7 @@ import { lockService } from './services/lock.js';
 import { maintenanceService } from './services/maintenance.js';
 import { createOpenStreams } from './open-streams.js';
 import { createLockWaiters } from './lock-waiters.js';
-import { HeldAnswers } from '../wire/held-answers.js';
+import { HeldMessages } from '../wire/held-messages.js';
 import { Pacer } from './pacer.js';
 import { createProtocolDetector } from './protocol-detection.js';
 import { watchService } from './services/watch.js';
@@ -71,7 +71,7 @@ export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
   const { member, version, started, clock, otherwise, onError, intercept = (service) => service } = options;
   const waiters = createLockWaiters(options.cluster, clock);
   const cluster = { ...options.cluster, contend: waiters.contend };
-  const pacer = new Pacer(clock, new HeldAnswers(options.request_memory_bytes_max));
+  const pacer = new Pacer(clock, new HeldMessages(options.request_memory_bytes_max));
   const context = createServiceContext({ cluster, member, version, message_bytes_max, started });
   const guard = guardLeader(context, options.clusterClock ?? clock, started ?? Promise.resolve());
   const streams = createOpenStreams();
@@ -109,7 +109,7 @@ export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
 function servicesOf(context: ServiceContext, options: EtcdServerOptions, pacer: Pacer): readonly Service[] {
   const { clock, member, isLearner = () => false } = options;
   const maintenance = (): Service => maintenanceService(context, { clock, member, isLearner });
-  const kv = (): Service => kvService(context, pacer.turn);
+  const kv = (): Service => kvService(context, pacer.turn, new HeldMessages(options.request_memory_bytes_max));
   const watch = (): Service => watchService(context, clock, pacer.turn);
   const etcd = [kv, watch, leaseService, clusterService, maintenance, authService];
   const made = [...etcd, lockService, electionService].map((service) => guardLearner(service(context), isLearner));

@@ -1,7 +1,7 @@
 /** Long lists in an answer, whose items are converted only when the encoder reaches them. */
 import type { Value } from '../../machines/common/codec/msgpack-decode.js';
 import type { WriteList } from '../../machines/common/operations/message.js';
-import type { AnswerSize } from './held-answers.js';
+import type { MessageSize } from './held-messages.js';
 
 /** Items that become values only when they are encoded. */
 export class LongList {
@@ -10,7 +10,7 @@ export class LongList {
     readonly at: (position: number) => Value,
     readonly holdsLists: boolean,
     /** What it keeps in memory, where that is counted. */
-    readonly size: AnswerSize = { pairs: length, bytes: 0 },
+    readonly size: MessageSize = { pairs: length, bytes: 0 },
   ) {}
 }
 

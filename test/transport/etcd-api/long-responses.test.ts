@@ -8,7 +8,7 @@ import { writeDelete, writePut, writeRange, writeTxn } from '../../../transport/
 import { isLong, writeLong } from '../../../transport/etcd-api/long-responses.js';
 import { type Message, messageType } from '../../../transport/etcd-api/schema.js';
 import { LongList, writeLater } from '../../../transport/wire/long-lists.js';
-import { HeldAnswers } from '../../../transport/wire/held-answers.js';
+import { HeldMessages } from '../../../transport/wire/held-messages.js';
 import { textsOf } from '../../../transport/etcd-api/json/long-json.js';
 import { Pacer } from '../../../transport/etcd-api/pacer.js';
 import { realClock } from '../../../deploy/clock.js';
@@ -105,7 +105,7 @@ test('responses of medium size use up a turn, and small ones do not', async () =
 });
 
 test('long responses wait for their readers as far as the heap allows; a write is not called refused', async () => {
-  const pacer = new Pacer(realClock, new HeldAnswers(4_000_000));
+  const pacer = new Pacer(realClock, new HeldMessages(4_000_000));
   const sent = (): Promise<void> => Promise.resolve();
   await pacer.holding(writeRange(header, long), async () => {
     await assert.rejects(pacer.holding(writeRange(header, long), sent), /too many requests/);

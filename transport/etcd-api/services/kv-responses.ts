@@ -8,7 +8,7 @@ import type {
   TxnResult,
 } from '../../../machines/common/commands.js';
 import type { Fields } from '../../../machines/common/codec/msgpack-decode.js';
-import { type AnswerSize, FEW_PAIRS } from '../../wire/held-answers.js';
+import { type MessageSize, FEW_PAIRS } from '../../wire/held-messages.js';
 import { areMany, ROWS_AT_ONCE, weightOfAll } from '../../wire/message-size.js';
 import { LongList } from '../../wire/long-lists.js';
 import { fromId } from '../int64.js';
@@ -31,7 +31,7 @@ export const writePair = (kv: KeyValue): Message => ({
 const isLongList = (kvs: readonly KeyValue[]): boolean => areMany(kvs) || kvs.some(isLargePair);
 
 /** The bytes of a few pairs do not count: concurrent reads of the same keys share them. */
-function sizeOf(lists: readonly (readonly KeyValue[])[]): AnswerSize {
+function sizeOf(lists: readonly (readonly KeyValue[])[]): MessageSize {
   const pairs = lists.reduce((sum, { length }) => sum + length, 0);
   return { pairs, bytes: pairs > FEW_PAIRS ? lists.reduce((sum, kvs) => sum + weightOfAll(kvs), 0) : 0 };
 }

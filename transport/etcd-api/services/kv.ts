@@ -1,5 +1,8 @@
 /** etcd's KV service. */
+import { errorOf } from '../../../machines/common/errors.js';
+import { txnSize } from '../../../machines/common/sizes.js';
 import type { TakeTurn } from '../../../machines/common/time-slices.js';
+import type { HeldMessages } from '../../wire/held-messages.js';
 import type { Service } from '../service-types.js';
 import { type ServiceContext, resultOf } from '../service-context.js';
 import { writeDelete, writePut, writeRange, writeTxn } from './kv-responses.js';
@@ -22,7 +25,7 @@ import { rangeStreamMethod } from './range-stream.js';
 /** The timeout of a physical compaction, which waits until the old data is gone. */
 const PHYSICAL_MS = 600_000;
 
-export const kvService = (context: ServiceContext, turn: TakeTurn): Service => ({
+export const kvService = (context: ServiceContext, turn: TakeTurn, transactions: HeldMessages): Service => ({
   name: 'etcdserverpb.KV',
   unary: {
     Range: async (message: RangeMessage, caller) => {
@@ -41,7 +44,11 @@ export const kvService = (context: ServiceContext, turn: TakeTurn): Service => (
       return writeDelete(context.header(answered.header), resultOf(answered, 'kv.delete'));
     },
     Txn: async (message: TxnMessage, caller) => {
-      const answered = await readFresh(context, { op: 'kv.txn', body: readTxn(message) }, caller);
+      const body = readTxn(message);
+      // Twice: etcd's message is kept beside ours.
+      const size = { pairs: 2 * txnSize(body), bytes: 0 };
+      if (!transactions.fits(size)) throw errorOf('RequestTooManyRequests');
+      const answered = await transactions.holding(size, () => readFresh(context, { op: 'kv.txn', body }, caller));
       return writeTxn(context.header(answered.header), resultOf(answered, 'kv.txn'));
     },
     Compact: async (message: CompactMessage, caller) => {

@@ -1,16 +1,17 @@
-/** Bounds the long answers that wait to be encoded or read: the budget of the store counts them no more. */
+/** Bounds the decoded messages that wait: long answers that are not sent yet, or transactions under way. */
 import { limits } from '../../machines/common/limits.js';
 
-export interface AnswerSize {
+export interface MessageSize {
+  /** Or the operations of a transaction, each of which takes about as much memory. */
   readonly pairs: number;
   /** Of their keys and values. */
   readonly bytes: number;
 }
 
-/** An answer with no more pairs than this is never refused for their number. */
+/** A message with no more pairs than this is never refused for their number. */
 export const FEW_PAIRS = 16;
 
-export class HeldAnswers {
+export class HeldMessages {
   #pairs = 0;
   #bytes = 0;
   readonly #pairs_max: number;
@@ -20,19 +21,29 @@ export class HeldAnswers {
     this.#pairs_max = request_memory_bytes_max / 2 / limits.key_memory_bytes;
   }
 
-  /** `unsent_bytes` are encoded already, and count too. One answer's pairs always fit. */
-  fits({ pairs, bytes }: AnswerSize, unsent_bytes = 0): boolean {
+  /** `unsent_bytes` are encoded already, and count too. One message's pairs always fit. */
+  fits({ pairs, bytes }: MessageSize, unsent_bytes = 0): boolean {
     if (pairs > FEW_PAIRS && this.#pairs > FEW_PAIRS && this.#pairs + pairs > this.#pairs_max) return false;
     return unsent_bytes + this.#bytes + bytes <= limits.answers_unsent_bytes_max;
   }
 
   /** Counts it until the returned function is called. */
-  hold({ pairs, bytes }: AnswerSize): () => void {
+  hold({ pairs, bytes }: MessageSize): () => void {
     this.#pairs += pairs;
     this.#bytes += bytes;
     return () => {
       this.#pairs -= pairs;
       this.#bytes -= bytes;
     };
+  }
+
+  /** Counts it while `work` runs. */
+  async holding<T>(size: MessageSize, work: () => Promise<T>): Promise<T> {
+    const release = this.hold(size);
+    try {
+      return await work();
+    } finally {
+      release();
+    }
   }
 }
