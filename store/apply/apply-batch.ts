@@ -57,6 +57,7 @@ export async function applyBatch(
 /** [safety] In one step, the entry's revision becomes the applied one and a part of the next flush. */
 function commit(state: StoreState, entry: Entry, { decision, record, executed }: Step, pending: Pending): AppliedEntry {
   const { changes, leases } = state.overlay.commit();
+  // The first change counts without its overhead, so a single put weighs no more than its entry.
   let bytes = -limits.key_memory_bytes;
   for (const change of changes) {
     pending.changes.push(change);
@@ -85,8 +86,8 @@ async function applyCommand(state: StoreState, index: number, command: Command, 
   const digest = request === null ? 0 : digestOf(operation);
   const known = request === null ? null : requests.lookup(request, digest, index, overlay.revision);
   if (known !== null) return { decision: known, record: null };
-  // The leader records its refusal in the command, so that every member reaches the same result.
   const applying = { state, pace, share: UNCOUNTED, answer };
+  // The leader records its refusal in the command, so that every member reaches the same result.
   const result = refused === null ? await applyOperation(applying, operation) : refuse(overlay, refused);
   const decision = answer.isGivenUp ? truncated(result) : result;
   // A negative number, which only earlier versions logged, cannot be recorded.

@@ -9,7 +9,7 @@ import type { PendingRequest } from '../../transport/ports.js';
 import { headerNames } from '../../transport/wire/codec.js';
 import { partsOf, pieceHeaders } from '../../transport/wire/fragment-headers.js';
 import { manualClock } from '../client/manual-clock.js';
-import { uninspected } from '../model/uninspected.js';
+import { collectingInto } from './collecting-handlers.js';
 
 const MiB = 1024 * 1024;
 const put = fromText('{"key":"k","value":"0123456789"}');
@@ -19,14 +19,7 @@ function openHandler() {
   const clock = manualClock();
   let sessions = 0;
   const handler = createRequestHandler({
-    handlers: {
-      ...uninspected,
-      watching: () => assert.fail('nobody watches'),
-      asked: (those) => void pending.push(...those),
-      link: () => undefined,
-      refused: () => undefined,
-      stats: () => ({}),
-    },
+    handlers: collectingInto(pending),
     clock,
     sessionName: () => String(++sessions),
     request_bytes_max: 32 * MiB,

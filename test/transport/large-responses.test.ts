@@ -15,7 +15,7 @@ import { encodeInSlices } from '../../transport/wire/sliced-encoding.js';
 import { writeAnswer } from '../../transport/wire/responses.js';
 import { decodeBatchAnswers, encodeBatch } from '../../transport/wire/batch.js';
 import { encodeAnswer, headerNames } from '../../transport/wire/codec.js';
-import { uninspected } from '../model/uninspected.js';
+import { collectingInto } from './collecting-handlers.js';
 
 const MiB = 1024 * 1024;
 const header = { cluster_id: 1n as ClusterId, member_id: memberId(2n), revision: 3, raft_term: 4, raft_index: 5 };
@@ -100,14 +100,7 @@ function openHandler(max_payload = MiB) {
     receive?.();
   };
   const handler = createRequestHandler({
-    handlers: {
-      ...uninspected,
-      watching: () => assert.fail('nobody watches'),
-      asked: (those) => void pending.push(...those),
-      link: () => undefined,
-      refused: () => undefined,
-      stats: () => ({}),
-    },
+    handlers: collectingInto(pending),
     clock: { ...realClock, setTimeout },
     sessionName: () => 'session',
     request_bytes_max: MiB,

@@ -1,8 +1,7 @@
 /** The sizes of requests and responses, measured by the keys and values in them. */
 import type { KeyValue, OperationResult, TxnResult } from '../../machines/common/commands.js';
-import type { WatchEvent } from '../../machines/common/watch-types.js';
 import { errorOf, type QuorateError } from '../../machines/common/errors.js';
-import { pairBytes, rangeBytes, txnBytes } from '../../machines/common/sizes.js';
+import { eventsBytes, pairBytes, rangeBytes, txnBytes } from '../../machines/common/sizes.js';
 import type { Answer, Request } from '../ports.js';
 
 /** The error for a request whose keys and values, without their framing, exceed `bytes_max`. */
@@ -34,7 +33,7 @@ export function weightOf(answer: Answer): number {
     case 'lease.timetolive':
       return result.body.keys.reduce((sum, key) => sum + key.length, 0);
     case 'watch.history':
-      return weightOfEvents(result.body.events);
+      return eventsBytes(result.body.events);
     default:
       return 0;
   }
@@ -87,12 +86,6 @@ export function weightOfAll(kvs: readonly KeyValue[]): number {
   for (let position = 0; position < kvs.length; position += stride) sum += pairBytes(kvs[position] as KeyValue);
   return sum * stride;
 }
-
-const weightOfEvents = (events: readonly WatchEvent[]): number =>
-  events.reduce(
-    (sum, { event, prev_kv }) => sum + pairBytes(event.kv) + (prev_kv === null ? 0 : pairBytes(prev_kv)),
-    0,
-  );
 
 const weightOfTxn = (txn: TxnResult): number =>
   txn.responses.reduce((sum, response) => sum + weightOfOperation(response), 0);
