@@ -1,8 +1,8 @@
 /** Sends messages to a node's actors, and routes each of Raft's effects to the actors that carry it out. */
 import type { EventObject } from 'xstate';
-import { invariant, unreachable } from '../machines/common/invariant.js';
+import { invariant, unreachable } from '../machines/common/base/invariant.js';
 import type { Effect, ProposalId } from '../machines/common/raft-types.js';
-import type { Address, MessagesByActor } from './messages.js';
+import type { Address, MessagesByActor } from './addresses.js';
 
 /** The part of XState's actor system that is needed to send messages. */
 export interface System {

@@ -1,10 +1,11 @@
 /** Routes the transports' callbacks to the current handler: the bootstrap code, an actor, or none. */
-import { errorOf } from '../machines/common/errors.js';
-import type { ClientApiHandlers, PeerHandlers } from '../transport/ports.js';
-import { serviceStatsOf, type NodeStats } from './node-stats.js';
+import { errorOf } from '../machines/common/api/errors.js';
+import type { ClientApiHandlers } from '../transport/ports/client-api.js';
+import type { PeerHandlers } from '../transport/ports/peers.js';
+import { serviceStatsOf, type NodeStats } from './stats/node-stats.js';
 import { post, type System } from './dispatch.js';
 import type { Logger, NodePorts } from './ports.js';
-import { createLogThrottle, type LogThrottle } from './log-throttle.js';
+import { createLogThrottle, type LogThrottle } from './stats/log-throttle.js';
 import type { WatchStats } from './watch/hub-state.js';
 
 /** Shared by the actors. Each sets its own handlers when it starts and resets them to null when it stops. */

@@ -1,12 +1,12 @@
 /** Starts and stops a node: implements the states of the lifecycle machine. */
 import { createActor, fromPromise } from 'xstate';
-import { invariant, LostDataError } from '../machines/common/invariant.js';
+import { invariant, LostDataError } from '../machines/common/base/invariant.js';
 import { lifecycleMachine, type Ending } from '../machines/node-lifecycle.machine.js';
 import { index, bootCount, type ClusterId } from '../machines/common/raft-types.js';
 import { withDirectSteps } from '../machines/raft/direct-steps.js';
-import { DamagedStateError } from '../store/ports.js';
-import type { PendingRequest } from '../transport/ports.js';
-import type { NodeStats } from './node-stats.js';
+import { DamagedStateError } from '../store/errors.js';
+import type { PendingRequest } from '../transport/ports/client-api.js';
+import type { NodeStats } from './stats/node-stats.js';
 import { clientApiHandlers, newInboundHandlers, type InboundHandlers } from './inbound.js';
 import { join, openTransports } from './bootstrap.js';
 import { clusterToReplace, forceNewCluster } from './succession/force.js';
@@ -15,7 +15,7 @@ import { foundOnRestored } from './succession/restored.js';
 import { post, type System } from './dispatch.js';
 import { SupersededError } from './peers/warnings.js';
 import type { NodePorts, NodeSettings } from './ports.js';
-import { raftActor } from './consensus/raft.js';
+import { raftActor } from './raft/raft.js';
 import { lostState, recover, type Recovered } from './recovery.js';
 import { nodeActorsMachine, type NodeActorsInput } from './node-actors.js';
 import { changeMachine } from '../machines/members/change.machine.js';

@@ -1,10 +1,11 @@
 /** The ports and settings of a node. Each node has its own, so several nodes can run in one process. */
 import type { AutoCompaction } from '../machines/auto-compaction.js';
-import type { Buckets } from '../machines/common/histogram.js';
-import type { VitalSigns } from '../machines/common/status.js';
-import type { Clock, Random } from '../machines/common/clock.js';
+import type { Buckets } from '../machines/common/base/histogram.js';
+import type { VitalSigns } from '../machines/common/api/status.js';
+import type { Clock, Random } from '../machines/common/base/clock.js';
 import type { BackupDirectory, CopyFiles, IdentityStore, KvStore, LogStore, SnapshotStore } from '../store/ports.js';
-import type { ClientApi, PeerTransport } from '../transport/ports.js';
+import type { ClientApi } from '../transport/ports/client-api.js';
+import type { PeerTransport } from '../transport/ports/peers.js';
 
 export interface NodePorts {
   readonly identity: IdentityStore;

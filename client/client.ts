@@ -1,8 +1,8 @@
 /** A client over any link: its connection, and the groups of calls that share it. */
-import { concatBytes } from '../machines/common/bytes.js';
-import type { Clock } from '../machines/common/clock.js';
-import { badRequest } from '../machines/common/errors.js';
-import type { ClientLink } from '../transport/ports.js';
+import { concatBytes } from '../machines/common/base/bytes.js';
+import type { Clock } from '../machines/common/base/clock.js';
+import { badRequest } from '../machines/common/api/errors.js';
+import type { ClientLink } from '../transport/ports/link.js';
 import { checkName } from '../transport/subjects.js';
 import { clientClock, clientRandom, keepClockOf } from './clock.js';
 import { clusterOf } from './cluster.js';

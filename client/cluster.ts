@@ -3,7 +3,7 @@ import type { Connection } from './connection/connection.js';
 import { call } from './operation-call.js';
 import type { Cluster, NewMember } from './types.js';
 import { memberId } from '../machines/common/raft-types.js';
-import { badRequest, detailedError, QuorateError } from '../machines/common/errors.js';
+import { badRequest, detailedError, QuorateError } from '../machines/common/api/errors.js';
 
 function target(member: string | bigint) {
   if (typeof member === 'string') return { id: memberId(0n), name: member };

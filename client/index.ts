@@ -38,7 +38,7 @@ export { followWork, startWork } from './recipes/progress.js';
 export type { Progress, WorkReporter } from './recipes/progress.js';
 export { openSession } from './recipes/session.js';
 export type { Inspect, Session, SessionOptions } from './recipes/session.js';
-export { QuorateError } from '../machines/common/errors.js';
+export { QuorateError } from '../machines/common/api/errors.js';
 export { diffValues } from './history/diff-values.js';
 export { compare, keyExists, keyMissing, op } from './txn.js';
 export type { Comparable } from './txn.js';

@@ -1,6 +1,6 @@
 /** Keeps leases alive: one timer for all of a client's leases, and one message for all that are due together. */
-import type { Clock } from '../machines/common/clock.js';
-import { errorOf, QuorateError } from '../machines/common/errors.js';
+import type { Clock } from '../machines/common/base/clock.js';
+import { errorOf, QuorateError } from '../machines/common/api/errors.js';
 import { limits } from '../machines/common/limits.js';
 import { onAbort } from './connection/abort-signals.js';
 import { ttlMs } from './convert/requests.js';

@@ -1,5 +1,5 @@
 /** The client's lease API. */
-import { badRequest, errorOf } from '../machines/common/errors.js';
+import { badRequest, errorOf } from '../machines/common/api/errors.js';
 import type { Connection } from './connection/connection.js';
 import { closedClient } from './connection/retry-policy.js';
 import { leaseId, ttlMs } from './convert/requests.js';

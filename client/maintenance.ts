@@ -1,5 +1,5 @@
 /** The client's maintenance methods: status, hash, defragmentation, snapshots, and the transfer of leadership. */
-import { badRequest } from '../machines/common/errors.js';
+import { badRequest } from '../machines/common/api/errors.js';
 import { memberId } from '../machines/common/raft-types.js';
 import { checkName } from '../transport/subjects.js';
 import { toHashKv, toStatus } from './convert/responses.js';

@@ -1,7 +1,7 @@
 /** Calls a declared operation: the step that all methods of the client's API share. */
-import { badRequest, truncatedError } from '../machines/common/errors.js';
-import type { RequestBody, ResultBody } from '../machines/common/operations/registry.js';
-import type { Operation, Request } from '../transport/ports.js';
+import { badRequest, truncatedError } from '../machines/common/api/errors.js';
+import type { RequestBody, ResultBody } from '../machines/common/api/operations/registry.js';
+import type { Operation, Request } from '../transport/ports/client-api.js';
 import { checkName } from '../transport/subjects.js';
 import type { Succeeded } from './connection/call.js';
 import type { Connection } from './connection/connection.js';

@@ -1,6 +1,6 @@
 /** Downloads the cluster's state as an etcd snapshot file. */
-import { isOptional, OPTIONAL_MS, openDownload, type SendRequest } from '../machines/common/snapshot-download.js';
-import type { Request } from '../transport/ports.js';
+import { isOptional, OPTIONAL_MS, openDownload, type SendRequest } from '../machines/common/api/snapshot-download.js';
+import type { Request } from '../transport/ports/client-api.js';
 import type { Connection } from './connection/connection.js';
 import { requestLeaderlessStatus } from './connection/leaderless.js';
 import { call, reading, rejecting, send } from './operation-call.js';

@@ -1,7 +1,13 @@
 /** Transactions as callers write them: operations, comparisons, and the builder that puts them together. */
-import { EMPTY, fromText, NUL, prefixEnd } from '../machines/common/bytes.js';
-import type { Compare, CompareResult, CompareTarget, TxnOperation, TxnRequest } from '../machines/common/commands.js';
-import { badRequest } from '../machines/common/errors.js';
+import { EMPTY, fromText, NUL, prefixEnd } from '../machines/common/base/bytes.js';
+import type {
+  Compare,
+  CompareResult,
+  CompareTarget,
+  TxnOperation,
+  TxnRequest,
+} from '../machines/common/api/commands.js';
+import { badRequest } from '../machines/common/api/errors.js';
 import { deleteRequest, leaseId, putRequest, rangeRequest, toBytes } from './convert/requests.js';
 import type {
   Bytes,

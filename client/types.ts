@@ -1,7 +1,7 @@
 /** The client's public types: options, responses and methods. Field names are camelCase, and ids are bigint. */
-import type { SortOrder, SortTarget } from '../machines/common/commands.js';
-import type { Clock, Random } from '../machines/common/clock.js';
-import type { ClientLink } from '../transport/ports.js';
+import type { SortOrder, SortTarget } from '../machines/common/api/commands.js';
+import type { Clock, Random } from '../machines/common/base/clock.js';
+import type { ClientLink } from '../transport/ports/link.js';
 import type { KvHistory } from './history/types.js';
 import type { Leases } from './lease-types.js';
 import type { Snapshot, SnapshotOptions } from './snapshot-types.js';

@@ -1,7 +1,7 @@
 /** The client's watch API, and the pool of streams that its watchers share. */
-import { errorOf } from '../machines/common/errors.js';
-import { rangeBytes } from '../machines/common/sizes.js';
-import type { WatchCreate } from '../machines/common/watch-types.js';
+import { errorOf } from '../machines/common/api/errors.js';
+import { rangeBytes } from '../machines/common/api/sizes.js';
+import type { WatchCreate } from '../machines/common/api/watch-types.js';
 import type { Connection } from './connection/connection.js';
 import { wholeBytes } from './connection/large-request.js';
 import { toCreate } from './convert/watch-requests.js';

@@ -1,6 +1,6 @@
 /** The real clock and random numbers. All other code of a node receives them as arguments. */
 import { randomBytes, randomInt } from 'node:crypto';
-import { type Clock, type Random, withAnyDelay } from '../machines/common/clock.js';
+import { type Clock, type Random, withAnyDelay } from '../machines/common/base/clock.js';
 
 export const realClock: Clock = {
   now_ms: () => performance.now(),

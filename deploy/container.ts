@@ -5,8 +5,8 @@
 import 'reflect-metadata';
 import { container, type DependencyContainer, instanceCachingFactory } from 'tsyringe';
 import type { Logger, NodePorts, NodeSettings } from '../actors/ports.js';
-import { CLOCK, RANDOM } from '../machines/common/clock.js';
-import type { Clock, Random } from '../machines/common/clock.js';
+import { CLOCK, RANDOM } from '../machines/common/base/clock.js';
+import type { Clock, Random } from '../machines/common/base/clock.js';
 import { copyFilesIn } from '../store/backup/copy-file.js';
 import { DIRECTORY_LOCK, SocketLock } from '../store/engine/directory-lock.js';
 import { FileDisk } from '../store/engine/file-disk.js';
@@ -14,16 +14,8 @@ import { CheckedEngineFactory } from '../store/engine/checked-engine.js';
 import { ROCKS_PACKAGE, RocksEngineFactory, type RocksPackage } from '../store/engine/rocks-engine.js';
 import { DRAW_ID, FileIdentity, drawId } from '../store/identity.js';
 import { MvccStore } from '../store/mvcc.js';
-import {
-  BARE_ENGINE_FACTORY,
-  DATA_DIRECTORY,
-  DISK,
-  ENGINE_FACTORY,
-  IDENTITY_STORE,
-  KV_STORE,
-  LOG_STORE,
-  SNAPSHOT_STORE,
-} from '../store/ports.js';
+import { IDENTITY_STORE, KV_STORE, LOG_STORE, SNAPSHOT_STORE } from '../store/ports.js';
+import { BARE_ENGINE_FACTORY, DATA_DIRECTORY, DISK, ENGINE_FACTORY } from '../store/engine/ports.js';
 import type { IdentityStore, KvStore, LogStore, SnapshotStore } from '../store/ports.js';
 import { LOG_OPTIONS, defaultLogOptions } from '../store/log/log-options.js';
 import { RaftLog } from '../store/log/raft-log.js';
@@ -34,8 +26,8 @@ import { IsolatedPeers } from '../transport/peers/isolated-peers.js';
 import { NatsClientApi } from '../transport/nats/client-api.js';
 import { NATS_SETTINGS, NatsPeers } from '../transport/nats/peers.js';
 import type { NatsSettings } from '../transport/nats/peers.js';
-import { CLIENT_API, PEER_TRANSPORT } from '../transport/ports.js';
-import type { ClientApi, PeerTransport } from '../transport/ports.js';
+import { CLIENT_API, type ClientApi } from '../transport/ports/client-api.js';
+import { PEER_TRANSPORT, type PeerTransport } from '../transport/ports/peers.js';
 import { realClock, realRandom } from './clock.js';
 import { requestMemoryBytesMax } from './heap.js';
 import { faultsOf } from './fault-injection.js';

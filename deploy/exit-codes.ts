@@ -1,8 +1,9 @@
 /** The exit codes of `quorate serve`, and which error leads to which. */
 import { SupersededError } from '../actors/peers/warnings.js';
-import { LostDataError } from '../machines/common/invariant.js';
-import { DamagedError, DirectoryError, DiskError, RemovedError } from '../store/ports.js';
-import { LinkError, NameInUseError } from '../transport/ports.js';
+import { LostDataError } from '../machines/common/base/invariant.js';
+import { DamagedError, DirectoryError, DiskError, RemovedError } from '../store/errors.js';
+import { LinkError } from '../transport/ports/link.js';
+import { NameInUseError } from '../transport/ports/peers.js';
 import { ConfigError } from './options/config.js';
 import { JoinRefusedError } from '../actors/members/join.js';
 import { ReplacedError } from '../actors/succession/name-conflicts.js';

@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import { pino } from 'pino';
 import type { DestinationStream } from 'pino';
 import type { Logger } from '../actors/ports.js';
-import { hex16 } from '../machines/common/bytes.js';
+import { hex16 } from '../machines/common/base/bytes.js';
 import { errorText } from './error-text.js';
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';

@@ -1,6 +1,6 @@
 /** The entry point of `quorate`: its commands and their exit codes. */
 import { Command, CommanderError } from 'commander';
-import { LinkError } from '../transport/ports.js';
+import { LinkError } from '../transport/ports/link.js';
 import { ConfigError } from './options/config.js';
 import type { Given, Options } from './options/config.js';
 import { errorText } from './error-text.js';

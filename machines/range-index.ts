@@ -2,7 +2,7 @@
  * Finds all items whose key range contains a key, fast even among thousands: a map for single keys, an interval tree
  * for ranges.
  */
-import type { KeyRange } from './common/watch-types.js';
+import type { KeyRange } from './common/api/watch-types.js';
 import { isSingle, type Span, spanOf, toName } from './ranges.js';
 
 interface Interval<Item> extends Span {

@@ -1,6 +1,6 @@
 /** The first log entry of a new cluster, and the cluster id derived from it. */
 import { createHash } from 'node:crypto';
-import { encodeEntry } from '../machines/common/codec/codec.js';
+import { encodeEntry } from '../machines/common/formats/codec.js';
 import { type ClusterId, type Entry, index, term } from '../machines/common/raft-types.js';
 import type { Bootstrap } from './ports.js';
 

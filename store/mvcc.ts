@@ -1,7 +1,7 @@
 /** The revision store: a member's replicated state on an Engine. It joins apply/, read/, state/ and snapshot/. */
-import { invariant } from '../machines/common/invariant.js';
+import { invariant } from '../machines/common/base/invariant.js';
 import { limits } from '../machines/common/limits.js';
-import type { Clock } from '../machines/common/clock.js';
+import type { Clock } from '../machines/common/base/clock.js';
 import type { ClusterId, Entry, Index, Revision } from '../machines/common/raft-types.js';
 import {
   emptyPending,
@@ -18,15 +18,8 @@ import { hashKv, hashState } from './read/hash.js';
 import { readHistory, readPage } from './read/history.js';
 import { readPrevious } from './read/previous.js';
 import { readKeyChanges } from './read/key-changes.js';
-import type {
-  AppliedEntry,
-  EngineFactory,
-  KvStatus,
-  KvStore,
-  LeaseView,
-  SnapshotSource,
-  FlushResult,
-} from './ports.js';
+import type { AppliedEntry, KvStatus, KvStore, LeaseView, SnapshotSource, FlushResult } from './ports.js';
+import type { EngineFactory } from './engine/ports.js';
 import { readApplied, readCached, readLeaseKeys, readRange, readTxn } from './read/reads.js';
 import { recoverState } from './state/recovery.js';
 import type { StoreState } from './state/store-state.js';

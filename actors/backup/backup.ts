@@ -1,11 +1,11 @@
 /** The backup actor: writes the state as etcd snapshot files, for clients to download and for the schedule. */
 import { fromCallback } from 'xstate';
-import { unreachable } from '../../machines/common/invariant.js';
+import { unreachable } from '../../machines/common/base/invariant.js';
 import { limits } from '../../machines/common/limits.js';
 import type { ExportResult } from '../../store/ports.js';
-import type { PendingRequest } from '../../transport/ports.js';
+import type { PendingRequest } from '../../transport/ports/client-api.js';
 import { post, type System } from '../dispatch.js';
-import type { BackupMessage, Reply } from '../messages.js';
+import type { BackupMessage, Reply } from './messages.js';
 import { CopyQueue } from './copy-queue.js';
 import { asCopyError, type CopyPorts, copyState, stoppingError } from './copy.js';
 import { Downloads } from './downloads.js';

@@ -1,6 +1,6 @@
 /** Runs a member's copies one at a time, each within the time limit. */
-import type { Clock } from '../../machines/common/clock.js';
-import { QuorateError } from '../../machines/common/errors.js';
+import type { Clock } from '../../machines/common/base/clock.js';
+import { QuorateError } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
 import { asCopyError, stoppingError } from './copy.js';
 

@@ -1,7 +1,8 @@
 /** Copies the state into a file: paced, synced as it goes, and only while the disk has space to spare. */
-import { QuorateError } from '../../machines/common/errors.js';
+import { QuorateError } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
-import { type CopyFile, DamagedError, type ExportProgress, type ExportResult } from '../../store/ports.js';
+import type { CopyFile, ExportProgress, ExportResult } from '../../store/ports.js';
+import { DamagedError } from '../../store/errors.js';
 import type { NodePorts } from '../ports.js';
 import { createPace } from './pace.js';
 

@@ -10,8 +10,8 @@ import {
   stepSchedule,
 } from '../../machines/backup/schedule.js';
 import type { MemberId } from '../../machines/common/raft-types.js';
-import type { BackupReport } from '../../machines/common/status.js';
-import type { BackupState } from '../member-state.js';
+import type { BackupReport } from '../../machines/common/api/status.js';
+import type { BackupState } from '../requests/member-state.js';
 import { findNewest, type ScheduleFiles, writeScheduled } from './schedule-files.js';
 
 /** Longer than a copy may take. Work that lasts so long is stuck in the file system, and cannot be cancelled. */

@@ -1,11 +1,11 @@
 /** The actor of scheduled backups. Without `--backup-dir` it sends nothing and ignores its messages. */
 import { fromCallback } from 'xstate';
-import { membersOf } from '../../machines/common/members.js';
+import { membersOf } from '../../machines/common/api/members.js';
 import type { ClusterId, MemberId } from '../../machines/common/raft-types.js';
-import type { Self } from '../../transport/ports.js';
+import type { Self } from '../../transport/ports/peers.js';
 import { postIfOpen } from '../dispatch.js';
 import type { Schedule } from '../../machines/backup/schedule.js';
-import type { BackupScheduleMessage } from '../messages.js';
+import type { BackupScheduleMessage } from './messages.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import { writeBackup } from './backup.js';
 import { ScheduleRunner } from './schedule-runner.js';

@@ -1,12 +1,12 @@
 /** Drills: faults that an operator orders at one member, to see what the protocol does about them. */
-import { badRequest } from '../../machines/common/errors.js';
-import type { Drill } from '../../machines/common/inspection.js';
-import { unreachable } from '../../machines/common/invariant.js';
+import { badRequest } from '../../machines/common/api/errors.js';
+import type { Drill } from '../../machines/common/api/inspection.js';
+import { unreachable } from '../../machines/common/base/invariant.js';
 import type { Role } from '../../machines/common/raft-types.js';
 import { type RaftContext, roleOf } from '../../machines/raft/raft.machine.js';
 import { post, type System } from '../dispatch.js';
 import type { NodePorts } from '../ports.js';
-import { raftNow } from '../consensus/raft.js';
+import { raftNow } from '../raft/raft.js';
 
 /** Lets the answer be sent before the fault begins. */
 const FAULT_DELAY_MS = 50;

@@ -7,7 +7,7 @@ import type {
   InspectionRequest,
   MemberSummaryReport,
   StateValue,
-} from '../../machines/common/inspection.js';
+} from '../../machines/common/api/inspection.js';
 import type { MemberId } from '../../machines/common/raft-types.js';
 import { type EventBudget, createEventBudget } from './event-budget.js';
 import { createMailboxes, type Mailboxes } from './mailboxes.js';

@@ -3,17 +3,18 @@
  */
 import { fromCallback } from 'xstate';
 import type { InspectionEvent } from 'xstate';
-import { errorOf } from '../../machines/common/errors.js';
-import { unreachable } from '../../machines/common/invariant.js';
+import { errorOf } from '../../machines/common/api/errors.js';
+import { unreachable } from '../../machines/common/base/invariant.js';
 import { limits } from '../../machines/common/limits.js';
-import type { InspectionRequest } from '../../machines/common/inspection.js';
+import type { InspectionRequest } from '../../machines/common/api/inspection.js';
 import type { ClusterId } from '../../machines/common/raft-types.js';
-import type { InspectionStream, Self } from '../../transport/ports.js';
+import type { InspectionStream } from '../../transport/ports/client-api.js';
+import type { Self } from '../../transport/ports/peers.js';
 import { drillsOf } from './drills.js';
 import type { InboundHandlers } from '../inbound.js';
 import { type CreateInspector, type Inspection, type InspectedActor, openInspection } from './inspection.js';
 import { failIn, postIfOpen, type System } from '../dispatch.js';
-import type { InspectorMessage } from '../messages.js';
+import type { InspectorMessage } from './messages.js';
 import type { NodePorts } from '../ports.js';
 import { memberName, memberSummaryOf } from './member-summary.js';
 

@@ -1,7 +1,7 @@
 /** A member's summary for the inspection feed, read from its Raft chart and its store. */
-import { hex16 } from '../../machines/common/bytes.js';
-import type { MemberSummaryReport, ReportedMembership } from '../../machines/common/inspection.js';
-import { findMember, membersOf } from '../../machines/common/members.js';
+import { hex16 } from '../../machines/common/base/bytes.js';
+import type { MemberSummaryReport, ReportedMembership } from '../../machines/common/api/inspection.js';
+import { findMember, membersOf } from '../../machines/common/api/members.js';
 import type { ClusterId, MemberId } from '../../machines/common/raft-types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import { activeConfiguration, configurationAt, isVoter } from '../../machines/raft/membership.js';
@@ -9,7 +9,7 @@ import { roleOf } from '../../machines/raft/raft.machine.js';
 import { lastIndex } from '../../machines/raft/unstable-log.js';
 import type { System } from '../dispatch.js';
 import type { NodePorts } from '../ports.js';
-import { raftNow } from '../consensus/raft.js';
+import { raftNow } from '../raft/raft.js';
 import { stateOf } from '../members/member-list.js';
 import { isResponsive } from '../members/state.js';
 import { nameOf } from '../peers/role-log.js';

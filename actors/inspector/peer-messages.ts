@@ -1,5 +1,5 @@
 /** Picks the messages between members out of the messages between actors. */
-import type { PeerMessageReport } from '../../machines/common/inspection.js';
+import type { PeerMessageReport } from '../../machines/common/api/inspection.js';
 import type { Envelope, MemberId, PeerMessage } from '../../machines/common/raft-types.js';
 
 interface ObservedMessage {

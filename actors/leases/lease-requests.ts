@@ -1,7 +1,7 @@
 /** The requests actor's calls to the lessor. Renewals and TTL requests take the path of linearizable reads. */
-import type { Answer, PendingRequest, Result } from '../../transport/ports.js';
+import type { Answer, PendingRequest, Result } from '../../transport/ports/client-api.js';
 import { post, postIfOpen, type System } from '../dispatch.js';
-import type { LeaseAnswer, LeaseQuestion } from '../messages.js';
+import type { LeaseAnswer, LeaseQuestion } from './messages.js';
 
 /** Resolves with the lessor's answer, once a quorum round has confirmed that this member leads. */
 export const sendToLessor =

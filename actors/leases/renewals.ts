@@ -1,8 +1,15 @@
 /** Answers renewals and questions about a lease's time, once a quorum has confirmed that this member leads. */
-import { errorOf } from '../../machines/common/errors.js';
-import { confirmCleared, type Lessor, remainingOf, renewLease, reviveLease, ttlOf } from '../../machines/lessor.js';
-import type { LeaseAnswer, LeaseQuestion } from '../messages.js';
-import { checkpoint, type LessorState, resumeAll, type Waiting } from './lessor-state.js';
+import { errorOf } from '../../machines/common/api/errors.js';
+import {
+  confirmCleared,
+  type Lessor,
+  remainingOf,
+  renewLease,
+  reviveLease,
+  ttlOf,
+} from '../../machines/lease-timers.js';
+import type { LeaseAnswer, LeaseQuestion } from './messages.js';
+import { checkpoint, type LessorState, resumeAll, type Waiting } from './state.js';
 
 export function confirmed(state: LessorState, question: LeaseQuestion, answer: (answer: LeaseAnswer) => void): void {
   const { lessor, ports } = state;

@@ -14,12 +14,12 @@ import {
   taken,
   untake,
 } from '../../machines/lock-queue.js';
-import { toHex } from '../../machines/common/bytes.js';
-import type { KeyValue } from '../../machines/common/commands.js';
-import type { CampaignRequest, CoordinationResult, LockResult } from '../../machines/common/lock-types.js';
-import { errorOf, isError, QuorateError } from '../../machines/common/errors.js';
+import { toHex } from '../../machines/common/base/bytes.js';
+import type { KeyValue } from '../../machines/common/api/commands.js';
+import type { CampaignRequest, CoordinationResult, LockResult } from '../../machines/common/api/lock-types.js';
+import { errorOf, isError, QuorateError } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
-import type { Answer, PendingRequest } from '../../transport/ports.js';
+import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
 import { type LockContext, type Freed, answerWith, transact, type Transacted, type Waiting } from './context.js';
 import { postIfOpen } from '../dispatch.js';
 import { drawLeaseId } from '../requests/normalize-command.js';

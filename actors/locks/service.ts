@@ -4,13 +4,13 @@
  */
 import { fromCallback } from 'xstate';
 import { leave, proclaim, WAITING_TTL_MS } from '../../machines/lock-queue.js';
-import { EMPTY, toHex } from '../../machines/common/bytes.js';
-import type { CoordinationRequest } from '../../machines/common/lock-types.js';
-import { errorOf, QuorateError } from '../../machines/common/errors.js';
-import { unreachable } from '../../machines/common/invariant.js';
+import { EMPTY, toHex } from '../../machines/common/base/bytes.js';
+import type { CoordinationRequest } from '../../machines/common/api/lock-types.js';
+import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
+import { unreachable } from '../../machines/common/base/invariant.js';
 import { limits } from '../../machines/common/limits.js';
 import type { FlushResult } from '../../store/ports.js';
-import type { Answer, PendingRequest } from '../../transport/ports.js';
+import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
 import { acquire } from './acquire.js';
 import {
   type LockServiceInput,
@@ -23,7 +23,7 @@ import {
   transact,
   type Pending,
 } from './context.js';
-import type { LockServiceMessage } from '../messages.js';
+import type { LockServiceMessage } from './messages.js';
 import { leaderOf, noteChanges, observe } from './election-observer.js';
 
 export const lockServiceActor = fromCallback<LockServiceMessage, LockServiceInput>((actor) => {

@@ -1,5 +1,5 @@
 /** Follows the learners: publishes their progress, and starts the next step of each join or replacement. */
-import { type CatchUp, findMember, membersOf } from '../../machines/common/members.js';
+import { type CatchUp, findMember, membersOf } from '../../machines/common/api/members.js';
 import type { MemberId } from '../../machines/common/raft-types.js';
 import { decide } from '../../machines/members/policy.js';
 import type { RaftContext } from '../../machines/raft/context.js';

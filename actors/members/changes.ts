@@ -1,14 +1,14 @@
 /** The leader's queue of membership changes: runs the change chart for one at a time, and answers its callers. */
 import { createActor } from 'xstate';
-import { toHex } from '../../machines/common/bytes.js';
-import { errorOf, type QuorateError } from '../../machines/common/errors.js';
+import { toHex } from '../../machines/common/base/bytes.js';
+import { errorOf, type QuorateError } from '../../machines/common/api/errors.js';
 import { type Configuration, type MemberId, memberId } from '../../machines/common/raft-types.js';
 import { type ChangeEvent, type ChangeResult, resultOf } from '../../machines/members/change.machine.js';
 import type { MemberOperation } from '../../machines/members/types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
-import type { PendingRequest, Result } from '../../transport/ports.js';
-import { raftNow } from '../consensus/raft.js';
-import { countFailedPromotion } from '../metric-counters.js';
+import type { PendingRequest, Result } from '../../transport/ports/client-api.js';
+import { raftNow } from '../raft/raft.js';
+import { countFailedPromotion } from '../stats/metric-counters.js';
 import { headerOf } from '../requests/responses.js';
 import { reportedUrls } from '../peers/client-urls.js';
 import { listMembers } from './member-list.js';

@@ -1,9 +1,9 @@
 /** The joining side of the join protocol: an empty node asks until a committed configuration has it. */
 import type { Lineage } from '../../machines/common/lineage.js';
-import { ENTRY_FORMAT, type JoinRequest, type MembershipMessage } from '../../machines/common/members.js';
+import { ENTRY_FORMAT, type JoinRequest, type MembershipMessage } from '../../machines/common/api/members.js';
 import type { ClusterId, MemberId } from '../../machines/common/raft-types.js';
-import { RemovedError } from '../../store/ports.js';
-import { createLogThrottle } from '../log-throttle.js';
+import { RemovedError } from '../../store/errors.js';
+import { createLogThrottle } from '../stats/log-throttle.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 
 /** The cluster will not take this node in with its present flags. */

@@ -1,6 +1,6 @@
 /** Describes the members of a configuration to clients. */
-import { type CatchUp, findMember, hasVoter, membersOf } from '../../machines/common/members.js';
-import type { ResultBody } from '../../machines/common/operations/registry.js';
+import { type CatchUp, findMember, hasVoter, membersOf } from '../../machines/common/api/members.js';
+import type { ResultBody } from '../../machines/common/api/operations/registry.js';
 import { type Configuration, type Member, type MemberId, memberId } from '../../machines/common/raft-types.js';
 import { peerUrlsOf } from '../../machines/members/peer-urls.js';
 

@@ -3,24 +3,24 @@
  * belong to the cluster, and ends this node once it is removed.
  */
 import { fromCallback } from 'xstate';
-import { hex16 } from '../../machines/common/bytes.js';
-import { unreachable } from '../../machines/common/invariant.js';
+import { hex16 } from '../../machines/common/base/bytes.js';
+import { unreachable } from '../../machines/common/base/invariant.js';
 import {
   findMember,
   type JoinRequest,
   type MembershipMessage,
   membersOf,
   removedIds,
-} from '../../machines/common/members.js';
+} from '../../machines/common/api/members.js';
 import type { Configuration, Member } from '../../machines/common/raft-types.js';
 import type { changeMachine } from '../../machines/members/change.machine.js';
 import { memberForDirectory } from '../../machines/members/joins.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import { applyChange } from '../../machines/raft/membership.js';
-import { raftNow } from '../consensus/raft.js';
+import { raftNow } from '../raft/raft.js';
 import { CHANGE_PROPOSAL, post } from '../dispatch.js';
-import { createLogThrottle } from '../log-throttle.js';
-import type { MembersMessage } from '../messages.js';
+import { createLogThrottle } from '../stats/log-throttle.js';
+import type { MembersMessage } from './messages.js';
 import { guardName } from '../succession/name-conflicts.js';
 import { advanceMembers, noteProgress, publishProgress } from './catch-up.js';
 import {

@@ -1,6 +1,6 @@
 /** The state of the members actor, and the view of the cluster that it gives the policy. */
 import type { Actor } from 'xstate';
-import { type CatchUp, ENTRY_FORMAT, removedIds } from '../../machines/common/members.js';
+import { type CatchUp, ENTRY_FORMAT, removedIds } from '../../machines/common/api/members.js';
 import {
   type ClusterId,
   type Configuration,
@@ -13,9 +13,10 @@ import type { Intent, MemberOperation, View } from '../../machines/members/types
 import type { RaftContext } from '../../machines/raft/context.js';
 import { activeConfiguration, configurationAt } from '../../machines/raft/membership.js';
 import type { Progress } from '../../machines/raft/progress.js';
-import type { ClientAddresses, PendingRequest, Self } from '../../transport/ports.js';
+import type { PendingRequest } from '../../transport/ports/client-api.js';
+import type { ClientAddresses, Self } from '../../transport/ports/peers.js';
 import type { System } from '../dispatch.js';
-import type { LogThrottle } from '../log-throttle.js';
+import type { LogThrottle } from '../stats/log-throttle.js';
 import { reportedUrls } from '../peers/client-urls.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import type { NameGuard } from '../succession/name-conflicts.js';

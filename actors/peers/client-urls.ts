@@ -4,9 +4,9 @@
  */
 import { limits } from '../../machines/common/limits.js';
 import type { Configuration, MemberId } from '../../machines/common/raft-types.js';
-import type { ClientAddresses, Self } from '../../transport/ports.js';
+import type { ClientAddresses, Self } from '../../transport/ports/peers.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
-import { ENTRY_FORMAT } from '../../machines/common/members.js';
+import { ENTRY_FORMAT } from '../../machines/common/api/members.js';
 
 export interface ClientUrls {
   /** Takes in the URLs that another member knows. */

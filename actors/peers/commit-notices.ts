@@ -3,7 +3,7 @@
  * too, so it is held briefly and dropped if one follows. Members at which a read or a watcher waits get it at once.
  */
 import { limits } from '../../machines/common/limits.js';
-import type { Clock } from '../../machines/common/clock.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 import type { EffectOf, MemberId, PeerMessage, ReadId } from '../../machines/common/raft-types.js';
 
 /**

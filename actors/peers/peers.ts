@@ -12,16 +12,16 @@ import {
   type MemberId,
   type PeerMessage,
 } from '../../machines/common/raft-types.js';
-import type { PeerHandlers, Self } from '../../transport/ports.js';
+import type { PeerHandlers, Self } from '../../transport/ports/peers.js';
 import { reportedUrls, type ClientUrls, gossipClientUrls } from './client-urls.js';
 import { newerFormatError, supersededError, logDroppedFrames, logUnknownMembers } from './warnings.js';
 import { linkChanged, type InboundHandlers } from '../inbound.js';
 import { failIn, post, type System } from '../dispatch.js';
-import type { PeersMessage } from '../messages.js';
+import type { PeersMessage } from './messages.js';
 import { nameOf, logRoleChanges } from './role-log.js';
 import { holdNotices, type Notices, type Outgoing, WaitingReports, WATCHING } from './commit-notices.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
-import { findMember } from '../../machines/common/members.js';
+import { findMember } from '../../machines/common/api/members.js';
 import { Thrift } from './thrift.js';
 
 export interface PeersInput {

@@ -1,5 +1,5 @@
 /** Logs each change of role, with its term and its cause. */
-import { hex16 } from '../../machines/common/bytes.js';
+import { hex16 } from '../../machines/common/base/bytes.js';
 import type { Cause, Configuration, EffectOf, MemberId, Role } from '../../machines/common/raft-types.js';
 import type { NodePorts } from '../ports.js';
 

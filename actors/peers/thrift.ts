@@ -4,7 +4,7 @@
  *
  * [safety] Messages are only delayed, joined or dropped, as the network may do. Raft counts the answers as always.
  */
-import type { Clock } from '../../machines/common/clock.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 import { limits } from '../../machines/common/limits.js';
 import type { AppendSent, Configuration, MemberId, PeerMessage } from '../../machines/common/raft-types.js';
 import { entryBytes } from '../../machines/raft/context.js';

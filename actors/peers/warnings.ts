@@ -1,9 +1,9 @@
 /** Throttled warnings that explain dropped peer frames and unknown members to the operator. */
-import { hex16 } from '../../machines/common/bytes.js';
+import { hex16 } from '../../machines/common/base/bytes.js';
 import type { Configuration, Member, MemberId } from '../../machines/common/raft-types.js';
-import { DirectoryError } from '../../store/ports.js';
+import { DirectoryError } from '../../store/errors.js';
 import type { NodePorts } from '../ports.js';
-import { createLogThrottle, type LogThrottleBounds } from '../log-throttle.js';
+import { createLogThrottle, type LogThrottleBounds } from '../stats/log-throttle.js';
 
 /** A publisher can use any number of names, so only this many are tracked separately. */
 const KINDS_MAX = 64;

@@ -1,18 +1,18 @@
 /** Admits or refuses clients' requests, and sends each along the route that its operation declares. */
 import { overQuota, refusal, type AdmissionState } from '../../machines/admission.js';
-import { encodeCommand } from '../../machines/common/codec/codec.js';
-import { errorOf, isError } from '../../machines/common/errors.js';
-import { routeOf, validate } from '../../machines/common/operations/registry.js';
+import { encodeCommand } from '../../machines/common/formats/codec.js';
+import { errorOf, isError } from '../../machines/common/api/errors.js';
+import { routeOf, validate } from '../../machines/common/api/operations/registry.js';
 import type { AppliedEntry } from '../../store/ports.js';
-import type { Answer, PendingRequest } from '../../transport/ports.js';
+import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
 import { operationOf, toAnswer } from './responses.js';
 import { holdLeases } from '../leases/lease-requests.js';
 import { failIn } from '../dispatch.js';
-import type { Outcome } from '../messages.js';
+import type { Outcome } from './messages.js';
 import { isBeyondLog, refuseBeyondLog } from './foreign-writes.js';
 import { addRead, noteShown } from './reads.js';
 import { normalizeCommand } from './normalize-command.js';
-import { admissionStateOf } from '../member-state.js';
+import { admissionStateOf } from './member-state.js';
 import { gatherOnce, gatherWrite, type Group } from './writes.js';
 import { handleAtLeader } from './leader-handlers.js';
 import { type RequestsState, requestsWaiting } from './state.js';

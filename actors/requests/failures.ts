@@ -1,9 +1,9 @@
 /** An exception while one request is checked, read or answered fails that request, and not the node. */
-import { QuorateError } from '../../machines/common/errors.js';
-import { isWrite } from '../../machines/common/operations/registry.js';
-import { DamagedError, DiskError } from '../../store/ports.js';
-import type { Answer, PendingRequest } from '../../transport/ports.js';
-import type { LogThrottle } from '../log-throttle.js';
+import { QuorateError } from '../../machines/common/api/errors.js';
+import { isWrite } from '../../machines/common/api/operations/registry.js';
+import { DamagedError, DiskError } from '../../store/errors.js';
+import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
+import type { LogThrottle } from '../stats/log-throttle.js';
 
 export interface Failures {
   /** Answers with the error. [safety] A damaged store or a failing disk is no fault of it, and ends the node. */

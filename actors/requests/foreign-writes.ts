@@ -2,11 +2,11 @@
  * Refuses a write whose client has seen a log index beyond this log's end. It was first sent to a cluster that this one
  * replaces, and a restored state may contain its effect without a record of its id.
  */
-import { errorOf } from '../../machines/common/errors.js';
-import { defaultRange } from '../../machines/common/default-requests.js';
+import { errorOf } from '../../machines/common/api/errors.js';
+import { defaultRange } from '../../machines/common/api/default-requests.js';
 import { lastIndex } from '../../machines/raft/unstable-log.js';
-import type { Answer, PendingRequest } from '../../transport/ports.js';
-import { raftNow } from '../consensus/raft.js';
+import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
+import { raftNow } from '../raft/raft.js';
 import { addRead } from './reads.js';
 import type { RequestsState } from './state.js';
 

@@ -1,6 +1,6 @@
 /** The input of the requests actor, which its parts share. */
 import type { ClusterId, Index } from '../../machines/common/raft-types.js';
-import type { Self } from '../../transport/ports.js';
+import type { Self } from '../../transport/ports/peers.js';
 import type { InboundHandlers } from '../inbound.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 

@@ -1,8 +1,8 @@
 /** The handler of each operation that the leader carries out in several steps, and answers when it is done. */
-import { invariant } from '../../machines/common/invariant.js';
-import type { CoordinationRequest } from '../../machines/common/lock-types.js';
-import type { RoutedTo } from '../../machines/common/operations/registry.js';
-import type { Operation, PendingRequest } from '../../transport/ports.js';
+import { invariant } from '../../machines/common/base/invariant.js';
+import type { CoordinationRequest } from '../../machines/common/api/lock-types.js';
+import type { RoutedTo } from '../../machines/common/api/operations/registry.js';
+import type { Operation, PendingRequest } from '../../transport/ports/client-api.js';
 import { post } from '../dispatch.js';
 import type { RequestsState } from './state.js';
 import { transferTo } from './transfers.js';

@@ -2,9 +2,9 @@
  * Fills in the parts of a command that depend on the leader's flags or on randomness before it is proposed, so that
  * every member applies it alike.
  */
-import type { Operation, PutRequest, TxnOperation, TxnRequest } from '../../machines/common/commands.js';
-import type { Random } from '../../machines/common/clock.js';
-import { makesLease } from '../../machines/common/transactions.js';
+import type { Operation, PutRequest, TxnOperation, TxnRequest } from '../../machines/common/api/commands.js';
+import type { Random } from '../../machines/common/base/clock.js';
+import { makesLease } from '../../machines/common/api/transactions.js';
 import type { NodeSettings } from '../ports.js';
 
 type Settings = Pick<NodeSettings, 'min_lease_ttl_ms'>;

@@ -1,16 +1,16 @@
 /** The handler of each operation that is answered from a member's state. reads.ts decides when it may run. */
-import { invariant } from '../../machines/common/invariant.js';
+import { invariant } from '../../machines/common/base/invariant.js';
 import { limits } from '../../machines/common/limits.js';
-import type { RequestBody, ResultBody, RoutedTo } from '../../machines/common/operations/registry.js';
+import type { RequestBody, ResultBody, RoutedTo } from '../../machines/common/api/operations/registry.js';
 import { type Configuration, type Index, revision } from '../../machines/common/raft-types.js';
-import type { WatchEvent } from '../../machines/common/watch-types.js';
+import type { WatchEvent } from '../../machines/common/api/watch-types.js';
 import { normalize } from '../../machines/ranges.js';
 import type { KvStore } from '../../store/ports.js';
-import type { Operation, Request, Result } from '../../transport/ports.js';
+import type { Operation, Request, Result } from '../../transport/ports/client-api.js';
 import { callBackup } from '../backup/backup.js';
 import { stoppingError } from '../backup/copy.js';
 import type { System } from '../dispatch.js';
-import type { MemberState } from '../member-state.js';
+import type { MemberState } from './member-state.js';
 import { listMembers } from '../members/member-list.js';
 import type { RequestsInput } from './input.js';
 import { statusOf } from './responses.js';

@@ -1,14 +1,14 @@
 /** Pending reads. Each waits for a read index, then for the state to reach that index, then for its handler. */
-import type { Header } from '../../machines/common/commands.js';
-import { errorOf, type QuorateError } from '../../machines/common/errors.js';
+import type { Header } from '../../machines/common/api/commands.js';
+import { errorOf, type QuorateError } from '../../machines/common/api/errors.js';
 import { index, type Index, type ReadId, bootCount } from '../../machines/common/raft-types.js';
-import type { Operation, PendingRequest, Result } from '../../transport/ports.js';
+import type { Operation, PendingRequest, Result } from '../../transport/ports/client-api.js';
 import type { Failures } from './failures.js';
 import { headerOf } from './responses.js';
-import { countRead } from '../metric-counters.js';
+import { countRead } from '../stats/metric-counters.js';
 import type { Group } from './writes.js';
 import { handleRead, type ReadContext } from './read-handlers.js';
-import { TransientMap } from '../../machines/common/transient-map.js';
+import { TransientMap } from '../../machines/common/base/transient-map.js';
 import { postIfOpen } from '../dispatch.js';
 
 interface PendingRead {

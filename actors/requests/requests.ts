@@ -1,18 +1,18 @@
 /** The requests actor: admits client requests, batches those of one event loop turn for Raft, and answers them. */
 import { fromCallback } from 'xstate';
-import { encodeCommand } from '../../machines/common/codec/codec.js';
-import { errorOf } from '../../machines/common/errors.js';
-import { unreachable } from '../../machines/common/invariant.js';
+import { encodeCommand } from '../../machines/common/formats/codec.js';
+import { errorOf } from '../../machines/common/api/errors.js';
+import { unreachable } from '../../machines/common/base/invariant.js';
 import { limits } from '../../machines/common/limits.js';
 import { requestError } from './responses.js';
-import type { AwaitedEntries } from '../consensus/apply.js';
-import { raftNow } from '../consensus/raft.js';
+import type { AwaitedEntries } from '../apply/apply.js';
+import { raftNow } from '../raft/raft.js';
 import { committedConfiguration } from '../members/state.js';
-import { nodeStatsOf } from '../node-stats.js';
+import { nodeStatsOf } from '../stats/node-stats.js';
 import { linkChanged } from '../inbound.js';
 import { sendToLessor } from '../leases/lease-requests.js';
 import { failIn, post, postIfOpen, type System } from '../dispatch.js';
-import type { OwnProposal, RequestsMessage } from '../messages.js';
+import type { OwnProposal, RequestsMessage } from './messages.js';
 import type { RequestsInput } from './input.js';
 import {
   expireReads,
@@ -25,7 +25,7 @@ import {
   takeReads,
   voidReads,
 } from './reads.js';
-import { updateLeader, missesLeader, initialState } from '../member-state.js';
+import { updateLeader, missesLeader, initialState } from './member-state.js';
 import { beginTransfers, expireTransfers, noteLeader, openTransfers } from './transfers.js';
 import {
   answerWrites,
@@ -42,7 +42,7 @@ import { RoundDelay } from './round-delay.js';
 import { trackFailures } from './failures.js';
 import { admitAll } from './admit.js';
 import { type RequestsState, requestsWaiting } from './state.js';
-import { isJoining } from '../../machines/common/members.js';
+import { isJoining } from '../../machines/common/api/members.js';
 import type { EffectOf } from '../../machines/common/raft-types.js';
 
 type ActorInput = RequestsInput & { readonly awaited: AwaitedEntries };

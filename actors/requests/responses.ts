@@ -1,8 +1,8 @@
 /** Converts requests to log operations, and applied entries and the member's state to answers. */
-import type { Header, Operation } from '../../machines/common/commands.js';
-import { errorOf, QuorateError } from '../../machines/common/errors.js';
-import { invariant } from '../../machines/common/invariant.js';
-import { fillsQuota, type StatusResult, type VitalSigns } from '../../machines/common/status.js';
+import type { Header, Operation } from '../../machines/common/api/commands.js';
+import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
+import { invariant } from '../../machines/common/base/invariant.js';
+import { fillsQuota, type StatusResult, type VitalSigns } from '../../machines/common/api/status.js';
 import {
   type ClusterId,
   type Index,
@@ -12,9 +12,9 @@ import {
   type Term,
 } from '../../machines/common/raft-types.js';
 import type { AppliedEntry } from '../../store/ports.js';
-import type { Answer, Request } from '../../transport/ports.js';
+import type { Answer, Request } from '../../transport/ports/client-api.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
-import { type MemberState, quotaUsed } from '../member-state.js';
+import { type MemberState, quotaUsed } from './member-state.js';
 
 /** The version of the state's format, as `endpoint status` shows it. */
 export const STORAGE_VERSION = '3.6.0';

@@ -2,7 +2,7 @@
  * Lets concurrent writers share a round. Writers that were answered together come back one by one, and the first would
  * start a round alone. So a round that is due waits briefly for as many writes as were pending when the last one ended.
  */
-import type { Clock } from '../../machines/common/clock.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 
 const DELAY_MS_MAX = 3;
 /** After a delay in which no write arrived, this many rounds start without one. */

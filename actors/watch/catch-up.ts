@@ -1,11 +1,11 @@
 /** Watchers that are behind: a bounded number of them at a time read from the store, in turn, until they are live. */
 import { limits } from '../../machines/common/limits.js';
-import type { KeyValue } from '../../machines/common/commands.js';
-import { type WatchEvent, watchResponse } from '../../machines/common/watch-types.js';
+import type { KeyValue } from '../../machines/common/api/commands.js';
+import { type WatchEvent, watchResponse } from '../../machines/common/api/watch-types.js';
 import { advance } from '../../machines/watchers.js';
 import type { History, Page } from '../../store/ports.js';
 import { postIfOpen } from '../dispatch.js';
-import type { Reading } from '../messages.js';
+import type { Reading } from './messages.js';
 import { endReading, markRead, openOf, readHistory, reportTo, responseOf } from './history-reads.js';
 import type { Hub } from './hub-state.js';
 import { cancelCompacted, holdBack, queueWatcher, sendEvents } from './sending.js';

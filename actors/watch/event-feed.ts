@@ -4,14 +4,14 @@
  */
 import { fromCallback } from 'xstate';
 import { newNumbers, numberEvent, type Numbers, tokensOf } from '../../machines/event-feed.js';
-import { unreachable } from '../../machines/common/invariant.js';
+import { unreachable } from '../../machines/common/base/invariant.js';
 import { limits } from '../../machines/common/limits.js';
 import type { Revision, Term } from '../../machines/common/raft-types.js';
 import type { RaftInput } from '../../machines/raft/context.js';
 import type { FlushResult } from '../../store/ports.js';
-import type { FeedEvent } from '../../transport/ports.js';
+import type { FeedEvent } from '../../transport/ports/client-api.js';
 import { postIfOpen } from '../dispatch.js';
-import type { EventFeedMessage } from '../messages.js';
+import type { EventFeedMessage } from './messages.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import { Backlog, type Job } from './backlog.js';
 

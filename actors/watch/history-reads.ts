@@ -1,11 +1,11 @@
 /** A read of past events for a group of watchers: what catching up and transfers have in common. */
-import { QuorateError } from '../../machines/common/errors.js';
+import { QuorateError } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
-import { type WatchResponse, watchResponse } from '../../machines/common/watch-types.js';
+import { type WatchResponse, watchResponse } from '../../machines/common/api/watch-types.js';
 import { advance } from '../../machines/watchers.js';
 import type { History, HistoryRequest } from '../../store/ports.js';
 import { failIn, postIfOpen } from '../dispatch.js';
-import type { Reading, WatchHubMessage } from '../messages.js';
+import type { Reading, WatchHubMessage } from './messages.js';
 import { channelOf, type Hub } from './hub-state.js';
 import { flushOrEnd, queueWatcher, sees } from './sending.js';
 import type { Group, Bundle, Span, WatcherRecord } from './session.js';

@@ -1,9 +1,9 @@
 /** The watch hub's state: its sessions, the watched ranges, and how far delivery has come. */
-import type { Header } from '../../machines/common/commands.js';
+import type { Header } from '../../machines/common/api/commands.js';
 import type { ClusterId, Index, MemberId, Term } from '../../machines/common/raft-types.js';
-import type { RevisionEvents } from '../../machines/common/watch-types.js';
+import type { RevisionEvents } from '../../machines/common/api/watch-types.js';
 import { makeRangeIndex, type RangeIndex } from '../../machines/range-index.js';
-import type { WatchStream } from '../../transport/ports.js';
+import type { WatchStream } from '../../transport/ports/client-api.js';
 import { headerOf } from '../requests/responses.js';
 import type { System } from '../dispatch.js';
 import type { NodePorts, NodeSettings } from '../ports.js';

@@ -1,12 +1,17 @@
 /** Handles the requests on a watch stream: create, cancel, progress, acknowledge and end. */
-import { errors } from '../../machines/common/errors.js';
-import { unreachable } from '../../machines/common/invariant.js';
+import { errors } from '../../machines/common/api/errors.js';
+import { unreachable } from '../../machines/common/base/invariant.js';
 import { limits } from '../../machines/common/limits.js';
-import { NO_WATCH_ID, type WatchCreate, type WatchRequest, watchResponse } from '../../machines/common/watch-types.js';
+import {
+  NO_WATCH_ID,
+  type WatchCreate,
+  type WatchRequest,
+  watchResponse,
+} from '../../machines/common/api/watch-types.js';
 import { normalize, spanOf } from '../../machines/ranges.js';
 import { newWatcher, hasBegun } from '../../machines/watchers.js';
-import { isEmptyRange } from '../../machines/common/bytes.js';
-import { isFetchingState } from '../consensus/raft.js';
+import { isEmptyRange } from '../../machines/common/base/bytes.js';
+import { isFetchingState } from '../raft/raft.js';
 import { post } from '../dispatch.js';
 import { startReads, releaseLagging } from './catch-up.js';
 import { cancelWatcher, endSession, flushOrEnd, queueWatcher } from './sending.js';

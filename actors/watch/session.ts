@@ -1,5 +1,5 @@
 /** A client's watch stream: its watchers, its outbox and its flow-control window. */
-import type { Header } from '../../machines/common/commands.js';
+import type { Header } from '../../machines/common/api/commands.js';
 import { limits } from '../../machines/common/limits.js';
 import type {
   KeyRange,
@@ -7,10 +7,10 @@ import type {
   WatchMessage,
   WatchRequest,
   WatchResponse,
-} from '../../machines/common/watch-types.js';
+} from '../../machines/common/api/watch-types.js';
 import type { Watcher } from '../../machines/watchers.js';
-import { eventsBytes, grouped } from '../../machines/common/sizes.js';
-import type { LongResponse, WatchStream } from '../../transport/ports.js';
+import { eventsBytes, grouped } from '../../machines/common/api/sizes.js';
+import type { LongResponse, WatchStream } from '../../transport/ports/client-api.js';
 
 /** Watchers of one session with the same ranges and options. They share responses. */
 export interface Bundle {

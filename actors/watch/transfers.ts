@@ -2,13 +2,13 @@
  * Transfers: a revision that is too large for one read goes from the store to its watchers part by part. Each part is a
  * fragment, sent as the window allows. For watchers that take none, the encoded parts are joined and then sent.
  */
-import { eventsNotEncoded, type QuorateError, revisionTooLarge } from '../../machines/common/errors.js';
+import { eventsNotEncoded, type QuorateError, revisionTooLarge } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
-import type { WatchResponse } from '../../machines/common/watch-types.js';
+import type { WatchResponse } from '../../machines/common/api/watch-types.js';
 import type { History } from '../../store/ports.js';
-import type { LongResponse } from '../../transport/ports.js';
+import type { LongResponse } from '../../transport/ports/client-api.js';
 import { failIn, postIfOpen } from '../dispatch.js';
-import type { Reading } from '../messages.js';
+import type { Reading } from './messages.js';
 import { endReading, markRead, openOf, readHistory, reportTo, responseOf } from './history-reads.js';
 import { headerNow, type Hub } from './hub-state.js';
 import { cancelCompacted, cancelWatcher, endSession, flushOrEnd, sendEvents } from './sending.js';

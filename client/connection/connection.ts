@@ -1,9 +1,10 @@
 /** A client's connection: runs its chart, takes calls, and checks their deadlines with one timer. */
 import { createActor } from 'xstate';
 import { connectionMachine } from '../../machines/client/connection.machine.js';
-import { type Clock, type Random, stallMeter } from '../../machines/common/clock.js';
-import type { QuorateError } from '../../machines/common/errors.js';
-import type { ClientLink, Request } from '../../transport/ports.js';
+import { type Clock, type Random, stallMeter } from '../../machines/common/base/clock.js';
+import type { QuorateError } from '../../machines/common/api/errors.js';
+import type { ClientLink } from '../../transport/ports/link.js';
+import type { Request } from '../../transport/ports/client-api.js';
 import type { CallOptions } from '../types.js';
 import type { Succeeded } from './call.js';
 import { checkReplaced } from './cluster-replacement.js';

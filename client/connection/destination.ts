@@ -1,5 +1,5 @@
 /** The destinations of calls, and the NATS subject of each. */
-import type { Operation } from '../../transport/ports.js';
+import type { Operation } from '../../transport/ports/client-api.js';
 import { clusterSubject, memberSubject } from '../../transport/subjects.js';
 
 export type Destination =

@@ -1,13 +1,13 @@
 /** Sends a request that is too large for one message: an announcement, then pieces to the member that answers. */
-import { fromText } from '../../machines/common/bytes.js';
-import { detailedError, QuorateError } from '../../machines/common/errors.js';
+import { fromText } from '../../machines/common/base/bytes.js';
+import { detailedError, QuorateError } from '../../machines/common/api/errors.js';
 import {
   type ClientLink,
   LinkError,
   type LinkMessage,
   type LinkStream,
   type StreamHandlers,
-} from '../../transport/ports.js';
+} from '../../transport/ports/link.js';
 import { headerNames, messageBytes } from '../../transport/wire/codec.js';
 import { partsOf, pieceHeaders } from '../../transport/wire/fragment-headers.js';
 import { bounds } from './state.js';

@@ -1,6 +1,7 @@
 /** Handles answers: an outcome settles its call, and anything else has it resent until its deadline. */
-import { errorOf } from '../../machines/common/errors.js';
-import { LinkError, type Answer, type LinkMessage } from '../../transport/ports.js';
+import { errorOf } from '../../machines/common/api/errors.js';
+import { LinkError, type LinkMessage } from '../../transport/ports/link.js';
+import type { Answer } from '../../transport/ports/client-api.js';
 import { decodeBatchAnswers } from '../../transport/wire/batch.js';
 import { decodeAnswer, formatClusterId, headerNames } from '../../transport/wire/codec.js';
 import type { Attempt, Call, Succeeded } from './call.js';

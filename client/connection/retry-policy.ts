@@ -1,6 +1,6 @@
 /** Decides whether an error settles a call or is retried, and builds the errors that callers get. */
-import { errorOf, errors, isError, QuorateError } from '../../machines/common/errors.js';
-import type { LinkError } from '../../transport/ports.js';
+import { errorOf, errors, isError, QuorateError } from '../../machines/common/api/errors.js';
+import type { LinkError } from '../../transport/ports/link.js';
 import type { Call } from './call.js';
 
 /** Texts that say nothing about the request: another member, or the same one later, may serve it. */

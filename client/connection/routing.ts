@@ -1,6 +1,6 @@
 /** Where the client sends a request and whether it gets a request id, as its operation's declaration implies. */
-import { declarationOf } from '../../machines/common/operations/registry.js';
-import type { Request } from '../../transport/ports.js';
+import { declarationOf } from '../../machines/common/api/operations/registry.js';
+import type { Request } from '../../transport/ports/client-api.js';
 import type { Destination } from './destination.js';
 
 export interface Route {

@@ -1,13 +1,13 @@
 /** The state of a client's connection, and the bookkeeping of its open, queued and in-flight calls. */
-import type { Clock, Random } from '../../machines/common/clock.js';
-import { QuorateError } from '../../machines/common/errors.js';
-import { type ClientLink, LinkError } from '../../transport/ports.js';
+import type { Clock, Random } from '../../machines/common/base/clock.js';
+import { QuorateError } from '../../machines/common/api/errors.js';
+import { type ClientLink, LinkError } from '../../transport/ports/link.js';
 import type { Attempt, Call, Succeeded, SendQueue } from './call.js';
 import { type Destination, sendQueueName } from './destination.js';
 import { newKnownMembers, type KnownMembers } from './members.js';
 import { closedError } from './retry-policy.js';
 import { newSendQueue, enqueue } from './send-queue.js';
-import { TransientMap } from '../../machines/common/transient-map.js';
+import { TransientMap } from '../../machines/common/base/transient-map.js';
 
 const MiB = 1024 * 1024;
 

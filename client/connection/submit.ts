@@ -1,7 +1,7 @@
 /** Creates a call: gives it a number, a deadline and a size, and queues it. */
-import { badRequest, type QuorateError } from '../../machines/common/errors.js';
-import { pairBytes, rangeBytes, txnBytes } from '../../machines/common/sizes.js';
-import type { Request } from '../../transport/ports.js';
+import { badRequest, type QuorateError } from '../../machines/common/api/errors.js';
+import { pairBytes, rangeBytes, txnBytes } from '../../machines/common/api/sizes.js';
+import type { Request } from '../../transport/ports/client-api.js';
 import type { CallOptions } from '../types.js';
 import { onAbort } from './abort-signals.js';
 import type { Call, Succeeded } from './call.js';

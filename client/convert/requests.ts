@@ -1,7 +1,7 @@
 /** Converts the caller's arguments and options to requests with every default filled in. */
-import { EMPTY, fromText, NUL, prefixEnd } from '../../machines/common/bytes.js';
-import type { DeleteRequest, PutRequest, RangeRequest } from '../../machines/common/commands.js';
-import { badRequest } from '../../machines/common/errors.js';
+import { EMPTY, fromText, NUL, prefixEnd } from '../../machines/common/base/bytes.js';
+import type { DeleteRequest, PutRequest, RangeRequest } from '../../machines/common/api/commands.js';
+import { badRequest } from '../../machines/common/api/errors.js';
 import type { Bytes, DeleteOptions, GetOptions, PutOptions } from '../types.js';
 
 export function toBytes(what: string, value: Bytes): Uint8Array {

@@ -1,8 +1,8 @@
 /** Converts the caller's watch options to the request that creates a watcher. */
-import { badRequest } from '../../machines/common/errors.js';
+import { badRequest } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
-import { defaultWatch } from '../../machines/common/default-requests.js';
-import { WATCH_FILTERS, type WatchCreate } from '../../machines/common/watch-types.js';
+import { defaultWatch } from '../../machines/common/api/default-requests.js';
+import { WATCH_FILTERS, type WatchCreate } from '../../machines/common/api/watch-types.js';
 import { rangeOf, whole } from './requests.js';
 import type { Bytes } from '../types.js';
 import type { WatchOptions } from '../watch-types.js';

@@ -1,7 +1,7 @@
 /** Implements the etcd API's `ClusterPort` with the client: requests and watches in their wire types. */
-import type { Header } from '../../machines/common/commands.js';
+import type { Header } from '../../machines/common/api/commands.js';
 import type { ClusterPort } from '../../transport/etcd-api/cluster-port.js';
-import type { ClientLink } from '../../transport/ports.js';
+import type { ClientLink } from '../../transport/ports/link.js';
 import { clientOn, connectionOver } from '../client.js';
 import type { Connection } from '../connection/connection.js';
 import { requestLeaderlessStatus } from '../connection/leaderless.js';

@@ -2,8 +2,8 @@
  * etcd's Lock and Campaign calls, made of the recipes' lock queue steps. They do not use the contender's chart, which
  * follows a session until it unlocks: here the remote caller keeps the lease, and no state outlives the call.
  */
-import { concatBytes, fromText } from '../../machines/common/bytes.js';
-import { errorOf } from '../../machines/common/errors.js';
+import { concatBytes, fromText } from '../../machines/common/base/bytes.js';
+import { errorOf } from '../../machines/common/api/errors.js';
 import type { QueuedKey } from '../../transport/etcd-api/cluster-port.js';
 import { clockOf } from '../clock.js';
 import { awaitTurn, confirmTurn, claim, type Claimed, type Contestant, takeBack } from '../recipes/lock-queue.js';

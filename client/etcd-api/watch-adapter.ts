@@ -1,6 +1,6 @@
 /** Adapts a subscription to the etcd API's `WatchListener`. It buffers nothing: a slow listener pauses it. */
-import { errorOf, QuorateError } from '../../machines/common/errors.js';
-import type { WatchCreate } from '../../machines/common/watch-types.js';
+import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
+import type { WatchCreate } from '../../machines/common/api/watch-types.js';
 import type { ClusterWatch, WatchListener } from '../../transport/etcd-api/cluster-port.js';
 import type { ConnectionState } from '../connection/state.js';
 import { type WatchStream, type Subscriber, Subscription } from '../watch/subscription.js';

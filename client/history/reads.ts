@@ -1,5 +1,5 @@
 /** Reads a key's past: a page of its changes, its pair at a revision, and the difference between two revisions. */
-import { badRequest, detailedError, futureRevision, isError, QuorateError } from '../../machines/common/errors.js';
+import { badRequest, detailedError, futureRevision, isError, QuorateError } from '../../machines/common/api/errors.js';
 import type { Connection } from '../connection/connection.js';
 import { toBytes } from '../convert/requests.js';
 import { call } from '../operation-call.js';

@@ -1,5 +1,5 @@
 /** Makes a key what it was at an earlier revision, by a transaction that fails if the key has changed meanwhile. */
-import { detailedError, futureRevision, isError, QuorateError } from '../../machines/common/errors.js';
+import { detailedError, futureRevision, isError, QuorateError } from '../../machines/common/api/errors.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, CallOptions, GetResponse, Kv } from '../types.js';
 import { atLeast, pairAt } from './reads.js';

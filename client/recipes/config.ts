@@ -1,5 +1,5 @@
 /** Configuration as JSON under one key: checked at the start, followed from then on, never replaced by a bad one. */
-import { QuorateError } from '../../machines/common/errors.js';
+import { QuorateError } from '../../machines/common/api/errors.js';
 import type { CallOptions, Client, KeyValue, ResponseHeader } from '../types.js';
 import { mapLiveView } from './live-view.js';
 import { textOf } from './reads.js';

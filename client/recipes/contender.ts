@@ -2,7 +2,7 @@
 import { createActor, fromPromise, waitFor } from 'xstate';
 import type { Claim, ContenderEvent, OwnKey, QueuePosition } from '../../machines/client/contender-types.js';
 import { contenderMachine } from '../../machines/client/contender.machine.js';
-import { errorOf, QuorateError } from '../../machines/common/errors.js';
+import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
 import { clockOf } from '../clock.js';
 import { onAbort } from '../connection/abort-signals.js';
 import { awaitTurn, confirmTurn, remove, type ClaimValue, takeBack } from './lock-queue.js';

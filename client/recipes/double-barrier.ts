@@ -1,5 +1,5 @@
 /** A double barrier: a number of processes begin together and end together. etcd's key scheme. */
-import { errorOf, QuorateError } from '../../machines/common/errors.js';
+import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
 import { clockOf } from '../clock.js';
 import type { KeyValue } from '../types.js';
 import { isThere, remove } from './lock-queue.js';

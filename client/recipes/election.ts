@@ -1,5 +1,5 @@
 /** An election in etcd's key scheme: candidates queue under a prefix, and the first leads and publishes a value. */
-import { errorOf, QuorateError } from '../../machines/common/errors.js';
+import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
 import { op } from '../txn.js';
 import type { Bytes, CallOptions, Client, Comparison, KeyValue, ResponseHeader } from '../types.js';
 import { type Contender, createContender } from './contender.js';

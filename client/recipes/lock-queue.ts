@@ -4,7 +4,7 @@
  * transactions: it cannot see a NATS caller go away, so its keys wait on a short lease that the leader renews.
  */
 import type { QueuePosition } from '../../machines/client/contender-types.js';
-import { compareBytes } from '../../machines/common/bytes.js';
+import { compareBytes } from '../../machines/common/base/bytes.js';
 import { clockOf } from '../clock.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, CallOptions, Client, Comparison, GetOptions, KeyValue, ResponseHeader } from '../types.js';

@@ -3,7 +3,7 @@
  * transaction guarded by `isOwner()`, or a resource that refuses older fencing tokens, is safe from that.
  */
 import type { QueuePosition } from '../../machines/client/contender-types.js';
-import { errorOf } from '../../machines/common/errors.js';
+import { errorOf } from '../../machines/common/api/errors.js';
 import type { Comparison } from '../types.js';
 import { type Contender, createContender } from './contender.js';
 import { claim, isStill, keyUnder } from './lock-queue.js';

@@ -1,5 +1,5 @@
 /** A key that exists as long as its process runs: it is on a lease, and is put again if the lease is lost. */
-import { QuorateError } from '../../machines/common/errors.js';
+import { QuorateError } from '../../machines/common/api/errors.js';
 import { clockOf } from '../clock.js';
 import type { Bytes, Client } from '../types.js';
 import { type Inspect, openSession, type Session } from './session.js';

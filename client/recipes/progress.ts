@@ -1,5 +1,5 @@
 /** The progress of a piece of work, 0 to 100 %, for everyone to follow. */
-import { badRequest, QuorateError } from '../../machines/common/errors.js';
+import { badRequest, QuorateError } from '../../machines/common/api/errors.js';
 import type { Client } from '../types.js';
 import { mapLiveView } from './live-view.js';
 import { openPresence, type PresenceOptions } from './presence.js';

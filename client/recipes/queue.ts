@@ -1,5 +1,5 @@
 /** Queues in etcd's key schemes: each item is taken once, by one of many consumers. */
-import { badRequest, QuorateError } from '../../machines/common/errors.js';
+import { badRequest, QuorateError } from '../../machines/common/api/errors.js';
 import { clockOf } from '../clock.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, CallOptions, Client, GetOptions, KeyValue } from '../types.js';

@@ -1,5 +1,5 @@
 /** A lock that many readers share, or one writer has, in etcd's key scheme: readers wait for earlier writers only. */
-import { errorOf } from '../../machines/common/errors.js';
+import { errorOf } from '../../machines/common/api/errors.js';
 import { createContender } from './contender.js';
 import { isThere, lastBefore } from './lock-queue.js';
 import { type Lock, lockBy, type RecipeOptions } from './mutex.js';

@@ -1,5 +1,5 @@
 /** Service discovery: endpoints register on a lease, clients see the live list. Keys and records as in etcd. */
-import { QuorateError } from '../../machines/common/errors.js';
+import { QuorateError } from '../../machines/common/api/errors.js';
 import type { CallOptions, Client, KeyValue } from '../types.js';
 import { mapLiveView } from './live-view.js';
 import { openPresence, type Presence, type PresenceOptions } from './presence.js';

@@ -1,7 +1,7 @@
 /** A session: a lease that is kept alive while its process runs, and that signals when it ends. */
 import { createActor, fromCallback, fromPromise, type InspectionEvent, waitFor } from 'xstate';
 import { type SessionEvent, type SessionLease, sessionMachine } from '../../machines/client/session.machine.js';
-import { errorOf, errors, QuorateError } from '../../machines/common/errors.js';
+import { errorOf, errors, QuorateError } from '../../machines/common/api/errors.js';
 import { onAbort } from '../connection/abort-signals.js';
 import type { KeepAlive } from '../lease-types.js';
 import type { Client } from '../types.js';

@@ -2,8 +2,8 @@
  * Software transactional memory: a function that reads and writes keys is run until its writes commit, with what it
  * read unchanged. etcd's four isolation levels.
  */
-import { toHex } from '../../machines/common/bytes.js';
-import { errors } from '../../machines/common/errors.js';
+import { toHex } from '../../machines/common/base/bytes.js';
+import { errors } from '../../machines/common/api/errors.js';
 import { clockOf } from '../clock.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, Client, Comparison, GetResponse, KeyValue, Op, PutOptions, TxnResponse } from '../types.js';

@@ -1,6 +1,6 @@
 /** How tasks are stored: a record for each, and a claim key of the worker that runs it. */
 import type { TaskClaim, TaskOutcome, TaskState } from '../../machines/client/task.machine.js';
-import { badRequest } from '../../machines/common/errors.js';
+import { badRequest } from '../../machines/common/api/errors.js';
 import { compare, op } from '../txn.js';
 import type { Client, KeyValue, Op } from '../types.js';
 import { textOf } from './reads.js';

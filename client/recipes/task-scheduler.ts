@@ -1,5 +1,5 @@
 /** A task scheduler: each task is run by one of many workers, is retried after a failure, and can be followed. */
-import { badRequest, QuorateError } from '../../machines/common/errors.js';
+import { badRequest, QuorateError } from '../../machines/common/api/errors.js';
 import { keyMissing, op } from '../txn.js';
 import type { CallOptions, Client } from '../types.js';
 import { mapLiveView } from './live-view.js';

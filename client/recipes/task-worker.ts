@@ -1,7 +1,7 @@
 /** A worker takes tasks one after the other, each through its chart, for as long as its session lives. */
 import { createActor, fromPromise, waitFor } from 'xstate';
 import { type TaskClaim, taskMachine } from '../../machines/client/task.machine.js';
-import { QuorateError } from '../../machines/common/errors.js';
+import { QuorateError } from '../../machines/common/api/errors.js';
 import { clockOf } from '../clock.js';
 import { onAbort } from '../connection/abort-signals.js';
 import { compare, op } from '../txn.js';

@@ -1,6 +1,6 @@
 /** Timeouts, aborts and retries for recipes, on the client's clock. */
-import type { Clock } from '../../machines/common/clock.js';
-import { errorOf, QuorateError } from '../../machines/common/errors.js';
+import type { Clock } from '../../machines/common/base/clock.js';
+import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
 import { setAwaitedTimeout } from '../clock.js';
 import { onAbort } from '../connection/abort-signals.js';
 

@@ -1,6 +1,6 @@
 /** A watcher's unread responses: bounded in bytes, and read as an async iterator. */
 import type { WatchResponse } from '../watch-types.js';
-import { pairBytes } from '../../machines/common/sizes.js';
+import { pairBytes } from '../../machines/common/api/sizes.js';
 
 type Result = IteratorResult<WatchResponse, undefined>;
 

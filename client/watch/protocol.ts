@@ -1,13 +1,13 @@
 /** The protocol of a watch stream: its state, requests to the member, and dispatch of the member's messages. */
 import type { WatchSessionEvent } from '../../machines/client/watch-session.machine.js';
-import { QuorateError, errorOf } from '../../machines/common/errors.js';
+import { QuorateError, errorOf } from '../../machines/common/api/errors.js';
 import {
   type WatchRequest,
   NO_WATCH_ID,
   type WatchMessage,
   type WatchResponse,
-} from '../../machines/common/watch-types.js';
-import type { LinkStream, LinkMessage } from '../../transport/ports.js';
+} from '../../machines/common/api/watch-types.js';
+import type { LinkStream, LinkMessage } from '../../transport/ports/link.js';
 import { memberOfWatch } from '../../transport/subjects.js';
 import { encodeWatchRequest } from '../../transport/wire/watch-requests.js';
 import { decodeWatchMessage } from '../../transport/wire/watch-responses.js';

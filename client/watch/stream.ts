@@ -4,10 +4,10 @@
  */
 import { createActor } from 'xstate';
 import { watchSessionMachine } from '../../machines/client/watch-session.machine.js';
-import { stallMeter } from '../../machines/common/clock.js';
-import { errorOf, QuorateError } from '../../machines/common/errors.js';
+import { stallMeter } from '../../machines/common/base/clock.js';
+import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
-import type { LinkError } from '../../transport/ports.js';
+import type { LinkError } from '../../transport/ports/link.js';
 import { clusterSubject, memberSubject } from '../../transport/subjects.js';
 import { headerNames } from '../../transport/wire/codec.js';
 import { encodeOpening } from '../../transport/wire/watch-requests.js';

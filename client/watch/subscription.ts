@@ -1,7 +1,7 @@
 /** A watcher's subscription: tracks its position in the history, so that it can leave a stream and resume on any. */
-import type { Header } from '../../machines/common/commands.js';
-import { type QuorateError, errorOf } from '../../machines/common/errors.js';
-import type { WatchCreate, WatchResponse as WireResponse } from '../../machines/common/watch-types.js';
+import type { Header } from '../../machines/common/api/commands.js';
+import { type QuorateError, errorOf } from '../../machines/common/api/errors.js';
+import type { WatchCreate, WatchResponse as WireResponse } from '../../machines/common/api/watch-types.js';
 import type { ConnectionState } from '../connection/state.js';
 import { toWatchResponse } from '../convert/responses.js';
 import type { WatchResponse } from '../watch-types.js';

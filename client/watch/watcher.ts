@@ -1,7 +1,7 @@
 /** The public `Watcher`: an async iterator and an event emitter over a subscription. */
-import type { Header } from '../../machines/common/commands.js';
-import { errorOf, QuorateError } from '../../machines/common/errors.js';
-import type { WatchCreate } from '../../machines/common/watch-types.js';
+import type { Header } from '../../machines/common/api/commands.js';
+import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
+import type { WatchCreate } from '../../machines/common/api/watch-types.js';
 import { onAbort } from '../connection/abort-signals.js';
 import { closedClient } from '../connection/retry-policy.js';
 import type { ConnectionState } from '../connection/state.js';

@@ -1,6 +1,6 @@
 /** Rewrites the member list at a gateway, so that clients that dial its URLs reach the gateway again. */
 import type { ClusterClient } from '../../client/etcd-api/cluster-client.js';
-import type { Result } from '../../transport/ports.js';
+import type { Result } from '../../transport/ports/client-api.js';
 import type { EtcdApiValues } from './options.js';
 import { advertisedUrls, isLoopback, isUnspecified } from './listeners.js';
 

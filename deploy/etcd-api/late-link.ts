@@ -1,6 +1,6 @@
 /** A NATS link that exists before any server is reachable. Until then it behaves like a disconnected link. */
-import type { Clock } from '../../machines/common/clock.js';
-import { type ClientLink, LinkError } from '../../transport/ports.js';
+import type { Clock } from '../../machines/common/base/clock.js';
+import { type ClientLink, LinkError } from '../../transport/ports/link.js';
 
 const REDIAL_WAIT_MS = 250;
 

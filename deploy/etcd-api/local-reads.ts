@@ -5,10 +5,10 @@
 import type { RunningNode } from '../../actors/node.js';
 import type { ClusterClient } from '../../client/etcd-api/cluster-client.js';
 import { isOutcome } from '../../client/connection/retry-policy.js';
-import { errors, type QuorateError } from '../../machines/common/errors.js';
-import type { Clock } from '../../machines/common/clock.js';
-import { routeOf } from '../../machines/common/operations/registry.js';
-import type { Answer, PendingRequest } from '../../transport/ports.js';
+import { errors, type QuorateError } from '../../machines/common/api/errors.js';
+import type { Clock } from '../../machines/common/base/clock.js';
+import { routeOf } from '../../machines/common/api/operations/registry.js';
+import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
 
 export type LocalNode = Pick<RunningNode, 'request'>;
 

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import type { RunningNode } from '../../actors/node.js';
 import type { Logger, NodeSettings } from '../../actors/ports.js';
 import type { ConnectionOptions } from '../../transport/nats/credentials.js';
-import type { Loopback } from '../../transport/ports.js';
+import type { Loopback } from '../../transport/ports/link.js';
 import { etcdApiInbox } from '../../transport/subjects.js';
 import { realClock } from '../clock.js';
 import { startingPages } from '../metrics/listener.js';

@@ -1,6 +1,6 @@
 /** A process's etcd API server: it binds its ports first, connects as a client of the cluster, and closes cleanly. */
 import { once } from 'node:events';
-import { createLogThrottle } from '../../actors/log-throttle.js';
+import { createLogThrottle } from '../../actors/stats/log-throttle.js';
 import type { Logger } from '../../actors/ports.js';
 import { openClusterClient } from '../../client/etcd-api/cluster-client.js';
 import type { ClusterClient } from '../../client/etcd-api/cluster-client.js';
@@ -9,7 +9,7 @@ import type { ConnectionOptions } from '../../transport/nats/credentials.js';
 import { connectLink } from '../../transport/nats/link.js';
 import type { HttpListener } from '../../transport/etcd-api/json/http-types.js';
 import type { TlsRefusal } from '../../transport/http2/tls-refusals.js';
-import type { Loopback } from '../../transport/ports.js';
+import type { Loopback } from '../../transport/ports/link.js';
 import { every, realClock, within } from '../clock.js';
 import { errorText } from '../error-text.js';
 import { requestMemoryBytesMax } from '../heap.js';

@@ -1,5 +1,5 @@
 /** The messages from the inspector's server to its pages (`/feed`), and its responses to `/drill` and `/put`. */
-import type { InspectionFrame } from '../../machines/common/inspection.js';
+import type { InspectionFrame } from '../../machines/common/api/inspection.js';
 
 export interface MemberShown {
   readonly name: string;

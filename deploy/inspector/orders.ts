@@ -1,9 +1,9 @@
 /** Sends the page's commands to the cluster: a drill at one member, and the put of one key. */
-import { fromText, toText } from '../../machines/common/bytes.js';
-import type { Drill } from '../../machines/common/inspection.js';
+import { fromText, toText } from '../../machines/common/base/bytes.js';
+import type { Drill } from '../../machines/common/api/inspection.js';
 import { limits } from '../../machines/common/limits.js';
-import type { Clock } from '../../machines/common/clock.js';
-import { type ClientLink, LinkError } from '../../transport/ports.js';
+import type { Clock } from '../../machines/common/base/clock.js';
+import { type ClientLink, LinkError } from '../../transport/ports/link.js';
 import { clusterSubject, memberSubject } from '../../transport/subjects.js';
 import { errorText } from '../error-text.js';
 import type { PutAnswer } from './feed.js';

@@ -2,10 +2,10 @@
  * Merges all members' inspections into one stream: it finds the members, starts an inspection at each, restarts those
  * that end, and reports how long a member has been silent.
  */
-import type { ActorReport, Drill, InspectionFrame, MemberSummaryReport } from '../../machines/common/inspection.js';
-import { fromText, toText } from '../../machines/common/bytes.js';
-import type { Clock } from '../../machines/common/clock.js';
-import { LinkError, type ClientLink } from '../../transport/ports.js';
+import type { ActorReport, Drill, InspectionFrame, MemberSummaryReport } from '../../machines/common/api/inspection.js';
+import { fromText, toText } from '../../machines/common/base/bytes.js';
+import type { Clock } from '../../machines/common/base/clock.js';
+import { LinkError, type ClientLink } from '../../transport/ports/link.js';
 import { readMemberInfo } from '../../transport/nats/member-info.js';
 import { memberSubject } from '../../transport/subjects.js';
 import { errorText } from '../error-text.js';

@@ -5,7 +5,7 @@
 import { readFile } from 'node:fs/promises';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { extname, join, normalize } from 'node:path';
-import { DRILLS, type Drill } from '../../machines/common/inspection.js';
+import { DRILLS, type Drill } from '../../machines/common/api/inspection.js';
 import { errorText } from '../error-text.js';
 import { closeServer, isOwnHost, listenAt } from '../listen.js';
 import type { FeedMessage } from './feed.js';

@@ -1,11 +1,12 @@
 /** A node's health checks behind /livez, /readyz and /health, with etcd's names and texts. */
 import type { NodeSettings } from '../../actors/ports.js';
 import type { RunningNode } from '../../actors/node.js';
-import { NUL } from '../../machines/common/bytes.js';
-import type { RangeRequest } from '../../machines/common/commands.js';
-import { defaultRange } from '../../machines/common/default-requests.js';
-import { hasNoSpace, isCorrupt } from '../../machines/common/status.js';
-import type { Answer, PendingRequest, LinkMeters, Request } from '../../transport/ports.js';
+import { NUL } from '../../machines/common/base/bytes.js';
+import type { RangeRequest } from '../../machines/common/api/commands.js';
+import { defaultRange } from '../../machines/common/api/default-requests.js';
+import { hasNoSpace, isCorrupt } from '../../machines/common/api/status.js';
+import type { Answer, PendingRequest, Request } from '../../transport/ports/client-api.js';
+import type { LinkMeters } from '../../transport/ports/peers.js';
 import { within } from '../clock.js';
 
 export interface CheckedNode extends Pick<RunningNode, 'facts' | 'request'> {

@@ -1,9 +1,9 @@
 /** Counts the reads that the etcd API passes directly to its node, like requests that arrive over NATS. */
 import type { RunningNode } from '../../actors/node.js';
-import type { Buckets } from '../../machines/common/histogram.js';
-import type { Clock } from '../../machines/common/clock.js';
+import type { Buckets } from '../../machines/common/base/histogram.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 import { createClientApiCounter, kindOf } from '../../transport/client-api/metrics.js';
-import type { PendingRequest, ClientApiMeters } from '../../transport/ports.js';
+import type { PendingRequest, ClientApiMeters } from '../../transport/ports/client-api.js';
 
 type RequestTarget = Pick<RunningNode, 'request'>;
 

@@ -1,9 +1,10 @@
 /** How a metric is declared: its name, its help text, and how its value is read at a scrape. */
-import type { NodeStats } from '../../actors/node-stats.js';
+import type { NodeStats } from '../../actors/stats/node-stats.js';
 import type { Counts, NodeSettings } from '../../actors/ports.js';
-import type { Buckets } from '../../machines/common/histogram.js';
-import type { VitalSigns } from '../../machines/common/status.js';
-import type { ClientApiMeters, LinkMeters, PeerMeters } from '../../transport/ports.js';
+import type { Buckets } from '../../machines/common/base/histogram.js';
+import type { VitalSigns } from '../../machines/common/api/status.js';
+import type { ClientApiMeters } from '../../transport/ports/client-api.js';
+import type { LinkMeters, PeerMeters } from '../../transport/ports/peers.js';
 import type { HealthCounts } from './health.js';
 
 /** A snapshot of everything that metrics read. */

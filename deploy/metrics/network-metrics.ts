@@ -1,5 +1,5 @@
 /** Metrics of a node's traffic, its NATS connections and its process. */
-import { hex16 } from '../../machines/common/bytes.js';
+import { hex16 } from '../../machines/common/base/bytes.js';
 import { counters, gauge, gauges, type Metric, type View, summary } from './metric.js';
 
 /** A message arrived within an election timeout. */

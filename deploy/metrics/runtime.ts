@@ -1,8 +1,8 @@
 /** Measures a node's event loop delay and write latency. */
 import { createHistogram } from 'node:perf_hooks';
-import { newCounts } from '../../actors/metric-counters.js';
+import { newCounts } from '../../actors/stats/metric-counters.js';
 import type { Counts, RuntimeStats } from '../../actors/ports.js';
-import { count, type Buckets } from '../../machines/common/histogram.js';
+import { count, type Buckets } from '../../machines/common/base/histogram.js';
 import { every } from '../clock.js';
 
 const WINDOW_MS = 30_000;

@@ -1,5 +1,5 @@
 /** Metrics of a member's role, requests and health. */
-import { hex16 } from '../../machines/common/bytes.js';
+import { hex16 } from '../../machines/common/base/bytes.js';
 import type { Role } from '../../machines/common/raft-types.js';
 import { minorVersion } from '../version.js';
 import { counter, counters, fact, gauge, gauges, histograms, type Metric } from './metric.js';

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
-import { textOfFile } from '../../machines/common/file-text.js';
+import { textOfFile } from '../../machines/common/base/file-text.js';
 import { readPath } from './spellings.js';
 
 type Refusal = (text: string) => Error;

@@ -1,7 +1,7 @@
 /** The types of flag values: how each is parsed, and how errors describe it. */
 
 import { limits } from '../../machines/common/limits.js';
-import { isMemberName, MEMBER_NAME_RULE } from '../../machines/common/members.js';
+import { isMemberName, MEMBER_NAME_RULE } from '../../machines/common/api/members.js';
 import { isAddress } from '../../transport/nats/server-urls.js';
 import { bare, readDuration_ms, readPath, readSize_bytes, readTruth, readWhole, withoutLineEnd } from './spellings.js';
 

@@ -1,6 +1,6 @@
 /** Turns the NATS flags into the transport's connection settings. */
 import { readFileSync } from 'node:fs';
-import { textOfFile } from '../../machines/common/file-text.js';
+import { textOfFile } from '../../machines/common/base/file-text.js';
 import { readAddress, secretsIn } from '../../transport/nats/server-urls.js';
 import { type AccessNames, type ConnectionOptions, wrongAccess } from '../../transport/nats/credentials.js';
 import { ConfigError } from './config.js';

@@ -1,7 +1,7 @@
 /** Waits until a node has caught up with its cluster, so that the next one may be stopped. */
 import type { RunningNode } from '../../actors/node.js';
 import type { NodePorts, NodeSettings } from '../../actors/ports.js';
-import type { Answer } from '../../transport/ports.js';
+import type { Answer } from '../../transport/ports/client-api.js';
 import { pause, within } from '../clock.js';
 
 type Node = Pick<RunningNode, 'serving' | 'request' | 'isLearner'>;

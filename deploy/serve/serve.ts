@@ -21,7 +21,7 @@ import { untilCaughtUp } from './readiness.js';
 import { loadRocksdb } from './rocksdb-package.js';
 import { etcdVersion } from '../version.js';
 import { warnOfEmptyConfig, warnOfUnprotectedAccess, warnOfSetting, warnOfVariables } from './startup-warnings.js';
-import { RemovedError } from '../../store/ports.js';
+import { RemovedError } from '../../store/errors.js';
 
 /** Settings that only `quorate up` takes, but whose variables its nodes inherit. */
 const upOnly = ['nodes', 'nats-port', 'nats-nodes', 'restart'];

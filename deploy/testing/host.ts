@@ -1,5 +1,5 @@
 /** A process on the simulated network, a member's or a client's, and the faults that both can have. */
-import type { Clock } from '../../machines/common/clock.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 import type { Scheduler } from './scheduler.js';
 import { createIncarnation, type Incarnation } from './simulated/incarnation.js';
 import type { Fault } from './types.js';

@@ -1,5 +1,5 @@
 /** Adapts a member's timers to a time that stands still, or that leaps. */
-import type { Clock } from '../../machines/common/clock.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 import { limits } from '../../machines/common/limits.js';
 import type { Scheduler } from './scheduler.js';
 import type { Incarnation } from './simulated/incarnation.js';

@@ -1,10 +1,10 @@
 /** A member in memory: a real node on a simulated disk, which outlives its restarts. */
-import { raftNow } from '../../actors/consensus/raft.js';
+import { raftNow } from '../../actors/raft/raft.js';
 import { postIfOpen } from '../../actors/dispatch.js';
-import { newCounts } from '../../actors/metric-counters.js';
+import { newCounts } from '../../actors/stats/metric-counters.js';
 import { type RunningNode, startNode } from '../../actors/node.js';
 import type { Logger, NodePorts, NodeSettings } from '../../actors/ports.js';
-import type { Clock } from '../../machines/common/clock.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 import { limits } from '../../machines/common/limits.js';
 import type { MemberId } from '../../machines/common/raft-types.js';
 import { activeConfiguration } from '../../machines/raft/membership.js';
@@ -12,7 +12,7 @@ import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { FileIdentity } from '../../store/identity.js';
 import { RaftLog } from '../../store/log/raft-log.js';
 import { MvccStore } from '../../store/mvcc.js';
-import { RemovedError } from '../../store/ports.js';
+import { RemovedError } from '../../store/errors.js';
 import { StateDirectories } from '../../store/snapshot/state-directories.js';
 import { MemoryClientApi } from '../../transport/memory/client-api.js';
 import type { MemoryNetwork } from '../../transport/memory/network.js';

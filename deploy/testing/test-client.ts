@@ -4,7 +4,7 @@ import type { ClientClock } from '../../client/clock.js';
 import type { Connection } from '../../client/connection/connection.js';
 import type { Client } from '../../client/types.js';
 import { watchesOf } from '../../client/watch.js';
-import type { Clock } from '../../machines/common/clock.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 import type { Callers, Wait } from './callers.js';
 import type { Host } from './host.js';
 import type { MemoryCluster } from './memory-cluster.js';

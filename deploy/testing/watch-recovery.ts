@@ -4,7 +4,7 @@
  */
 import type { WatchObserver, WatchPhase } from '../../client/etcd-api/watch-adapter.js';
 import type { Watcher } from '../../client/watch-types.js';
-import type { ClientLink, LinkMessage } from '../../transport/ports.js';
+import type { ClientLink, LinkMessage } from '../../transport/ports/link.js';
 import type { Host } from './host.js';
 import type { Member } from './member.js';
 import type { MemoryCluster } from './memory-cluster.js';

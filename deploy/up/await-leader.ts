@@ -1,8 +1,8 @@
 /** Waits until a cluster has a leader. */
-import { fromText, toText } from '../../machines/common/bytes.js';
+import { fromText, toText } from '../../machines/common/base/bytes.js';
 import type { ConnectionOptions } from '../../transport/nats/credentials.js';
 import { connectLink } from '../../transport/nats/link.js';
-import { LinkError } from '../../transport/ports.js';
+import { LinkError } from '../../transport/ports/link.js';
 import { pause, realClock } from '../clock.js';
 
 const attempt_ms = 1_000;

@@ -1,9 +1,9 @@
 /** Compares the cluster's members with the nodes of `quorate up`, and replaces those that lost their directories. */
-import { fromText, hex16, toText } from '../../machines/common/bytes.js';
-import { errorOf } from '../../machines/common/errors.js';
+import { fromText, hex16, toText } from '../../machines/common/base/bytes.js';
+import { errorOf } from '../../machines/common/api/errors.js';
 import type { ConnectionOptions } from '../../transport/nats/credentials.js';
 import { connectLink } from '../../transport/nats/link.js';
-import { type ClientLink, LinkError } from '../../transport/ports.js';
+import { type ClientLink, LinkError } from '../../transport/ports/link.js';
 import { clusterSubject, memberSubject } from '../../transport/subjects.js';
 import { pause, realClock } from '../clock.js';
 import { report } from './cluster.js';

@@ -1,5 +1,5 @@
 /** Every limit, named with its unit. The relations between them are asserted when this file is loaded. */
-import { invariant } from './invariant.js';
+import { invariant } from './base/invariant.js';
 
 const KiB = 1024;
 const MiB = 1024 * KiB;

@@ -1,7 +1,7 @@
 /** Decides on a node's request to join, and on the steps that then make it a voter. */
-import { hex16 } from '../common/bytes.js';
-import { errorOf } from '../common/errors.js';
-import { ENTRY_FORMAT, findMember, type JoinRequest, membersOf } from '../common/members.js';
+import { hex16 } from '../common/base/bytes.js';
+import { errorOf } from '../common/api/errors.js';
+import { ENTRY_FORMAT, findMember, type JoinRequest, membersOf } from '../common/api/members.js';
 import type { Configuration, Member, MemberId } from '../common/raft-types.js';
 import { holdersOf, isUrlOf } from './peer-urls.js';
 import { addLearner, awaitAnswers, isOnlyVoter, namesOf, promote, refuseWith, remove, update } from './plans.js';

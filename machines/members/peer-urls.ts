@@ -1,7 +1,7 @@
 /** Peer URLs. Members talk through NATS, so a URL is never dialled: it only identifies the node that may join. */
-import { hex16 } from '../common/bytes.js';
+import { hex16 } from '../common/base/bytes.js';
 import { limits } from '../common/limits.js';
-import { membersOf } from '../common/members.js';
+import { membersOf } from '../common/api/members.js';
 import type { Member } from '../common/raft-types.js';
 import type { View } from './types.js';
 

@@ -1,7 +1,7 @@
 /** Decides whether the leader may append a membership change now: the rules that hold for every kind of change. */
-import { detailedError } from '../common/errors.js';
-import { invariant } from '../common/invariant.js';
-import { ENTRY_FORMAT, findMember, membersOf } from '../common/members.js';
+import { detailedError } from '../common/api/errors.js';
+import { invariant } from '../common/base/invariant.js';
+import { ENTRY_FORMAT, findMember, membersOf } from '../common/api/members.js';
 import type { ChangeHistory, Configuration, EventOf, Member, MemberId } from '../common/raft-types.js';
 import { applyChange } from '../raft/membership.js';
 import { isQuorum } from '../raft/quorum.js';

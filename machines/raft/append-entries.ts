@@ -1,5 +1,5 @@
 /** The follower's side of log replication: AppendEntries and heartbeats (Raft §5.3). */
-import { invariant, LostDataError } from '../common/invariant.js';
+import { invariant, LostDataError } from '../common/base/invariant.js';
 import type { Effect, Entry, EventOf, Index, Mark, MemberId } from '../common/raft-types.js';
 import { index } from '../common/raft-types.js';
 import type { Handler, Outcome, RaftContext } from './context.js';

@@ -1,5 +1,5 @@
 /** An entry's path from the log to the state machine: persist, commit, apply, and at last trim. */
-import { invariant } from '../common/invariant.js';
+import { invariant } from '../common/base/invariant.js';
 import { limits } from '../common/limits.js';
 import type { Effect, Entry, EventOf, Index, Envelope, MemberId } from '../common/raft-types.js';
 import { index } from '../common/raft-types.js';

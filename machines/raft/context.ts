@@ -1,6 +1,6 @@
 /** The state of a Raft member (the chart's input and context), and the signature that all handlers share. */
 import { limits } from '../common/limits.js';
-import { invariant } from '../common/invariant.js';
+import { invariant } from '../common/base/invariant.js';
 import type {
   Cause,
   Configuration,

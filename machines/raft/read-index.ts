@@ -1,5 +1,5 @@
 /** ReadIndex (thesis §6.4): waiting reads share one heartbeat round, and a follower relays its reads to the leader. */
-import { invariant } from '../common/invariant.js';
+import { invariant } from '../common/base/invariant.js';
 import type { Effect, EventOf, Index, Envelope, MemberId, ReadId, Round } from '../common/raft-types.js';
 import type { Handler, Outcome, PendingRead, RaftContext } from './context.js';
 import { nothing } from './context.js';

@@ -1,5 +1,5 @@
 /** The leader's side of log replication: appends proposals, sends entries and counts acknowledgements (Raft §5.3). */
-import { invariant } from '../common/invariant.js';
+import { invariant } from '../common/base/invariant.js';
 import type { Effect, Entry, EventOf, Index, Envelope, MemberId, Proposal } from '../common/raft-types.js';
 import { index } from '../common/raft-types.js';
 import type { Handler, Outcome, RaftContext } from './context.js';

@@ -3,7 +3,7 @@
  * less obvious ones to Raft's terms.
  */
 import { assign, setup } from 'xstate';
-import { invariant } from '../common/invariant.js';
+import { invariant } from '../common/base/invariant.js';
 import type { Effect, EventOf, RaftEvent, RaftEventType, Role } from '../common/raft-types.js';
 import type { Handler, Outcome, RaftContext, RaftInput } from './context.js';
 import { because, nothing } from './context.js';

@@ -1,5 +1,5 @@
 /** Snapshots (Raft §7): offering one to a member that the log cannot serve, and installing one. */
-import { invariant } from '../common/invariant.js';
+import { invariant } from '../common/base/invariant.js';
 import type { Effect, EventOf, Envelope } from '../common/raft-types.js';
 import { index, term } from '../common/raft-types.js';
 import type { Handler, Outcome, RaftContext } from './context.js';

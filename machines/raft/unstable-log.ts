@@ -4,7 +4,7 @@
  *   view:  start ── 5 6 7 8 9          a conflict at 7 was truncated, its replacement is not yet on disk:
  *   tail:               7'8'           first = 7, so 7 and 8 come from the tail and the view's 9 does not count
  */
-import { invariant } from '../common/invariant.js';
+import { invariant } from '../common/base/invariant.js';
 import { limits } from '../common/limits.js';
 import type { Entry, Index, Mark, Term } from '../common/raft-types.js';
 import { index, term } from '../common/raft-types.js';

@@ -14,12 +14,12 @@ import type {
   TxnOperation,
   TxnRequest,
   TxnResult,
-} from '../../machines/common/commands.js';
-import type { ErrorName } from '../../machines/common/errors.js';
-import { EMPTY } from '../../machines/common/bytes.js';
-import { unreachable } from '../../machines/common/invariant.js';
+} from '../../machines/common/api/commands.js';
+import type { ErrorName } from '../../machines/common/api/errors.js';
+import { EMPTY } from '../../machines/common/base/bytes.js';
+import { unreachable } from '../../machines/common/base/invariant.js';
 import type { Revision } from '../../machines/common/raft-types.js';
-import { RECORD_WORK } from '../../machines/common/time-slices.js';
+import { RECORD_WORK } from '../../machines/common/base/time-slices.js';
 import type { AnswerReader } from './answer-reader.js';
 import { applyCheckpoint, applyGrant, applyRevoke, errorInLease, makeOwnLease } from './apply-lease.js';
 import { type StateOverlay, refuse } from './state-overlay.js';

@@ -1,7 +1,7 @@
 /** Applies lease grants, revocations and checkpoints. No clock is read here: the leader proposes each expiry. */
-import type { Decision, PutRequest } from '../../machines/common/commands.js';
-import type { LeaseCheckpoint, LeaseGrantRequest } from '../../machines/common/leases.js';
-import type { ErrorName } from '../../machines/common/errors.js';
+import type { Decision, PutRequest } from '../../machines/common/api/commands.js';
+import type { LeaseCheckpoint, LeaseGrantRequest } from '../../machines/common/api/leases.js';
+import type { ErrorName } from '../../machines/common/api/errors.js';
 import type { Revision } from '../../machines/common/raft-types.js';
 import { type StateOverlay, refuse } from './state-overlay.js';
 import type { StoreState } from '../state/store-state.js';

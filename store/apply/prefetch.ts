@@ -1,8 +1,8 @@
 /** Fills the value cache for commands that are about to be applied, so that not each of them waits for the engine. */
-import { decodeCommand } from '../../machines/common/codec/codec.js';
-import type { Operation, TxnOperation } from '../../machines/common/commands.js';
+import { decodeCommand } from '../../machines/common/formats/codec.js';
+import type { Operation, TxnOperation } from '../../machines/common/api/commands.js';
 import type { Entry } from '../../machines/common/raft-types.js';
-import { forEachOperation } from '../../machines/common/transactions.js';
+import { forEachOperation } from '../../machines/common/api/transactions.js';
 import { locateOne } from '../read/locate.js';
 import type { Located } from '../read/range.js';
 import { UNCOUNTED } from '../read/read-budget.js';

@@ -2,8 +2,8 @@
  * An operation's result as it is recorded, to answer a retry whose first response was lost. A plain put is stored as
  * its revision and anything else is packed. A result that is too large keeps only its revision, marked truncated.
  */
-import { EMPTY } from '../../machines/common/bytes.js';
-import { pack, unpack } from '../../machines/common/codec/codec.js';
+import { EMPTY } from '../../machines/common/base/bytes.js';
+import { pack, unpack } from '../../machines/common/formats/codec.js';
 import type {
   Decision,
   KeyValue,
@@ -11,12 +11,12 @@ import type {
   PutResult,
   RangeResult,
   TxnResult,
-} from '../../machines/common/commands.js';
-import { unreachable } from '../../machines/common/invariant.js';
+} from '../../machines/common/api/commands.js';
+import { unreachable } from '../../machines/common/base/invariant.js';
 import { limits } from '../../machines/common/limits.js';
 import type { Revision } from '../../machines/common/raft-types.js';
-import { pairBytes } from '../../machines/common/sizes.js';
-import { Slab } from '../../machines/common/slab.js';
+import { pairBytes } from '../../machines/common/api/sizes.js';
+import { Slab } from '../../machines/common/base/slab.js';
 
 export type Outcome = number | Uint8Array;
 

@@ -2,7 +2,7 @@
  * Deduplication by request id: replicated state that makes a write sent twice apply once. A record counts as soon as it
  * is applied. Once outside the window, it is dropped when the flush that covers it is durable.
  */
-import type { Decision, RequestId } from '../../machines/common/commands.js';
+import type { Decision, RequestId } from '../../machines/common/api/commands.js';
 import { limits } from '../../machines/common/limits.js';
 import { BytesReader, makeWriter } from '../state/varint.js';
 import { decisionOf, type Outcome } from './recorded-result.js';

@@ -3,8 +3,8 @@
  * with the request records, so changing it requires a new command version (this is version 1).
  */
 import { crc32c } from '@node-rs/crc32';
-import type { Compare, Operation, RangeRequest, TxnOperation, TxnRequest } from '../../machines/common/commands.js';
-import { unreachable } from '../../machines/common/invariant.js';
+import type { Compare, Operation, RangeRequest, TxnOperation, TxnRequest } from '../../machines/common/api/commands.js';
+import { unreachable } from '../../machines/common/base/invariant.js';
 import { shortCrc } from '../engine/short-crc.js';
 
 const UINT32 = 2 ** 32;

@@ -3,13 +3,13 @@
  * turns of the event loop. They belong to the next revision, so no read sees them before it is committed.
  */
 import SortedBTree from 'sorted-btree';
-import type { Decision, DeleteCause, KeyValue } from '../../machines/common/commands.js';
-import type { Lease } from '../../machines/common/leases.js';
-import type { ErrorName } from '../../machines/common/errors.js';
-import { invariant } from '../../machines/common/invariant.js';
+import type { Decision, DeleteCause, KeyValue } from '../../machines/common/api/commands.js';
+import type { Lease } from '../../machines/common/api/leases.js';
+import type { ErrorName } from '../../machines/common/api/errors.js';
+import { invariant } from '../../machines/common/base/invariant.js';
 import { limits } from '../../machines/common/limits.js';
 import type { Revision } from '../../machines/common/raft-types.js';
-import { type Pace, RECORD_WORK } from '../../machines/common/time-slices.js';
+import { type Pace, RECORD_WORK } from '../../machines/common/base/time-slices.js';
 import { manyFromLatin1 } from '../state/keys.js';
 import type { LeaseTable } from '../state/lease-table.js';
 import type { LeaseChange } from '../ports.js';

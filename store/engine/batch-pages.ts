@@ -1,5 +1,5 @@
 /** A batch of writes as its pages, or as one list. */
-import type { EngineBatch, EngineWrite } from '../ports.js';
+import type { EngineBatch, EngineWrite } from './ports.js';
 
 export type BatchPages = Iterable<readonly EngineWrite[]> | AsyncIterable<readonly EngineWrite[]>;
 

@@ -12,16 +12,15 @@ import { inject, Lifecycle, scoped } from 'tsyringe';
 import { ChecksumBatch } from './checksum-batch.js';
 import { shortCrc } from './short-crc.js';
 import { asBuffer, nameKey } from '../state/keys.js';
+import { DamagedStateError, DirectoryError } from '../errors.js';
 import {
   BARE_ENGINE_FACTORY,
-  DamagedStateError,
-  DirectoryError,
   type Engine,
   type EngineBatch,
   type EngineFactory,
   type EnginePair,
   type EngineWrite,
-} from '../ports.js';
+} from './ports.js';
 
 const FORMAT = 2;
 const CHECKSUM_BYTES = 4;

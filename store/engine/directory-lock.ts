@@ -9,7 +9,7 @@ import { mkdir, open, readdir, rm } from 'node:fs/promises';
 import { connect, createServer, type Server } from 'node:net';
 import { platform } from 'node:os';
 import { join } from 'node:path';
-import { DirectoryError } from '../ports.js';
+import { DirectoryError } from '../errors.js';
 
 export interface DirectoryLock {
   /** Throws when another process, or another part of this one, holds the directory. */

@@ -10,7 +10,7 @@ import { open, readdir, readFile, rename, stat, writeFile } from 'node:fs/promis
 import { join } from 'node:path';
 import { crc32c } from '@node-rs/crc32';
 import { ignoreMissing } from './ignore-missing.js';
-import { DamagedStateError } from '../ports.js';
+import { DamagedStateError } from '../errors.js';
 
 const LIST = 'CHECKSUMS';
 const CHUNK_BYTES = 1024 * 1024;

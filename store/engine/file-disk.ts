@@ -6,7 +6,7 @@ import { platform } from 'node:os';
 import { dirname, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { inject, Lifecycle, scoped } from 'tsyringe';
-import { DATA_DIRECTORY, type Disk, type DiskFile } from '../ports.js';
+import { DATA_DIRECTORY, type Disk, type DiskFile } from './ports.js';
 
 const ZEROS = new Uint8Array(1024 * 1024);
 

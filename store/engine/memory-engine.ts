@@ -1,7 +1,7 @@
 /** An in-memory Engine: ordered and atomic, with a simulated crash that loses unsynced batches. */
 import SortedBTree from 'sorted-btree';
 import { fromLatin1, toLatin1 } from '../state/keys.js';
-import type { Engine, EngineBatch, EngineFactory, EnginePair } from '../ports.js';
+import type { Engine, EngineBatch, EngineFactory, EnginePair } from './ports.js';
 import { wholeBatch } from './batch-pages.js';
 
 // The package is CommonJS: its class is the `default` of what Node gives as default.

@@ -3,11 +3,11 @@
  * its traps. It has binaries where `rocksdb` has none.
  */
 import { type Key, RocksDatabase as Binding, Store, type Transaction } from '@harperfast/rocksdb-js';
-import type { Clock } from '../../machines/common/clock.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 import type { BatchPages } from './batch-pages.js';
 import { type RocksDatabase, rocksLimits, type RocksPackage, type RocksPages } from './rocks-engine.js';
 import { asBuffer } from '../state/keys.js';
-import type { EnginePair, EngineWrite } from '../ports.js';
+import type { EnginePair, EngineWrite } from './ports.js';
 
 const openOptions = {
   keyEncoding: 'binary',

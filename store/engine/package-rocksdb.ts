@@ -5,7 +5,8 @@ import rocksdb from 'rocksdb';
 import type { BatchPages } from './batch-pages.js';
 import { type RocksDatabase, rocksLimits, type RocksPackage, type RocksPages } from './rocks-engine.js';
 import { asBuffer } from '../state/keys.js';
-import { DirectoryError, type EnginePair, type EngineWrite } from '../ports.js';
+import { DirectoryError } from '../errors.js';
+import type { EnginePair, EngineWrite } from './ports.js';
 
 const openOptions = {
   createIfMissing: true,

@@ -7,19 +7,12 @@ import { copyFile, link, mkdir, readdir, rename, rm, statfs } from 'node:fs/prom
 import { join } from 'node:path';
 import { inject, Lifecycle, scoped } from 'tsyringe';
 import { type BatchPages, pagesOfBatch } from './batch-pages.js';
-import { QuorateError } from '../../machines/common/errors.js';
+import { QuorateError } from '../../machines/common/api/errors.js';
 import { type FileChecksums, openChecksums } from './file-checksums.js';
 import { ignoreMissing } from './ignore-missing.js';
 import { asBuffer } from '../state/keys.js';
-import {
-  DATA_DIRECTORY,
-  DamagedStateError,
-  DiskError,
-  type Engine,
-  type EngineBatch,
-  type EngineFactory,
-  type EnginePair,
-} from '../ports.js';
+import { DamagedStateError, DiskError } from '../errors.js';
+import { DATA_DIRECTORY, type Engine, type EngineBatch, type EngineFactory, type EnginePair } from './ports.js';
 
 const KiB = 1024;
 const MiB = 1024 * KiB;

@@ -1,6 +1,6 @@
 /** Converts the store's rows to etcd's entries, bytes to bytes, in the buffer of the page that they go into. */
 import type { TreeWriter } from '../bolt/tree-writer.js';
-import { DamagedStateError } from '../ports.js';
+import { DamagedStateError } from '../errors.js';
 import { recordLayout } from '../state/revision-record.js';
 import { kvTags, leaseTags, readNumber, readUint32, REVISION_KEY_BYTES, SEPARATOR, TOMBSTONE_MARK } from './layout.js';
 import { writeField } from './protobuf.js';

@@ -2,10 +2,12 @@
  * Writes the flushed state as an etcd snapshot, in slices, while the store keeps working. The file depends only on the
  * replicated state: it has what a finished compaction keeps, however far this member's sweep has got.
  */
-import type { Clock } from '../../machines/common/clock.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 import { limits } from '../../machines/common/limits.js';
 import type { Index, Revision } from '../../machines/common/raft-types.js';
-import { DamagedStateError, type EnginePair, type ExportResult, type ExportTarget } from '../ports.js';
+import type { ExportResult, ExportTarget } from '../ports.js';
+import { DamagedStateError } from '../errors.js';
+import type { EnginePair } from '../engine/ports.js';
 import { holdLaterSweeps } from '../state/compaction.js';
 import type { Mark } from '../state/index-journal.js';
 import { countFrom, isAliveAt, isNewestAt } from '../state/key-history.js';

@@ -1,8 +1,8 @@
 /** The record types of the Raft log, and the encoding of a batch of them. */
-import { decodeEntry, encodedEntryBytes, pack, unpack, writeEntry } from '../../machines/common/codec/codec.js';
-import { unreachable } from '../../machines/common/invariant.js';
-import { configurationFromTuple, configurationToTuple } from '../../machines/common/codec/configuration-codec.js';
-import { indexOf, termOf } from '../../machines/common/codec/peer-codec.js';
+import { decodeEntry, encodedEntryBytes, pack, unpack, writeEntry } from '../../machines/common/formats/codec.js';
+import { unreachable } from '../../machines/common/base/invariant.js';
+import { configurationFromTuple, configurationToTuple } from '../../machines/common/formats/configuration-codec.js';
+import { indexOf, termOf } from '../../machines/common/formats/peer-codec.js';
 import {
   DecodeError,
   flag,
@@ -11,7 +11,7 @@ import {
   type Tuple,
   text,
   UnknownVersionError,
-} from '../../machines/common/codec/decode-checks.js';
+} from '../../machines/common/formats/decode-checks.js';
 import type { ClusterId, Entry, HardState, MemberId, SnapshotMark } from '../../machines/common/raft-types.js';
 import { FRAME_HEAD } from './log-frames.js';
 

@@ -1,11 +1,12 @@
 /** Reads the log's files at startup, and distinguishes a torn tail, which is cut, from damage, which stops the node. */
-import { decodeEntry, encodeEntry } from '../../machines/common/codec/codec.js';
-import { DecodeError, UnknownVersionError } from '../../machines/common/codec/decode-checks.js';
+import { decodeEntry, encodeEntry } from '../../machines/common/formats/codec.js';
+import { DecodeError, UnknownVersionError } from '../../machines/common/formats/decode-checks.js';
 import { applyRecord, emptyContent, type LogContent, requireWhole } from './log-state.js';
 import { findFrame, type Frame, FRAME_HEAD, frameAt, isZero, payloadOf, type FramePosition } from './log-frames.js';
 import { decodeRecords, type LogRecord } from './log-records.js';
 import { decodeSegmentHead, LOG_DIRECTORY, type SegmentHead, segmentNumber, segmentPath } from './log-segments.js';
-import { DamagedError, DirectoryError, type Disk } from '../ports.js';
+import { DamagedError, DirectoryError } from '../errors.js';
+import type { Disk } from '../engine/ports.js';
 
 export interface SegmentInfo {
   readonly number: number;

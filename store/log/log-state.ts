@@ -1,6 +1,6 @@
 /** The log's state in memory. The same function applies records during recovery and while the node runs. */
-import { encodedEntryBytes } from '../../machines/common/codec/codec.js';
-import { unreachable } from '../../machines/common/invariant.js';
+import { encodedEntryBytes } from '../../machines/common/formats/codec.js';
+import { unreachable } from '../../machines/common/base/invariant.js';
 import {
   type ClusterId,
   type Entry,
@@ -13,7 +13,8 @@ import {
   type Term,
 } from '../../machines/common/raft-types.js';
 import type { LogRecord } from './log-records.js';
-import { DamagedError, type LogState } from '../ports.js';
+import type { LogState } from '../ports.js';
+import { DamagedError } from '../errors.js';
 
 export interface LogContent {
   start: SnapshotMark;

@@ -1,5 +1,5 @@
 /** The raft log in segment files: one write and one sync for each batch, and a synchronous view of what is durable. */
-import { invariant, InvariantError } from '../../machines/common/invariant.js';
+import { invariant, InvariantError } from '../../machines/common/base/invariant.js';
 import type {
   ClusterId,
   Entry,
@@ -17,16 +17,9 @@ import { type LogReading, noteRecord, readLog, type SegmentInfo } from './log-re
 import { encodeRecords, type LogRecord } from './log-records.js';
 import type { LogOptions } from './log-options.js';
 import { encodeSegmentHead, LOG_DIRECTORY, segmentPath } from './log-segments.js';
-import {
-  type Bootstrap,
-  DamagedError,
-  DirectoryError,
-  type Disk,
-  DiskError,
-  type DiskFile,
-  type LogState,
-  type LogStore,
-} from '../ports.js';
+import type { Bootstrap, LogState, LogStore } from '../ports.js';
+import { DamagedError, DirectoryError, DiskError } from '../errors.js';
+import type { Disk, DiskFile } from '../engine/ports.js';
 
 export class RaftLog implements LogStore {
   #content: LogContent = emptyContent();

@@ -1,6 +1,6 @@
 /** Hashes by which members are compared: of the key-value data up to a revision, and of the whole replicated state. */
 import { crc32c } from '@node-rs/crc32';
-import type { HashKvResult, StoredConfiguration } from '../../machines/common/commands.js';
+import type { HashKvResult, StoredConfiguration } from '../../machines/common/api/commands.js';
 import type { Index, Revision } from '../../machines/common/raft-types.js';
 import { isNewestAt } from '../state/key-history.js';
 import {
@@ -14,7 +14,7 @@ import {
   revisionPrefix,
 } from '../state/keys.js';
 import type { Mark } from '../state/index-journal.js';
-import type { EnginePair } from '../ports.js';
+import type { EnginePair } from '../engine/ports.js';
 import { resolveRevision } from './reads.js';
 import { encodeRecords } from '../apply/request-dedup.js';
 import { keyOfRecord } from '../state/revision-record.js';

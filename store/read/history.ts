@@ -1,15 +1,16 @@
 /** Reads past events and pages of the state, for watchers that are catching up. */
-import type { KeyValue, StoreEvent } from '../../machines/common/commands.js';
-import { errorOf, revisionTooLarge } from '../../machines/common/errors.js';
-import type { Clock } from '../../machines/common/clock.js';
-import type { KeyRange, RevisionEvents, WatchEvent } from '../../machines/common/watch-types.js';
+import type { KeyValue, StoreEvent } from '../../machines/common/api/commands.js';
+import { errorOf, revisionTooLarge } from '../../machines/common/api/errors.js';
+import type { Clock } from '../../machines/common/base/clock.js';
+import type { KeyRange, RevisionEvents, WatchEvent } from '../../machines/common/api/watch-types.js';
 import { limits } from '../../machines/common/limits.js';
-import { eventsBytes, pairBytes } from '../../machines/common/sizes.js';
-import { RECORD_WORK } from '../../machines/common/time-slices.js';
+import { eventsBytes, pairBytes } from '../../machines/common/api/sizes.js';
+import { RECORD_WORK } from '../../machines/common/base/time-slices.js';
 import { type RevisionLocation, locationAt, visitFrom } from '../state/key-history.js';
 import { keyRange, type KeyRange as Span } from '../state/key-index.js';
 import { numberOfKey, partOfKey, toLatin1 } from '../state/keys.js';
-import { DamagedStateError, type History, type HistoryRequest, type Page, type PageRequest } from '../ports.js';
+import type { History, HistoryRequest, Page, PageRequest } from '../ports.js';
+import { DamagedStateError } from '../errors.js';
 import { readPrevious } from './previous.js';
 import { resolveRevision } from './reads.js';
 import { fetchLocations } from './records.js';

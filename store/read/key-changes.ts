@@ -1,10 +1,10 @@
 /** Reads a page of one key's changes, newest first. The key index locates each, so nothing else is looked at. */
-import type { StoreEvent } from '../../machines/common/commands.js';
-import { futureRevision } from '../../machines/common/errors.js';
+import type { StoreEvent } from '../../machines/common/api/commands.js';
+import { futureRevision } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
-import type { RequestBody, ResultBody } from '../../machines/common/operations/registry.js';
+import type { RequestBody, ResultBody } from '../../machines/common/api/operations/registry.js';
 import type { Revision } from '../../machines/common/raft-types.js';
-import { DamagedStateError } from '../ports.js';
+import { DamagedStateError } from '../errors.js';
 import { changeAt, isAliveAt, type KeyHistory, type RevisionLocation } from '../state/key-history.js';
 import { toLatin1 } from '../state/keys.js';
 import { eventOfRecord, revisionKey } from '../state/revision-record.js';

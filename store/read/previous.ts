@@ -1,8 +1,8 @@
 /** Reads the pairs as they were before events, for watchers with `prev_kv`. */
-import type { KeyValue, StoreEvent } from '../../machines/common/commands.js';
+import type { KeyValue, StoreEvent } from '../../machines/common/api/commands.js';
 import { limits } from '../../machines/common/limits.js';
-import { pairBytes } from '../../machines/common/sizes.js';
-import type { WatchEvent } from '../../machines/common/watch-types.js';
+import { pairBytes } from '../../machines/common/api/sizes.js';
+import type { WatchEvent } from '../../machines/common/api/watch-types.js';
 import { locationAt, type RevisionLocation } from '../state/key-history.js';
 import { toLatin1 } from '../state/keys.js';
 import { decodeRecord, revisionKey } from '../state/revision-record.js';

@@ -1,10 +1,10 @@
 /** Gets the records of located keys: from memory where they are, else from the engine, in pages. */
-import { EMPTY } from '../../machines/common/bytes.js';
-import type { KeyValue } from '../../machines/common/commands.js';
+import { EMPTY } from '../../machines/common/base/bytes.js';
+import type { KeyValue } from '../../machines/common/api/commands.js';
 import { limits } from '../../machines/common/limits.js';
-import { pairBytes } from '../../machines/common/sizes.js';
-import { RECORD_WORK } from '../../machines/common/time-slices.js';
-import { DamagedStateError } from '../ports.js';
+import { pairBytes } from '../../machines/common/api/sizes.js';
+import { RECORD_WORK } from '../../machines/common/base/time-slices.js';
+import { DamagedStateError } from '../errors.js';
 import type { RevisionLocation } from '../state/key-history.js';
 import { writeLatin1 } from '../state/keys.js';
 import { decodeRecord, revisionKey } from '../state/revision-record.js';

@@ -1,5 +1,5 @@
 /** Unsynced writes in batches: the engine writes one while the caller gathers the next. */
-import type { Engine, EngineWrite } from '../ports.js';
+import type { Engine, EngineWrite } from '../engine/ports.js';
 
 const BATCH_BYTES = 512 * 1024;
 

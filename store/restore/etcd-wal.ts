@@ -8,7 +8,7 @@
  */
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { DamagedError } from '../ports.js';
+import { DamagedError } from '../errors.js';
 
 const ENTRY_RECORD = 2n;
 /** Fields of InternalRaftRequest. Requests of the v2 store have no header. */

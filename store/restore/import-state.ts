@@ -3,9 +3,9 @@
  * batches; only keys, revisions and leases are held in memory.
  */
 import { createHash } from 'node:crypto';
-import type { Lease } from '../../machines/common/leases.js';
+import type { Lease } from '../../machines/common/api/leases.js';
 import type { EtcdFile } from '../etcd-file/etcd-file.js';
-import type { Engine, EngineWrite } from '../ports.js';
+import type { Engine, EngineWrite } from '../engine/ports.js';
 import { EMPTY_MARK, type Mark, page } from '../state/index-journal.js';
 import { isDeleted, locationAt, type RevisionLocation } from '../state/key-history.js';
 import { numberPartKey, pagePrefix, toLatin1 } from '../state/keys.js';

@@ -3,12 +3,13 @@
  * [safety] The file RESTORING is durable before anything else, and becomes identity.json by a rename after everything
  * else. A node refuses a directory that has it, and the next restore starts over.
  */
-import { fromText } from '../../machines/common/bytes.js';
+import { fromText } from '../../machines/common/base/bytes.js';
 import { foundedAt } from '../../machines/common/lineage.js';
 import type { Epoch, MemberId } from '../../machines/common/raft-types.js';
 import { formatIdentity, PATH, RESTORING } from '../identity-format.js';
 import { emptyContent } from '../log/log-state.js';
-import { DirectoryError, type Disk, type Engine, type EngineFactory } from '../ports.js';
+import { DirectoryError } from '../errors.js';
+import type { Disk, Engine, EngineFactory } from '../engine/ports.js';
 import type { Imported } from './import-state.js';
 
 export interface RestoreTarget {

@@ -2,8 +2,9 @@
 import { createHash, type Hash } from 'node:crypto';
 import { crc32c } from '@node-rs/crc32';
 import { limits } from '../../machines/common/limits.js';
-import { DecodeError } from '../../machines/common/codec/decode-checks.js';
-import { DamagedError, type EnginePair } from '../ports.js';
+import { DecodeError } from '../../machines/common/formats/decode-checks.js';
+import { DamagedError } from '../errors.js';
+import type { EnginePair } from '../engine/ports.js';
 import {
   CHUNK_HEAD,
   decodeSnapshotHead,

@@ -8,13 +8,14 @@
  */
 import { createHash } from 'node:crypto';
 import { crc32c } from '@node-rs/crc32';
-import { pack, unpack } from '../../machines/common/codec/codec.js';
+import { pack, unpack } from '../../machines/common/formats/codec.js';
 import { limits } from '../../machines/common/limits.js';
-import { configurationFromTuple, configurationToTuple } from '../../machines/common/codec/configuration-codec.js';
-import { indexOf, termOf } from '../../machines/common/codec/peer-codec.js';
-import { count, id64, refuse, text, UnknownVersionError } from '../../machines/common/codec/decode-checks.js';
+import { configurationFromTuple, configurationToTuple } from '../../machines/common/formats/configuration-codec.js';
+import { indexOf, termOf } from '../../machines/common/formats/peer-codec.js';
+import { count, id64, refuse, text, UnknownVersionError } from '../../machines/common/formats/decode-checks.js';
 import type { ClusterId, Index, Revision, SnapshotMark, Term } from '../../machines/common/raft-types.js';
-import type { EnginePair, SnapshotSource } from '../ports.js';
+import type { SnapshotSource } from '../ports.js';
+import type { EnginePair } from '../engine/ports.js';
 import type { StoreState } from '../state/store-state.js';
 
 export const STREAM_MAGIC = Buffer.from('QUORATE1', 'latin1');

@@ -1,19 +1,10 @@
 /** State directories, store/<number>: each received snapshot goes into a new one, and outdated ones are deleted. */
-import type { Clock } from '../../machines/common/clock.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 import { rebaseState } from '../state/rebase.js';
 import { readDamage, writeDamage } from '../state/damage.js';
-import {
-  type Damage,
-  DamagedError,
-  type Disk,
-  type Engine,
-  type EngineFactory,
-  type EnginePair,
-  type EngineWrite,
-  type Rebase,
-  type SnapshotSink,
-  type SnapshotStore,
-} from '../ports.js';
+import type { Damage, Rebase, SnapshotSink, SnapshotStore } from '../ports.js';
+import { DamagedError } from '../errors.js';
+import type { Disk, Engine, EngineFactory, EnginePair, EngineWrite } from '../engine/ports.js';
 import { StreamReader } from './snapshot-sink.js';
 
 const PARENT = 'store';

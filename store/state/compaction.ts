@@ -3,10 +3,10 @@
  * engine and then the key index. Nothing reads them any more: the compaction was applied and flushed before.
  */
 import { limits } from '../../machines/common/limits.js';
-import type { Clock } from '../../machines/common/clock.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 import { compactHistory, isCompactable, type RevisionLocation } from './key-history.js';
 import { FIRST_KEY, PAST_LAST_KEY } from './key-index.js';
-import type { EngineWrite } from '../ports.js';
+import type { EngineWrite } from '../engine/ports.js';
 import { revisionKey } from './revision-record.js';
 import type { StoreState } from './store-state.js';
 import { compactionWrite, measureRecords, writeUncounting } from './usage.js';

@@ -1,6 +1,8 @@
 /** store/damage.json: records the last damage found in the state, so that no later start trusts that state. */
-import { fromText, toText } from '../../machines/common/bytes.js';
-import { DamagedError, type Damage, type Disk } from '../ports.js';
+import { fromText, toText } from '../../machines/common/base/bytes.js';
+import type { Damage } from '../ports.js';
+import { DamagedError } from '../errors.js';
+import type { Disk } from '../engine/ports.js';
 
 const DAMAGE_PATH = 'store/damage.json';
 const NEXT = `${DAMAGE_PATH}.next`;

@@ -3,12 +3,12 @@
  * time while the store keeps working; a change that ends up in both a page and the journal counts once.
  */
 import { limits } from '../../machines/common/limits.js';
-import type { Clock } from '../../machines/common/clock.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 import { pause } from './compaction.js';
 import { page } from './index-journal.js';
 import { FIRST_KEY, PAST_LAST_KEY } from './key-index.js';
 import { journalPrefix, numberKey, numberPartKey, pagePrefix, prefixRange } from './keys.js';
-import type { EngineWrite } from '../ports.js';
+import type { EngineWrite } from '../engine/ports.js';
 import { type Base, baseKey, encodeJson, type StoreState } from './store-state.js';
 
 /** Pages take turns with flushes: smaller ones would fall behind heavy writes, and leave a long journal to replay. */

@@ -11,7 +11,7 @@
  *     q <to:8>                  request records of one batch (store/apply/request-dedup.ts)
  *     r <main:8> <sub:4>        revision: the record of one change of one key (revision-record.ts)
  */
-import { invariant } from '../../machines/common/invariant.js';
+import { invariant } from '../../machines/common/base/invariant.js';
 
 export const attachmentPrefix = 'a';
 export const journalPrefix = 'j';

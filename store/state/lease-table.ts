@@ -5,10 +5,11 @@
  *     a <id:8> <key>            attachment: that key is attached to that lease
  */
 import SortedBTree from 'sorted-btree';
-import type { Lease } from '../../machines/common/leases.js';
-import { invariant } from '../../machines/common/invariant.js';
+import type { Lease } from '../../machines/common/api/leases.js';
+import { invariant } from '../../machines/common/base/invariant.js';
 import { attachmentPrefix, fromLatin1, leaseKey, leasePrefix, prefixRange } from './keys.js';
-import type { Engine, EngineWrite, LeaseChange } from '../ports.js';
+import type { LeaseChange } from '../ports.js';
+import type { Engine, EngineWrite } from '../engine/ports.js';
 
 /** A key that went from one lease to another; 0 is none. */
 export interface Move {

@@ -3,8 +3,8 @@
  * [safety] The chain of applied indexes must be unbroken from the base to its end; otherwise the state is damaged.
  */
 import { limits } from '../../machines/common/limits.js';
-import type { Clock } from '../../machines/common/clock.js';
-import { makePace } from '../../machines/common/time-slices.js';
+import type { Clock } from '../../machines/common/base/clock.js';
+import { makePace } from '../../machines/common/base/time-slices.js';
 import { StateOverlay } from '../apply/state-overlay.js';
 import { JournalReplay, type Mark, readPage } from './index-journal.js';
 import { type KeyIndex, makeIndexLoader } from './key-index.js';
@@ -18,7 +18,8 @@ import {
   requestsPrefix,
 } from './keys.js';
 import { loadLeases } from './lease-table.js';
-import { DamagedStateError, DirectoryError, type Engine } from '../ports.js';
+import { DamagedStateError, DirectoryError } from '../errors.js';
+import type { Engine } from '../engine/ports.js';
 import { decodeRecords, makeRequestTable, oldestForgotten, type RequestTable } from '../apply/request-dedup.js';
 import {
   type Base,

@@ -1,15 +1,15 @@
 /** The in-memory state of an open revision store, shared by recovery, writes, reads, compaction and checkpoints. */
-import type { KeyValue } from '../../machines/common/commands.js';
-import type { StoredConfiguration } from '../../machines/common/commands.js';
+import type { KeyValue } from '../../machines/common/api/commands.js';
+import type { StoredConfiguration } from '../../machines/common/api/commands.js';
 import type { Configuration } from '../../machines/common/raft-types.js';
-import { encodeConfiguration, decodeConfiguration } from '../../machines/common/codec/codec.js';
-import type { Pace } from '../../machines/common/time-slices.js';
+import { encodeConfiguration, decodeConfiguration } from '../../machines/common/formats/codec.js';
+import type { Pace } from '../../machines/common/base/time-slices.js';
 import type { StateOverlay } from '../apply/state-overlay.js';
 import { EMPTY_MARK, type Mark } from './index-journal.js';
 import type { KeyIndex } from './key-index.js';
 import { nameKey } from './keys.js';
 import type { LeaseTable } from './lease-table.js';
-import type { Engine } from '../ports.js';
+import type { Engine } from '../engine/ports.js';
 import type { ReadBudget } from '../read/read-budget.js';
 import type { RequestTable } from '../apply/request-dedup.js';
 import type { ValueCache } from './value-cache.js';

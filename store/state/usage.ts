@@ -1,5 +1,5 @@
 /** Counts the bytes of a state that are in use: what the engine would hold if it were rewritten now. */
-import type { Engine, EngineWrite } from '../ports.js';
+import type { Engine, EngineWrite } from '../engine/ports.js';
 import type { Mark } from './index-journal.js';
 import { prefixRange, revisionPrefix } from './keys.js';
 import { compactionKey, decodeJson, encodeJson, type StoreState } from './store-state.js';

@@ -3,11 +3,12 @@
  * that its record names. Counting finds missing rows, which checksums cannot.
  */
 import { limits } from '../../machines/common/limits.js';
-import type { Clock } from '../../machines/common/clock.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 import { countFrom, isNewestAt, locationAt } from './key-history.js';
 import { FIRST_KEY, PAST_LAST_KEY } from './key-index.js';
 import { numberOfKey, partOfKey, revisionPrefix } from './keys.js';
-import { DamagedStateError, type Engine } from '../ports.js';
+import { DamagedStateError } from '../errors.js';
+import type { Engine } from '../engine/ports.js';
 import { decodeRecord, keyOfRecord } from './revision-record.js';
 import type { StoreState } from './store-state.js';
 

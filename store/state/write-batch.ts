@@ -1,12 +1,13 @@
 /** Applied changes that wait for the next flush, and the single engine batch that they become. */
-import type { StoreEvent, StoredConfiguration } from '../../machines/common/commands.js';
+import type { StoreEvent, StoredConfiguration } from '../../machines/common/api/commands.js';
 import type { Revision } from '../../machines/common/raft-types.js';
-import { pairBytes } from '../../machines/common/sizes.js';
-import { RECORD_WORK, workOfBytes } from '../../machines/common/time-slices.js';
+import { pairBytes } from '../../machines/common/api/sizes.js';
+import { RECORD_WORK, workOfBytes } from '../../machines/common/base/time-slices.js';
 import { encodeChanges, encodeLink, type Mark } from './index-journal.js';
 import { journalPrefix, numberKey, requestsPrefix } from './keys.js';
 import { leaseWrite, moveWrites } from './lease-table.js';
-import type { EngineWrite, LeaseChange, FlushResult } from '../ports.js';
+import type { LeaseChange, FlushResult } from '../ports.js';
+import type { EngineWrite } from '../engine/ports.js';
 import { encodeRecords, oldestForgotten, type RequestRecord } from '../apply/request-dedup.js';
 import { type Change, encodeRecord, eventOf, revisionKey } from './revision-record.js';
 import { configurationKey, encodeStoredConfiguration, type StoreState } from './store-state.js';

@@ -7,12 +7,12 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { findNewest, writeScheduled } from '../../actors/backup/schedule-files.js';
 import { type RunnerInput, ScheduleRunner } from '../../actors/backup/schedule-runner.js';
-import type { BackupState } from '../../actors/member-state.js';
+import type { BackupState } from '../../actors/requests/member-state.js';
 import { realClock } from '../../deploy/clock.js';
 import { backupOptions, backupSchedule } from '../../deploy/options/backup-options.js';
 import { resolveOptions } from '../../deploy/options/config.js';
 import { type ClusterId, memberId } from '../../machines/common/raft-types.js';
-import type { BackupReport } from '../../machines/common/status.js';
+import type { BackupReport } from '../../machines/common/api/status.js';
 import { FileBackupDirectory } from '../../store/backup/backup-directory.js';
 import { stillVitals } from '../../deploy/testing/simulated/still-vitals.js';
 

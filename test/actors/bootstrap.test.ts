@@ -6,7 +6,7 @@ import { join } from '../../actors/bootstrap.js';
 import type { NodePorts, NodeSettings } from '../../actors/ports.js';
 import type { Epoch } from '../../machines/common/raft-types.js';
 import type { LogState } from '../../store/ports.js';
-import type { BootstrapMessage } from '../../transport/ports.js';
+import type { BootstrapMessage } from '../../transport/ports/peers.js';
 import { memberOf } from '../store/kv-steps.js';
 
 test('an answer to a data directory that is gone is no answer to the one that took its name', async () => {

@@ -7,11 +7,11 @@ import type { InboundHandlers } from '../../actors/inbound.js';
 import { spaceInLog } from '../../actors/peers/peers.js';
 import type { NodePorts, NodeSettings } from '../../actors/ports.js';
 import { requestsActor } from '../../actors/requests/requests.js';
-import { fromText } from '../../machines/common/bytes.js';
-import { encodeCommand } from '../../machines/common/codec/codec.js';
-import type { RangeRequest } from '../../machines/common/commands.js';
+import { fromText } from '../../machines/common/base/bytes.js';
+import { encodeCommand } from '../../machines/common/formats/codec.js';
+import type { RangeRequest } from '../../machines/common/api/commands.js';
 import { limits } from '../../machines/common/limits.js';
-import { defaultPut } from '../../machines/common/default-requests.js';
+import { defaultPut } from '../../machines/common/api/default-requests.js';
 import {
   type ClusterId,
   index,
@@ -20,7 +20,8 @@ import {
   memberId,
   type Term,
 } from '../../machines/common/raft-types.js';
-import type { Answer, PendingRequest, Self } from '../../transport/ports.js';
+import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
+import type { Self } from '../../transport/ports/peers.js';
 import { stillVitals } from '../../deploy/testing/simulated/still-vitals.js';
 import { rangeRequest } from '../store/kv-steps.js';
 

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { gossipClientUrls, reportedUrls } from '../../actors/peers/client-urls.js';
 import { limits } from '../../machines/common/limits.js';
 import type { Configuration, Epoch, MemberId } from '../../machines/common/raft-types.js';
-import type { ClientAddresses, PeerTransport } from '../../transport/ports.js';
+import type { ClientAddresses, PeerTransport } from '../../transport/ports/peers.js';
 import { memberOf } from '../store/kv-steps.js';
 
 const members = [1n, 2n, 3n].map((id) => memberOf(id, `n${id}`));

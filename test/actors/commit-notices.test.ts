@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { holdNotices, type Outgoing, WaitingReports, WATCHING_INTERVAL_MS } from '../../actors/peers/commit-notices.js';
-import type { Clock } from '../../machines/common/clock.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 import { type AppendSent, index, memberId, type ReadId, term } from '../../machines/common/raft-types.js';
 
 const append = (to: bigint, commit: number, entries: number): Outgoing => {

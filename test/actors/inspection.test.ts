@@ -9,7 +9,7 @@ import {
   type Inspected,
   type InspectionRequest,
   type MailboxesReport,
-} from '../../machines/common/inspection.js';
+} from '../../machines/common/api/inspection.js';
 import { memberId } from '../../machines/common/raft-types.js';
 
 interface Ball {

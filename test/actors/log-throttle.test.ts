@@ -1,8 +1,8 @@
 /** A flood is logged as counts, and no occurrence is lost. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createLogThrottle } from '../../actors/log-throttle.js';
-import type { Clock } from '../../machines/common/clock.js';
+import { createLogThrottle } from '../../actors/stats/log-throttle.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 
 function throttleAt() {
   let now = 1_000_000;

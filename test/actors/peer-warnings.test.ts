@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { logDroppedFrames } from '../../actors/peers/warnings.js';
 import type { Logger } from '../../actors/ports.js';
-import type { Clock } from '../../machines/common/clock.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 
 test('of two processes of one name the members say that only the later one is heard, once', () => {
   const logged: string[] = [];

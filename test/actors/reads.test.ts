@@ -1,17 +1,17 @@
 /** Which reads wait for a flush, on a real store. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createLogThrottle } from '../../actors/log-throttle.js';
-import { initialState } from '../../actors/member-state.js';
+import { createLogThrottle } from '../../actors/stats/log-throttle.js';
+import { initialState } from '../../actors/requests/member-state.js';
 import { addRead, openReads, type Reads, serveDecided, serveWritten } from '../../actors/requests/reads.js';
 import { trackFailures } from '../../actors/requests/failures.js';
 import { stillVitals } from '../../deploy/testing/simulated/still-vitals.js';
-import type { RangeRequest } from '../../machines/common/commands.js';
+import type { RangeRequest } from '../../machines/common/api/commands.js';
 import { index } from '../../machines/common/raft-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
-import { DamagedStateError } from '../../store/ports.js';
-import type { Answer } from '../../transport/ports.js';
+import { DamagedStateError } from '../../store/errors.js';
+import type { Answer } from '../../transport/ports/client-api.js';
 import { bytesOf, Driver, eagerClock, memberOf, put, rangeRequest } from '../store/kv-steps.js';
 
 async function openMember() {

@@ -9,7 +9,7 @@ import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { FileIdentity } from '../../store/identity.js';
 import { numberKey } from '../../store/state/keys.js';
 import { MvccStore } from '../../store/mvcc.js';
-import { DamagedStateError } from '../../store/ports.js';
+import { DamagedStateError } from '../../store/errors.js';
 import { RaftLog } from '../../store/log/raft-log.js';
 import { StateDirectories } from '../../store/snapshot/state-directories.js';
 import { eagerClock, entryOf, put } from '../store/kv-steps.js';

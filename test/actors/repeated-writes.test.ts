@@ -1,7 +1,7 @@
 /** Large writes that their clients send again while they are on their way. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Outcome } from '../../actors/messages.js';
+import type { Outcome } from '../../actors/requests/messages.js';
 import { index, type Term } from '../../machines/common/raft-types.js';
 import type { AppliedEntry } from '../../store/ports.js';
 import {

@@ -13,7 +13,7 @@ import {
   type Writes,
 } from '../../actors/requests/writes.js';
 import { index, type Term, term } from '../../machines/common/raft-types.js';
-import type { PendingRequest } from '../../transport/ports.js';
+import type { PendingRequest } from '../../transport/ports/client-api.js';
 import { stillVitals } from '../../deploy/testing/simulated/still-vitals.js';
 import { rangeRequest } from '../store/kv-steps.js';
 

@@ -1,7 +1,7 @@
 /** Which snapshots are slowed down. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { paced } from '../../actors/consensus/snapshot-pace.js';
+import { paced } from '../../actors/raft/snapshot-pace.js';
 import type { NodePorts } from '../../actors/ports.js';
 import { index, memberId, term } from '../../machines/common/raft-types.js';
 import { memberOf } from '../store/kv-steps.js';

@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createActor, fromCallback, setup } from 'xstate';
 import { post, type System } from '../../actors/dispatch.js';
-import type { MessagesByActor } from '../../actors/messages.js';
+import type { MessagesByActor } from '../../actors/addresses.js';
 import type { NodePorts } from '../../actors/ports.js';
-import { snapshotActor } from '../../actors/consensus/snapshots.js';
+import { snapshotActor } from '../../actors/raft/snapshots.js';
 import type { Index, MemberId, Term } from '../../machines/common/raft-types.js';
-import { DiskError } from '../../store/ports.js';
+import { DiskError } from '../../store/errors.js';
 import { eagerClock, memberOf } from '../store/kv-steps.js';
 
 const snapshot = {

@@ -2,10 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createActor, fromCallback, setup } from 'xstate';
-import { applyActor, createFlushBarrier } from '../../actors/consensus/apply.js';
+import { applyActor, createFlushBarrier } from '../../actors/apply/apply.js';
 import { post, type System } from '../../actors/dispatch.js';
-import type { ApplyJob, MessagesByActor } from '../../actors/messages.js';
-import { stateWriterActor } from '../../actors/consensus/state-writer.js';
+import type { MessagesByActor } from '../../actors/addresses.js';
+import type { ApplyJob } from '../../actors/apply/messages.js';
+import { stateWriterActor } from '../../actors/apply/state-writer.js';
 import type { Index, SnapshotMark, Term } from '../../machines/common/raft-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Outgoing } from '../../actors/peers/commit-notices.js';
 import { Thrift } from '../../actors/peers/thrift.js';
-import type { Clock } from '../../machines/common/clock.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 import { limits } from '../../machines/common/limits.js';
 import { type Configuration, memberId, type PeerMessage } from '../../machines/common/raft-types.js';
 import { memberOf } from '../store/kv-steps.js';

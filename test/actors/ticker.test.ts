@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createActor } from 'xstate';
-import { tickerActor, type TickerInput } from '../../actors/ticker.js';
+import { tickerActor, type TickerInput } from '../../actors/tick-sender.js';
 
 /** The times of Raft's first ticks at member 1. `hears` says whether a heartbeat came before the wake-up at a time. */
 function ticksOf({ leader = 2 as number | null, hears = (_: number) => true, leases = 0, unwritten = false, ...own }) {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { System } from '../../actors/dispatch.js';
 import type { Reads } from '../../actors/requests/reads.js';
-import { initialState } from '../../actors/member-state.js';
+import { initialState } from '../../actors/requests/member-state.js';
 import {
   beginTransfers,
   expireTransfers,
@@ -13,7 +13,7 @@ import {
 } from '../../actors/requests/transfers.js';
 import { limits } from '../../machines/common/limits.js';
 import { index, type MemberId, memberId, type Role, term } from '../../machines/common/raft-types.js';
-import type { Answer } from '../../transport/ports.js';
+import type { Answer } from '../../transport/ports/client-api.js';
 
 const [own, other, third, learner] = [1n, 2n, 3n, 4n].map(memberId) as [MemberId, MemberId, MemberId, MemberId];
 const named = (id: MemberId) => ({ id, name: `n${id}` });

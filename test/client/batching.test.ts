@@ -1,7 +1,7 @@
 /** Calls of one turn of the event loop share a message, in order; a batch that does not fit is split. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Request } from '../../transport/ports.js';
+import type { Request } from '../../transport/ports/client-api.js';
 import { benchOf, errorOfCall, follow } from './client-of.js';
 import { turn } from './manual-clock.js';
 import { okAnswer, noAnswer } from './scripted-link.js';

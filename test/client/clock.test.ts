@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { clientClock } from '../../client/clock.js';
 import { realClock } from '../../deploy/clock.js';
-import { withAnyDelay } from '../../machines/common/clock.js';
+import { withAnyDelay } from '../../machines/common/base/clock.js';
 import { manualClock, turn } from './manual-clock.js';
 
 const day_ms = 24 * 3_600_000;

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { sendLarge } from '../../client/connection/large-request.js';
-import { EMPTY } from '../../machines/common/bytes.js';
-import type { ClientLink } from '../../transport/ports.js';
+import { EMPTY } from '../../machines/common/base/bytes.js';
+import type { ClientLink } from '../../transport/ports/link.js';
 import { turn } from './manual-clock.js';
 import { scriptedLink } from './scripted-link.js';
 

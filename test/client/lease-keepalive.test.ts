@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { openKeeper, type Renewed } from '../../client/lease-keepalive.js';
 import { closedClient } from '../../client/connection/retry-policy.js';
 import type { KeepAlive } from '../../client/lease-types.js';
-import { errorOf, QuorateError } from '../../machines/common/errors.js';
+import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
 import { type ManualClock, manualClock } from './manual-clock.js';
 

@@ -8,11 +8,11 @@ import { kvOf } from '../../client/kv.js';
 import type { KeepAlive } from '../../client/lease-types.js';
 import type { Client, KeyValue, ResponseHeader } from '../../client/types.js';
 import type { EventCause, Watcher, WatchEvent, WatchOptions, WatchResponse } from '../../client/watch-types.js';
-import { fromText, prefixEnd, toHex, toText } from '../../machines/common/bytes.js';
-import type { Operation, PutRequest, TxnOperation } from '../../machines/common/commands.js';
-import { errorOf, QuorateError } from '../../machines/common/errors.js';
+import { fromText, prefixEnd, toHex, toText } from '../../machines/common/base/bytes.js';
+import type { Operation, PutRequest, TxnOperation } from '../../machines/common/api/commands.js';
+import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
 import { type ClusterId, index, memberId, term } from '../../machines/common/raft-types.js';
-import type { Request, Result } from '../../transport/ports.js';
+import type { Request, Result } from '../../transport/ports/client-api.js';
 import { emptyModel, type KvModel, step } from '../model/kv-model.js';
 import { manualClock, type ManualClock } from './manual-clock.js';
 

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ClusterId } from '../../machines/common/raft-types.js';
-import { watchResponse } from '../../machines/common/watch-types.js';
-import type { Answer, Request } from '../../transport/ports.js';
+import { watchResponse } from '../../machines/common/api/watch-types.js';
+import type { Answer, Request } from '../../transport/ports/client-api.js';
 import { headerNames } from '../../transport/wire/codec.js';
 import { benchOf, errorOfCall } from './client-of.js';
 import { turn } from './manual-clock.js';

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe } from 'node:test';
 import { type Epoch, memberId } from '../../machines/common/raft-types.js';
-import type { ClientApi, ClientLink, ClientApiHandlers, LinkMessage } from '../../transport/ports.js';
-import { LinkError } from '../../transport/ports.js';
+import { type ClientLink, type LinkMessage, LinkError } from '../../transport/ports/link.js';
+import type { ClientApi, ClientApiHandlers } from '../../transport/ports/client-api.js';
 import { uninspected } from '../model/uninspected.js';
 
 /** Client APIs that links can reach. */

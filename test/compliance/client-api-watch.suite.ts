@@ -1,7 +1,7 @@
 /** What every ClientApi and ClientLink promise of streams of watches; NATS and memory run the same cases. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { errorOf, QuorateError } from '../../machines/common/errors.js';
+import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
 import { type ClusterId, memberId } from '../../machines/common/raft-types.js';
 import {
   type WatchEvent,
@@ -9,8 +9,9 @@ import {
   type WatchRequest,
   type WatchResponse,
   watchResponse,
-} from '../../machines/common/watch-types.js';
-import type { LinkError, LinkMessage, WatchOpening, WatchStream } from '../../transport/ports.js';
+} from '../../machines/common/api/watch-types.js';
+import type { LinkError, LinkMessage } from '../../transport/ports/link.js';
+import type { WatchOpening, WatchStream } from '../../transport/ports/client-api.js';
 import { clusterSubject, memberSubject, watchSubject } from '../../transport/subjects.js';
 import { headerNames } from '../../transport/wire/codec.js';
 import { decodeWatchMessage } from '../../transport/wire/watch-responses.js';

@@ -1,11 +1,11 @@
 /** What every ClientApi and ClientLink promise each other; NATS and memory run the same cases. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Header } from '../../machines/common/commands.js';
-import { errorOf } from '../../machines/common/errors.js';
-import { defaultPut, defaultRange } from '../../machines/common/default-requests.js';
+import type { Header } from '../../machines/common/api/commands.js';
+import { errorOf } from '../../machines/common/api/errors.js';
+import { defaultPut, defaultRange } from '../../machines/common/api/default-requests.js';
 import { type ClusterId, memberId, revision, term, type Term } from '../../machines/common/raft-types.js';
-import type { Answer, PendingRequest, ClientApi, FeedEvent, Request } from '../../transport/ports.js';
+import type { Answer, PendingRequest, ClientApi, FeedEvent, Request } from '../../transport/ports/client-api.js';
 import { clusterSubject, leaderlessSubject, memberSubject } from '../../transport/subjects.js';
 import { decodeBatchAnswers, encodeBatch } from '../../transport/wire/batch.js';
 import {

@@ -1,8 +1,8 @@
-/** What every engine promises (store/ports.ts, Engine), for each implementation to run. */
+/** What every engine promises (store/engine/ports.ts, Engine), for each implementation to run. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { fromText, toText } from '../../machines/common/bytes.js';
-import type { Engine, EngineFactory, EngineWrite } from '../../store/ports.js';
+import { fromText, toText } from '../../machines/common/base/bytes.js';
+import type { Engine, EngineFactory, EngineWrite } from '../../store/engine/ports.js';
 
 const put = (key: string, value: string): EngineWrite => ({ type: 'put', key: fromText(key), value: fromText(value) });
 const remove = (key: string): EngineWrite => ({ type: 'delete', key: fromText(key) });

@@ -1,9 +1,9 @@
 /** A revision store on a given engine, with shorthands for requests. */
 import assert from 'node:assert/strict';
-import type { Decision, KeyValue, RangeResult } from '../../machines/common/commands.js';
-import { type ErrorName, errors, QuorateError } from '../../machines/common/errors.js';
+import type { Decision, KeyValue, RangeResult } from '../../machines/common/api/commands.js';
+import { type ErrorName, errors, QuorateError } from '../../machines/common/api/errors.js';
 import { MvccStore } from '../../store/mvcc.js';
-import type { EngineFactory } from '../../store/ports.js';
+import type { EngineFactory } from '../../store/engine/ports.js';
 import { ALL, bytesOf, clusterOf, Driver, eagerClock, rangeRequest } from '../store/kv-steps.js';
 
 export const DIRECTORY = 'store/0';

@@ -1,8 +1,8 @@
 /** Leases as the replicated state has them: B-51 … B-53 and B-57, and a TTL given on a put. */
 import assert from 'node:assert/strict';
-import type { Operation } from '../../machines/common/commands.js';
-import { fromText } from '../../machines/common/bytes.js';
-import type { StoreEvent } from '../../machines/common/commands.js';
+import type { Operation } from '../../machines/common/api/commands.js';
+import { fromText } from '../../machines/common/base/bytes.js';
+import type { StoreEvent } from '../../machines/common/api/commands.js';
 import { clusterOf, entryOf, plain, put, putRequest, remove, txn } from '../store/kv-steps.js';
 import { type KvFixture, isError, type KvTest } from './kv-fixture.js';
 

@@ -3,7 +3,7 @@
  * store keeps them.
  */
 import { describe, test } from 'node:test';
-import type { EngineFactory } from '../../store/ports.js';
+import type { EngineFactory } from '../../store/engine/ports.js';
 import { describeCompaction } from './kv-compaction.suite.js';
 import { type KvTest, openKvFixture } from './kv-fixture.js';
 import { describeHistory } from './kv-history.suite.js';

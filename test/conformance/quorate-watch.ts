@@ -1,7 +1,7 @@
 /** A stream of watches of Quorate as any NATS client can have it, in JSON. */
-import type { KeyValue } from '../../machines/common/commands.js';
-import type { WatchResponse } from '../../machines/common/watch-types.js';
-import type { ClientLink } from '../../transport/ports.js';
+import type { KeyValue } from '../../machines/common/api/commands.js';
+import type { WatchResponse } from '../../machines/common/api/watch-types.js';
+import type { ClientLink } from '../../transport/ports/link.js';
 import { decodeWatchMessage } from '../../transport/wire/watch-responses.js';
 import type { Pair, Text, OpenWatch, WatchAsked, TappedResponse } from './driver.js';
 import { tapOf } from './watch-tap.js';

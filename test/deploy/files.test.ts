@@ -5,7 +5,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { parse, parseAllDocuments } from 'yaml';
-import { newCounts } from '../../actors/metric-counters.js';
+import { newCounts } from '../../actors/stats/metric-counters.js';
 import type { NodeSettings } from '../../actors/ports.js';
 import { resolveOptions } from '../../deploy/options/config.js';
 import { etcdApiListeners } from '../../deploy/etcd-api/listeners.js';

@@ -4,10 +4,10 @@ import { test } from 'node:test';
 import type { ClusterClient } from '../../client/etcd-api/cluster-client.js';
 import { realClock } from '../../deploy/clock.js';
 import { type LocalNode, withLocalReads } from '../../deploy/etcd-api/local-reads.js';
-import { errorOf, type ErrorName } from '../../machines/common/errors.js';
+import { errorOf, type ErrorName } from '../../machines/common/api/errors.js';
 import { memberId } from '../../machines/common/raft-types.js';
-import type { Answer, PendingRequest, Request } from '../../transport/ports.js';
-import { defaultRange } from '../../machines/common/default-requests.js';
+import type { Answer, PendingRequest, Request } from '../../transport/ports/client-api.js';
+import { defaultRange } from '../../machines/common/api/default-requests.js';
 import { bytesOf } from '../store/kv-steps.js';
 
 const range: Request = { op: 'kv.range', body: defaultRange(bytesOf('a')) };

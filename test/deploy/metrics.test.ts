@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import { after, before, beforeEach, describe, test } from 'node:test';
-import { newCounts } from '../../actors/metric-counters.js';
-import type { NodeStats } from '../../actors/node-stats.js';
+import { newCounts } from '../../actors/stats/metric-counters.js';
+import type { NodeStats } from '../../actors/stats/node-stats.js';
 import type { NodeSettings } from '../../actors/ports.js';
 import { realClock } from '../../deploy/clock.js';
 import { createExposition, allMetrics } from '../../deploy/metrics/exposition.js';
@@ -12,12 +12,12 @@ import { answerPage } from '../../deploy/metrics/pages.js';
 import { countRequests, together } from '../../deploy/metrics/local-requests.js';
 import type { View } from '../../deploy/metrics/metric.js';
 import { freePorts } from '../../deploy/up/nats-server.js';
-import { count, doubling } from '../../machines/common/histogram.js';
-import { errorOf } from '../../machines/common/errors.js';
-import type { TxnOperation } from '../../machines/common/commands.js';
+import { count, doubling } from '../../machines/common/base/histogram.js';
+import { errorOf } from '../../machines/common/api/errors.js';
+import type { TxnOperation } from '../../machines/common/api/commands.js';
 import { memberId } from '../../machines/common/raft-types.js';
 import { createClientApiCounter, kindOf } from '../../transport/client-api/metrics.js';
-import type { Answer, PendingRequest, Request } from '../../transport/ports.js';
+import type { Answer, PendingRequest, Request } from '../../transport/ports/client-api.js';
 import { stillSigns } from '../../deploy/testing/simulated/still-vitals.js';
 
 const settings = { election_ticks: 20, tick_ms: 50, quota_bytes: 1_000, version: '1.2.3' } as NodeSettings;

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { createActor } from 'xstate';
 import { realClock } from '../../deploy/clock.js';
 import { openRuntimeStats } from '../../deploy/metrics/runtime.js';
-import { tickerActor } from '../../actors/ticker.js';
+import { tickerActor } from '../../actors/tick-sender.js';
 
 const blockFor = (duration_ms: number): void => {
   const until_ms = performance.now() + duration_ms;

@@ -1,7 +1,7 @@
 /** Sends malformed requests to a cluster: it answers each in time, does all or nothing, and goes on. */
 import assert from 'node:assert/strict';
 import { decode } from '@msgpack/msgpack';
-import { httpStatus, type ErrorCode } from '../../machines/common/errors.js';
+import { httpStatus, type ErrorCode } from '../../machines/common/api/errors.js';
 import { pause } from '../../deploy/clock.js';
 import { clusterSubject } from '../../transport/subjects.js';
 import { encodingOf, headerNames } from '../../transport/wire/codec.js';

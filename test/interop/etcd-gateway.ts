@@ -12,8 +12,8 @@ import type {
   StatusResponse,
 } from '../../client/types.js';
 import type { ClusterAccess, Comparing, Held, Operation } from '../../deploy/ctl/support/cluster.js';
-import { NUL, prefixEnd } from '../../machines/common/bytes.js';
-import { errorOf, QuorateError } from '../../machines/common/errors.js';
+import { NUL, prefixEnd } from '../../machines/common/base/bytes.js';
+import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
 
 /** What the gateway answers: 64-bit numbers are texts, zero fields are left out. */
 interface Raw {

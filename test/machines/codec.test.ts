@@ -1,8 +1,8 @@
 /** The canonical bytes: they round-trip, they are the same for the same thing, and garbage is refused by name. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import type { Command, Operation, PutRequest, TxnRequest } from '../../machines/common/commands.js';
-import { InvariantError } from '../../machines/common/invariant.js';
+import type { Command, Operation, PutRequest, TxnRequest } from '../../machines/common/api/commands.js';
+import { InvariantError } from '../../machines/common/base/invariant.js';
 import {
   decodeCommand,
   decodeConfiguration,
@@ -17,7 +17,7 @@ import {
   pack,
   unpack,
   UnknownVersionError,
-} from '../../machines/common/codec/codec.js';
+} from '../../machines/common/formats/codec.js';
 import { limits } from '../../machines/common/limits.js';
 import type { Entry, Index, Term } from '../../machines/common/raft-types.js';
 import { chanceFrom, commandOf, configurationOf, entryOf, messagesOf, putOf } from './codec-values.js';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { newNumbers, numberEvent, tokensOf } from '../../machines/event-feed.js';
-import { concatBytes, fromText } from '../../machines/common/bytes.js';
+import { concatBytes, fromText } from '../../machines/common/base/bytes.js';
 import { limits } from '../../machines/common/limits.js';
 import { createChance } from '../../deploy/testing/simulated/random.js';
 

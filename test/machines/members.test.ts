@@ -6,10 +6,10 @@ import {
   encodeConfiguration,
   pack,
   UnknownVersionError,
-} from '../../machines/common/codec/codec.js';
-import type { Fields } from '../../machines/common/codec/msgpack-decode.js';
-import { detailedError, errors, withoutDetail } from '../../machines/common/errors.js';
-import type { Request } from '../../machines/common/operations/registry.js';
+} from '../../machines/common/formats/codec.js';
+import type { Fields } from '../../machines/common/formats/msgpack-decode.js';
+import { detailedError, errors, withoutDetail } from '../../machines/common/api/errors.js';
+import type { Request } from '../../machines/common/api/operations/registry.js';
 import { index, type Member, memberId } from '../../machines/common/raft-types.js';
 import { decide, type Decision } from '../../machines/members/policy.js';
 import type { MemberOperation, View } from '../../machines/members/types.js';

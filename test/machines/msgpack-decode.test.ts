@@ -1,9 +1,9 @@
 /** The shortcuts for key-value pairs give what the general ways give. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MalformedError, unpack, type Value } from '../../machines/common/codec/msgpack-decode.js';
+import { MalformedError, unpack, type Value } from '../../machines/common/formats/msgpack-decode.js';
 import { pack } from '../../transport/wire/msgpack-encode.js';
-import { writeKeyValue } from '../../machines/common/operations/kv-response-codec.js';
+import { writeKeyValue } from '../../machines/common/api/operations/kv-response-codec.js';
 
 const pair = {
   key: Uint8Array.of(1),

@@ -1,11 +1,11 @@
 /** An operation's declaration yields its types, codecs, schema and error texts. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { badRequest } from '../../machines/common/errors.js';
-import { checked, field } from '../../machines/common/operations/field.js';
-import { writeAll } from '../../machines/common/operations/message.js';
-import { operation } from '../../machines/common/operations/operation.js';
-import { declarations } from '../../machines/common/operations/registry.js';
+import { badRequest } from '../../machines/common/api/errors.js';
+import { checked, field } from '../../machines/common/api/operations/field.js';
+import { writeAll } from '../../machines/common/api/operations/message.js';
+import { operation } from '../../machines/common/api/operations/operation.js';
+import { declarations } from '../../machines/common/api/operations/registry.js';
 
 const name = checked(field.text, (text) => {
   if (text.includes('.')) throw badRequest('a name has no dot');

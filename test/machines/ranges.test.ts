@@ -1,10 +1,10 @@
 /** Key ranges: what they hold, and an index that finds the same as looking at each of them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { KeyRange } from '../../machines/common/watch-types.js';
+import type { KeyRange } from '../../machines/common/api/watch-types.js';
 import { makeRangeIndex } from '../../machines/range-index.js';
 import { normalize, spanOf, toName } from '../../machines/ranges.js';
-import { isEmptyRange } from '../../machines/common/bytes.js';
+import { isEmptyRange } from '../../machines/common/base/bytes.js';
 import { createChance } from '../../deploy/testing/simulated/random.js';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);

@@ -1,8 +1,8 @@
 /** The reader's side of a snapshot download: the choice of a member, earlier versions, and short reads. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { errorOf } from '../../machines/common/errors.js';
-import { openDownload, type SendRequest } from '../../machines/common/snapshot-download.js';
+import { errorOf } from '../../machines/common/api/errors.js';
+import { openDownload, type SendRequest } from '../../machines/common/api/snapshot-download.js';
 
 const anyMember = { serializable: false, member: undefined };
 

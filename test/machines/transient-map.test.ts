@@ -1,7 +1,7 @@
 /** A TransientMap behaves as a Map across its renewals. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { TransientMap } from '../../machines/common/transient-map.js';
+import { TransientMap } from '../../machines/common/base/transient-map.js';
 
 test('entries outlive renewals, and an iteration skips those that were deleted across one', () => {
   const map = new TransientMap<number, string>();

@@ -1,10 +1,10 @@
 /** Stateless checks: each error, and which comes first. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { TxnOperation, TxnRequest } from '../../machines/common/commands.js';
-import { type ErrorName, errors } from '../../machines/common/errors.js';
-import { isSerializable, isReadOnly } from '../../machines/common/transactions.js';
-import { validate } from '../../machines/common/operations/registry.js';
+import type { TxnOperation, TxnRequest } from '../../machines/common/api/commands.js';
+import { type ErrorName, errors } from '../../machines/common/api/errors.js';
+import { isSerializable, isReadOnly } from '../../machines/common/api/transactions.js';
+import { validate } from '../../machines/common/api/operations/registry.js';
 import { ALL, compare, deleteRequest, putRequest, rangeRequest, txnRequest } from '../store/kv-steps.js';
 import { makeRandom } from '../store/random-operations.js';
 

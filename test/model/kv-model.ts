@@ -14,8 +14,8 @@ import type {
   TxnOperation,
   TxnRequest,
   TxnResult,
-} from '../../machines/common/commands.js';
-import type { ErrorName } from '../../machines/common/errors.js';
+} from '../../machines/common/api/commands.js';
+import type { ErrorName } from '../../machines/common/api/errors.js';
 import type { Revision } from '../../machines/common/raft-types.js';
 
 /** Keys as hex, so that sorting them as text sorts them as bytes. */

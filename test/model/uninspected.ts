@@ -1,5 +1,5 @@
 /** The client API's inspection and fault injection handlers, for tests that use neither. */
-import type { ClientApiHandlers } from '../../transport/ports.js';
+import type { ClientApiHandlers } from '../../transport/ports/client-api.js';
 
 const nobody = (): never => {
   throw new Error('nobody inspects here');

@@ -1,5 +1,5 @@
 /** How messages, entries and effects are written in scenarios. */
-import { unreachable } from '../../machines/common/invariant.js';
+import { unreachable } from '../../machines/common/base/invariant.js';
 import type {
   Effect,
   Entry,

@@ -2,9 +2,9 @@
 import './engine/small-limits.js';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { defaultPut } from '../../machines/common/default-requests.js';
-import type { Disk } from '../../store/ports.js';
-import type { Answer } from '../../transport/ports.js';
+import { defaultPut } from '../../machines/common/api/default-requests.js';
+import type { Disk } from '../../store/engine/ports.js';
+import type { Answer } from '../../transport/ports/client-api.js';
 import { replace } from './checks/committed-log.js';
 import type { ClusterMember } from './engine/cluster.js';
 import { createIncarnation } from '../../deploy/testing/simulated/incarnation.js';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { CheckedEngineFactory } from '../../store/engine/checked-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
-import { DamagedStateError } from '../../store/ports.js';
+import { DamagedStateError } from '../../store/errors.js';
 import { createChance } from '../../deploy/testing/simulated/random.js';
 import { ALL, compact, Driver, eagerClock, put, remove } from './kv-steps.js';
 import { rocksIn } from './engine/rocks.js';

@@ -7,12 +7,12 @@ import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { fromText } from '../../machines/common/bytes.js';
+import { fromText } from '../../machines/common/base/bytes.js';
 import { type ClusterId, memberId, bootCount } from '../../machines/common/raft-types.js';
 import { type DirectoryLock, SocketLock } from '../../store/engine/directory-lock.js';
 import { FileDisk } from '../../store/engine/file-disk.js';
 import { FileIdentity } from '../../store/identity.js';
-import { DamagedError, DirectoryError, DiskError } from '../../store/ports.js';
+import { DamagedError, DirectoryError, DiskError } from '../../store/errors.js';
 import { memoryDisk, type MemoryDisk } from './engine/memory-disk.js';
 
 const free: DirectoryLock = { acquire: async () => undefined, release: async () => undefined };

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
-import { DamagedStateError } from '../../store/ports.js';
+import { DamagedStateError } from '../../store/errors.js';
 import { revisionKey } from '../../store/state/revision-record.js';
 import { ALL, bytesOf, compact, Driver, eagerClock, put, remove, txn } from './kv-steps.js';
 

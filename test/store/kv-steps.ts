@@ -1,6 +1,6 @@
 /** Shorthands for store tests: requests with defaults, numbered entries, and a clock that never waits. */
-import { fromText } from '../../machines/common/bytes.js';
-import { encodeCommand } from '../../machines/common/codec/codec.js';
+import { fromText } from '../../machines/common/base/bytes.js';
+import { encodeCommand } from '../../machines/common/formats/codec.js';
 import type {
   Compare,
   Decision,
@@ -11,10 +11,10 @@ import type {
   RequestId,
   TxnOperation,
   TxnRequest,
-} from '../../machines/common/commands.js';
-import { defaultCompare, defaultPut, defaultRange } from '../../machines/common/default-requests.js';
-import type { ErrorName } from '../../machines/common/errors.js';
-import type { Clock } from '../../machines/common/clock.js';
+} from '../../machines/common/api/commands.js';
+import { defaultCompare, defaultPut, defaultRange } from '../../machines/common/api/default-requests.js';
+import type { ErrorName } from '../../machines/common/api/errors.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 import type { ClusterId, Entry, Index, Member, MemberId, Term } from '../../machines/common/raft-types.js';
 import type { AppliedEntry, KvStore, FlushResult } from '../../store/ports.js';
 

@@ -1,7 +1,7 @@
 /** Commands that change or read many keys: they are applied in slices, bounded, and seen whole. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Operation, TxnOperation } from '../../machines/common/commands.js';
+import type { Operation, TxnOperation } from '../../machines/common/api/commands.js';
 import { limits } from '../../machines/common/limits.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';

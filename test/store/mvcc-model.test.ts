@@ -3,8 +3,8 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Operation, RangeRequest } from '../../machines/common/commands.js';
-import { QuorateError, errors } from '../../machines/common/errors.js';
+import type { Operation, RangeRequest } from '../../machines/common/api/commands.js';
+import { QuorateError, errors } from '../../machines/common/api/errors.js';
 import type { Entry } from '../../machines/common/raft-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';

@@ -4,7 +4,8 @@ import { test } from 'node:test';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { numberKey, numberPartKey } from '../../store/state/keys.js';
 import { MvccStore } from '../../store/mvcc.js';
-import { DamagedError, type Engine, type EngineWrite } from '../../store/ports.js';
+import { DamagedError } from '../../store/errors.js';
+import type { Engine, EngineWrite } from '../../store/engine/ports.js';
 import { ALL, compact, Driver, eagerClock, put, putRequest, rangeRequest, remove, txn } from './kv-steps.js';
 
 const DIRECTORY = 'store/0';

@@ -9,7 +9,7 @@ import type {
   SortTarget,
   TxnOperation,
   TxnRequest,
-} from '../../machines/common/commands.js';
+} from '../../machines/common/api/commands.js';
 import { ALL, compare, deleteRequest, putRequest, rangeRequest } from './kv-steps.js';
 
 /** mulberry32: small, seeded, good enough for choosing. */

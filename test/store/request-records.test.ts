@@ -1,7 +1,7 @@
 /** Request ids: at most once always, exactly once within the window. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Operation, RequestId } from '../../machines/common/commands.js';
+import type { Operation, RequestId } from '../../machines/common/api/commands.js';
 import { limits } from '../../machines/common/limits.js';
 import type { Entry, Index, Term } from '../../machines/common/raft-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';

@@ -2,10 +2,11 @@
 import 'reflect-metadata';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fromText } from '../../machines/common/bytes.js';
+import { fromText } from '../../machines/common/base/bytes.js';
 import { type ClusterId, index, type Revision, term } from '../../machines/common/raft-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
-import { DamagedError, type Engine, type EnginePair } from '../../store/ports.js';
+import { DamagedError } from '../../store/errors.js';
+import type { Engine, EnginePair } from '../../store/engine/ports.js';
 import { StateDirectories } from '../../store/snapshot/state-directories.js';
 import { type SnapshotHead, snapshotSource } from '../../store/snapshot/snapshot-stream.js';
 import { configuration } from './log/log-support.js';

@@ -45,7 +45,7 @@ export const layers: readonly Layer[] = [
   },
   {
     prefix: 'actors/',
-    imports: ['actors/', 'machines/', 'store/ports.ts', 'transport/ports.ts'],
+    imports: ['actors/', 'machines/', 'store/ports.ts', 'store/errors.ts', 'transport/ports/'],
     packages: { xstate: all, '@statelyai/inspect': /\/(inspector|inspection)\.ts$/ },
   },
   {
@@ -53,7 +53,7 @@ export const layers: readonly Layer[] = [
     imports: [
       'client/',
       'machines/',
-      'transport/ports.ts',
+      'transport/ports/',
       'transport/wire/codec.ts',
       'transport/wire/batch.ts',
       'transport/wire/fragment-headers.ts',
@@ -72,9 +72,9 @@ export const layers: readonly Layer[] = [
       'deploy/inspector/page/',
       'deploy/inspector/feed.ts',
       'deploy/inspector/keys/protocol.ts',
-      'machines/common/bytes.ts',
-      'machines/common/file-text.ts',
-      'machines/common/inspection.ts',
+      'machines/common/base/bytes.ts',
+      'machines/common/base/file-text.ts',
+      'machines/common/api/inspection.ts',
       'machines/chart-labels.ts',
     ],
     packages: { react: all, 'react-dom': all, elkjs: all },
@@ -115,9 +115,8 @@ export const confined: readonly { readonly what: string; readonly allowedIn: Reg
 /** Tables that are read from top to bottom, and better in one piece. */
 export const contractTables: readonly string[] = [
   'machines/common/raft-types.ts',
-  'machines/common/errors.ts',
+  'machines/common/api/errors.ts',
   'store/ports.ts',
-  'transport/ports.ts',
   'client/types.ts',
 ];
 

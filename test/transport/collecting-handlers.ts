@@ -1,6 +1,6 @@
 /** Stands in for the node behind a request handler. */
 import assert from 'node:assert/strict';
-import type { ClientApiHandlers, PendingRequest } from '../../transport/ports.js';
+import type { ClientApiHandlers, PendingRequest } from '../../transport/ports/client-api.js';
 import { uninspected } from '../model/uninspected.js';
 
 /** Adds each request to `pending`, for the test to answer. */

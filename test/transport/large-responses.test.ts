@@ -2,14 +2,15 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { realClock } from '../../deploy/clock.js';
-import type { KeyValue, OperationResult } from '../../machines/common/commands.js';
-import { defaultPut, defaultRange } from '../../machines/common/default-requests.js';
+import type { KeyValue, OperationResult } from '../../machines/common/api/commands.js';
+import { defaultPut, defaultRange } from '../../machines/common/api/default-requests.js';
 import { type ClusterId, memberId, revision } from '../../machines/common/raft-types.js';
 import { createRequestHandler } from '../../transport/client-api/request-handler.js';
 import { writeLater } from '../../transport/wire/long-lists.js';
 import { acknowledgement, wholeOf } from '../../transport/wire/fragment-headers.js';
 import type { Assembly } from '../../transport/wire/fragments.js';
-import type { Answer, PendingRequest, LinkMessage, Request } from '../../transport/ports.js';
+import type { LinkMessage } from '../../transport/ports/link.js';
+import type { Answer, PendingRequest, Request } from '../../transport/ports/client-api.js';
 import { SendWindow } from '../../transport/client-api/flow-control.js';
 import { encodeInSlices } from '../../transport/wire/sliced-encoding.js';
 import { writeAnswer } from '../../transport/wire/responses.js';

@@ -7,7 +7,7 @@ import { realClock } from '../../deploy/clock.js';
 import { type ClusterId, type Epoch, memberId, revision, term } from '../../machines/common/raft-types.js';
 import { NatsClientApi } from '../../transport/nats/client-api.js';
 import { SUBSCRIPTIONS_MAX } from '../../transport/nats/errors.js';
-import type { ClientApiHandlers } from '../../transport/ports.js';
+import type { ClientApiHandlers } from '../../transport/ports/client-api.js';
 import { uninspected } from '../model/uninspected.js';
 import { type NatsServerOptions, startNatsServer } from '../process/support/nats-server.js';
 

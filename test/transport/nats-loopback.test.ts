@@ -7,7 +7,7 @@ import { realClock } from '../../deploy/clock.js';
 import { type ClusterId, type Epoch, memberId, revision, term } from '../../machines/common/raft-types.js';
 import { NatsClientApi } from '../../transport/nats/client-api.js';
 import { connectLink } from '../../transport/nats/link.js';
-import type { PendingRequest } from '../../transport/ports.js';
+import type { PendingRequest } from '../../transport/ports/client-api.js';
 import { encodeBatch } from '../../transport/wire/batch.js';
 import { formatClusterId, headerNames } from '../../transport/wire/codec.js';
 import { uninspected } from '../model/uninspected.js';

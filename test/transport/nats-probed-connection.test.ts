@@ -4,7 +4,7 @@ import { afterEach, test } from 'node:test';
 import { Worker } from 'node:worker_threads';
 import { Events } from 'nats';
 import { realClock } from '../../deploy/clock.js';
-import type { Clock } from '../../machines/common/clock.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 import { connectLink } from '../../transport/nats/link.js';
 import { ProbedConnection } from '../../transport/nats/probed-connection.js';
 import { manualClock, turn } from '../client/manual-clock.js';

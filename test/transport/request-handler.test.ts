@@ -5,7 +5,7 @@ import { limits } from '../../machines/common/limits.js';
 import { type ClusterId, memberId, revision } from '../../machines/common/raft-types.js';
 import { realClock } from '../../deploy/clock.js';
 import { createRequestHandler } from '../../transport/client-api/request-handler.js';
-import type { Answer, PendingRequest, Request } from '../../transport/ports.js';
+import type { Answer, PendingRequest, Request } from '../../transport/ports/client-api.js';
 import type { Endpoint } from '../../transport/subjects.js';
 import { type BatchAnswer, decodeBatchAnswers, encodeBatch } from '../../transport/wire/batch.js';
 import { decodeAnswer, encodeRequest } from '../../transport/wire/codec.js';

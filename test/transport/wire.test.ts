@@ -5,14 +5,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encode } from '@msgpack/msgpack';
-import type { Header, TxnRequest } from '../../machines/common/commands.js';
-import { badRequest, errorOf, QuorateError } from '../../machines/common/errors.js';
+import type { Header, TxnRequest } from '../../machines/common/api/commands.js';
+import { badRequest, errorOf, QuorateError } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
 import { revision, memberId, type ClusterId } from '../../machines/common/raft-types.js';
-import type { Answer, Operation, Request } from '../../transport/ports.js';
+import type { Answer, Operation, Request } from '../../transport/ports/client-api.js';
 import { OPERATIONS } from '../../transport/subjects.js';
 import { decodeWatchMessage, encodeWatchMessage } from '../../transport/wire/watch-responses.js';
-import { watchResponse } from '../../machines/common/watch-types.js';
+import { watchResponse } from '../../machines/common/api/watch-types.js';
 import { stillSigns } from '../../deploy/testing/simulated/still-vitals.js';
 import { decodeBatch, decodeBatchAnswers, encodeBatch, encodeBatchAnswers } from '../../transport/wire/batch.js';
 import {

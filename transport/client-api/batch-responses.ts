@@ -2,12 +2,12 @@
  * Sends the answers to one batch. Answers of one event-loop turn share messages, large ones follow separately, and the
  * last message is marked `done`.
  */
-import type { QuorateError } from '../../machines/common/errors.js';
+import type { QuorateError } from '../../machines/common/api/errors.js';
 import { isLarge, rowsOf, weightOf } from '../wire/message-size.js';
 import { encodeIfPossible, type Outbound, SMALL_BYTES, whyHeldBack, withoutResult } from './responses.js';
 import type { RequestMessage } from './types.js';
 import { answerTooLarge, type LargeAnswer, takesPieces, wholeBytes } from './large-responses.js';
-import type { Operation } from '../ports.js';
+import type { Operation } from '../ports/client-api.js';
 import { type BatchAnswer, encodeBatchAnswers, lateBatchAnswer } from '../wire/batch.js';
 import { type Encoding, shortened } from '../wire/codec.js';
 

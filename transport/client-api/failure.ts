@@ -1,6 +1,6 @@
 /** Turns an exception in handling one request into that request's error. */
-import { QuorateError } from '../../machines/common/errors.js';
-import type { ClientApiHandlers } from '../ports.js';
+import { QuorateError } from '../../machines/common/api/errors.js';
+import type { ClientApiHandlers } from '../ports/client-api.js';
 
 const SHOWN_MAX = 200;
 

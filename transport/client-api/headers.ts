@@ -1,6 +1,6 @@
 /** Reads and validates the headers of a request. */
-import type { RequestId } from '../../machines/common/commands.js';
-import { badRequest, errorOf } from '../../machines/common/errors.js';
+import type { RequestId } from '../../machines/common/api/commands.js';
+import { badRequest, errorOf } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
 import type { ClusterId } from '../../machines/common/raft-types.js';
 import type { RequestMessage } from './types.js';

@@ -1,12 +1,12 @@
 /** Handles requests that start an inspection, or a drill on members that allow drills. */
-import { badRequest } from '../../machines/common/errors.js';
-import type { Drill } from '../../machines/common/inspection.js';
+import { badRequest } from '../../machines/common/api/errors.js';
+import type { Drill } from '../../machines/common/api/inspection.js';
 import { limits } from '../../machines/common/limits.js';
 import type { RequestHandlerOptions, RequestMessage } from './types.js';
 import { failure } from './failure.js';
 import { replyError } from './responses.js';
 import { openSession, type Sessions } from './sessions.js';
-import type { InspectionStream } from '../ports.js';
+import type { InspectionStream } from '../ports/client-api.js';
 import { createFrameWriter, decodeDrill, decodeInspection } from '../wire/inspection.js';
 import { encodingOf, messageBytes } from '../wire/codec.js';
 import { print } from '../wire/values.js';

@@ -1,8 +1,8 @@
 /** The client API's metrics: the latency and the outcome of each kind of request. */
-import { count, doubling } from '../../machines/common/histogram.js';
-import { declarationOf } from '../../machines/common/operations/registry.js';
-import { isReadOnly } from '../../machines/common/transactions.js';
-import type { ClientApiMeters, Request, Served, ServedKind } from '../ports.js';
+import { count, doubling } from '../../machines/common/base/histogram.js';
+import { declarationOf } from '../../machines/common/api/operations/registry.js';
+import { isReadOnly } from '../../machines/common/api/transactions.js';
+import type { ClientApiMeters, Request, Served, ServedKind } from '../ports/client-api.js';
 
 /** From a half of a millisecond to a quarter of a minute, in seconds. */
 const FIRST_S = 0.0005;

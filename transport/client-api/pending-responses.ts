@@ -1,7 +1,7 @@
 /** The client's record of a request or stream that still expects answers. */
 import { wholeOf } from '../wire/fragment-headers.js';
 import type { Assembly } from '../wire/fragments.js';
-import type { LinkMessage } from '../ports.js';
+import type { LinkMessage } from '../ports/link.js';
 
 export interface PendingAnswer {
   readonly subject: string;

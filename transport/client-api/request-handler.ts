@@ -2,8 +2,8 @@
  * Decodes client messages into requests, checks their headers and size, and sends the answers. The NATS and memory
  * adapters only carry the bytes.
  */
-import { errorOf, type QuorateError } from '../../machines/common/errors.js';
-import { invariant } from '../../machines/common/invariant.js';
+import { errorOf, type QuorateError } from '../../machines/common/api/errors.js';
+import { invariant } from '../../machines/common/base/invariant.js';
 import { limits } from '../../machines/common/limits.js';
 import type { ClusterId } from '../../machines/common/raft-types.js';
 import { BatchAnswers } from './batch-responses.js';
@@ -12,7 +12,13 @@ import { type Outbound, replyError, replyOne } from './responses.js';
 import { checkCluster, requestId, timeout } from './headers.js';
 import { createClientApiCounter, type ClientApiCounter, kindOf } from './metrics.js';
 import { refusalOf } from './endpoint-rules.js';
-import { type Answer, type PendingRequest, type ClientApiMeters, isWrite, type Operation } from '../ports.js';
+import {
+  type Answer,
+  type PendingRequest,
+  type ClientApiMeters,
+  isWrite,
+  type Operation,
+} from '../ports/client-api.js';
 import { createLargeAnswers, type LargeAnswer } from './large-responses.js';
 import { openInspection, runDrill } from './inspection.js';
 import type { Sessions } from './sessions.js';

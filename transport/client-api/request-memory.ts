@@ -1,8 +1,8 @@
 /** Bounds the memory held by messages whose requests are not answered yet. */
-import { errorOf } from '../../machines/common/errors.js';
+import { errorOf } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
-import { txnSize } from '../../machines/common/sizes.js';
-import type { Request } from '../ports.js';
+import { txnSize } from '../../machines/common/api/sizes.js';
+import type { Request } from '../ports/client-api.js';
 import { HeldMessages } from '../wire/held-messages.js';
 
 export interface RequestMemory {

@@ -1,13 +1,13 @@
 /** Sends an answer: whole, in pieces, or shortened if the client accepts no pieces. */
-import { errorOf, type QuorateError } from '../../machines/common/errors.js';
+import { errorOf, type QuorateError } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
-import type { Clock } from '../../machines/common/clock.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 import type { RequestMessage, SessionMessage } from './types.js';
 import { isLarge, rowsOf, weightOf } from '../wire/message-size.js';
 import { answerTooLarge, type LargeAnswers, pieceBytes, takesPieces, wholeBytes } from './large-responses.js';
 import { writeLater } from '../wire/long-lists.js';
 import { partsOf, pieceHeaders } from '../wire/fragment-headers.js';
-import type { Answer, Operation } from '../ports.js';
+import type { Answer, Operation } from '../ports/client-api.js';
 import { writeAnswer } from '../wire/responses.js';
 import { encodeAnswer, encodeError, type Encoding, shortened } from '../wire/codec.js';
 

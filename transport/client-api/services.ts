@@ -1,7 +1,7 @@
 /** Describes a node's NATS services: their endpoints, subjects and queue groups. */
 import type { ClusterId, Term } from '../../machines/common/raft-types.js';
-import { DRILLS } from '../../machines/common/inspection.js';
-import { NameInUseError, type Self } from '../ports.js';
+import { DRILLS } from '../../machines/common/api/inspection.js';
+import { NameInUseError, type Self } from '../ports/peers.js';
 import {
   clusterSubject,
   type Endpoint,

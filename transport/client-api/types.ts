@@ -1,7 +1,7 @@
 /** The types through which an adapter (NATS or memory) hands messages to the request handler. */
-import type { Clock } from '../../machines/common/clock.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 import type { Term } from '../../machines/common/raft-types.js';
-import type { ClientApiHandlers } from '../ports.js';
+import type { ClientApiHandlers } from '../ports/client-api.js';
 import type { Endpoint } from '../subjects.js';
 import type { EndpointTally } from './metrics.js';
 

@@ -3,7 +3,7 @@
  * wildcard subscription covers it.
  */
 import { limits } from '../../machines/common/limits.js';
-import type { WatchRequest } from '../../machines/common/watch-types.js';
+import type { WatchRequest } from '../../machines/common/api/watch-types.js';
 import { type Encoding, headerNames } from '../wire/codec.js';
 import { takesPieces } from './large-responses.js';
 import type { RequestMessage } from './types.js';

@@ -1,6 +1,6 @@
 /** Opens watch streams, and decodes the requests that clients send on them. */
-import { concatBytes } from '../../machines/common/bytes.js';
-import { errorOf, QuorateError } from '../../machines/common/errors.js';
+import { concatBytes } from '../../machines/common/base/bytes.js';
+import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
 import { pieceBytes, wholeBytes } from './large-responses.js';
 import { partsOf, pieceHeaders } from '../wire/fragment-headers.js';
@@ -8,7 +8,7 @@ import { replyError, sendBody } from './responses.js';
 import type { RequestHandlerOptions, RequestMessage } from './types.js';
 import { type OpenSession, openSession, type Sessions } from './sessions.js';
 import { Liveness } from './watch-liveness.js';
-import type { WatchStream } from '../ports.js';
+import type { WatchStream } from '../ports/client-api.js';
 import { decodeOpening, decodeWatchRequest } from '../wire/watch-requests.js';
 import { encodeWatchMessage, LongMessage } from '../wire/watch-responses.js';
 import type { Encoding } from '../wire/codec.js';

@@ -1,7 +1,7 @@
 /** The etcd services as methods of the gRPC server: decodes requests, encodes responses, reads etcd's metadata. */
 import { isUtf8 } from 'node:buffer';
-import { errorOf } from '../../machines/common/errors.js';
-import { invariant } from '../../machines/common/invariant.js';
+import { errorOf } from '../../machines/common/api/errors.js';
+import { invariant } from '../../machines/common/base/invariant.js';
 import type { CallListener, GrpcCall, GrpcMethod } from '../grpc/types.js';
 import type { Connection } from './connections.js';
 import { isLong, writeLong, writeParts } from './long-responses.js';

@@ -1,6 +1,6 @@
 /** Converts protobufjs's 64-bit integers: revisions and counts to number, ids to bigint. */
-import { EMPTY } from '../../machines/common/bytes.js';
-import { badRequest } from '../../machines/common/errors.js';
+import { EMPTY } from '../../machines/common/base/bytes.js';
+import { badRequest } from '../../machines/common/api/errors.js';
 
 /** What protobufjs reads a 64-bit field into. */
 export interface Int64 {

@@ -1,8 +1,8 @@
 /** The context that all etcd services share: the cluster, and the member in whose name they answer. */
-import type { Header } from '../../machines/common/commands.js';
-import { errorOf, errors, QuorateError, truncatedError } from '../../machines/common/errors.js';
+import type { Header } from '../../machines/common/api/commands.js';
+import { errorOf, errors, QuorateError, truncatedError } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
-import type { Request, Result } from '../ports.js';
+import type { Request, Result } from '../ports/client-api.js';
 import type { Caller } from './service-types.js';
 import type { Answered, ClusterPort } from './cluster-port.js';
 import { noteSeen } from './connections.js';

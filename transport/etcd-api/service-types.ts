@@ -1,5 +1,5 @@
 /** The types of services and their calls, shared by gRPC and JSON over HTTP. */
-import type { QuorateError } from '../../machines/common/errors.js';
+import type { QuorateError } from '../../machines/common/api/errors.js';
 import type { Connection } from './connections.js';
 import type { Message } from './schema.js';
 

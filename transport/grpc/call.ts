@@ -1,5 +1,5 @@
 /** One gRPC call on an HTTP/2 stream. */
-import type { Clock } from '../../machines/common/clock.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 import type { Http2Stream, StreamHandler } from '../http2/types.js';
 import type { Deadlines, Expiring } from './deadlines.js';
 import { MessageReader, prefixOf } from './messages.js';

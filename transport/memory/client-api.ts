@@ -1,6 +1,6 @@
 /** The in-process client API: the same request handler and services as on NATS, over a MemoryNetwork. */
-import { EMPTY } from '../../machines/common/bytes.js';
-import type { Clock } from '../../machines/common/clock.js';
+import { EMPTY } from '../../machines/common/base/bytes.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 import type { ClusterId, Term } from '../../machines/common/raft-types.js';
 import { createFeed } from '../client-api/event-feed.js';
 import { createRequestHandler, type RequestHandler } from '../client-api/request-handler.js';
@@ -16,15 +16,9 @@ import {
   planKey,
   readyService,
 } from '../client-api/services.js';
-import {
-  type ClientApi,
-  type ClientApiHandlers,
-  type ClientApiMeters,
-  type EventFeed,
-  LinkError,
-  type Self,
-  type ServingMember,
-} from '../ports.js';
+import { LinkError } from '../ports/link.js';
+import type { ClientApi, ClientApiHandlers, ClientApiMeters, EventFeed, ServingMember } from '../ports/client-api.js';
+import type { Self } from '../ports/peers.js';
 import { probeSubject, watchSubject } from '../subjects.js';
 import { formatClusterId } from '../wire/codec.js';
 

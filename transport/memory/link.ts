@@ -1,9 +1,9 @@
 /** A client's connection inside one process, on a MemoryNetwork. */
-import type { Clock } from '../../machines/common/clock.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 import type { MemoryNetwork, MemoryRequest } from './network.js';
 import { acknowledgement, wholeOf } from '../wire/fragment-headers.js';
 import type { Assembly } from '../wire/fragments.js';
-import { type ClientLink, LinkError, type LinkMessage, type LinkStream, type StreamHandlers } from '../ports.js';
+import { type ClientLink, LinkError, type LinkMessage, type LinkStream, type StreamHandlers } from '../ports/link.js';
 
 const NO_HEADERS: ReadonlyMap<string, string> = new Map();
 

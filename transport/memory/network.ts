@@ -1,7 +1,7 @@
 /** An in-process stand-in for NATS, with a delivery policy that can misbehave as NATS can. */
-import type { Clock } from '../../machines/common/clock.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 import { limits } from '../../machines/common/limits.js';
-import type { ServingMember } from '../ports.js';
+import type { ServingMember } from '../ports/client-api.js';
 import type { Channel } from '../subjects.js';
 import type { JoinRoute } from '../subjects.js';
 

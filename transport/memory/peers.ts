@@ -1,21 +1,21 @@
 /** The in-process peer transport: the same protocol, authentication and fragments as on NATS. */
-import type { BackupReport, StateHash } from '../../machines/common/status.js';
+import type { BackupReport, StateHash } from '../../machines/common/api/status.js';
 import { limits } from '../../machines/common/limits.js';
-import type { Clock } from '../../machines/common/clock.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 import type { ClusterId, Configuration, Epoch, MemberId, SnapshotOffer } from '../../machines/common/raft-types.js';
 import { SelfProbe } from './self-probe.js';
 import type { MemoryNetwork } from './network.js';
 import { createPeerProtocol, frameSubject, type PeerProtocol, type Route } from '../peers/protocol.js';
 import { createFrameAssembler, createFramePacker, type FramePacker } from '../peers/fragments.js';
-import {
-  type BootstrapMessage,
-  type ClientAddresses,
-  LinkError,
-  type PeerHandlers,
-  type PeerMeters,
-  type PeerTransport,
-  type Self,
-} from '../ports.js';
+import { LinkError } from '../ports/link.js';
+import type {
+  BootstrapMessage,
+  ClientAddresses,
+  PeerHandlers,
+  PeerMeters,
+  PeerTransport,
+  Self,
+} from '../ports/peers.js';
 import {
   addressesSubject,
   bootstrapSubject,
@@ -29,7 +29,7 @@ import {
   peerSubject,
   probeSubject,
 } from '../subjects.js';
-import type { MembershipMessage } from '../../machines/common/members.js';
+import type { MembershipMessage } from '../../machines/common/api/members.js';
 
 export class MemoryPeers implements PeerTransport {
   private protocol: PeerProtocol | null = null;

@@ -1,6 +1,6 @@
 /** Certificates, keys and credentials as people save them, in the form that Node.js and nats.js read. */
 import { X509Certificate } from 'node:crypto';
-import { textOfFile } from '../../machines/common/file-text.js';
+import { textOfFile } from '../../machines/common/base/file-text.js';
 
 const trimmedLines = (bytes: Uint8Array): readonly string[] =>
   textOfFile(bytes)

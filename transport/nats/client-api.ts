@@ -18,7 +18,7 @@ import { randomBytes } from 'node:crypto';
 import { nuid } from 'nats';
 import { inject, Lifecycle, scoped } from 'tsyringe';
 import { limits } from '../../machines/common/limits.js';
-import { CLOCK, type Clock } from '../../machines/common/clock.js';
+import { CLOCK, type Clock } from '../../machines/common/base/clock.js';
 import type { ClusterId, Term } from '../../machines/common/raft-types.js';
 import { createFeed } from '../client-api/event-feed.js';
 import { createRequestHandler } from '../client-api/request-handler.js';
@@ -29,16 +29,9 @@ import { receiveLocal } from './loopback.js';
 import { ProbedConnection } from './probed-connection.js';
 import { RunningServices } from './running-services.js';
 import { NATS_SETTINGS, type NatsSettings } from './peers.js';
-import {
-  type ClientApi,
-  type ClientApiHandlers,
-  type ClientApiMeters,
-  type EventFeed,
-  LinkError,
-  type Loopback,
-  type Self,
-  type ServingMember,
-} from '../ports.js';
+import { LinkError, type Loopback } from '../ports/link.js';
+import type { ClientApi, ClientApiHandlers, ClientApiMeters, EventFeed, ServingMember } from '../ports/client-api.js';
+import type { Self } from '../ports/peers.js';
 import { checkName, probeSubject } from '../subjects.js';
 import { formatClusterId } from '../wire/codec.js';
 import { atMost } from './waiting.js';

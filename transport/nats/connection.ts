@@ -5,7 +5,7 @@ import { withoutSecrets } from './server-urls.js';
 import { type AccessNames, accessOptions, type ConnectionOptions, wrongAccess } from './credentials.js';
 import { requestRefusalReason } from './handshake.js';
 import { isTimeout, classifyDialError } from './errors.js';
-import { LinkError } from '../ports.js';
+import { LinkError } from '../ports/link.js';
 import { useDirectIo } from './direct-io.js';
 
 const DIAL_TIMEOUT_MS = 2_000;

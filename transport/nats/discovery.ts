@@ -1,10 +1,10 @@
 /** Uses NATS service discovery to find another cluster that serves under the same name. */
 import type { Msg, NatsConnection } from 'nats';
-import type { Clock } from '../../machines/common/clock.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 import type { ClusterId } from '../../machines/common/raft-types.js';
 import { headersOf } from './headers.js';
 import { readMemberInfo } from './member-info.js';
-import type { ServingMember } from '../ports.js';
+import type { ServingMember } from '../ports/client-api.js';
 
 const ANSWERS_WITHIN_MS = 300;
 /** The shorter wait once a member of this cluster has answered: it found the name free, and others answer as fast. */

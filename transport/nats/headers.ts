@@ -3,7 +3,7 @@
  * takes quadratic time over many.
  */
 import { headers as natsHeaders, type Msg, type MsgHdrs } from 'nats';
-import { badRequest } from '../../machines/common/errors.js';
+import { badRequest } from '../../machines/common/api/errors.js';
 
 /** A token, a trace and a request id are a fraction of it. */
 const HEADERS_BYTES_MAX = 8 * 1024;

@@ -1,14 +1,15 @@
 /** Passes on the NATS messages of clients: requests, messages to sessions, and questions of service discovery. */
 import { headers as natsHeaders, type Msg } from 'nats';
-import { EMPTY } from '../../machines/common/bytes.js';
-import type { Clock } from '../../machines/common/clock.js';
-import { badRequest } from '../../machines/common/errors.js';
+import { EMPTY } from '../../machines/common/base/bytes.js';
+import type { Clock } from '../../machines/common/base/clock.js';
+import { badRequest } from '../../machines/common/api/errors.js';
 import { failure } from '../client-api/failure.js';
 import type { RequestHandler } from '../client-api/request-handler.js';
 import { replyError } from '../client-api/responses.js';
 import { discoveryAnswer, type Service } from '../client-api/service-discovery.js';
 import type { SessionMessage } from '../client-api/types.js';
-import type { ClientApiHandlers, Self } from '../ports.js';
+import type { ClientApiHandlers } from '../ports/client-api.js';
+import type { Self } from '../ports/peers.js';
 import {
   clusterSubject,
   isDiscoveryInbox,

@@ -1,7 +1,7 @@
 /** Opens a client's link to NATS. */
 import { createInbox } from 'nats';
-import type { Clock } from '../../machines/common/clock.js';
-import type { ClientLink, Loopback } from '../ports.js';
+import type { Clock } from '../../machines/common/base/clock.js';
+import type { ClientLink, Loopback } from '../ports/link.js';
 import { connectNats } from './connection.js';
 import type { ConnectionOptions } from './credentials.js';
 import { NatsLink } from './nats-link.js';

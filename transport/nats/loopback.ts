@@ -1,6 +1,6 @@
 /** Lets a client in a node's own process reach that node without the two trips through the NATS server. */
 import type { Service } from '../client-api/service-discovery.js';
-import type { LocalRequest } from '../ports.js';
+import type { LocalRequest } from '../ports/link.js';
 import { watchSubject } from '../subjects.js';
 import type { Receiver } from './inbound.js';
 

@@ -1,5 +1,5 @@
 /** Reads a member's metadata from its `$SRV.INFO` response. */
-import { toText } from '../../machines/common/bytes.js';
+import { toText } from '../../machines/common/base/bytes.js';
 
 /** Any field may be missing from a response. */
 export interface MemberInfo {

@@ -2,7 +2,7 @@
 import type { Msg, MsgHdrs } from 'nats';
 import { plainBytes } from './connection.js';
 import { headersOf, toNatsHeaders } from './headers.js';
-import { LinkError, type LinkMessage } from '../ports.js';
+import { LinkError, type LinkMessage } from '../ports/link.js';
 import { headerNames, MESSAGE_BYTES_MAX } from '../wire/codec.js';
 
 export const NO_RESPONDERS = 503;

@@ -1,6 +1,6 @@
 /** A client's connection to NATS: requests with one answer or several, on one inbox. It joins answers in pieces. */
 import { Events, type Msg, nuid, type NatsConnection, type Status, type Subscription } from 'nats';
-import type { Clock } from '../../machines/common/clock.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 import { guarded } from './connection.js';
 import { toNatsHeaders } from './headers.js';
 import { isNoResponders, requestHeaders, toLinkMessage, unsent } from './messages.js';
@@ -15,10 +15,10 @@ import {
   type LinkStream,
   type Loopback,
   type StreamHandlers,
-} from '../ports.js';
+} from '../ports/link.js';
 import { headerNames } from '../wire/codec.js';
-import { TransientMap } from '../../machines/common/transient-map.js';
-import { EMPTY } from '../../machines/common/bytes.js';
+import { TransientMap } from '../../machines/common/base/transient-map.js';
+import { EMPTY } from '../../machines/common/base/bytes.js';
 
 /** [safety] NATS permissions hold for the loopback too: it is used only this long after NATS let a request through. */
 const PERMITTED_MS = 1_000;

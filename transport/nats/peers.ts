@@ -2,26 +2,26 @@
  * Peers over NATS: a connection each for control, bulk and snapshots, so that a heartbeat never queues behind a
  * snapshot.
  */
-import type { BackupReport, StateHash } from '../../machines/common/status.js';
+import type { BackupReport, StateHash } from '../../machines/common/api/status.js';
 import { type NatsConnection, nuid } from 'nats';
 import { inject, Lifecycle, scoped } from 'tsyringe';
 import { limits } from '../../machines/common/limits.js';
-import { CLOCK, type Clock } from '../../machines/common/clock.js';
+import { CLOCK, type Clock } from '../../machines/common/base/clock.js';
 import type { ClusterId, Configuration, Epoch, MemberId, SnapshotOffer } from '../../machines/common/raft-types.js';
 import { guarded, plainBytes } from './connection.js';
 import type { ConnectionOptions } from './credentials.js';
 import { ProbedConnection } from './probed-connection.js';
 import { channelOf, createPeerProtocol, frameSubject, type PeerProtocol, type Route } from '../peers/protocol.js';
 import { createFrameAssembler, createFramePacker, type FramePacker } from '../peers/fragments.js';
-import {
-  type BootstrapMessage,
-  type ClientAddresses,
-  LinkError,
-  type PeerHandlers,
-  type PeerMeters,
-  type PeerTransport,
-  type Self,
-} from '../ports.js';
+import { LinkError } from '../ports/link.js';
+import type {
+  BootstrapMessage,
+  ClientAddresses,
+  PeerHandlers,
+  PeerMeters,
+  PeerTransport,
+  Self,
+} from '../ports/peers.js';
 import {
   addressesSubject,
   bootstrapSubject,
@@ -37,7 +37,7 @@ import {
   probeSubject,
 } from '../subjects.js';
 import { messageBytes } from '../wire/codec.js';
-import type { MembershipMessage } from '../../machines/common/members.js';
+import type { MembershipMessage } from '../../machines/common/api/members.js';
 
 /** What a node's NATS adapters are given. */
 export interface NatsSettings {

@@ -1,12 +1,13 @@
 /** A NATS connection that sends probes to itself, and is dialled anew when they do not return. */
 import { Events, type NatsConnection, type PublishOptions, type Status } from 'nats';
-import type { Clock } from '../../machines/common/clock.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 import { connectNats } from './connection.js';
 import type { ConnectionOptions } from './credentials.js';
 import { Probes } from './probes.js';
 import { refusalIn } from './errors.js';
 import { flushed } from './waiting.js';
-import { LinkError, type LinkMeters, type Refused } from '../ports.js';
+import { LinkError } from '../ports/link.js';
+import type { LinkMeters, Refused } from '../ports/peers.js';
 
 const REDIAL_WAIT_MS = 100;
 /** The wait after a refusal, which lasts until the server's configuration changes. */

@@ -4,7 +4,7 @@
  */
 import type { Socket } from 'node:net';
 import type { NatsConnection } from 'nats';
-import { type Clock, stallMeter } from '../../machines/common/clock.js';
+import { type Clock, stallMeter } from '../../machines/common/base/clock.js';
 
 /** An extra probe follows after this many published bytes. */
 const BYTES_BEFORE_PROBE = 4 * 1024 * 1024;

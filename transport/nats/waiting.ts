@@ -1,7 +1,7 @@
 /** Waits for a NATS server that may be gone. */
 import type { NatsConnection } from 'nats';
-import type { Clock } from '../../machines/common/clock.js';
-import { LinkError } from '../ports.js';
+import type { Clock } from '../../machines/common/base/clock.js';
+import { LinkError } from '../ports/link.js';
 
 /** Resolves when the server has handled what was sent. Rejects with a LinkError if the connection is lost first. */
 export const flushed = (connection: NatsConnection): Promise<void> =>

@@ -1,15 +1,15 @@
 /** Encodes and signs outgoing peer frames. frame-auth.ts describes the layout and decodes them. */
-import { encodePeerMessages } from '../../machines/common/codec/codec.js';
-import type { BackupReport, StateHash } from '../../machines/common/status.js';
-import type { Value } from '../../machines/common/codec/msgpack-decode.js';
+import { encodePeerMessages } from '../../machines/common/formats/codec.js';
+import type { BackupReport, StateHash } from '../../machines/common/api/status.js';
+import type { Value } from '../../machines/common/formats/msgpack-decode.js';
 import type { MemberId, PeerMessage } from '../../machines/common/raft-types.js';
 import { pack } from '../wire/msgpack-encode.js';
 import { addressesBody, hashBody, type PullResponse, type PullRequest } from './payloads.js';
 import { type FrameKind, type FrameAuth, PREFIX_BYTES, SIGNED, UNKNOWN, VERSION } from './frame-auth.js';
 import { allocateFrame } from './frame-bytes.js';
 import { SIGNATURE_BYTES, signInPlace } from './signature.js';
-import type { BootstrapMessage, ClientAddresses } from '../ports.js';
-import type { MembershipMessage } from '../../machines/common/members.js';
+import type { BootstrapMessage, ClientAddresses } from '../ports/peers.js';
+import type { MembershipMessage } from '../../machines/common/api/members.js';
 
 export const sealMessages = (auth: FrameAuth, to: MemberId, messages: readonly PeerMessage[]): Uint8Array =>
   seal(auth, 'messages', to, encodePeerMessages(messages));

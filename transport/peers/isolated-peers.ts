@@ -1,6 +1,6 @@
 /** Wraps a PeerTransport so that a drill can cut the member off for a while. */
-import type { BackupReport, StateHash } from '../../machines/common/status.js';
-import type { Clock } from '../../machines/common/clock.js';
+import type { BackupReport, StateHash } from '../../machines/common/api/status.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 import type {
   ClusterId,
   Configuration,
@@ -9,16 +9,16 @@ import type {
   PeerMessage,
   SnapshotOffer,
 } from '../../machines/common/raft-types.js';
-import {
-  type BootstrapMessage,
-  type ClientAddresses,
-  LinkError,
-  type PeerHandlers,
-  type PeerMeters,
-  type PeerTransport,
-  type Self,
-} from '../ports.js';
-import type { MembershipMessage } from '../../machines/common/members.js';
+import { LinkError } from '../ports/link.js';
+import type {
+  BootstrapMessage,
+  ClientAddresses,
+  PeerHandlers,
+  PeerMeters,
+  PeerTransport,
+  Self,
+} from '../ports/peers.js';
+import type { MembershipMessage } from '../../machines/common/api/members.js';
 
 export class IsolatedPeers implements PeerTransport {
   private until_ms = 0;

@@ -1,8 +1,8 @@
 /** Counts a member's traffic with each peer. */
-import type { Clock } from '../../machines/common/clock.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 import type { MemberId, PeerMessage } from '../../machines/common/raft-types.js';
 import type { Opened } from './frame-auth.js';
-import type { PeerMeters, PeerTraffic } from '../ports.js';
+import type { PeerMeters, PeerTraffic } from '../ports/peers.js';
 
 export interface PeerCounter {
   readonly meters: Omit<PeerMeters, 'links'>;

@@ -2,7 +2,7 @@
  * The peer protocol, shared by NATS and memory: batches outgoing messages into frames, dispatches incoming frames, and
  * matches snapshot pieces to their requests.
  */
-import type { Clock } from '../../machines/common/clock.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 import type {
   ClusterId,
   Configuration,
@@ -21,14 +21,8 @@ import {
   sealPiece,
   sealPull,
 } from './frame-sealing.js';
-import {
-  type BootstrapMessage,
-  LinkError,
-  type PeerHandlers,
-  type PeerMeters,
-  type PeerTransport,
-  type Self,
-} from '../ports.js';
+import { LinkError } from '../ports/link.js';
+import type { BootstrapMessage, PeerHandlers, PeerMeters, PeerTransport, Self } from '../ports/peers.js';
 import type { PullResponse } from './payloads.js';
 import { createPeerCounter } from './metrics.js';
 import {
@@ -41,7 +35,7 @@ import {
   peerSubject,
   type Channel,
 } from '../subjects.js';
-import type { MembershipMessage } from '../../machines/common/members.js';
+import type { MembershipMessage } from '../../machines/common/api/members.js';
 
 const PULL_TIMEOUT_MS = 5_000;
 

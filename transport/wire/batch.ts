@@ -1,8 +1,8 @@
 /** Encodes and decodes batches: several requests or answers in one message, with shared fields written once. */
-import { badRequest, QuorateError } from '../../machines/common/errors.js';
+import { badRequest, QuorateError } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
-import type { Header } from '../../machines/common/commands.js';
-import type { Fields, Value } from '../../machines/common/codec/msgpack-decode.js';
+import type { Header } from '../../machines/common/api/commands.js';
+import type { Fields, Value } from '../../machines/common/formats/msgpack-decode.js';
 import {
   describe,
   isMap,
@@ -11,11 +11,11 @@ import {
   readFlag,
   readInteger,
   readList,
-} from '../../machines/common/codec/read-fields.js';
-import { field } from '../../machines/common/operations/field.js';
-import { type WriteList, propertiesOf } from '../../machines/common/operations/message.js';
+} from '../../machines/common/formats/read-fields.js';
+import { field } from '../../machines/common/api/operations/field.js';
+import { type WriteList, propertiesOf } from '../../machines/common/api/operations/message.js';
 import { writeLater } from './long-lists.js';
-import { type Answer, isWrite, type Operation, type Request } from '../ports.js';
+import { type Answer, isWrite, type Operation, type Request } from '../ports/client-api.js';
 import type { LateFields } from './sliced-encoding.js';
 import { OPERATIONS } from '../subjects.js';
 import { readAnswer, readError, writeAnswer } from './responses.js';

@@ -2,10 +2,10 @@
  * Encodes and decodes single requests and answers, for both node and client. The first byte selects JSON or
  * MessagePack, and an answer uses the encoding of its request. Everything thrown here is a QuorateError.
  */
-import { badRequest, httpStatus, QuorateError } from '../../machines/common/errors.js';
+import { badRequest, httpStatus, QuorateError } from '../../machines/common/api/errors.js';
 import type { ClusterId } from '../../machines/common/raft-types.js';
-import { shortName } from '../../machines/common/operations/operation.js';
-import { type Answer, isWrite, type Operation, type Request } from '../ports.js';
+import { shortName } from '../../machines/common/api/operations/operation.js';
+import { type Answer, isWrite, type Operation, type Request } from '../ports/client-api.js';
 import { readAnswer, writeAnswer } from './responses.js';
 import { type Encoding, encodingOf, parse, parseAnswer, print } from './values.js';
 import { readRequest, writeRequest } from './requests.js';

@@ -2,7 +2,7 @@
 import { crc32 } from 'node:zlib';
 import { limits } from '../../machines/common/limits.js';
 import { addPiece, type Assembly, type Piece } from './fragments.js';
-import type { LinkMessage } from '../ports.js';
+import type { LinkMessage } from '../ports/link.js';
 import { encodeWatchRequest } from './watch-requests.js';
 import { headerNames } from './codec.js';
 

@@ -1,6 +1,6 @@
 /** Splits a message larger than NATS's max_payload into numbered, checksummed fragments, and reassembles them. */
 import { crc32 } from 'node:zlib';
-import { concatBytes } from '../../machines/common/bytes.js';
+import { concatBytes } from '../../machines/common/base/bytes.js';
 
 /** `number` counts from 1. */
 export interface Piece {

@@ -1,17 +1,17 @@
 /** Decodes inspection and drill requests, and encodes inspection frames as JSON. */
-import { badRequest } from '../../machines/common/errors.js';
+import { badRequest } from '../../machines/common/api/errors.js';
 import {
   type Drill,
   INSPECTION_KINDS,
   type InspectionFrame,
   type InspectionKind,
   type InspectionRequest,
-} from '../../machines/common/inspection.js';
+} from '../../machines/common/api/inspection.js';
 import { limits } from '../../machines/common/limits.js';
-import type { Fields, Value } from '../../machines/common/codec/msgpack-decode.js';
-import { describe, readFields, readInteger, readList } from '../../machines/common/codec/read-fields.js';
-import { field } from '../../machines/common/operations/field.js';
-import { propertiesOf } from '../../machines/common/operations/message.js';
+import type { Fields, Value } from '../../machines/common/formats/msgpack-decode.js';
+import { describe, readFields, readInteger, readList } from '../../machines/common/formats/read-fields.js';
+import { field } from '../../machines/common/api/operations/field.js';
+import { propertiesOf } from '../../machines/common/api/operations/message.js';
 import { parse } from './values.js';
 
 const filterProperties = propertiesOf({

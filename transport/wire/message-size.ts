@@ -1,8 +1,8 @@
 /** The sizes of requests and responses, measured by the keys and values in them. */
-import type { KeyValue, OperationResult, TxnResult } from '../../machines/common/commands.js';
-import { errorOf, type QuorateError } from '../../machines/common/errors.js';
-import { eventsBytes, pairBytes, rangeBytes, txnBytes } from '../../machines/common/sizes.js';
-import type { Answer, Request } from '../ports.js';
+import type { KeyValue, OperationResult, TxnResult } from '../../machines/common/api/commands.js';
+import { errorOf, type QuorateError } from '../../machines/common/api/errors.js';
+import { eventsBytes, pairBytes, rangeBytes, txnBytes } from '../../machines/common/api/sizes.js';
+import type { Answer, Request } from '../ports/client-api.js';
 
 /** The error for a request whose keys and values, without their framing, exceed `bytes_max`. */
 export const tooLarge = (request: Request, bytes_max: number): QuorateError | null =>

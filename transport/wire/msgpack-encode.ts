@@ -1,7 +1,7 @@
 /** A MessagePack encoder that writes into one growing buffer: the counterpart of msgpack-decode.ts. */
-import type { Fields, Value } from '../../machines/common/codec/msgpack-decode.js';
-import { Slab } from '../../machines/common/slab.js';
-import { type PackedName, PAIR_TYPE, PairFields, pairNames } from '../../machines/common/codec/msgpack-pair.js';
+import type { Fields, Value } from '../../machines/common/formats/msgpack-decode.js';
+import { Slab } from '../../machines/common/base/slab.js';
+import { type PackedName, PAIR_TYPE, PairFields, pairNames } from '../../machines/common/formats/msgpack-pair.js';
 
 const TWO_32 = 2 ** 32;
 const KEPT_BYTES = 64 * 1024;

@@ -1,7 +1,7 @@
 /** Converts between requests and maps of etcd's field names, by the codec in each operation's declaration. */
-import type { Fields, Value } from '../../machines/common/codec/msgpack-decode.js';
-import { declarationOf, declarations } from '../../machines/common/operations/registry.js';
-import type { Operation, Request } from '../ports.js';
+import type { Fields, Value } from '../../machines/common/formats/msgpack-decode.js';
+import { declarationOf, declarations } from '../../machines/common/api/operations/registry.js';
+import type { Operation, Request } from '../ports/client-api.js';
 
 /** The names of each request's fields on the wire. */
 export const requestFields = Object.fromEntries(

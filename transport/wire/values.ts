@@ -1,8 +1,8 @@
 /** Converts between the bytes of a message, in JSON or MessagePack, and plain values. */
-import { badRequest, tooManyValues } from '../../machines/common/errors.js';
+import { badRequest, tooManyValues } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
 import { pack } from './msgpack-encode.js';
-import { type Fields, MalformedError, unpack, type Value } from '../../machines/common/codec/msgpack-decode.js';
+import { type Fields, MalformedError, unpack, type Value } from '../../machines/common/formats/msgpack-decode.js';
 
 export type Encoding = 'json' | 'msgpack';
 

@@ -1,12 +1,12 @@
 /** Encodes and decodes the requests of a watch stream, as maps of etcd's field names. */
-import { badRequest } from '../../machines/common/errors.js';
-import type { Fields, Value } from '../../machines/common/codec/msgpack-decode.js';
+import { badRequest } from '../../machines/common/api/errors.js';
+import type { Fields, Value } from '../../machines/common/formats/msgpack-decode.js';
 import {
   WATCH_FILTERS,
   type WatchCreate,
   type WatchFilter,
   type WatchRequest,
-} from '../../machines/common/watch-types.js';
+} from '../../machines/common/api/watch-types.js';
 import {
   describe,
   isMap,
@@ -15,12 +15,12 @@ import {
   readFlag,
   readInteger,
   readList,
-} from '../../machines/common/codec/read-fields.js';
-import { withoutDefaults } from '../../machines/common/operations/kv-request-writers.js';
-import { keyRanges, readRanges, writeRanges } from '../../machines/common/operations/watch-fields.js';
-import { field } from '../../machines/common/operations/field.js';
-import { propertiesOf } from '../../machines/common/operations/message.js';
-import type { WatchOpening } from '../ports.js';
+} from '../../machines/common/formats/read-fields.js';
+import { withoutDefaults } from '../../machines/common/api/operations/kv-request-writers.js';
+import { keyRanges, readRanges, writeRanges } from '../../machines/common/api/operations/watch-fields.js';
+import { field } from '../../machines/common/api/operations/field.js';
+import { propertiesOf } from '../../machines/common/api/operations/message.js';
+import type { WatchOpening } from '../ports/client-api.js';
 import { type Encoding, encodingOf, parse, print } from './values.js';
 
 const createProperties = propertiesOf({

@@ -1,11 +1,18 @@
 /** Encodes and decodes the messages of a watch stream. An event is encoded once per encoding, for all watchers. */
-import { concatBytes, fromText } from '../../machines/common/bytes.js';
-import { badRequest } from '../../machines/common/errors.js';
-import type { Fields, Value } from '../../machines/common/codec/msgpack-decode.js';
-import type { WatchEvent, WatchMessage, WatchResponse } from '../../machines/common/watch-types.js';
-import { isMap, readFlag, readInteger, readList, readMap, readText } from '../../machines/common/codec/read-fields.js';
-import { withoutDefaults } from '../../machines/common/operations/kv-request-writers.js';
-import { readEvent, writeEvent } from '../../machines/common/operations/watch-fields.js';
+import { concatBytes, fromText } from '../../machines/common/base/bytes.js';
+import { badRequest } from '../../machines/common/api/errors.js';
+import type { Fields, Value } from '../../machines/common/formats/msgpack-decode.js';
+import type { WatchEvent, WatchMessage, WatchResponse } from '../../machines/common/api/watch-types.js';
+import {
+  isMap,
+  readFlag,
+  readInteger,
+  readList,
+  readMap,
+  readText,
+} from '../../machines/common/formats/read-fields.js';
+import { withoutDefaults } from '../../machines/common/api/operations/kv-request-writers.js';
+import { readEvent, writeEvent } from '../../machines/common/api/operations/watch-fields.js';
 import { pack, packListHead } from './msgpack-encode.js';
 import { readError } from './responses.js';
 import { readHeader, writeHeader } from './response-header.js';

@@ -1,7 +1,7 @@
 /** `del`: removes a key or a range of keys. */
 import type { Command } from 'commander';
 import type { DeleteResponse } from '../../../client/types.js';
-import { fromText } from '../../../machines/common/bytes.js';
+import { fromText } from '../../../machines/common/base/bytes.js';
 import { pause } from '../../clock.js';
 import { omitEmpty } from '../go-format/json.js';
 import type { JsonObject } from '../go-format/json.js';

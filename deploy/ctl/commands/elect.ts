@@ -1,6 +1,6 @@
 /** `elect`: takes part in an election until it is interrupted, or prints each leader. */
 import type { Command } from 'commander';
-import { fromText } from '../../../machines/common/bytes.js';
+import { fromText } from '../../../machines/common/base/bytes.js';
 import { defineCommand } from '../support/command-context.js';
 import type { OpenContext, Run, CommandContext } from '../support/command-context.js';
 import { badArguments, CommandFailure, exitCodes, wrongWords } from '../support/command-error.js';

@@ -1,7 +1,7 @@
 /** `get`: a key or a range of keys. */
 import type { Command, Option } from 'commander';
 import type { GetOptions, GetResponse, SortOrder, SortTarget } from '../../../client/types.js';
-import { fromText, NUL } from '../../../machines/common/bytes.js';
+import { fromText, NUL } from '../../../machines/common/base/bytes.js';
 import { omitEmpty } from '../go-format/json.js';
 import type { JsonObject } from '../go-format/json.js';
 import { quoteText } from '../go-format/quote.js';

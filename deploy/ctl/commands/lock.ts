@@ -1,6 +1,6 @@
 /** `lock`: holds a named lock until it is interrupted, or for as long as a program runs. */
 import type { Command } from 'commander';
-import { fromText } from '../../../machines/common/bytes.js';
+import { fromText } from '../../../machines/common/base/bytes.js';
 import type { Held } from '../support/cluster.js';
 import { defineCommand } from '../support/command-context.js';
 import type { OpenContext, Run, CommandContext } from '../support/command-context.js';

@@ -1,6 +1,6 @@
 /** `make-mirror`: copies keys to another cluster, and then each change, for as long as it runs. */
 import type { Command } from 'commander';
-import { fromText, NUL } from '../../../machines/common/bytes.js';
+import { fromText, NUL } from '../../../machines/common/base/bytes.js';
 import { every } from '../../clock.js';
 import type { ClusterAccess } from '../support/cluster.js';
 import { badArguments, CommandFailure, exitCodes } from '../support/command-error.js';

@@ -1,7 +1,7 @@
 /** `put`: a key and its value, which may come from standard input. */
 import type { Command } from 'commander';
 import type { PutResponse } from '../../../client/types.js';
-import { EMPTY, fromText } from '../../../machines/common/bytes.js';
+import { EMPTY, fromText } from '../../../machines/common/base/bytes.js';
 import { omitEmpty } from '../go-format/json.js';
 import type { JsonObject } from '../go-format/json.js';
 import { parseInt64 } from '../go-format/numbers.js';

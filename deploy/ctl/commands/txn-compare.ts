@@ -1,5 +1,5 @@
 /** Reads a comparison of a transaction: `mod("key") > "0"`. Lines are latin-1, a character for each byte. */
-import { EMPTY, toText } from '../../../machines/common/bytes.js';
+import { EMPTY, toText } from '../../../machines/common/base/bytes.js';
 import type { Comparing, Relation } from '../support/cluster.js';
 import { CommandFailure, exitCodes } from '../support/command-error.js';
 import { parseInt64, toCount } from '../go-format/numbers.js';

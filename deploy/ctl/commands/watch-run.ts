@@ -1,7 +1,7 @@
 /** Runs one watch, for `watch` and `watch -i`: its request, its output, and the program that is run at each event. */
 import type { ResponseHeader } from '../../../client/types.js';
 import type { CompactedError, Watcher, WatchEvent, WatchOptions, WatchResponse } from '../../../client/watch-types.js';
-import { NUL } from '../../../machines/common/bytes.js';
+import { NUL } from '../../../machines/common/base/bytes.js';
 import { omitEmpty } from '../go-format/json.js';
 import type { Json } from '../go-format/json.js';
 import { quote, quoteText } from '../go-format/quote.js';

@@ -1,6 +1,6 @@
 /** `watch`: shows what happens to keys, and runs a program at each event. */
 import type { Command } from 'commander';
-import { fromText } from '../../../machines/common/bytes.js';
+import { fromText } from '../../../machines/common/base/bytes.js';
 import { defineCommand } from '../support/command-context.js';
 import type { OpenContext, Run } from '../support/command-context.js';
 import { badArguments, CommandFailure, exitCodes } from '../support/command-error.js';

@@ -1,6 +1,6 @@
 /** Completion candidates: commands, flags and their values, and names from the cluster. */
 import type { Command, Option } from 'commander';
-import { fromText, NUL, prefixEnd } from '../../../machines/common/bytes.js';
+import { fromText, NUL, prefixEnd } from '../../../machines/common/base/bytes.js';
 import { actionOf } from '../commands/history/log-output.js';
 import type { ClusterAccess } from '../support/cluster.js';
 import { pathOf } from '../support/command-names.js';

@@ -1,5 +1,5 @@
 /** Bytes as Go's %q writes them, and read back: double quotes and Go's escapes, or back quotes around plain text. */
-import { fromText } from '../../../machines/common/bytes.js';
+import { fromText } from '../../../machines/common/base/bytes.js';
 
 const short: Readonly<Record<string, number>> = {
   a: 0x07,

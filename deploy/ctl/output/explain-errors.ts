@@ -1,5 +1,5 @@
 /** Explanations for etcd's error texts. The original text comes first, since programs match it. */
-import { errors, QuorateError } from '../../../machines/common/errors.js';
+import { errors, QuorateError } from '../../../machines/common/api/errors.js';
 import { formatDuration } from '../go-format/numbers.js';
 import { shownServers } from '../globals.js';
 import type { Globals } from '../globals.js';

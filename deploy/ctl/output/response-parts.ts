@@ -1,6 +1,6 @@
 /** The parts that many responses share, in each format: the header and a key-value pair. */
 import type { KeyValue, ResponseHeader } from '../../../client/types.js';
-import { hex16 } from '../../../machines/common/bytes.js';
+import { hex16 } from '../../../machines/common/base/bytes.js';
 import { omitEmpty } from '../go-format/json.js';
 import type { Json } from '../go-format/json.js';
 import { quote } from '../go-format/quote.js';

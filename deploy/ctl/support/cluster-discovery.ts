@@ -1,6 +1,6 @@
 /** While no member answers, finds out whether the named cluster exists or its name is mistyped. */
-import { fromText } from '../../../machines/common/bytes.js';
-import { type ClientLink, LinkError } from '../../../transport/ports.js';
+import { fromText } from '../../../machines/common/base/bytes.js';
+import { type ClientLink, LinkError } from '../../../transport/ports/link.js';
 import { readMemberInfo } from '../../../transport/nats/member-info.js';
 import { clusterSubject } from '../../../transport/subjects.js';
 import { every, realClock } from '../../clock.js';

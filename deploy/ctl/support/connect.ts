@@ -4,7 +4,7 @@ import { compare, connect, observeLeader, op } from '../../../client/index.js';
 import type { Client, Comparison, ConnectOptions, Op } from '../../../client/types.js';
 import { wrongAccess } from '../../../transport/nats/credentials.js';
 import { connectLink } from '../../../transport/nats/link.js';
-import { LinkError } from '../../../transport/ports.js';
+import { LinkError } from '../../../transport/ports/link.js';
 import { realClock, within } from '../../clock.js';
 import { accessFlags, readSeed } from '../../options/nats-options.js';
 import type { ClusterAccess, Comparing, Operation } from './cluster.js';

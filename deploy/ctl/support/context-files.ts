@@ -4,7 +4,7 @@
  */
 import { mkdirSync, readdirSync, readFileSync, realpathSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, isAbsolute, join } from 'node:path';
-import { textOfFile } from '../../../machines/common/file-text.js';
+import { textOfFile } from '../../../machines/common/base/file-text.js';
 import { loadYaml, readConfigFile } from '../../options/config-file.js';
 import { bare } from '../../options/spellings.js';
 import { badArguments } from './command-error.js';

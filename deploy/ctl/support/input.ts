@@ -1,5 +1,5 @@
 /** Standard input: all of it as bytes, or line by line as text. */
-import { encodingOf, textOfFile } from '../../../machines/common/file-text.js';
+import { encodingOf, textOfFile } from '../../../machines/common/base/file-text.js';
 import { CommandFailure, exitCodes } from './command-error.js';
 
 export interface Input {

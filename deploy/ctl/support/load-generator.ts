@@ -1,5 +1,5 @@
 /** The load of `check`: concurrent writers, each with one write in flight, and their results. */
-import { concatBytes } from '../../../machines/common/bytes.js';
+import { concatBytes } from '../../../machines/common/base/bytes.js';
 import { realClock, realRandom } from '../../clock.js';
 import type { ClusterAccess } from './cluster.js';
 import type { CommandContext } from './command-context.js';

@@ -2,7 +2,7 @@
  * Finds keys that exist only at a mirror's destination: those deleted while no mirror ran, and those of other writers.
  * The source's history distinguishes them, unless it is compacted.
  */
-import { concatBytes, NUL, prefixEnd } from '../../../machines/common/bytes.js';
+import { concatBytes, NUL, prefixEnd } from '../../../machines/common/base/bytes.js';
 import type { CompactedError } from '../../../client/watch-types.js';
 import type { KeyValue } from '../../../client/types.js';
 import type { ClusterAccess } from './cluster.js';

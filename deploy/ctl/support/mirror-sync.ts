@@ -1,6 +1,6 @@
 /** The work of a mirror: first the state at one revision, then what follows it, each revision as a transaction. */
-import { concatBytes, NUL, prefixEnd } from '../../../machines/common/bytes.js';
-import { errors } from '../../../machines/common/errors.js';
+import { concatBytes, NUL, prefixEnd } from '../../../machines/common/base/bytes.js';
+import { errors } from '../../../machines/common/api/errors.js';
 import type { WatchEvent } from '../../../client/watch-types.js';
 import type { ClusterAccess, Operation } from './cluster.js';
 import { CommandFailure, exitCodes } from './command-error.js';

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { textOfFile } from '../../../machines/common/file-text.js';
+import { textOfFile } from '../../../machines/common/base/file-text.js';
 import { configDirectory, namesBelow, noContext } from './context-files.js';
 import { badArguments } from './command-error.js';
 import { type Environment, namesIn, type Settings } from '../globals.js';

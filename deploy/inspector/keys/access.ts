@@ -6,7 +6,7 @@ import { createHash, timingSafeEqual } from 'node:crypto';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { dirname, join } from 'node:path';
-import { toHex } from '../../../machines/common/bytes.js';
+import { toHex } from '../../../machines/common/base/bytes.js';
 import { realRandom } from '../../clock.js';
 import { configDirectory } from '../../ctl/support/context-files.js';
 import type { Given } from '../../options/config.js';

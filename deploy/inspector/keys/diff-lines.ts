@@ -1,6 +1,6 @@
 /** Turns the difference between two values into a bounded number of lines of bounded length. */
 import type { Difference, Hunk } from '../../../client/index.js';
-import { hexPairs } from '../../../machines/common/bytes.js';
+import { hexPairs } from '../../../machines/common/base/bytes.js';
 import type { DiffLine, ShownDifference } from './protocol.js';
 
 const LINES_MAX = 600;

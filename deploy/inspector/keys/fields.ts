@@ -1,5 +1,5 @@
 /** Reads the fields of the key browser's requests, and refuses those of the wrong type. */
-import { badRequest } from '../../../machines/common/errors.js';
+import { badRequest } from '../../../machines/common/api/errors.js';
 import type { JsonBody } from '../json-http.js';
 import { keyBytes } from './key-text.js';
 

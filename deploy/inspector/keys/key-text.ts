@@ -2,7 +2,7 @@
  * Spells any key as text that can be read, typed and put in a link. Bytes that are not UTF-8, or that would be
  * invisible, become `\xNN`. A slash is always itself, so the spelling of a key begins with that of its folder.
  */
-import { toText } from '../../../machines/common/bytes.js';
+import { toText } from '../../../machines/common/base/bytes.js';
 
 /** What may be one character of several bytes, or else one byte outside ASCII. */
 const NON_ASCII = /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}|[\x80-\xff]/g;

@@ -3,7 +3,7 @@
  * small reads for each entry at most, however many keys there are. They name no revision, so no compaction fails them.
  */
 import type { GetOptions, GetResponse, KeyValue } from '../../../client/index.js';
-import { compareBytes, concatBytes, NUL, prefixEnd } from '../../../machines/common/bytes.js';
+import { compareBytes, concatBytes, NUL, prefixEnd } from '../../../machines/common/base/bytes.js';
 import { keyBytes, keyText } from './key-text.js';
 import type { Entry, Listing, ListRequest } from './protocol.js';
 

@@ -1,7 +1,7 @@
 /** The key browser's reads. None keeps any state, so a page carries on with a restarted inspector. */
 import { pairAt } from '../../../client/history/reads.js';
 import type { Client, GetOptions, KeyChange, KeyValue } from '../../../client/index.js';
-import { EMPTY, hex16, hexPairs, NUL, toText } from '../../../machines/common/bytes.js';
+import { EMPTY, hex16, hexPairs, NUL, toText } from '../../../machines/common/base/bytes.js';
 import type { JsonBody } from '../json-http.js';
 import { shownDifference } from './diff-lines.js';
 import { keyIn, revisionIn, textIn } from './fields.js';

@@ -1,5 +1,5 @@
 /** Sends the user's commands to the inspector's server. */
-import type { Drill } from '../../../machines/common/inspection.js';
+import type { Drill } from '../../../machines/common/api/inspection.js';
 import type { DrillAnswer, PutAnswer } from '../feed.js';
 
 export const requestDrill = (

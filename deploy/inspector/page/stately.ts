@@ -1,5 +1,5 @@
 /** Forwards the feed to the Stately inspector in a frame, adding only the member's name to ids and names. */
-import type { Inspected, InspectionFrame } from '../../../machines/common/inspection.js';
+import type { Inspected, InspectionFrame } from '../../../machines/common/api/inspection.js';
 
 /** Events buffered until the inspector listens; actor events are always kept. */
 const WAITING_MAX = 2_000;

@@ -1,5 +1,5 @@
 /** The page's state and selection: the feed fills it, and the components draw and change it. */
-import type { Drill, InspectionFrame } from '../../../machines/common/inspection.js';
+import type { Drill, InspectionFrame } from '../../../machines/common/api/inspection.js';
 import type { DrillAnswer, FeedMessage, PutAnswer } from '../feed.js';
 import { readRecordedLine } from './model/feed.js';
 import { createFreshnessTracker } from './model/freshness.js';

@@ -3,7 +3,7 @@
  * of each directory any subset of the unsynced entries; a kill keeps all that was handed over. It can be slow, full or
  * broken.
  */
-import type { Disk, DiskFile } from '../../../store/ports.js';
+import type { Disk, DiskFile } from '../../../store/engine/ports.js';
 import {
   type Change,
   contentOf,

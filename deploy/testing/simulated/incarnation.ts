@@ -2,7 +2,7 @@
  * One incarnation of a node: its clock, and the fence that keeps the world from reaching an incarnation that has ended
  * or is paused.
  */
-import type { Clock } from '../../../machines/common/clock.js';
+import type { Clock } from '../../../machines/common/base/clock.js';
 import type { Timer, World } from './world.js';
 
 export interface Incarnation {

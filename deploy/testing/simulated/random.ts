@@ -1,5 +1,5 @@
 /** Seeded chance: the only source of randomness in a simulation, so that a seed is a whole history. */
-import type { Random } from '../../../machines/common/clock.js';
+import type { Random } from '../../../machines/common/base/clock.js';
 
 export interface Chance extends Random {
   /** A number in [0, 1). */

@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createActor } from 'xstate';
 import { eventFeedActor, type EventFeedInput } from '../../../actors/watch/event-feed.js';
-import type { EventFeedMessage } from '../../../actors/messages.js';
+import type { EventFeedMessage } from '../../../actors/watch/messages.js';
 import type { NodePorts, NodeSettings } from '../../../actors/ports.js';
-import { fromText } from '../../../machines/common/bytes.js';
+import { fromText } from '../../../machines/common/base/bytes.js';
 import { limits } from '../../../machines/common/limits.js';
 import { index, revision, type Term } from '../../../machines/common/raft-types.js';
-import type { FeedBeat, FeedEvent } from '../../../transport/ports.js';
+import type { FeedBeat, FeedEvent } from '../../../transport/ports/client-api.js';
 
 /** The actor, with a client API whose publishing can fail. */
 function startActor(event_feed = true, commit = 0) {

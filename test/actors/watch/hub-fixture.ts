@@ -1,19 +1,19 @@
 /** The watch hub on a real store, with streams that record what they are sent. */
 import assert from 'node:assert/strict';
 import { createActor, fromCallback, fromTransition, setup } from 'xstate';
-import { toText } from '../../../machines/common/bytes.js';
-import type { Operation } from '../../../machines/common/commands.js';
+import { toText } from '../../../machines/common/base/bytes.js';
+import type { Operation } from '../../../machines/common/api/commands.js';
 import type { ClusterId, Index } from '../../../machines/common/raft-types.js';
-import type { WatchCreate, WatchEvent, WatchMessage, WatchRequest } from '../../../machines/common/watch-types.js';
+import type { WatchCreate, WatchEvent, WatchMessage, WatchRequest } from '../../../machines/common/api/watch-types.js';
 import { newInboundHandlers } from '../../../actors/inbound.js';
 import { post, type System } from '../../../actors/dispatch.js';
-import type { WatchHubMessage } from '../../../actors/messages.js';
+import type { WatchHubMessage } from '../../../actors/watch/messages.js';
 import type { NodePorts, NodeSettings } from '../../../actors/ports.js';
-import { watchHubActor } from '../../../actors/watch/hub.js';
+import { watchHubActor } from '../../../actors/watch/watch-hub.js';
 import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
 import { MvccStore } from '../../../store/mvcc.js';
-import { defaultWatch } from '../../../machines/common/default-requests.js';
-import type { WatchStream } from '../../../transport/ports.js';
+import { defaultWatch } from '../../../machines/common/api/default-requests.js';
+import type { WatchStream } from '../../../transport/ports/client-api.js';
 import { bytesOf, Driver, eagerClock, memberOf } from '../../store/kv-steps.js';
 
 /** An event of this key cannot be encoded. */

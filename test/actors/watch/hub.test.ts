@@ -1,8 +1,8 @@
 /** The watch hub on a real store, with a recorded stream: windows, catching up, replaced states. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { WatchHubMessage } from '../../../actors/messages.js';
-import { errors } from '../../../machines/common/errors.js';
+import type { WatchHubMessage } from '../../../actors/watch/messages.js';
+import { errors } from '../../../machines/common/api/errors.js';
 import { limits } from '../../../machines/common/limits.js';
 import type { Index } from '../../../machines/common/raft-types.js';
 import { bytesOf, compact, put, remove } from '../../store/kv-steps.js';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { limits } from '../../../machines/common/limits.js';
-import type { WatchCreate, WatchMessage } from '../../../machines/common/watch-types.js';
+import type { WatchCreate, WatchMessage } from '../../../machines/common/api/watch-types.js';
 import { bytesOf, compact, put, remove } from '../../store/kv-steps.js';
 import { create, openHub, UNENCODABLE } from './hub-fixture.js';
 

@@ -1,7 +1,7 @@
 /** What the commands ask of the cluster, and the flags that Debian's etcdctl does not have. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { prefixEnd } from '../../../machines/common/bytes.js';
+import { prefixEnd } from '../../../machines/common/base/bytes.js';
 import type { Transaction } from '../../../deploy/ctl/support/cluster.js';
 import { header, runCtl } from './fake-cluster.js';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { GetResponse, StatusResponse } from '../../../client/types.js';
-import { errorOf } from '../../../machines/common/errors.js';
+import { errorOf } from '../../../machines/common/api/errors.js';
 import { header, runCtl, status } from './fake-cluster.js';
 
 const empty: GetResponse = { header, kvs: [], more: false, count: 0 };

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Member, MemberProgress } from '../../../client/types.js';
 import type { ClusterAccess } from '../../../deploy/ctl/support/cluster.js';
-import { errorOf } from '../../../machines/common/errors.js';
+import { errorOf } from '../../../machines/common/api/errors.js';
 import { messageType } from '../../../transport/etcd-api/schema.js';
 import { runCommandLine } from '../../../deploy/ctl/run.js';
 import { fakeCluster, header, runCtl, status } from './fake-cluster.js';

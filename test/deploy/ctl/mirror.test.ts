@@ -6,7 +6,7 @@ import type { WatchEvent, WatchOptions } from '../../../client/watch-types.js';
 import type { Transaction } from '../../../deploy/ctl/support/cluster.js';
 import { mirror } from '../../../deploy/ctl/support/mirror-sync.js';
 import type { MirrorSettings } from '../../../deploy/ctl/support/mirror-sync.js';
-import { errorOf } from '../../../machines/common/errors.js';
+import { errorOf } from '../../../machines/common/api/errors.js';
 import { fakeCluster, header, runCtl } from './fake-cluster.js';
 
 const bytes = (text: string): Uint8Array => Buffer.from(text);

@@ -1,7 +1,7 @@
 /** `move-leader`: its request, its output in each format, and its errors for bad arguments. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { errorOf } from '../../../machines/common/errors.js';
+import { errorOf } from '../../../machines/common/api/errors.js';
 import { header, runCtl } from './fake-cluster.js';
 
 /** What is asked of the cluster stands in `asked`. */

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import type { Maintenance, Snapshot } from '../../../client/index.js';
-import { errorOf } from '../../../machines/common/errors.js';
+import { errorOf } from '../../../machines/common/api/errors.js';
 import { createPartFile } from '../../../store/backup/copy-file.js';
 import { boltBytes, withHash } from '../../store/etcd-file/files.js';
 import { runCtl } from './fake-cluster.js';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { WatchEvent, Watcher, WatchOptions, WatchResponse } from '../../../client/watch-types.js';
-import { errorOf } from '../../../machines/common/errors.js';
+import { errorOf } from '../../../machines/common/api/errors.js';
 import { header, runCtl } from './fake-cluster.js';
 
 const pair = (key: string, value: string, modRevision = 12) => ({

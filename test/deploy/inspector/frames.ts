@@ -4,7 +4,7 @@ import type {
   InspectionFrame,
   MemberSummaryReport,
   StateValue,
-} from '../../../machines/common/inspection.js';
+} from '../../../machines/common/api/inspection.js';
 
 /** Makes the event that is reported at a time, in milliseconds. */
 type Timed = (at_ms: number) => Inspected;

@@ -7,7 +7,7 @@ import { keyBytes, keyText } from '../../../deploy/inspector/keys/key-text.js';
 import { bytesOf, editableOf } from '../../../deploy/inspector/page/model/editable.js';
 import { withFolder } from '../../../deploy/inspector/page/model/key-paths.js';
 import { hexDump, indentJson, textPart } from '../../../deploy/inspector/page/model/value-formats.js';
-import { concatBytes, fromText } from '../../../machines/common/bytes.js';
+import { concatBytes, fromText } from '../../../machines/common/base/bytes.js';
 
 const texts = ['', 'a', '/', ' ', '\\', 'x41', '\r', '\n', '‹CR›', '\ufeff', '😀', '\0'];
 const pieces = [...texts.map(fromText), Uint8Array.of(0xc3), Uint8Array.of(0xed, 0xa0, 0x80)];

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { undoKey } from '../../../deploy/inspector/keys/writes.js';
 import { testCluster } from '../../../deploy/testing/index.js';
-import { errorOf } from '../../../machines/common/errors.js';
+import { errorOf } from '../../../machines/common/api/errors.js';
 
 test('a changed key is a conflict, and an unknown outcome is not', async (t) => {
   await using cluster = await testCluster({ members: 1, seed: 1 });

@@ -5,7 +5,7 @@ import { createEventLog } from '../../../deploy/inspector/page/model/event-log.j
 import { membershipRows } from '../../../deploy/inspector/page/model/membership-rows.js';
 import { hasLeft } from '../../../deploy/inspector/page/model/membership.js';
 import { createRecording } from '../../../deploy/inspector/page/model/recording.js';
-import type { MemberSummaryReport, ReportedMember } from '../../../machines/common/inspection.js';
+import type { MemberSummaryReport, ReportedMember } from '../../../machines/common/api/inspection.js';
 import { frame, summary } from './frames.js';
 
 const first: ReportedMember = { id: 'a', name: 'n1', state: 'voter' };

@@ -4,7 +4,7 @@ import { describe, test } from 'node:test';
 import { stepsOfPut } from '../../../deploy/inspector/page/model/put-steps.js';
 import { traceOfPut } from '../../../deploy/inspector/page/model/put-trace.js';
 import { createRecording } from '../../../deploy/inspector/page/model/recording.js';
-import type { Inspected, PeerMessageReport } from '../../../machines/common/inspection.js';
+import type { Inspected, PeerMessageReport } from '../../../machines/common/api/inspection.js';
 import { frame } from './frames.js';
 
 const event = (at_ms: number, type: string, fields: object): Inspected => ({

@@ -10,7 +10,7 @@ import { serveOptions } from '../../../deploy/options/node-options.js';
 import { errorText } from '../../../deploy/error-text.js';
 import { serve } from '../../../deploy/serve/serve.js';
 import { FileDisk } from '../../../store/engine/file-disk.js';
-import { DATA_DIRECTORY, DISK, type Disk, type DiskFile } from '../../../store/ports.js';
+import { DATA_DIRECTORY, DISK, type Disk, type DiskFile } from '../../../store/engine/ports.js';
 
 export type DiskOrder = 'stall' | 'resume' | 'fail';
 

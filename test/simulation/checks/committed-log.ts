@@ -2,9 +2,9 @@
  * The ground truth: the committed entries, replayed by the model. Every member's results, states and local reads are
  * compared with it.
  */
-import type { Command, Decision, Operation } from '../../../machines/common/commands.js';
-import { decodeCommand } from '../../../machines/common/codec/codec.js';
-import { toHex } from '../../../machines/common/bytes.js';
+import type { Command, Decision, Operation } from '../../../machines/common/api/commands.js';
+import { decodeCommand } from '../../../machines/common/formats/codec.js';
+import { toHex } from '../../../machines/common/base/bytes.js';
 import type { Entry } from '../../../machines/common/raft-types.js';
 import type { AppliedEntry, KvStore } from '../../../store/ports.js';
 import { must } from './failure.js';

@@ -2,8 +2,8 @@
  * What leases, and transactions with them, should do: the part of the model that only the replayed log needs. The
  * histories are judged by what it came to (`changes`), so that the checker knows of no lease.
  */
-import { toText } from '../../../machines/common/bytes.js';
-import type { Compare, Operation, PutRequest, TxnOperation } from '../../../machines/common/commands.js';
+import { toText } from '../../../machines/common/base/bytes.js';
+import type { Compare, Operation, PutRequest, TxnOperation } from '../../../machines/common/api/commands.js';
 import { changeKeys, type KeyChange, type State } from './model.js';
 
 /** Leases that are there, and which key hangs on which. */

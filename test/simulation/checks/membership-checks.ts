@@ -1,7 +1,7 @@
 /** The rules for a membership change, checked on each configuration that a leader appends. */
-import { raftNow } from '../../../actors/consensus/raft.js';
+import { raftNow } from '../../../actors/raft/raft.js';
 import type { System } from '../../../actors/dispatch.js';
-import { findMember, hasVoter, membersOf } from '../../../machines/common/members.js';
+import { findMember, hasVoter, membersOf } from '../../../machines/common/api/members.js';
 import type { Configuration, ConfigurationAt, EffectOf, Entry } from '../../../machines/common/raft-types.js';
 import { must } from './failure.js';
 

@@ -1,7 +1,7 @@
 /**
  * Joins a node's two client APIs: the simulated one for simulated clients, and the real one for the product's clients.
  */
-import type { ClientApi } from '../../../transport/ports.js';
+import type { ClientApi } from '../../../transport/ports/client-api.js';
 
 export const bothClientApis = (simulated: ClientApi, own: ClientApi): ClientApi => ({
   async open(self, handlers) {

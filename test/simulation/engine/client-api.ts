@@ -2,9 +2,15 @@
  * A simulated client API and the network in front of it. A request goes to one member, or to every serving leader, as
  * the queue groups of old and new terms both receive it. Requests and answers suffer the same faults as peer messages.
  */
-import type { RequestId } from '../../../machines/common/commands.js';
+import type { RequestId } from '../../../machines/common/api/commands.js';
 import type { Term } from '../../../machines/common/raft-types.js';
-import type { Answer, PendingRequest, ClientApi, ClientApiHandlers, Request } from '../../../transport/ports.js';
+import type {
+  Answer,
+  PendingRequest,
+  ClientApi,
+  ClientApiHandlers,
+  Request,
+} from '../../../transport/ports/client-api.js';
 import { must } from '../checks/failure.js';
 import type { Incarnation } from '../../../deploy/testing/simulated/incarnation.js';
 import type { Network } from '../faults/network.js';

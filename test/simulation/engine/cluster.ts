@@ -9,14 +9,9 @@ import type { NodePorts, NodeSettings } from '../../../actors/ports.js';
 import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
 import { FileIdentity } from '../../../store/identity.js';
 import { MvccStore } from '../../../store/mvcc.js';
-import {
-  DamagedError,
-  DirectoryError,
-  type Disk,
-  type EngineFactory,
-  type KvStore,
-  RemovedError,
-} from '../../../store/ports.js';
+import type { KvStore } from '../../../store/ports.js';
+import { DamagedError, DirectoryError, RemovedError } from '../../../store/errors.js';
+import type { Disk, EngineFactory } from '../../../store/engine/ports.js';
 import { RaftLog } from '../../../store/log/raft-log.js';
 import { StateDirectories } from '../../../store/snapshot/state-directories.js';
 import { MemoryNetwork, type MemoryPolicy } from '../../../transport/memory/network.js';

@@ -1,5 +1,5 @@
 /** Converts the model's operations to requests, and results to the model's outputs. */
-import { EMPTY, fromText, NUL, toHex, toText } from '../../../machines/common/bytes.js';
+import { EMPTY, fromText, NUL, toHex, toText } from '../../../machines/common/base/bytes.js';
 import type {
   Command,
   Decision,
@@ -9,11 +9,11 @@ import type {
   RangeRequest,
   RequestId,
   TxnRequest,
-} from '../../../machines/common/commands.js';
-import { errors, type QuorateError } from '../../../machines/common/errors.js';
-import { defaultCompare, defaultPut, defaultRange } from '../../../machines/common/default-requests.js';
+} from '../../../machines/common/api/commands.js';
+import { errors, type QuorateError } from '../../../machines/common/api/errors.js';
+import { defaultCompare, defaultPut, defaultRange } from '../../../machines/common/api/default-requests.js';
 import { isOutcome } from '../../../client/connection/retry-policy.js';
-import type { Request, Result } from '../../../transport/ports.js';
+import type { Request, Result } from '../../../transport/ports/client-api.js';
 import type { Input, ModelKv, Output } from '../checks/model.js';
 
 const range = (key: string | null, revision: number, serializable: boolean): RangeRequest => ({

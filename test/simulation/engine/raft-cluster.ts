@@ -13,7 +13,7 @@ import {
   type ProposalId,
   type ReadId,
 } from '../../../machines/common/raft-types.js';
-import { EMPTY, toHex } from '../../../machines/common/bytes.js';
+import { EMPTY, toHex } from '../../../machines/common/base/bytes.js';
 import { raftMachine } from '../../../machines/raft/raft.machine.js';
 import { must, SimulationFailure } from '../checks/failure.js';
 import { createNetwork, type Network } from '../faults/network.js';

@@ -1,6 +1,6 @@
 /** One raft machine with the thinnest possible actors around it: a log, a state that is one number, messages. */
 import { createActor } from 'xstate';
-import { unreachable } from '../../../machines/common/invariant.js';
+import { unreachable } from '../../../machines/common/base/invariant.js';
 import type {
   Configuration,
   Effect,

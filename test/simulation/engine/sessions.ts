@@ -5,9 +5,9 @@
 import { clientOver } from '../../../client/client.js';
 import type { Client, Watcher, WatchResponse } from '../../../client/index.js';
 import { CompactedWatchError } from '../../../client/watch/watcher.js';
-import { fromText, toText } from '../../../machines/common/bytes.js';
-import { QuorateError } from '../../../machines/common/errors.js';
-import { LinkError } from '../../../transport/ports.js';
+import { fromText, toText } from '../../../machines/common/base/bytes.js';
+import { QuorateError } from '../../../machines/common/api/errors.js';
+import { LinkError } from '../../../transport/ports/link.js';
 import { MemoryLink } from '../../../transport/memory/link.js';
 import type { Chance } from '../../../deploy/testing/simulated/random.js';
 import type { Cluster } from './cluster.js';

@@ -1,7 +1,7 @@
 /** The simulated disk forgets what a real one may forget, and nothing else. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Disk } from '../../../store/ports.js';
+import type { Disk } from '../../../store/engine/ports.js';
 import { createDisk, type SimulatedDisk } from '../../../deploy/testing/simulated/disk.js';
 import { settled } from '../engine/globals.js';
 import { createIncarnation } from '../../../deploy/testing/simulated/incarnation.js';

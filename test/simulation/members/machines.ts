@@ -1,13 +1,13 @@
 /** Relates the simulated machines to the members of the committed configuration. */
-import { raftNow } from '../../../actors/consensus/raft.js';
+import { raftNow } from '../../../actors/raft/raft.js';
 import type { NodeSettings } from '../../../actors/ports.js';
 import { clientOver } from '../../../client/client.js';
 import type { Client } from '../../../client/index.js';
-import { findMember, membersOf } from '../../../machines/common/members.js';
+import { findMember, membersOf } from '../../../machines/common/api/members.js';
 import type { Configuration, Member } from '../../../machines/common/raft-types.js';
 import type { RaftContext } from '../../../machines/raft/context.js';
 import { isQuorum } from '../../../machines/raft/quorum.js';
-import { RemovedError } from '../../../store/ports.js';
+import { RemovedError } from '../../../store/errors.js';
 import { MemoryLink } from '../../../transport/memory/link.js';
 import { clients } from '../engine/client-api.js';
 import type { Cluster, ClusterMember } from '../engine/cluster.js';

@@ -2,7 +2,7 @@
 import '../engine/small-limits.js';
 import { CHANGE_PROPOSAL } from '../../../actors/dispatch.js';
 import type { NodePorts } from '../../../actors/ports.js';
-import { hex16 } from '../../../machines/common/bytes.js';
+import { hex16 } from '../../../machines/common/base/bytes.js';
 import { index, memberId, term } from '../../../machines/common/raft-types.js';
 import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
 import { LOG_DIRECTORY } from '../../../store/log/log-segments.js';

@@ -6,7 +6,7 @@ import { activeConfiguration } from '../../../machines/raft/membership.js';
 import { playCluster, type Stage } from '../engine/cluster-script.js';
 import type { ClusterMember, ClusterTwist } from '../engine/cluster.js';
 import { committed, connectClient, raftOf, startMachine } from './machines.js';
-import { hasVoter } from '../../../machines/common/members.js';
+import { hasVoter } from '../../../machines/common/api/members.js';
 
 export type Scene = Awaited<ReturnType<typeof sceneOf>>;
 

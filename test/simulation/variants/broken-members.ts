@@ -1,7 +1,7 @@
 /** Ways to break one part of the membership code. */
 import { assign } from 'xstate';
 import type { NodePorts } from '../../../actors/ports.js';
-import { findMember, membersOf } from '../../../machines/common/members.js';
+import { findMember, membersOf } from '../../../machines/common/api/members.js';
 import type { Configuration, Member, MemberId, PeerMessage } from '../../../machines/common/raft-types.js';
 import { changeMachine } from '../../../machines/members/change.machine.js';
 import { type ChangeProposal, decide, type Decision } from '../../../machines/members/policy.js';

@@ -1,23 +1,16 @@
 /** Parts of a node, broken, for the variants of the cluster. */
-import { decodeCommand, encodeCommand } from '../../../machines/common/codec/codec.js';
-import type { RequestId } from '../../../machines/common/commands.js';
-import { errors, QuorateError } from '../../../machines/common/errors.js';
+import { decodeCommand, encodeCommand } from '../../../machines/common/formats/codec.js';
+import type { RequestId } from '../../../machines/common/api/commands.js';
+import { errors, QuorateError } from '../../../machines/common/api/errors.js';
 import type { ClusterId, SnapshotMark } from '../../../machines/common/raft-types.js';
 import type { NodePorts } from '../../../actors/ports.js';
 import { wholeBatch } from '../../../store/engine/batch-pages.js';
 import { journalPrefix, requestsPrefix } from '../../../store/state/keys.js';
 import { FRAME_HEAD, frameAt, payloadOf } from '../../../store/log/log-frames.js';
 import { decodeSegmentHead, LOG_DIRECTORY } from '../../../store/log/log-segments.js';
-import type {
-  AppliedEntry,
-  Disk,
-  Engine,
-  EngineFactory,
-  EngineWrite,
-  KvStore,
-  LogStore,
-} from '../../../store/ports.js';
-import type { Answer, PendingRequest, ClientApi, ClientApiHandlers } from '../../../transport/ports.js';
+import type { AppliedEntry, KvStore, LogStore } from '../../../store/ports.js';
+import type { Disk, Engine, EngineFactory, EngineWrite } from '../../../store/engine/ports.js';
+import type { Answer, PendingRequest, ClientApi, ClientApiHandlers } from '../../../transport/ports/client-api.js';
 import { replace } from '../checks/committed-log.js';
 
 /** The log's files are written and never synced. */

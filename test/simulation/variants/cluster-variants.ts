@@ -1,5 +1,5 @@
 /** Broken variants of whole nodes: one real part of the product replaced, and the whole cluster must show it. */
-import { decodeCommand, encodeCommand } from '../../../machines/common/codec/codec.js';
+import { decodeCommand, encodeCommand } from '../../../machines/common/formats/codec.js';
 import {
   type Entry,
   type Epoch,

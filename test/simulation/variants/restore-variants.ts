@@ -1,7 +1,7 @@
 /** Scripts in which members are restored from a backup, and the broken variants that they catch. */
 import type { NodePorts } from '../../../actors/ports.js';
-import { hex16 } from '../../../machines/common/bytes.js';
-import type { Disk } from '../../../store/ports.js';
+import { hex16 } from '../../../machines/common/base/bytes.js';
+import type { Disk } from '../../../store/engine/ports.js';
 import { type ImportSource, importState } from '../../../store/restore/import-state.js';
 import { restoreDirectory } from '../../../store/restore/restore-directory.js';
 import { replace } from '../checks/committed-log.js';

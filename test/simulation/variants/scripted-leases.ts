@@ -1,5 +1,5 @@
 /** Scripts for the lease histories that random faults take many seeds to produce, on a cluster of three whole nodes. */
-import type { Answer, Request } from '../../../transport/ports.js';
+import type { Answer, Request } from '../../../transport/ports/client-api.js';
 import { must, type SimulationFailure } from '../checks/failure.js';
 import type { ClusterMember, ClusterTwist } from '../engine/cluster.js';
 import { playCluster, postToRaft, type Stage } from '../engine/cluster-script.js';

@@ -1,10 +1,10 @@
 /** Histories that chance would find now and then, played on purpose with a cluster of three whole nodes. */
-import { raftNow } from '../../../actors/consensus/raft.js';
+import { raftNow } from '../../../actors/raft/raft.js';
 import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
 import { frameAt, FRAME_HEAD } from '../../../store/log/log-frames.js';
 import { decodeSegmentHead, LOG_DIRECTORY } from '../../../store/log/log-segments.js';
 import type { ConfigurationChange, ProposalId, Term } from '../../../machines/common/raft-types.js';
-import type { Answer } from '../../../transport/ports.js';
+import type { Answer } from '../../../transport/ports/client-api.js';
 import type { ClusterMember, ClusterTwist } from '../engine/cluster.js';
 import { onlyTwoHaveIt, playCluster, type Sent, type Stage, postToRaft, trimBeyond } from '../engine/cluster-script.js';
 import { createDisk } from '../../../deploy/testing/simulated/disk.js';

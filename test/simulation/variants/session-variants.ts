@@ -1,7 +1,7 @@
 /** Broken variants of leases and watches, caught through the responses that clients receive. */
 import type { Term } from '../../../machines/common/raft-types.js';
 import { raftMachine } from '../../../machines/raft/raft.machine.js';
-import type { OwnProposal, RequestsMessage } from '../../../actors/messages.js';
+import type { OwnProposal, RequestsMessage } from '../../../actors/requests/messages.js';
 import type { KvStore, FlushResult } from '../../../store/ports.js';
 import type { ClusterTwist, IncarnationTwist } from '../engine/cluster.js';
 import type { ClusterVariant } from './cluster-variants.js';

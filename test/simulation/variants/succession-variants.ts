@@ -1,7 +1,7 @@
 /** Scripts in which a second cluster takes the name of the first, and the broken variants that they catch. */
 import type { NodePorts, NodeSettings } from '../../../actors/ports.js';
 import { clientOver } from '../../../client/client.js';
-import { hex16 } from '../../../machines/common/bytes.js';
+import { hex16 } from '../../../machines/common/base/bytes.js';
 import { MemoryLink } from '../../../transport/memory/link.js';
 import { replace } from '../checks/committed-log.js';
 import { must } from '../checks/failure.js';

@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CheckedEngineFactory } from '../../../store/engine/checked-engine.js';
 import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
-import { DamagedStateError, DirectoryError, type Engine, type EngineWrite } from '../../../store/ports.js';
+import { DamagedStateError, DirectoryError } from '../../../store/errors.js';
+import type { Engine, EngineWrite } from '../../../store/engine/ports.js';
 import { describeEngine } from '../../compliance/engine.suite.js';
 
 const FIRST = Buffer.from([0]);

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { openChecksums } from '../../../store/engine/file-checksums.js';
-import { DamagedStateError } from '../../../store/ports.js';
+import { DamagedStateError } from '../../../store/errors.js';
 
 const END = Buffer.from('f7cff485b741e288', 'hex');
 const root = mkdtempSync(join(tmpdir(), 'quorate-checksums-'));

@@ -1,5 +1,5 @@
 /** A disk in memory for tests that damage every byte: what is written is there, and a fault can be asked for. */
-import type { Disk, DiskFile } from '../../../store/ports.js';
+import type { Disk, DiskFile } from '../../../store/engine/ports.js';
 
 export interface MemoryDisk extends Disk {
   readonly files: Map<string, Buffer>;

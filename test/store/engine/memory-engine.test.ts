@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
-import type { Engine, EngineWrite } from '../../../store/ports.js';
+import type { Engine, EngineWrite } from '../../../store/engine/ports.js';
 import { describeEngine } from '../../compliance/engine.suite.js';
 
 describeEngine('memory', async () => ({ factory: new MemoryEngineFactory(), done: async () => {} }));

@@ -8,7 +8,8 @@ import { describe, test } from 'node:test';
 import { errorText } from '../../../deploy/error-text.js';
 import { loadRocksdb } from '../../../deploy/serve/rocksdb-package.js';
 import { RocksEngineFactory, type RocksPackage } from '../../../store/engine/rocks-engine.js';
-import { DirectoryError, type Engine, type EngineWrite } from '../../../store/ports.js';
+import { DirectoryError } from '../../../store/errors.js';
+import type { Engine, EngineWrite } from '../../../store/engine/ports.js';
 import { describeEngine } from '../../compliance/engine.suite.js';
 
 async function makeRoot(rocksdb: RocksPackage) {

@@ -1,7 +1,7 @@
 /** Entries, marks and a log on a small scale, for the tests of the raft log. */
-import { fromText } from '../../../machines/common/bytes.js';
+import { fromText } from '../../../machines/common/base/bytes.js';
 import { type Entry, index, memberId, type SnapshotMark, term } from '../../../machines/common/raft-types.js';
-import type { Disk } from '../../../store/ports.js';
+import type { Disk } from '../../../store/engine/ports.js';
 import type { LogOptions } from '../../../store/log/log-options.js';
 import { RaftLog } from '../../../store/log/raft-log.js';
 

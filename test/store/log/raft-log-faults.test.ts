@@ -5,10 +5,11 @@
 import 'reflect-metadata';
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { fromText } from '../../../machines/common/bytes.js';
+import { fromText } from '../../../machines/common/base/bytes.js';
 import type { ClusterId } from '../../../machines/common/raft-types.js';
 import { segmentPath } from '../../../store/log/log-segments.js';
-import { DiskError, type DiskFile } from '../../../store/ports.js';
+import { DiskError } from '../../../store/errors.js';
+import type { DiskFile } from '../../../store/engine/ports.js';
 import { bytesOf, framesOf, large, PATH, threeBatches } from './log-bytes.js';
 import { entry, hardState, held, mark, openLog } from './log-support.js';
 import { memoryDisk } from '../engine/memory-disk.js';

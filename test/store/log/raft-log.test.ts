@@ -2,10 +2,10 @@
 import 'reflect-metadata';
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { UnknownVersionError } from '../../../machines/common/codec/codec.js';
+import { UnknownVersionError } from '../../../machines/common/formats/codec.js';
 import { frameAt, sealFrame } from '../../../store/log/log-frames.js';
 import { encodeRecords } from '../../../store/log/log-records.js';
-import { DamagedError, DirectoryError } from '../../../store/ports.js';
+import { DamagedError, DirectoryError } from '../../../store/errors.js';
 import { RaftLog } from '../../../store/log/raft-log.js';
 import { bytesOf, framesOf, large, PATH, threeBatches } from './log-bytes.js';
 import { entries, entry, hardState, held, openLog, small } from './log-support.js';

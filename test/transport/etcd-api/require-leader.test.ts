@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openClusterClient } from '../../../client/etcd-api/cluster-client.js';
-import { errorOf, type QuorateError } from '../../../machines/common/errors.js';
+import { errorOf, type QuorateError } from '../../../machines/common/api/errors.js';
 import type { Caller, Service, Streaming } from '../../../transport/etcd-api/service-types.js';
 import { createServiceContext, type ServiceContext } from '../../../transport/etcd-api/service-context.js';
 import { guardLeader } from '../../../transport/etcd-api/require-leader.js';

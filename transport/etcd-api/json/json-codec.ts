@@ -1,8 +1,8 @@
 /** etcd's messages as JSON, as its gateway has them: bytes in base64, 64-bit numbers as text, zero values left out. */
 import protobuf from 'protobufjs';
-import { badRequest, errorOf } from '../../../machines/common/errors.js';
+import { badRequest, errorOf } from '../../../machines/common/api/errors.js';
 import { limits } from '../../../machines/common/limits.js';
-import type { Value } from '../../../machines/common/codec/msgpack-decode.js';
+import type { Value } from '../../../machines/common/formats/msgpack-decode.js';
 import { LongList } from '../../wire/long-lists.js';
 import { fromId, type Int64, readWhole, toId } from '../int64.js';
 import { isLargeValue } from '../long-responses.js';

@@ -1,5 +1,5 @@
 /** etcd's Auth service. Users and roles are not implemented, and their methods answer with that error. */
-import { errorOf } from '../../../machines/common/errors.js';
+import { errorOf } from '../../../machines/common/api/errors.js';
 import type { Service } from '../service-types.js';
 import { type ServiceContext, unbuilt } from '../service-context.js';
 import { declaredMethods } from './declared-methods.js';

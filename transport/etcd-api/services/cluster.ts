@@ -1,5 +1,5 @@
 /** etcd's Cluster service: lists and changes the members. As in etcd, its headers have no revision. */
-import { QuorateError, withoutDetail } from '../../../machines/common/errors.js';
+import { QuorateError, withoutDetail } from '../../../machines/common/api/errors.js';
 import type { Service } from '../service-types.js';
 import type { ServiceContext } from '../service-context.js';
 import { declaredMethods } from './declared-methods.js';

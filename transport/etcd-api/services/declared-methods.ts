@@ -1,10 +1,10 @@
 /** The methods of etcd's API that are derived from the `grpc` entry of an operation's declaration. */
 import protobuf from 'protobufjs';
-import type { Fields, Value } from '../../../machines/common/codec/msgpack-decode.js';
-import { invariant } from '../../../machines/common/invariant.js';
-import type { JsonSchema } from '../../../machines/common/operations/message.js';
-import type { GrpcMethod } from '../../../machines/common/operations/operation.js';
-import { declarationOf, declarations, type Operation } from '../../../machines/common/operations/registry.js';
+import type { Fields, Value } from '../../../machines/common/formats/msgpack-decode.js';
+import { invariant } from '../../../machines/common/base/invariant.js';
+import type { JsonSchema } from '../../../machines/common/api/operations/message.js';
+import type { GrpcMethod } from '../../../machines/common/api/operations/operation.js';
+import { declarationOf, declarations, type Operation } from '../../../machines/common/api/operations/registry.js';
 import { readRequest } from '../../wire/requests.js';
 import { type FieldBytes, fromId, type Int64, toBytes, toCount, toId } from '../int64.js';
 import { type Message, messageType, methodTypes } from '../schema.js';

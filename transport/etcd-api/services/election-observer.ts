@@ -1,9 +1,9 @@
 /** Finds the leader of an election, and streams its changes for the Observe method. */
-import { prefixEnd } from '../../../machines/common/bytes.js';
-import type { KeyValue, RangeRequest } from '../../../machines/common/commands.js';
-import { hasLeaderChanged } from '../../../machines/common/election-leader.js';
-import { errorOf, QuorateError } from '../../../machines/common/errors.js';
-import { defaultRange, defaultWatch } from '../../../machines/common/default-requests.js';
+import { prefixEnd } from '../../../machines/common/base/bytes.js';
+import type { KeyValue, RangeRequest } from '../../../machines/common/api/commands.js';
+import { hasLeaderChanged } from '../../../machines/common/api/election-leader.js';
+import { errorOf, QuorateError } from '../../../machines/common/api/errors.js';
+import { defaultRange, defaultWatch } from '../../../machines/common/api/default-requests.js';
 import { type Caller, type Streaming, type StreamListener, noopListener } from '../service-types.js';
 import { type ServiceContext, resultOf } from '../service-context.js';
 import { writePair } from './kv-responses.js';

@@ -1,8 +1,8 @@
 /** Sends ranges and transactions, and repeats serializable ones that a member answered from too old a state. */
-import type { TxnOperation } from '../../../machines/common/commands.js';
-import { errors, QuorateError } from '../../../machines/common/errors.js';
-import { isSerializable } from '../../../machines/common/transactions.js';
-import type { Request } from '../../ports.js';
+import type { TxnOperation } from '../../../machines/common/api/commands.js';
+import { errors, QuorateError } from '../../../machines/common/api/errors.js';
+import { isSerializable } from '../../../machines/common/api/transactions.js';
+import type { Request } from '../../ports/client-api.js';
 import type { Answered } from '../cluster-port.js';
 import type { ServiceContext } from '../service-context.js';
 import type { Caller } from '../service-types.js';

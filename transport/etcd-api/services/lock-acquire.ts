@@ -1,5 +1,5 @@
 /** The part that etcd's Lock and Election services share: waiting in a queue of keys that are bound to leases. */
-import { QuorateError } from '../../../machines/common/errors.js';
+import { QuorateError } from '../../../machines/common/api/errors.js';
 import type { Caller } from '../service-types.js';
 import type { QueuedKey } from '../cluster-port.js';
 import { noteSeen } from '../connections.js';

@@ -3,7 +3,7 @@
  * fragments with nothing between them, so it is held whole: encoded, and once for all watchers that get the same.
  */
 import { limits } from '../../../machines/common/limits.js';
-import type { WatchEvent } from '../../../machines/common/watch-types.js';
+import type { WatchEvent } from '../../../machines/common/api/watch-types.js';
 import { writeChunks } from './watch-responses.js';
 
 interface HeldRevision {

@@ -1,12 +1,12 @@
 /** etcd's Watch service: many watchers on one stream. */
-import type { Clock } from '../../../machines/common/clock.js';
-import type { TakeTurn } from '../../../machines/common/time-slices.js';
-import type { Header } from '../../../machines/common/commands.js';
-import { errors, eventsNotEncoded, QuorateError } from '../../../machines/common/errors.js';
+import type { Clock } from '../../../machines/common/base/clock.js';
+import type { TakeTurn } from '../../../machines/common/base/time-slices.js';
+import type { Header } from '../../../machines/common/api/commands.js';
+import { errors, eventsNotEncoded, QuorateError } from '../../../machines/common/api/errors.js';
 import { limits } from '../../../machines/common/limits.js';
-import { NO_WATCH_ID } from '../../../machines/common/watch-types.js';
-import { isEmptyRange, NUL } from '../../../machines/common/bytes.js';
-import { defaultRange } from '../../../machines/common/default-requests.js';
+import { NO_WATCH_ID } from '../../../machines/common/api/watch-types.js';
+import { isEmptyRange, NUL } from '../../../machines/common/base/bytes.js';
+import { defaultRange } from '../../../machines/common/api/default-requests.js';
 import type { Service, Streaming, StreamListener } from '../service-types.js';
 import type { WatchEnd, WatchListener } from '../cluster-port.js';
 import { type ServiceContext, resultOf } from '../service-context.js';

@@ -1,5 +1,5 @@
 /** `check datascale`: how much more memory a member takes with many keys in the store. */
-import { fromText } from '../../../../machines/common/bytes.js';
+import { fromText } from '../../../../machines/common/base/bytes.js';
 import type { CheckFlags, LoadName } from './shared.js';
 import { cleanUp, loadOf, refuseKeys, printErrors } from './shared.js';
 import type { ClusterAccess } from '../../support/cluster.js';

@@ -1,5 +1,5 @@
 /** `check perf`: writes at a steady rate for a minute, and judges how that went. */
-import { fromText } from '../../../../machines/common/bytes.js';
+import { fromText } from '../../../../machines/common/base/bytes.js';
 import { pause, realClock } from '../../../clock.js';
 import type { CheckFlags, LoadName } from './shared.js';
 import { cleanUp, loadOf, refuseKeys, printErrors } from './shared.js';

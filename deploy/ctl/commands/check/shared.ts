@@ -1,6 +1,6 @@
 /** Shared by both checks: choosing a load, refusing a prefix that has keys, cleaning up and reporting errors. */
 import type { DeleteResponse } from '../../../../client/types.js';
-import { fromText } from '../../../../machines/common/bytes.js';
+import { fromText } from '../../../../machines/common/base/bytes.js';
 import { quoteText } from '../../go-format/quote.js';
 import type { ClusterAccess } from '../../support/cluster.js';
 import { CommandFailure, exitCodes } from '../../support/command-error.js';

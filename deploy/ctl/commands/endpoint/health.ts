@@ -1,7 +1,7 @@
 /** `endpoint health`: whether each member can serve a linearizable read. */
 import type { Command } from 'commander';
-import { fromText } from '../../../../machines/common/bytes.js';
-import { isError } from '../../../../machines/common/errors.js';
+import { fromText } from '../../../../machines/common/base/bytes.js';
+import { isError } from '../../../../machines/common/api/errors.js';
 import { realClock } from '../../../clock.js';
 import { omitEmpty } from '../../go-format/json.js';
 import { formatDuration } from '../../go-format/numbers.js';

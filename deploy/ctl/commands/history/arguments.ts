@@ -1,5 +1,5 @@
 /** Checks the arguments that `log`, `diff` and `undo` share. */
-import { fromText } from '../../../../machines/common/bytes.js';
+import { fromText } from '../../../../machines/common/base/bytes.js';
 import { badArguments, wrongWords } from '../../support/command-error.js';
 
 /** `example` has the flags of a correct command line. */

@@ -1,7 +1,7 @@
 /** `undo`: makes a key what it was at an earlier revision. */
 import type { Command } from 'commander';
 import type { UndoResponse } from '../../../../client/history/types.js';
-import { QuorateError } from '../../../../machines/common/errors.js';
+import { QuorateError } from '../../../../machines/common/api/errors.js';
 import { omitEmpty } from '../../go-format/json.js';
 import { leaseHex } from '../../output/format-lease.js';
 import { type Output, unsupportedFormat } from '../../output/printer.js';

@@ -1,6 +1,6 @@
 /** Checks the command line of a membership change, and finds the member that it names. */
 import type { Member } from '../../../../client/types.js';
-import { detailedError } from '../../../../machines/common/errors.js';
+import { detailedError } from '../../../../machines/common/api/errors.js';
 import { quoteText } from '../../go-format/quote.js';
 import { unsupportedFormat } from '../../output/printer.js';
 import type { CommandContext } from '../../support/command-context.js';

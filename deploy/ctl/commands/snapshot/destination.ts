@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { lstat } from 'node:fs/promises';
 import { dirname, sep } from 'node:path';
 import type { Snapshot } from '../../../../client/snapshot-types.js';
-import { QuorateError } from '../../../../machines/common/errors.js';
+import { QuorateError } from '../../../../machines/common/api/errors.js';
 import { limits } from '../../../../machines/common/limits.js';
 import { createPartFile } from '../../../../store/backup/copy-file.js';
 import { HASH_BYTES } from '../../../../store/etcd-file/layout.js';

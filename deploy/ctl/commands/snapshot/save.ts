@@ -1,6 +1,6 @@
 /** `snapshot save`: downloads a snapshot into a file, and starts again at another member if one fails. */
 import type { Snapshot, SnapshotOptions } from '../../../../client/snapshot-types.js';
-import { errors, QuorateError } from '../../../../machines/common/errors.js';
+import { errors, QuorateError } from '../../../../machines/common/api/errors.js';
 import { namesIn } from '../../globals.js';
 import { quoteText } from '../../go-format/quote.js';
 import { formatSize } from '../../output/format-bytes.js';

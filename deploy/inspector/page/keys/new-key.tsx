@@ -1,5 +1,5 @@
 /** The form for a key that does not exist yet. */
-import { EMPTY } from '../../../../machines/common/bytes.js';
+import { EMPTY } from '../../../../machines/common/base/bytes.js';
 import type { WriteOutcome } from '../../keys/protocol.js';
 import { folderOf } from '../model/key-paths.js';
 import { navigate, useRoute } from '../route.js';

@@ -1,6 +1,6 @@
 /** A value as text, JSON or hex. A large one is drawn one part at a time. */
 import { memo, useMemo, useState } from 'react';
-import { toText } from '../../../../machines/common/bytes.js';
+import { toText } from '../../../../machines/common/base/bytes.js';
 import { saveFile } from '../browser.js';
 import { countText, manyText } from '../model/format.js';
 import { folderOf } from '../model/key-paths.js';

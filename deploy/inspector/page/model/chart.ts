@@ -1,6 +1,6 @@
 /** Reads a machine's configuration into the states and edges that the page draws. */
 import { eventsText, guardName } from '../../../../machines/chart-labels.js';
-import type { StateValue } from '../../../../machines/common/inspection.js';
+import type { StateValue } from '../../../../machines/common/api/inspection.js';
 
 export interface ChartState {
   /** As XState names it: `raft.follower.leaderless`. */

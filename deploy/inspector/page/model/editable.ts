@@ -2,7 +2,7 @@
  * A value in a form that a text area can hold, and back to exactly the same bytes. A text area turns each carriage
  * return into a line feed, so those are kept out of it.
  */
-import { fromText, hexPairs, toText } from '../../../../machines/common/bytes.js';
+import { fromText, hexPairs, toText } from '../../../../machines/common/base/bytes.js';
 import { bytesText } from './format.js';
 import { rowsOf } from './value-formats.js';
 

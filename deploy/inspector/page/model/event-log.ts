@@ -1,5 +1,5 @@
 /** The event log in plain words (campaigns, new leaders, silent members), and each member's roles over time. */
-import type { Inspected, InspectionFrame, MemberSummaryReport } from '../../../../machines/common/inspection.js';
+import type { Inspected, InspectionFrame, MemberSummaryReport } from '../../../../machines/common/api/inspection.js';
 import { topOf } from './chart.js';
 import { isRaft } from './member.js';
 import { changesBetween, hasLeft, type ListedMember, type Membership, nextMembership, shortId } from './membership.js';

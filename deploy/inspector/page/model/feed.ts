@@ -1,6 +1,6 @@
 /** Parses the messages of `/feed` and the lines of a recorded file. */
 import type { FeedMessage } from '../../feed.js';
-import type { InspectionFrame } from '../../../../machines/common/inspection.js';
+import type { InspectionFrame } from '../../../../machines/common/api/inspection.js';
 
 export function readMessage(text: string): FeedMessage {
   const message = JSON.parse(text) as FeedMessage | null;

@@ -1,5 +1,5 @@
 /** The lines of a file, from its bytes as they are read. */
-import { encodingOf } from '../../../../machines/common/file-text.js';
+import { encodingOf } from '../../../../machines/common/base/file-text.js';
 
 export interface LineCutter {
   /** The lines that are whole now; no bytes: the last one. */

@@ -8,7 +8,7 @@ import type {
   SnapshotOf,
   MemberSummaryReport,
   StateValue,
-} from '../../../../machines/common/inspection.js';
+} from '../../../../machines/common/api/inspection.js';
 import { topOf } from './chart.js';
 
 /** An arrow that was taken. */

@@ -1,5 +1,5 @@
 /** The rows of the membership table: each id's state, with its progress as the leader reports it. */
-import type { MemberSummaryReport } from '../../../../machines/common/inspection.js';
+import type { MemberSummaryReport } from '../../../../machines/common/api/inspection.js';
 import { countText } from './format.js';
 import { statusOf } from './member-status.js';
 import type { Member } from './member.js';

@@ -1,5 +1,5 @@
 /** The cluster's membership over time, merged from the members' summaries, and its changes in plain words. */
-import type { MemberSummaryReport, ReportedMember } from '../../../../machines/common/inspection.js';
+import type { MemberSummaryReport, ReportedMember } from '../../../../machines/common/api/inspection.js';
 
 export interface ListedMember extends Omit<ReportedMember, 'state'> {
   readonly state: ReportedMember['state'] | 'removed';

@@ -1,5 +1,5 @@
 /** Selects the messages for the sequence view: between the actors of a member, and between members. */
-import type { EventReport, InspectionFrame, PeerMessageReport } from '../../../../machines/common/inspection.js';
+import type { EventReport, InspectionFrame, PeerMessageReport } from '../../../../machines/common/api/inspection.js';
 
 /** One arrow of the sequence. */
 export interface Message {

@@ -2,7 +2,7 @@
  * A bounded recording of the feed, which gives the cluster's state at any time in it. Each member's frames are kept in
  * chunks that begin with the member's state, so that seeking replays only a few frames.
  */
-import type { InspectionFrame } from '../../../../machines/common/inspection.js';
+import type { InspectionFrame } from '../../../../machines/common/api/inspection.js';
 import { afterFrame, type Member, unheard } from './member.js';
 
 export interface Bounds {

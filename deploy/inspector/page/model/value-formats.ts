@@ -1,5 +1,5 @@
 /** A value's bytes as indented JSON, as a hex dump, and as base64. */
-import { hexPairs } from '../../../../machines/common/bytes.js';
+import { hexPairs } from '../../../../machines/common/base/bytes.js';
 
 /** Deeper levels are not indented further, or the text would grow with the square of the depth. */
 const indent_levels_max = 16;

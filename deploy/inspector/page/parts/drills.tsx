@@ -1,6 +1,6 @@
 /** The drill buttons: they inject a fault at a member, to show how the protocol reacts. */
 import { useRef, useState } from 'react';
-import type { Drill } from '../../../../machines/common/inspection.js';
+import type { Drill } from '../../../../machines/common/api/inspection.js';
 import type { PageStore } from '../store.js';
 
 const drills: readonly {

@@ -1,5 +1,5 @@
 /** A member's card: its role and the age of that report, its drills, its chart and its progress. */
-import type { MemberSummaryReport } from '../../../../machines/common/inspection.js';
+import type { MemberSummaryReport } from '../../../../machines/common/api/inspection.js';
 import type { PageStore } from '../store.js';
 import { type Member, raftOf } from '../model/member.js';
 import { type MemberStatus, statusOf } from '../model/member-status.js';

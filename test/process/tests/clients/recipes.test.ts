@@ -17,7 +17,7 @@ import {
   transact,
 } from '../../../../client/index.js';
 import type { Client, Inspect, Isolation, Session, Stm } from '../../../../client/index.js';
-import { toText } from '../../../../machines/common/bytes.js';
+import { toText } from '../../../../machines/common/base/bytes.js';
 import { keysUnder } from '../../support/keys-under.js';
 import { withCluster } from '../../support/with-cluster.js';
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { exitCodes } from '../../../../deploy/exit-codes.js';
-import { hex16 } from '../../../../machines/common/bytes.js';
+import { hex16 } from '../../../../machines/common/base/bytes.js';
 import { withCluster } from '../../support/with-cluster.js';
 
 test('a survivor becomes a new cluster, which an old member joins only with an empty directory', async (t) => {

@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import { after, before, describe, test } from 'node:test';
 import { connect as connectNats, type NatsConnection } from 'nats';
 import type { FeedMessage } from '../../../../deploy/inspector/feed.js';
-import type { Inspected, InspectionFrame } from '../../../../machines/common/inspection.js';
+import type { Inspected, InspectionFrame } from '../../../../machines/common/api/inspection.js';
 import { type Inspecting, spawnInspect, startInspect } from '../../support/inspecting.js';
 import { withCluster } from '../../support/with-cluster.js';
 import { leaderOf } from '../../support/cluster.js';

@@ -1,0 +1,126 @@
+/** The actor that applies committed entries to the store and releases their answers. The state writer flushes them. */
+import { limits } from '../../machines/common/limits.js';
+import type { Entry, Index, SnapshotMark } from '../../machines/common/raft-types.js';
+import type { AppliedEntry, FlushResult } from '../../store/ports.js';
+import { countDecided, timed } from '../stats/metric-counters.js';
+import { groupCommitActor } from '../log/group-commit.js';
+import { post } from '../dispatch.js';
+import type { ApplyJob } from './messages.js';
+import type { NodePorts } from '../ports.js';
+
+/**
+ * Shared with the state writer, so that applying can await flushes: when too much is unflushed, and before a snapshot
+ * replaces the state.
+ */
+export interface FlushBarrier {
+  nextWrite(): Promise<void>;
+  /** Whether the state writer knows of a batch that its next flush has to take. */
+  isOrdered: boolean;
+  /** Counts an applied batch that awaits a flush. */
+  ordered(): void;
+  /** Counts this many batches as flushed. */
+  written(batches: number): void;
+  hasUnwritten(): boolean;
+  /** Resolves once every applied batch is flushed. */
+  allWritten(): Promise<void>;
+}
+
+export function createFlushBarrier(): FlushBarrier {
+  let waiting: (() => void)[] = [];
+  let open = 0;
+  const nextWrite = (): Promise<void> => new Promise((resolve) => waiting.push(resolve));
+  return {
+    nextWrite,
+    isOrdered: false,
+    ordered() {
+      this.isOrdered = true;
+      open++;
+    },
+    hasUnwritten: () => open > 0,
+    allWritten: async () => {
+      while (open > 0) await nextWrite();
+    },
+    written: (batches) => {
+      open -= batches;
+      const ready = waiting;
+      waiting = [];
+      for (const resolve of ready) resolve();
+    },
+  };
+}
+
+/** Shared with the requests actor, which sets `has`: whether a request at this member waits for that entry's result. */
+export interface AwaitedEntries {
+  has: (index: Index) => boolean;
+}
+
+/** The result of one group of jobs. */
+export interface Applied {
+  readonly decided: readonly AppliedEntry[];
+  readonly switched: SnapshotMark | null;
+  /** The entries before which the store stopped, so that large results can leave first. */
+  readonly left: readonly Entry[];
+}
+
+/**
+ * A member that catches up applies its backlog in parts: the bound on unflushed bytes is checked between groups. The
+ * switch to a snapshot is a group of its own.
+ */
+function groupSize(waiting: readonly ApplyJob[]): number {
+  let entries = 0;
+  for (const [position, job] of waiting.entries()) {
+    if (job.type === 'switch' || entries >= limits.apply_lag_entries_max) return Math.max(1, position);
+    entries += job.entries.length;
+  }
+  return waiting.length;
+}
+
+/** [safety] Entries arrive committed and durable in this node's own log, so the state never runs ahead of it. */
+export const applyActor = (
+  { kv, snapshots, vitals }: Pick<NodePorts, 'kv' | 'snapshots' | 'vitals'>,
+  barrier: FlushBarrier,
+  awaited: AwaitedEntries,
+) =>
+  groupCommitActor<ApplyJob, Applied>({
+    groupSize,
+    write: async (jobs) => {
+      const [first] = jobs;
+      if (first?.type === 'switch') {
+        // [safety] A flush meant for the old state must not run on the new one: it would report the new index to Raft.
+        await barrier.allWritten();
+        await kv.switchTo(first.stateDirectory);
+        await snapshots.sweep(first.stateDirectory);
+        return { decided: [], switched: first.mark, left: [] };
+      }
+      const entries: Entry[] = [];
+      for (const job of jobs) if (job.type === 'apply') for (const entry of job.entries) entries.push(entry);
+      // A backlog waits for each flush. Otherwise it would hold the event loop, and heartbeats would go unanswered.
+      const isBacklog = entries.length >= limits.apply_lag_entries_max;
+      const unwritten_max = isBacklog ? limits.unwritten_bytes_before_flush : limits.unwritten_bytes_max;
+      while (kv.unwritten_bytes > unwritten_max) await barrier.nextWrite();
+      const decided = await timed(vitals, 'apply', () => kv.apply(entries, awaited.has));
+      return { decided, switched: null, left: entries.slice(decided.length) };
+    },
+    leftOver: ({ left }) => (left.length === 0 ? [] : [{ type: 'apply', entries: left }]),
+    written: (system, _jobs, { decided, switched }) => {
+      if (switched) {
+        const written: FlushResult = { applied: switched.index, revision: kv.status.revision, events: [] };
+        post(system, 'raft', { type: 'snapshot.installed', mark: switched });
+        post(system, 'requests', { type: 'written', written });
+        post(system, 'watchHub', { type: 'switched', written });
+      }
+      const last = decided.at(-1);
+      if (last === undefined) return;
+      countDecided(vitals.counts, decided);
+      // Answers are sent once the entries are applied, without waiting for the flush. The lessor is notified first, so
+      // that it knows a lease before the client can renew it.
+      const leases = decided.flatMap((entry) => entry.leases);
+      post(system, 'leaseTicker', { type: 'decided', term: last.term, leases });
+      post(system, 'watchHub', { type: 'decided', index: last.index });
+      post(system, 'requests', { type: 'decided', decided });
+      // A flush takes all that is applied, so only the first batch is news, or one that makes the flush urgent.
+      if (barrier.isOrdered && kv.unwritten_bytes < limits.unwritten_bytes_before_flush) return;
+      barrier.ordered();
+      post(system, 'state', { type: 'decided', unwritten_bytes: kv.unwritten_bytes });
+    },
+  });

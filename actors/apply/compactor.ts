@@ -1,0 +1,54 @@
+/**
+ * The actor that proposes automatic compactions while this member leads. On any member it also lets the store know when
+ * its files have the size of the quota.
+ */
+import { fromCallback } from 'xstate';
+import { beginRetention, retain, type Retention } from '../../machines/auto-compaction.js';
+import { errorOf } from '../../machines/common/api/errors.js';
+import { fillsQuota } from '../../machines/common/api/status.js';
+import type { Term } from '../../machines/common/raft-types.js';
+import { post } from '../dispatch.js';
+import type { Outcome } from '../requests/messages.js';
+import type { CompactorMessage } from './messages.js';
+import type { NodePorts, NodeSettings } from '../ports.js';
+
+export interface CompactorInput {
+  readonly ports: NodePorts;
+  readonly settings: NodeSettings;
+}
+
+export const compactorActor = fromCallback<CompactorMessage, CompactorInput>(({ receive, input, system }) => {
+  const { kv, clock, logger } = input.ports;
+  const { auto_compaction: mode, quota_bytes } = input.settings;
+  let leading: Term | null = null;
+  let retention: Retention | null = null;
+
+  /** [safety] The proposal names the term it was made in, and is refused in any other. */
+  const propose = (revision: number, term: Term): void => {
+    if (revision <= kv.status.compact_revision) return;
+    const done = (outcome: Outcome): void => {
+      const decision = outcome.ok ? outcome.entry.decision : null;
+      const error = outcome.ok ? decision?.type === 'error' && errorOf(decision.error) : outcome.error;
+      if (error instanceof Error) logger.warn('automatic compaction failed', { revision, error: error.message });
+      else logger.info('compacted', { revision, mode: mode.mode });
+    };
+    post(system, 'requests', {
+      type: 'propose',
+      proposals: [{ operation: { type: 'compact', revision }, term, done }],
+    });
+  };
+
+  receive((message) => {
+    if (message.type === 'announce') {
+      const term = message.role === 'leader' ? message.term : null;
+      if (term !== leading) retention = term === null ? null : beginRetention(mode, clock.now_ms(), kv.status.revision);
+      leading = term;
+      return;
+    }
+    kv.noteAtQuota(fillsQuota(kv.status.db_size, quota_bytes));
+    if (leading === null || retention === null) return;
+    const [next, revision] = retain(mode, retention, message.now_ms, kv.status.revision);
+    retention = next;
+    if (revision !== null) propose(revision, leading);
+  });
+});

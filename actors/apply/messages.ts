@@ -1,0 +1,23 @@
+/** The messages that the actors of the state machine accept. */
+import type { StateHash } from '../../machines/common/api/status.js';
+import type { EffectOf, MemberId, SnapshotMark } from '../../machines/common/raft-types.js';
+import type { Tick } from '../tick.js';
+
+/** Work for the apply actor, done in order. */
+export type ApplyJob =
+  | EffectOf<'apply'>
+  /** The log has made this snapshot current, so the store switches to it. */
+  | { readonly type: 'switch'; readonly mark: SnapshotMark; readonly stateDirectory: string };
+
+export type StateWriterMessage =
+  /** A batch was applied and awaits a flush. `unwritten_bytes` is the total over all such batches. */
+  | { readonly type: 'decided'; readonly unwritten_bytes: number }
+  /** A read, a watcher or a snapshot is waiting for the next flush. */
+  | { readonly type: 'flushRequested' }
+  | Tick;
+
+export type CompactorMessage = EffectOf<'announce'> | Tick;
+
+export type HashCheckMessage =
+  /** Another member's state hash. */
+  { readonly type: 'hashed'; readonly from: MemberId; readonly told: StateHash } | EffectOf<'announce'> | Tick;

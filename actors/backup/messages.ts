@@ -1,0 +1,25 @@
+/** The messages that the backup actors accept. */
+import type { RequestBody, ResultBody } from '../../machines/common/api/operations/registry.js';
+import type { BackupReport } from '../../machines/common/api/status.js';
+import type { EffectOf, MemberId } from '../../machines/common/raft-types.js';
+import type { Tick } from '../tick.js';
+import type { ExportResult } from '../../store/ports.js';
+
+export type Reply<T> = (outcome: Promise<T>) => void;
+
+export type BackupMessage =
+  /** The steps of a client's download. The reply to `begin` is its id. */
+  | { readonly type: 'begin'; readonly reply: Reply<string> }
+  | {
+      readonly type: 'read';
+      readonly request: RequestBody<'snapshot.read'>;
+      readonly reply: Reply<ResultBody<'snapshot.read'>>;
+    }
+  | { readonly type: 'end'; readonly id: string; readonly reply: Reply<void> }
+  | { readonly type: 'write'; readonly path: string; readonly reply: Reply<ExportResult> };
+
+export type BackupScheduleMessage =
+  | { readonly type: 'compared'; readonly corrupt: boolean }
+  | { readonly type: 'reported'; readonly from: MemberId; readonly report: BackupReport }
+  | EffectOf<'announce'>
+  | Tick;

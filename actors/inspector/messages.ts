@@ -1,0 +1,9 @@
+/** The messages that the inspector accepts. */
+import type { InspectionRequest } from '../../machines/common/api/inspection.js';
+import type { InspectionStream } from '../../transport/ports/client-api.js';
+
+export type InspectorMessage =
+  | { readonly type: 'opened'; readonly stream: InspectionStream; readonly request: InspectionRequest }
+  /** The stream's client has gone. */
+  | { readonly type: 'gone'; readonly stream: InspectionStream }
+  | { readonly type: 'failed'; readonly error: unknown };

@@ -1,0 +1,135 @@
+/**
+ * The actor that times leases. While this member leads, it renews them, revokes the expired ones and checkpoints the
+ * remaining TTL of the others (machines/lease-timers.ts). Followers do not time leases (B-47).
+ */
+import { fromCallback } from 'xstate';
+import { errorOf } from '../../machines/common/api/errors.js';
+import { unreachable } from '../../machines/common/base/invariant.js';
+import type { Term } from '../../machines/common/raft-types.js';
+import {
+  addLease,
+  dropLease,
+  holdsBack,
+  type Lessor,
+  openLessor,
+  reviveLease,
+  turnWheel,
+} from '../../machines/lease-timers.js';
+import type { LeaseChange } from '../../store/ports.js';
+import { post } from '../dispatch.js';
+import type { LessorMessage } from './messages.js';
+import type { Outcome } from '../requests/messages.js';
+import { checkpoint, type LessorInput, type LessorState, resumeAll } from './state.js';
+import { confirmed } from './renewals.js';
+
+export const lessorActor = fromCallback<LessorMessage, LessorInput>((actor) => {
+  const state: LessorState = {
+    ...actor.input,
+    system: actor.system,
+    serving: null,
+    lessor: null,
+    awaited: new Map(),
+    unsettled: [],
+    waiting: new Map(),
+    pulse: { ticked_ms: actor.input.ports.clock.now_ms(), held_ms: null },
+  };
+  actor.receive((message) => handle(state, message));
+});
+
+function handle(state: LessorState, message: LessorMessage): void {
+  switch (message.type) {
+    case 'openDoor':
+      state.serving = message.term;
+      return;
+    case 'closeDoor':
+      return stepDown(state);
+    case 'decided':
+      return decided(state, message.term, message.leases);
+    case 'awaited':
+      for (const id of message.ids) state.awaited.set(id, (state.awaited.get(id) ?? 0) + 1);
+      return;
+    case 'answered':
+      return message.mayBeLogged ? releaseOnceApplied(state, message.ids) : release(state, message.ids);
+    case 'confirmed':
+      return confirmed(state, message.question, message.answer);
+    case 'tick':
+      return tick(state, message.now_ms);
+    default:
+      return unreachable(message);
+  }
+}
+
+/** [safety] A deposed leader's deadlines are void, and waiting renewals fail with LeaderChanged. */
+function stepDown(state: LessorState): void {
+  state.serving = null;
+  state.lessor = null;
+  const { waiting } = state;
+  state.waiting = new Map();
+  for (const list of waiting.values()) for (const resume of list) resume(errorOf('LeaderChanged'));
+}
+
+/** [safety] Timing starts with an entry of the leader's own term, so no earlier leader's renewal is missed. */
+function decided(state: LessorState, term: Term, leases: readonly LeaseChange[]): void {
+  const { ports, lessor } = state;
+  if (state.serving === null) return;
+  const now_ms = ports.clock.now_ms();
+  if (lessor === null) {
+    if (term >= state.serving) state.lessor = openLessor(ports.kv.leases.all(), now_ms);
+    return;
+  }
+  for (const { id, before, after } of leases) {
+    if (after === null) {
+      dropLease(lessor, id);
+      resumeAll(state, id, 'gone');
+    } else if (before === null) addLease(lessor, after, now_ms);
+  }
+}
+
+/** An empty checkpoint is applied behind everything that this leader has logged before it. */
+function releaseOnceApplied(state: LessorState, ids: readonly bigint[]): void {
+  // A later lessor begins with all earlier entries applied.
+  if (state.serving === null) return release(state, ids);
+  checkpoint(state, [], (outcome) => {
+    if (outcome.ok) release(state, ids);
+    else state.unsettled.push(ids);
+  });
+}
+
+function release(state: LessorState, ids: readonly bigint[]): void {
+  for (const id of ids) {
+    const count = (state.awaited.get(id) ?? 0) - 1;
+    if (count > 0) state.awaited.set(id, count);
+    else state.awaited.delete(id);
+  }
+}
+
+/* ---- expiry ----------------------------------------------------------------------------------------------------- */
+
+/** No lease expires right after a stall: renewals that arrived during it go first. */
+function tick(state: LessorState, now_ms: number): void {
+  const { lessor, settings } = state;
+  const held = holdsBack(state.pulse, now_ms, settings.tick_ms);
+  if (state.unsettled.length > 0) releaseOnceApplied(state, state.unsettled.splice(0).flat());
+  if (lessor === null || held) return;
+  const { expired, notes } = turnWheel(lessor, now_ms, (id) => state.awaited.has(id));
+  if (notes.length > 0) checkpoint(state, notes, () => undefined);
+  if (expired.length > 0) revoke(state, lessor, expired);
+}
+
+function revoke(state: LessorState, lessor: Lessor, ids: readonly bigint[]): void {
+  const { serving, system } = state;
+  if (serving === null) return;
+  const proposals = ids.map((id) => ({
+    operation: { type: 'lease.revoke', id, expired: true } as const,
+    term: serving,
+    done: (outcome: Outcome): void => {
+      if (outcome.ok) state.ports.vitals.counts.leases_expired++;
+      if (outcome.ok || state.lessor !== lessor) return;
+      // [safety] The revocation may still be applied, so renewals wait for it as long as this member leads.
+      if (outcome.error.maybe_applied) return;
+      reviveLease(lessor, id);
+      resumeAll(state, id, outcome.error);
+    },
+  }));
+  post(system, 'requests', { type: 'propose', proposals });
+}

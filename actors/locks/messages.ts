@@ -1,0 +1,12 @@
+/** The messages that the lock service accepts. */
+import type { CoordinationRequest } from '../../machines/common/api/lock-types.js';
+import type { EffectOf } from '../../machines/common/raft-types.js';
+import type { Tick } from '../tick.js';
+import type { FlushResult } from '../../store/ports.js';
+import type { PendingRequest } from '../../transport/ports/client-api.js';
+
+export type LockServiceMessage =
+  | EffectOf<'openDoor' | 'closeDoor'>
+  | { readonly type: 'coordinate'; readonly pending: PendingRequest; readonly request: CoordinationRequest }
+  | { readonly type: 'written'; readonly written: FlushResult }
+  | Tick;

@@ -1,0 +1,71 @@
+/** The actor that writes the Raft log by group commit, then sends the messages that waited for the write. */
+import type { EffectOf, Entry, Envelope } from '../../machines/common/raft-types.js';
+import type { LogStore } from '../../store/ports.js';
+import { groupCommitActor } from './group-commit.js';
+import { post } from '../dispatch.js';
+import type { LogJob } from './messages.js';
+import type { RuntimeStats } from '../ports.js';
+import { timed } from '../stats/metric-counters.js';
+
+type Persist = EffectOf<'persist'>;
+
+export const logWriterActor = (log: LogStore, vitals: RuntimeStats) =>
+  groupCommitActor<LogJob, void>({
+    write: async (jobs) => {
+      for (const step of stepsOf(jobs)) await timed(vitals, 'log', () => run(log, step));
+    },
+    written: (system, jobs) => {
+      // [safety] Messages that depend on the write are sent only here, after it is durable.
+      const envelopes = jobs.flatMap((job): readonly Envelope[] => (job.type === 'persist' ? job.then : []));
+      if (envelopes.length > 0) post(system, 'peers', { type: 'send', letters: envelopes });
+      for (const job of jobs) {
+        if (job.type !== 'install') continue;
+        const { mark, stateDirectory } = job;
+        post(system, 'apply', { type: 'add', items: [{ type: 'switch', mark, stateDirectory }] });
+        // The old state must be flushed before the switch.
+        post(system, 'state', { type: 'flushRequested' });
+      }
+    },
+  });
+
+type Step = readonly Persist[] | Exclude<LogJob, Persist>;
+
+/** Jobs in order, with neighbouring writes taken together. */
+function stepsOf(jobs: readonly LogJob[]): readonly Step[] {
+  const steps: Step[] = [];
+  let writes: Persist[] = [];
+  for (const job of jobs) {
+    if (job.type === 'persist') {
+      if (writes.length === 0) steps.push(writes);
+      writes.push(job);
+    } else {
+      steps.push(job);
+      writes = [];
+    }
+  }
+  return steps;
+}
+
+async function run(log: LogStore, step: Step): Promise<void> {
+  if ('length' in step) {
+    const last = step.at(-1);
+    if (last) await log.write({ hardState: last.hardState, entries: merged(step) });
+    return;
+  }
+  if (step.type === 'trimLog') return log.trim(step.mark);
+  return log.install(step.mark, step.stateDirectory, step.cluster);
+}
+
+/** The entries of several writes as one: a later one replaces what an earlier one has from its first index on. */
+function merged(writes: readonly Persist[]): readonly Entry[] {
+  const single = writes[0];
+  if (writes.length === 1 && single) return single.entries;
+  const entries: Entry[] = [];
+  for (const write of writes) {
+    const first = write.entries[0];
+    if (!first) continue;
+    while (entries.length > 0 && (entries.at(-1)?.index ?? 0) >= first.index) entries.pop();
+    for (const entry of write.entries) entries.push(entry);
+  }
+  return entries;
+}

@@ -1,0 +1,17 @@
+/** The messages that the members actor accepts. */
+import type { MembershipMessage } from '../../machines/common/api/members.js';
+import type { EffectOf, Member } from '../../machines/common/raft-types.js';
+import type { MemberOperation } from '../../machines/members/types.js';
+import type { Tick } from '../tick.js';
+import type { PendingRequest } from '../../transport/ports/client-api.js';
+import type { ClientAddresses } from '../../transport/ports/peers.js';
+
+export type MembersMessage =
+  | { readonly type: 'command'; readonly pending: PendingRequest<MemberOperation> }
+  | { readonly type: 'received'; readonly from: Member; readonly message: MembershipMessage }
+  /** A request to join had a bad signature. */
+  | { readonly type: 'wrongKey' }
+  /** What each member last reported of itself. */
+  | { readonly type: 'reported'; readonly reports: readonly ClientAddresses[] }
+  | EffectOf<'openDoor' | 'closeDoor' | 'confirmAppended' | 'refuseProposals'>
+  | Tick;

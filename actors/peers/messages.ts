@@ -1,0 +1,11 @@
+/** The messages that the peers actor accepts. */
+import type { EffectOf, MemberId } from '../../machines/common/raft-types.js';
+import type { Tick } from '../tick.js';
+
+export type PeersMessage =
+  | EffectOf<'send' | 'announce'>
+  /** All members whose removal is committed. */
+  | { readonly type: 'removed'; readonly ids: readonly MemberId[] }
+  /** Watchers or serializable reads here wait for the leader's entries and its commit index. */
+  | { readonly type: 'waiting' }
+  | Tick;

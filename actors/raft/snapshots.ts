@@ -1,0 +1,228 @@
+/** The actor that streams this member's state to followers, and fetches the leader's for the log writer to install. */
+import { fromCallback } from 'xstate';
+import { toHex } from '../../machines/common/base/bytes.js';
+import { unreachable } from '../../machines/common/base/invariant.js';
+import { limits } from '../../machines/common/limits.js';
+import type { ClusterId, EffectOf, Index, MemberId } from '../../machines/common/raft-types.js';
+import type { SnapshotSource } from '../../store/ports.js';
+import { DiskError } from '../../store/errors.js';
+import { failIn, post, postIfOpen, type System } from '../dispatch.js';
+import type { SnapshotMessage } from './messages.js';
+import type { NodePorts } from '../ports.js';
+import { paced } from './snapshot-pace.js';
+
+export interface SnapshotInput {
+  readonly ports: NodePorts;
+  readonly cluster: ClusterId;
+  readonly cluster_name: string;
+}
+
+interface SnapshotsState extends SnapshotInput {
+  readonly system: System;
+  readonly streams: Streams;
+  /** The fetch under way, until its snapshot is handed to the log. */
+  fetching: Fetch | null;
+  /** Resolves when the last fetch has ended. Only one fetch at a time writes to the disk. */
+  ended: Promise<void>;
+}
+
+/** A snapshot offered to one follower. Pieces are pulled in order, and the last is kept for a retry. */
+interface Stream {
+  readonly to: MemberId;
+  readonly source: SnapshotSource;
+  number: number;
+  piece: Promise<Uint8Array | null>;
+  used_ms: number;
+}
+
+type Streams = Map<string, Stream>;
+
+/** A fetch can be given up at any moment, also while it waits for a piece that never comes. */
+interface Fetch {
+  readonly index: Index;
+  /** Rejects once it is given up. */
+  readonly givenUp: Promise<never>;
+  giveUp(): void;
+}
+
+const PULL_TRIES = 5;
+
+export const snapshotActor = fromCallback<SnapshotMessage, SnapshotInput>(({ receive, input, system }) => {
+  const state: SnapshotsState = { ...input, system, streams: new Map(), fetching: null, ended: Promise.resolve() };
+  receive((message) => handle(state, message));
+  return () => {
+    state.fetching?.giveUp();
+    state.fetching = null;
+    closeStreams(state.streams, () => true).catch((error: unknown) => {
+      input.ports.logger.warn('a snapshot stream did not close', { error: String(error) });
+    });
+  };
+});
+
+function handle(state: SnapshotsState, message: SnapshotMessage): void {
+  switch (message.type) {
+    case 'prepareSnapshot':
+      return prepare(state, message.to);
+    case 'prepared':
+      return offer(state, message.to, message.source);
+    case 'dropSnapshot':
+      return drop(state, (stream) => stream.to === message.to);
+    case 'pieceAsked':
+      nextPiece(state.streams, message, state.ports.clock.now_ms()).then(
+        (piece) => message.answer(piece),
+        failIn(state.system, 'snapshot'),
+      );
+      return;
+    case 'installSnapshot':
+      return install(state, message);
+    case 'abandonSnapshot':
+      return abandon(state);
+    case 'fetchFailed':
+      return post(state.system, 'raft', { type: 'snapshot.failed', index: message.index, reason: message.reason });
+    case 'failed':
+      throw message.error;
+    case 'tick':
+      return dropIdle(state, message.now_ms);
+    default:
+      return unreachable(message);
+  }
+}
+
+function prepare(state: SnapshotsState, to: MemberId): void {
+  drop(state, (stream) => stream.to === to);
+  state.ports.kv.snapshot(state.cluster, state.cluster_name).then(
+    (source) => {
+      postIfOpen(state.system, 'snapshot', { type: 'prepared', to, source });
+    },
+    failIn(state.system, 'snapshot'),
+  );
+}
+
+function offer({ ports, streams, system }: SnapshotsState, to: MemberId, source: SnapshotSource): void {
+  const id = toHex(ports.random.bytes(8));
+  const { mark, size_bytes } = source;
+  openStream(streams, id, to, paced(source, to, ports), ports.clock.now_ms());
+  ports.logger.info('snapshot offered', { to, index: mark.index, size_bytes });
+  post(system, 'raft', { type: 'snapshot.prepared', to, snapshot: { ...mark, id, size_bytes } });
+}
+
+function drop(
+  state: SnapshotsState,
+  which: (stream: { readonly to: MemberId; readonly used_ms: number }) => boolean,
+): void {
+  closeStreams(state.streams, which).catch(failIn(state.system, 'snapshot'));
+}
+
+function dropIdle(state: SnapshotsState, now_ms: number): void {
+  const idle = (stream: { readonly used_ms: number }): boolean => now_ms - stream.used_ms >= limits.snapshot_idle_ms;
+  const forgotten = [...state.streams.values()].filter(idle);
+  if (forgotten.length === 0) return;
+  drop(state, idle);
+  for (const { to } of forgotten) post(state.system, 'raft', { type: 'snapshot.dropped', to });
+}
+
+function openStream(streams: Streams, id: string, to: MemberId, source: SnapshotSource, now_ms: number): void {
+  streams.set(id, { to, source, number: -1, piece: Promise.resolve(null), used_ms: now_ms });
+}
+
+/** The piece asked for: the next one or the last one again; null for anything else. */
+function nextPiece(
+  streams: Streams,
+  asked: { readonly from: MemberId; readonly id: string; readonly number: number },
+  now_ms: number,
+): Promise<Uint8Array | null> {
+  const stream = streams.get(asked.id);
+  if (stream?.to !== asked.from) return Promise.resolve(null);
+  if (asked.number === stream.number + 1) {
+    stream.number = asked.number;
+    stream.piece = stream.source.next();
+  } else if (asked.number !== stream.number) return Promise.resolve(null);
+  stream.used_ms = now_ms;
+  return stream.piece;
+}
+
+/** Closes the streams that match. */
+async function closeStreams(
+  streams: Streams,
+  which: (stream: { readonly to: MemberId; readonly used_ms: number }) => boolean,
+): Promise<void> {
+  const closing = [...streams].filter(([, stream]) => which(stream));
+  for (const [id] of closing) streams.delete(id);
+  await Promise.all(closing.map(([, { source }]) => source.close()));
+}
+
+function install(state: SnapshotsState, effect: EffectOf<'installSnapshot'>): void {
+  const { index, size_bytes } = effect.snapshot;
+  const fetching = beginFetch(index);
+  state.ports.logger.info('fetching a snapshot', { from: effect.from, index, size_bytes });
+  state.fetching = fetching;
+  state.ended = state.ended
+    .then(() => fetch(state, effect, fetching))
+    .catch((error: unknown) => {
+      // [safety] A disk error ends the node and is never retried.
+      if (error instanceof DiskError) return failIn(state.system, 'snapshot')(error);
+      if (state.fetching !== fetching) return;
+      fail(state, fetching, error instanceof Error ? error.message : String(error));
+    });
+}
+
+function beginFetch(index: Index): Fetch {
+  let giveUp = (): void => undefined;
+  const givenUp = new Promise<never>((_, reject) => {
+    giveUp = () => reject(new Error('given up'));
+  });
+  // Avoids an unhandled rejection: it is awaited only while a piece is pulled.
+  givenUp.catch(() => undefined);
+  return { index, givenUp, giveUp };
+}
+
+/** A snapshot that was fully received is still installed, and Raft is notified as usual. */
+function abandon(state: SnapshotsState): void {
+  const { fetching } = state;
+  if (fetching === null) return;
+  fetching.giveUp();
+  fail(state, fetching, 'the leader that offered it leads no more');
+}
+
+function fail(state: SnapshotsState, { index }: Fetch, reason: string): void {
+  state.fetching = null;
+  state.ports.logger.warn('snapshot not installed', { index, reason });
+  postIfOpen(state.system, 'snapshot', { type: 'fetchFailed', index, reason });
+}
+
+/** [safety] The log makes the snapshot current only after all of it is verified and synced. */
+async function fetch(state: SnapshotsState, effect: EffectOf<'installSnapshot'>, fetching: Fetch): Promise<void> {
+  if (state.fetching !== fetching) return;
+  const sink = await state.ports.snapshots.receive();
+  try {
+    for (let number = 0; ; number++) {
+      const piece = await Promise.race([pull(state, effect, number, fetching), fetching.givenUp]);
+      if (piece === null) break;
+      await sink.add(piece);
+    }
+    const received = await sink.finish();
+    if (state.fetching !== fetching) return;
+    state.fetching = null;
+    const { index, size_bytes } = effect.snapshot;
+    state.ports.logger.info('snapshot received', { index, size_bytes });
+    post(state.system, 'log', { type: 'add', items: [{ type: 'install', ...received }] });
+  } catch (error) {
+    await sink.abort();
+    throw error;
+  }
+}
+
+async function pull(
+  state: SnapshotsState,
+  effect: EffectOf<'installSnapshot'>,
+  number: number,
+  fetching: Fetch,
+): Promise<Uint8Array | null> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await state.ports.peers.pull(effect.from, effect.snapshot, number);
+    } catch (error) {
+      if (attempt === PULL_TRIES || state.fetching !== fetching) throw error;
+    }
+  }
+}

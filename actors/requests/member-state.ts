@@ -1,0 +1,107 @@
+/** This member's role, term and leader as Raft last announced them. Admission and status responses read it. */
+import type { AdmissionState } from '../../machines/admission.js';
+import type { EffectOf, MemberId, Role, Term } from '../../machines/common/raft-types.js';
+import type { NodePorts, NodeSettings } from '../ports.js';
+import type { CatchUp } from '../../machines/common/api/members.js';
+
+export interface BackupState {
+  /** Why this member's last scheduled backup failed; empty if it did not. */
+  readonly error: string;
+  /** Of the newest scheduled backup of all members; Infinity if none is known. */
+  readonly age_ms: number;
+}
+
+export interface MemberState {
+  role: Role;
+  /** It is on its way to becoming a voter. */
+  joining: boolean;
+  term: Term;
+  announcement: EffectOf<'announce'> | null;
+  /** The term this member serves as leader, or null. */
+  serving: Term | null;
+  draining: boolean;
+  /** This member has known a leader since it started. */
+  had_leader: boolean;
+  /** The highest revision that a client was shown. The flushed state may still be behind it. */
+  shown_revision: number;
+  /** Ticks without a leader; negative while a connection is silent. */
+  leaderless_ticks: number;
+  /** The members' states differ, and no majority of them agrees. */
+  corrupt: boolean;
+  /** Where clients dial each member, as far as is known. */
+  client_urls: ReadonlyMap<MemberId, readonly string[]>;
+  peer_urls: ReadonlyMap<MemberId, readonly string[]>;
+  /** The learners' progress, as the leader last reported it. */
+  catch_up: ReadonlyMap<MemberId, CatchUp>;
+  /** Null without a backup schedule. */
+  backup: BackupState | null;
+}
+
+export const initialState = (): MemberState => ({
+  role: 'follower',
+  joining: false,
+  term: 0 as Term,
+  announcement: null,
+  serving: null,
+  draining: false,
+  had_leader: false,
+  shown_revision: 0,
+  leaderless_ticks: 0,
+  corrupt: false,
+  client_urls: new Map(),
+  peer_urls: new Map(),
+  catch_up: new Map(),
+  backup: null,
+});
+
+export const admissionStateOf = (
+  of: {
+    readonly ports: NodePorts;
+    readonly settings: NodeSettings;
+    readonly memberState: MemberState;
+    readonly writes: { readonly appended: { readonly size: number }; readonly bytes: number };
+  },
+  requests_waiting: number,
+): AdmissionState => ({
+  role: of.memberState.role,
+  joining: of.memberState.joining,
+  leader: of.memberState.announcement?.leader ?? null,
+  serving: of.memberState.serving,
+  draining: of.memberState.draining,
+  corrupt: of.memberState.corrupt,
+  requests_waiting,
+  unapplied_entries: of.writes.appended.size,
+  unapplied_bytes: of.writes.bytes,
+  db_size_in_use: quotaUsed(of.ports),
+  quota_bytes: of.settings.quota_bytes,
+});
+
+/** Applied data counts against the quota before it is flushed. Free space does not: the store releases it. */
+export const quotaUsed = ({ kv }: Pick<NodePorts, 'kv'>): number => kv.status.db_size_in_use + kv.unwritten_bytes;
+
+/** Records the announcement. Returns true if it names a new leader. */
+export function updateLeader(memberState: MemberState, announcement: EffectOf<'announce'>): boolean {
+  const before = memberState.announcement?.leader ?? null;
+  memberState.role = announcement.role;
+  memberState.term = announcement.term;
+  memberState.announcement = announcement;
+  if (announcement.leader !== null) {
+    memberState.had_leader = true;
+    memberState.leaderless_ticks = 0;
+  }
+  return announcement.leader !== null && announcement.leader !== before;
+}
+
+/** As in etcd, this many election timeouts without a leader mean a lost quorum rather than an election. */
+const elections_missed = 3;
+
+/** Counts a tick. Returns true once the member has had no leader for longer than an election takes. */
+export const missesLeader = (
+  memberState: MemberState,
+  { election_ticks }: Pick<NodeSettings, 'election_ticks'>,
+): boolean =>
+  memberState.announcement?.leader === null &&
+  memberState.role !== 'removed' &&
+  memberState.role !== 'learner' &&
+  !memberState.joining &&
+  ++memberState.leaderless_ticks >= elections_missed * election_ticks;

@@ -1,0 +1,42 @@
+/** The messages that the requests actor accepts. */
+import type { Operation } from '../../machines/common/api/commands.js';
+import type { QuorateError } from '../../machines/common/api/errors.js';
+import type { EffectOf, Index, Term } from '../../machines/common/raft-types.js';
+import type { MemberState } from './member-state.js';
+import type { Tick } from '../tick.js';
+import type { AppliedEntry, FlushResult } from '../../store/ports.js';
+import type { PendingRequest } from '../../transport/ports/client-api.js';
+
+export type RequestsMessage =
+  | { readonly type: 'asked'; readonly requests: readonly PendingRequest[] }
+  | { readonly type: 'propose'; readonly proposals: readonly OwnProposal[] }
+  | { readonly type: 'flush' }
+  | { readonly type: 'decided'; readonly decided: readonly AppliedEntry[] }
+  | { readonly type: 'written'; readonly written: FlushResult }
+  /** Watchers were sent the events up to this index, which may not be flushed yet. */
+  | { readonly type: 'delivered'; readonly index: Index; readonly revision: number }
+  | { readonly type: 'drain' }
+  /** An update of the member state from another actor. */
+  | {
+      readonly type: 'noted';
+      readonly facts: Partial<
+        Pick<MemberState, 'backup' | 'catch_up' | 'client_urls' | 'corrupt' | 'leaderless_ticks' | 'peer_urls'>
+      >;
+    }
+  /** A read or a compaction failed through a fault of the node, which ends the node. */
+  | { readonly type: 'failed'; readonly error: unknown }
+  | Tick
+  | EffectOf<
+      'confirmAppended' | 'refuseProposals' | 'answerRead' | 'voidReads' | 'openDoor' | 'closeDoor' | 'announce'
+    >;
+
+/** The result of a proposal. */
+export type Outcome =
+  { readonly ok: true; readonly entry: AppliedEntry } | { readonly ok: false; readonly error: QuorateError };
+
+/** A proposal that the node makes itself. [safety] It names the term it was made in; Raft refuses it in another. */
+export interface OwnProposal {
+  readonly operation: Operation;
+  readonly term: Term;
+  readonly done: (outcome: Outcome) => void;
+}

@@ -1,0 +1,42 @@
+/** The messages that the watch hub and the event feed accept. */
+import type { RevisionEvents, WatchRequest } from '../../machines/common/api/watch-types.js';
+import type { EffectOf, Index } from '../../machines/common/raft-types.js';
+import type { Tick } from '../tick.js';
+import type { Group, Transfer } from './session.js';
+import type { FlushResult, History, Page } from '../../store/ports.js';
+import type { WatchOpening, WatchStream } from '../../transport/ports/client-api.js';
+
+/** The result of a catch-up read: a page of the initial state, a run of history, or that it is compacted. */
+export type Reading =
+  | { readonly type: 'page'; readonly page: Page }
+  | { readonly type: 'history'; readonly history: History }
+  | { readonly type: 'compacted' };
+
+/** An actor's backlog has its next turn. */
+type Continue = Readonly<Record<'type', 'continue'>>;
+
+export type WatchHubMessage =
+  | { readonly type: 'written'; readonly written: FlushResult }
+  /** Applied up to this index, and possibly answered, but not flushed yet. */
+  | { readonly type: 'decided'; readonly index: Index }
+  | Continue
+  /** The pause between two deliveries is over. */
+  | { readonly type: 'rested' }
+  /** A snapshot has replaced the state. */
+  | { readonly type: 'switched'; readonly written: FlushResult }
+  | { readonly type: 'opened'; readonly stream: WatchStream; readonly opening: WatchOpening }
+  | { readonly type: 'asked'; readonly stream: WatchStream; readonly request: WatchRequest }
+  /** The stream's client has gone. */
+  | { readonly type: 'gone'; readonly stream: WatchStream }
+  /** Results of the hub's own reads from the store. */
+  | { readonly type: 'read'; readonly group: Group; readonly reading: Reading }
+  | { readonly type: 'partRead'; readonly transfer: Transfer; readonly reading: Reading }
+  | { readonly type: 'responseSent'; readonly transfer: Transfer; readonly bytes: number }
+  | { readonly type: 'previous'; readonly round: number; readonly writes: readonly RevisionEvents[] }
+  | { readonly type: 'failed'; readonly error: unknown }
+  | { readonly type: 'drain' }
+  | EffectOf<'announce'>
+  | Tick;
+
+export type EventFeedMessage =
+  EffectOf<'openDoor' | 'closeDoor'> | { readonly type: 'written'; readonly written: FlushResult } | Continue | Tick;

@@ -1,0 +1,246 @@
+/** The actor that holds the clients' watch streams and sends each write to the watchers of its keys. */
+import { fromCallback } from 'xstate';
+import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
+import { unreachable } from '../../machines/common/base/invariant.js';
+import { limits } from '../../machines/common/limits.js';
+import type { ClusterId, Term } from '../../machines/common/raft-types.js';
+import { watchResponse } from '../../machines/common/api/watch-types.js';
+import { advance, hasBegun } from '../../machines/watchers.js';
+import type { FlushResult } from '../../store/ports.js';
+import type { WatchOpening, WatchStream } from '../../transport/ports/client-api.js';
+import type { Self } from '../../transport/ports/peers.js';
+import type { RaftInput } from '../../machines/raft/context.js';
+import { isFetchingState } from '../raft/raft.js';
+import type { InboundHandlers } from '../inbound.js';
+import { post, postIfOpen, type System } from '../dispatch.js';
+import type { WatchHubMessage } from './messages.js';
+import type { NodePorts, NodeSettings } from '../ports.js';
+import { answerWaiting, receiveRequest, sendProgress } from './requests.js';
+import { Backlog, type Job } from './backlog.js';
+import { receiveHistory, releaseLagging, startReads } from './catch-up.js';
+import { receivePrevious, receiveWrites } from './delivery.js';
+import { cancelCompacted, endSession, flushOrEnd } from './sending.js';
+import { noteResponseSent, receivePart } from './transfers.js';
+import { endPace, hasRested, newPace } from './throttle.js';
+import { assumeRead, newSession, type WatcherRecord, sendControl, type Session, enqueue } from './session.js';
+import { channelOf, headerNow, type Hub, indexNow, isWatched, newChannel, watchStats } from './hub-state.js';
+import { isJoining } from '../../machines/common/api/members.js';
+
+export interface WatchHubInput {
+  readonly ports: NodePorts;
+  readonly settings: NodeSettings;
+  readonly self: Self;
+  readonly inbound: InboundHandlers;
+  readonly cluster: ClusterId;
+  readonly raft: Pick<RaftInput, 'applied' | 'hardState'>;
+}
+
+export const watchHubActor = fromCallback<WatchHubMessage, WatchHubInput>((actor) => {
+  const { input, receive } = actor;
+  const system: System = actor.system;
+  const hub = newHub(input, system);
+  input.inbound.watching = (stream, opening) => {
+    post(system, 'watchHub', { type: 'opened', stream, opening });
+    return {
+      asked: (request) => post(system, 'watchHub', { type: 'asked', stream, request }),
+      gone: () => post(system, 'watchHub', { type: 'gone', stream }),
+    };
+  };
+  input.inbound.watches = () => watchStats(hub);
+  receive((message) => handle(hub, message));
+  return () => {
+    endPace(hub);
+    input.inbound.watching = null;
+    input.inbound.watches = null;
+  };
+});
+
+function newHub({ ports, settings, self, cluster, raft }: WatchHubInput, system: System): Hub {
+  const { applied, hardState } = raft;
+  const { revision } = ports.kv.status;
+  return {
+    ports,
+    settings,
+    system,
+    cluster,
+    member: self.member.id,
+    sessions: new Map(),
+    backlog: new Backlog(() => ports.clock.soon(() => postIfOpen(system, 'watchHub', { type: 'continue' }))),
+    plain: newChannel(revision),
+    previous: newChannel(revision),
+    waiting: [],
+    waiting_bytes: 0,
+    readingPrevious: false,
+    round: 0,
+    behind: new Set(),
+    reading: new Set(),
+    transfers: new Set(),
+    readingPart: false,
+    joiningResponse: false,
+    ticked_ms: ports.clock.now_ms(),
+    term: 0 as Term,
+    leader: false,
+    learner: false,
+    joining: false,
+    applied,
+    decided: applied,
+    committed: hardState.commit,
+    ahead: { applied, revision },
+    draining: false,
+    pace: newPace(),
+    events: 0,
+  };
+}
+
+function handle(hub: Hub, message: WatchHubMessage): void {
+  switch (message.type) {
+    case 'written':
+      hub.backlog.add(written(hub, message.written), message.written.events);
+      return deliverApplied(hub);
+    case 'continue':
+      hub.backlog.work();
+      startReads(hub);
+      return deliverApplied(hub);
+    case 'decided':
+      hub.decided = Math.max(hub.decided, message.index);
+      return deliverApplied(hub);
+    case 'rested':
+      return deliverApplied(hub);
+    case 'switched':
+      return hub.backlog.add(written(hub, message.written), []);
+    case 'opened':
+      return opened(hub, message.stream, message.opening);
+    case 'asked': {
+      const session = hub.sessions.get(message.stream);
+      return session === undefined ? undefined : receiveRequest(hub, session, message.request);
+    }
+    case 'gone': {
+      const session = hub.sessions.get(message.stream);
+      return session === undefined ? undefined : endSession(hub, session);
+    }
+    case 'read':
+      return receiveHistory(hub, message.group, message.reading);
+    case 'partRead':
+      receivePart(hub, message.transfer, message.reading);
+      return startReads(hub);
+    case 'responseSent':
+      noteResponseSent(hub, message.transfer, message.bytes);
+      return startReads(hub);
+    case 'previous':
+      receivePrevious(hub, message.round, message.writes);
+      return startReads(hub);
+    case 'announce':
+      hub.term = message.term;
+      hub.leader = message.leader !== null;
+      hub.learner = message.role === 'learner';
+      hub.joining = isJoining(message, hub.member);
+      return undefined;
+    case 'tick':
+      return tick(hub, message.now_ms);
+    case 'drain':
+      return drain(hub);
+    case 'failed':
+      throw message.error;
+    default:
+      return unreachable(message);
+  }
+}
+
+/** The state of a snapshot comes without events, so it makes every watcher catch up. */
+function* written(hub: Hub, result: FlushResult): Job {
+  hub.applied = result.applied;
+  yield* receiveWrites(hub, result);
+  answerWaiting(hub);
+  startReads(hub);
+}
+
+/** Delivers what is applied and not flushed: from memory if it can, or else by requesting the flush. */
+function deliverApplied(hub: Hub): void {
+  if (!isWatched(hub) || !hub.backlog.isEmpty || hub.decided <= indexNow(hub) || !hasRested(hub)) return;
+  if (needsStore(hub)) {
+    hub.pace.since_ms = hub.ports.clock.now_ms();
+    return post(hub.system, 'state', { type: 'flushRequested' });
+  }
+  const unflushed = hub.ports.kv.unflushed(hub.plain.delivered);
+  // The missing revisions were flushed a moment ago, and `written` is on its way.
+  if ((unflushed.events[0]?.revision ?? unflushed.revision + 1) !== hub.plain.delivered + 1) return;
+  hub.ahead = { applied: unflushed.applied, revision: unflushed.revision };
+  // [safety] First, so that a watcher that reads what it was sent finds it.
+  post(hub.system, 'requests', { type: 'delivered', index: unflushed.applied, revision: unflushed.revision });
+  hub.backlog.add(receiveWrites(hub, unflushed), unflushed.events);
+  startReads(hub);
+}
+
+/** [safety] Previous values, catching up and new watchers rest on the flushed state, so delivery must not outrun it. */
+function needsStore({ ports, previous, readingPrevious, behind, reading, sessions }: Hub): boolean {
+  // So many events take too long to gather in one turn, and their flush is due anyway.
+  if (ports.kv.unwritten_bytes > limits.unwritten_bytes_before_flush) return true;
+  if (!previous.index.isEmpty || readingPrevious || behind.size > 0 || reading.size > 0) return true;
+  for (const { waiting } of sessions.values()) if (waiting.length > 0) return true;
+  return false;
+}
+
+function opened(hub: Hub, stream: WatchStream, { create, window_bytes }: WatchOpening): void {
+  if (hub.draining) return stream.refuse(errorOf('Stopped'));
+  if (hub.joining || isFetchingState(hub.system)) return stream.refuse(errorOf('CatchingUp'));
+  if (hub.learner) return stream.refuse(errorOf('NotSupportedForLearner'));
+  const most = limits.watch_sessions_max;
+  if (hub.sessions.size >= most) {
+    const text = `quorate: ${most} streams of watches hang on this member already; ask another one`;
+    return stream.refuse(new QuorateError('ResourceExhausted', text));
+  }
+  const session = newSession(stream, window_bytes, hub.ports.clock.now_ms());
+  hub.sessions.set(stream, session);
+  receiveRequest(hub, session, { type: 'create', create });
+}
+
+function tick(hub: Hub, now_ms: number): void {
+  if (hub.sessions.size > 0) postIfOpen(hub.system, 'peers', { type: 'waiting' });
+  for (const session of hub.sessions.values()) {
+    assumeRead(session, now_ms - hub.ticked_ms);
+    releaseLagging(hub, session);
+    sendProgress(hub, session);
+    for (const watcher of session.notified) notify(hub, watcher, now_ms);
+    // [safety] A heartbeat has a revision, and that of a state that is being rebuilt is long past.
+    const isDue = now_ms - session.beat_ms >= limits.watch_heartbeat_ms && hub.applied >= hub.committed;
+    if (isDue) sendHeartbeat(hub, session, now_ms);
+    flushOrEnd(hub, session);
+  }
+  hub.ticked_ms = now_ms;
+  startReads(hub);
+}
+
+/** B-36: sends a progress notification to a watcher that has been idle. */
+function notify(hub: Hub, watcher: WatcherRecord, now_ms: number): void {
+  const { delivered } = channelOf(hub, watcher.bundle);
+  if (!hasBegun(watcher.state, delivered) || now_ms - watcher.responded_ms < hub.settings.watch_progress_ms) return;
+  watcher.responded_ms = now_ms;
+  enqueue(watcher.bundle.session, watchResponse([watcher.id], delivered));
+}
+
+/** Each second: cancels compacted watchers and sends a heartbeat with the delivered revision. */
+function sendHeartbeat(hub: Hub, session: Session, now_ms: number): void {
+  session.beat_ms = now_ms;
+  const { compact_revision } = hub.ports.kv.status;
+  const behind: number[] = [];
+  for (const watcher of [...session.watchers.values()]) {
+    watcher.state = advance(watcher.state, { type: 'compacted', revision: compact_revision });
+    if (watcher.state.phase === 'closed') cancelCompacted(hub, watcher);
+    // [safety] The outbox of a blocked session may hold events that the heartbeat passes.
+    else if (watcher.state.phase !== 'live' || session.blocked) behind.push(watcher.id);
+  }
+  flushOrEnd(hub, session);
+  const revision = Math.min(hub.plain.delivered, hub.previous.delivered);
+  const heartbeat = { leader: hub.leader, behind };
+  if (!session.ended && !sendControl(session, headerNow(hub, revision), { heartbeat, ended: '' }))
+    endSession(hub, session);
+}
+
+/** Ends all streams at shutdown. Each client resumes at another member. */
+function drain(hub: Hub): void {
+  hub.draining = true;
+  for (const session of [...hub.sessions.values()]) {
+    sendControl(session, headerNow(hub), { heartbeat: null, ended: 'this member stops' });
+    endSession(hub, session);
+  }
+}

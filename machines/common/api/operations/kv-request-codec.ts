@@ -1,0 +1,201 @@
+/** Codecs of range, put, delete and transaction requests, written by hand because most traffic goes through them. */
+import type { Fields, Value } from '../../formats/msgpack-decode.js';
+import {
+  describe,
+  isMap,
+  readBytes,
+  readFields,
+  readFlag,
+  readId,
+  readInteger,
+  readList,
+  readWord,
+} from '../../formats/read-fields.js';
+import type { Compare, DeleteRequest, PutRequest, RangeRequest, TxnOperation, TxnRequest } from '../commands.js';
+import { badRequest, errorOf, QuorateError } from '../errors.js';
+import { field } from './field.js';
+import { readTtl, requestedTtl } from './lease-fields.js';
+import { propertiesOf, type RequestCodec } from './message.js';
+import { withoutDefaults, writePut, writeRange, writeTxn } from './kv-request-writers.js';
+
+const NESTED_MAX = 64;
+export const SORT_ORDERS = ['none', 'ascend', 'descend'] as const;
+export const SORT_TARGETS = ['key', 'version', 'create', 'mod', 'value'] as const;
+export const COMPARE_RESULTS = ['equal', 'greater', 'less', 'not_equal'] as const;
+export const COMPARE_TARGETS = ['version', 'create', 'mod', 'value', 'lease'] as const;
+const TXN_OPERATIONS = 'range, put, delete, txn';
+
+const { bytes, flag, integer } = field;
+const maps = { type: 'array', items: { type: 'object' } };
+
+export const rangeRequest: RequestCodec<RangeRequest> = {
+  properties: propertiesOf({
+    key: bytes,
+    range_end: bytes,
+    limit: integer,
+    revision: integer,
+    sort_order: field.oneOf(SORT_ORDERS),
+    sort_target: field.oneOf(SORT_TARGETS),
+    serializable: flag,
+    keys_only: flag,
+    count_only: flag,
+    min_mod_revision: integer,
+    max_mod_revision: integer,
+    min_create_revision: integer,
+    max_create_revision: integer,
+  }),
+  readRequest: readRange,
+  writeRequest: writeRange,
+};
+
+export const putRequest: RequestCodec<PutRequest> = {
+  properties: propertiesOf({
+    key: bytes,
+    value: bytes,
+    lease: field.leaseId,
+    prev_kv: flag,
+    ignore_value: flag,
+    ignore_lease: flag,
+    ttl_ms: requestedTtl,
+  }),
+  readRequest: readPut,
+  writeRequest: writePut,
+};
+
+export const deleteRequest: RequestCodec<DeleteRequest> = {
+  properties: propertiesOf({ key: bytes, range_end: bytes, prev_kv: flag }),
+  readRequest: readDelete,
+  writeRequest: withoutDefaults,
+};
+
+export const txnRequest: RequestCodec<TxnRequest> = {
+  properties: { compare: maps, success: maps, failure: maps },
+  readRequest: (value) => readTxn(value, 0),
+  writeRequest: writeTxn,
+};
+
+const RANGE_FIELDS = new Set(Object.keys(rangeRequest.properties));
+const PUT_FIELDS = new Set(Object.keys(putRequest.properties));
+const DELETE_FIELDS = new Set(Object.keys(deleteRequest.properties));
+const TXN_FIELDS = new Set(Object.keys(txnRequest.properties));
+const COMPARE_FIELDS = new Set([
+  'result',
+  'target',
+  'key',
+  'range_end',
+  'version',
+  'create_revision',
+  'mod_revision',
+  'value',
+  'lease',
+]);
+
+function readRange(value: Value | undefined): RangeRequest {
+  const body = readFields('range', value, RANGE_FIELDS);
+  return {
+    key: readBytes('range', body, 'key'),
+    range_end: readBytes('range', body, 'range_end'),
+    limit: readInteger('range', body, 'limit'),
+    revision: readInteger('range', body, 'revision'),
+    sort_order: readSort(body, 'sort_order', SORT_ORDERS),
+    sort_target: readSort(body, 'sort_target', SORT_TARGETS),
+    serializable: readFlag('range', body, 'serializable'),
+    keys_only: readFlag('range', body, 'keys_only'),
+    count_only: readFlag('range', body, 'count_only'),
+    min_mod_revision: readInteger('range', body, 'min_mod_revision'),
+    max_mod_revision: readInteger('range', body, 'max_mod_revision'),
+    min_create_revision: readInteger('range', body, 'min_create_revision'),
+    max_create_revision: readInteger('range', body, 'max_create_revision'),
+  };
+}
+
+/** etcd has a separate error for an unknown sort option. */
+function readSort<Word extends string>(body: Fields, name: string, words: readonly Word[]): Word {
+  const value = body[name] ?? words[0];
+  const word = words.find((known) => known === value);
+  if (word === undefined) throw errorOf('InvalidSortOption');
+  return word;
+}
+
+function readPut(value: Value | undefined): PutRequest {
+  const body = readFields('put', value, PUT_FIELDS);
+  return {
+    key: readBytes('put', body, 'key'),
+    value: readBytes('put', body, 'value'),
+    lease: readId('put', body, 'lease', 'signed'),
+    prev_kv: readFlag('put', body, 'prev_kv'),
+    ignore_value: readFlag('put', body, 'ignore_value'),
+    ignore_lease: readFlag('put', body, 'ignore_lease'),
+    ttl_ms: readTtl('put', body),
+  };
+}
+
+function readDelete(value: Value | undefined): DeleteRequest {
+  const body = readFields('delete', value, DELETE_FIELDS);
+  return {
+    key: readBytes('delete', body, 'key'),
+    range_end: readBytes('delete', body, 'range_end'),
+    prev_kv: readFlag('delete', body, 'prev_kv'),
+  };
+}
+
+function readTxn(value: Value | undefined, nested: number): TxnRequest {
+  if (nested > NESTED_MAX) throw badRequest(`txn: nested deeper than ${NESTED_MAX}`);
+  const body = readFields('txn', value, TXN_FIELDS);
+  return {
+    compare: readEach('txn: compare', readList('txn', body, 'compare'), readCompare),
+    success: readEach('txn: success', readList('txn', body, 'success'), (each) => readOperation(each, nested)),
+    failure: readEach('txn: failure', readList('txn', body, 'failure'), (each) => readOperation(each, nested)),
+  };
+}
+
+/** Errors say which item of the list is meant. */
+function readEach<T>(what: string, list: readonly Value[], read: (value: Value) => T): readonly T[] {
+  return list.map((value, i) => {
+    try {
+      return read(value);
+    } catch (error) {
+      if (!(error instanceof QuorateError) || !error.message.startsWith('quorate: ')) throw error;
+      const text = error.message.replace(/^quorate: /, '');
+      throw badRequest(text.length > 400 ? text : `${what}[${i}]: ${text}`);
+    }
+  });
+}
+
+function readOperation(value: Value, nested: number): TxnOperation {
+  const names = isMap(value) ? Object.keys(value) : [];
+  if (!isMap(value) || names.length !== 1) {
+    throw badRequest(
+      `${describe(value)} with ${names.length} fields given; it must be a map with one of ${TXN_OPERATIONS}`,
+    );
+  }
+  const [name = ''] = names;
+  const body = value[name];
+  switch (name) {
+    case 'range':
+      return { range: readRange(body) };
+    case 'put':
+      return { put: readPut(body) };
+    case 'delete':
+      return { delete: readDelete(body) };
+    case 'txn':
+      return { txn: readTxn(body, nested + 1) };
+    default:
+      throw badRequest(`unknown operation ${JSON.stringify(name.slice(0, 40))}; known: ${TXN_OPERATIONS}`);
+  }
+}
+
+function readCompare(value: Value): Compare {
+  const body = readFields('compare', value, COMPARE_FIELDS);
+  return {
+    result: readWord('compare', body, 'result', COMPARE_RESULTS),
+    target: readWord('compare', body, 'target', COMPARE_TARGETS),
+    key: readBytes('compare', body, 'key'),
+    range_end: readBytes('compare', body, 'range_end'),
+    version: readInteger('compare', body, 'version'),
+    create_revision: readInteger('compare', body, 'create_revision'),
+    mod_revision: readInteger('compare', body, 'mod_revision'),
+    value: readBytes('compare', body, 'value'),
+    lease: readId('compare', body, 'lease', 'signed'),
+  };
+}

@@ -1,0 +1,116 @@
+/** Codecs of range, put, delete and transaction responses, written by hand because most traffic goes through them. */
+import type { Fields, Value } from '../../formats/msgpack-decode.js';
+import { readBytes, readFlag, readId, readInteger, readList, readMap } from '../../formats/read-fields.js';
+import type { DeleteResult, KeyValue, OperationResult, PutResult, RangeResult, TxnResult } from '../commands.js';
+import { badRequest } from '../errors.js';
+import { revision as asRevision } from '../../raft-types.js';
+import { valueField } from './field.js';
+import type { ResponseCodec, WriteList } from './message.js';
+import { PairFields } from '../../formats/msgpack-pair.js';
+
+export const writeKeyValue = (kv: KeyValue): Fields =>
+  new PairFields(kv.key, kv.create_revision, kv.mod_revision, kv.version, kv.value, kv.lease) as unknown as Fields;
+
+export function readKeyValue(value: Value | undefined): KeyValue {
+  const kv = readMap('kv', value);
+  if (isUsualPair(kv)) {
+    const { key, create_revision, mod_revision, version } = kv;
+    return { key, create_revision, mod_revision, version, value: kv.value, lease: 0n };
+  }
+  return {
+    key: readBytes('kv', kv, 'key'),
+    create_revision: readInteger('kv', kv, 'create_revision'),
+    mod_revision: readInteger('kv', kv, 'mod_revision'),
+    version: readInteger('kv', kv, 'version'),
+    value: readBytes('kv', kv, 'value'),
+    lease: readId('kv', kv, 'lease', 'signed'),
+  };
+}
+
+/** A pair without a lease as MessagePack gives it. Naming the fields here is much faster than the general readers. */
+const isUsualPair = (kv: Fields): kv is Fields & Omit<KeyValue, 'lease'> =>
+  kv['lease'] === 0 &&
+  kv['key'] instanceof Uint8Array &&
+  kv['value'] instanceof Uint8Array &&
+  Number.isSafeInteger(kv['create_revision']) &&
+  Number.isSafeInteger(kv['mod_revision']) &&
+  Number.isSafeInteger(kv['version']);
+
+export const keyValue = valueField({ type: 'object' }, (_, fields, name) => readKeyValue(fields[name]), writeKeyValue);
+
+const writeRange = (range: RangeResult, list: WriteList): Fields => ({
+  kvs: list(range.kvs, writeKeyValue),
+  more: range.more,
+  count: range.count,
+});
+
+const writePut = ({ prev_kv, lease }: PutResult): Fields => {
+  const fields = { prev_kv: prev_kv === null ? null : writeKeyValue(prev_kv) };
+  return lease === 0n ? fields : { ...fields, lease };
+};
+
+const writeDelete = (result: DeleteResult, list: WriteList): Fields => ({
+  deleted: result.deleted,
+  prev_kvs: list(result.prev_kvs, writeKeyValue),
+});
+
+const writeTxn = (txn: TxnResult, list: WriteList): Fields => ({
+  succeeded: txn.succeeded,
+  responses: list(txn.responses, (response) => writeOperation(response, list), 'holds lists'),
+});
+
+function writeOperation(result: OperationResult, list: WriteList): Fields {
+  const at = (revision: number, body: Fields): Fields => ({ header: { revision }, ...body });
+  if ('put' in result) return { put: at(result.put.revision, writePut(result.put)) };
+  if ('range' in result) return { range: at(result.range.revision, writeRange(result.range, list)) };
+  if ('delete' in result) return { delete: at(result.delete.revision, writeDelete(result.delete, list)) };
+  return { txn: at(result.txn.revision, writeTxn(result.txn, list)) };
+}
+
+const readRange = (body: Fields, revision: number): RangeResult => ({
+  revision: asRevision(revision),
+  kvs: readList('range', body, 'kvs').map(readKeyValue),
+  more: readFlag('range', body, 'more'),
+  count: readInteger('range', body, 'count'),
+});
+
+const readPut = (body: Fields, revision: number): PutResult => ({
+  revision: asRevision(revision),
+  prev_kv: body['prev_kv'] === undefined || body['prev_kv'] === null ? null : readKeyValue(body['prev_kv']),
+  lease: readId('put', body, 'lease', 'signed'),
+});
+
+const readDelete = (body: Fields, revision: number): DeleteResult => ({
+  revision: asRevision(revision),
+  deleted: readInteger('delete', body, 'deleted'),
+  prev_kvs: readList('delete', body, 'prev_kvs').map(readKeyValue),
+});
+
+const readTxn = (body: Fields, revision: number): TxnResult => ({
+  revision: asRevision(revision),
+  succeeded: readFlag('txn', body, 'succeeded'),
+  responses: readList('txn', body, 'responses').map(readOperation),
+});
+
+function readOperation(value: Value): OperationResult {
+  const [[name, inner] = ['', undefined]] = Object.entries(readMap('txn', value));
+  const body = readMap('txn', inner);
+  const revision = readInteger('txn', readMap('txn', body['header']), 'revision');
+  switch (name) {
+    case 'range':
+      return { range: readRange(body, revision) };
+    case 'put':
+      return { put: readPut(body, revision) };
+    case 'delete':
+      return { delete: readDelete(body, revision) };
+    case 'txn':
+      return { txn: readTxn(body, revision) };
+    default:
+      throw badRequest(`txn: the answer has an unknown operation ${JSON.stringify(name.slice(0, 40))}`);
+  }
+}
+
+export const rangeResponse: ResponseCodec<RangeResult> = { readResponse: readRange, writeResponse: writeRange };
+export const putResponse: ResponseCodec<PutResult> = { readResponse: readPut, writeResponse: writePut };
+export const deleteResponse: ResponseCodec<DeleteResult> = { readResponse: readDelete, writeResponse: writeDelete };
+export const txnResponse: ResponseCodec<TxnResult> = { readResponse: readTxn, writeResponse: writeTxn };

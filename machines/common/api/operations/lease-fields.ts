@@ -1,0 +1,88 @@
+/** Lease fields that have two forms on the wire: etcd's (seconds, one lease) and ours (milliseconds, many leases). */
+import type { Fields } from '../../formats/msgpack-decode.js';
+import { readBytes, readId, readInteger, readList, readMap } from '../../formats/read-fields.js';
+import { badRequest } from '../errors.js';
+import type { LeaseTimeToLiveResult } from '../leases.js';
+import { limits } from '../../limits.js';
+import { field, valueField } from './field.js';
+import { type Field, message, propertiesOf, type ResponseCodec, type TypeOf, writeAll } from './message.js';
+
+const SECOND_MS = 1000;
+
+/** `ttl_ms`, or `ttl` in seconds. The leader raises a TTL that is too small, or negative, when it grants the lease. */
+export function readTtl(what: string, body: Fields): number {
+  const [seconds, ttl_ms] = [readInteger(what, body, 'ttl'), readInteger(what, body, 'ttl_ms')];
+  if (seconds !== 0 && ttl_ms !== 0) throw badRequest(`${what}: ttl and ttl_ms are given; it must be one of them`);
+  return Math.max(0, ttl_ms, Math.min(seconds * SECOND_MS, Number.MAX_SAFE_INTEGER));
+}
+
+export const requestedTtl: Field<number> = {
+  properties: () => propertiesOf({ ttl: field.integer, ttl_ms: field.integer }),
+  read: ({ what }, fields) => readTtl(what, fields),
+  write: (ttl_ms) => ({ ttl_ms }),
+  alwaysWritten: true,
+};
+
+/** Rounded up, because 0 would mean that there is no such lease. */
+export const grantedSeconds = (ttl_ms: number): number => Math.ceil(ttl_ms / SECOND_MS);
+
+export const grantedTtl: Field<number> = {
+  ...field.integer,
+  write: (ttl_ms) => ({ ttl: grantedSeconds(ttl_ms), ttl_ms }),
+};
+
+const idList = field.list(field.leaseId);
+
+/** `id`, `ids` or both. */
+export const leaseIds: Field<readonly bigint[]> = {
+  properties: () => propertiesOf({ id: field.leaseId, ids: idList }),
+  read: (scope, fields) => {
+    const id = field.leaseId.read(scope, fields, 'id');
+    const { length } = readList(scope.what, fields, 'ids');
+    if (length > limits.keepalive_leases_max) {
+      throw badRequest(`${scope.what}: ${length} ids given; at most ${limits.keepalive_leases_max} go in one request`);
+    }
+    const ids = idList.read(scope, fields, 'ids');
+    return id === 0n && ids.length > 0 ? ids : [id, ...ids];
+  },
+  write: (ids) => ({ ids }),
+  alwaysWritten: true,
+};
+
+const leaseFields = { id: field.leaseId, ttl_ms: grantedTtl };
+const lease = message('lease', leaseFields);
+
+/** The fields of a single lease are repeated at the top, where etcd has them. */
+export const renewedLeases: Field<readonly TypeOf<typeof leaseFields>[]> = {
+  properties: (name) => ({ [name]: { type: 'array' } }),
+  read: ({ what, revision }, fields, name) =>
+    readList(what, fields, name).map((each) => lease.readResponse(readMap(what, each), revision)),
+  write: (leases, name) => {
+    const written = leases.map((each) => lease.writeResponse(each, writeAll));
+    return { ...(written.length === 1 ? written[0] : {}), [name]: written };
+  },
+};
+
+/** An id, written as `{ id }`. */
+export const listedLease = valueField(
+  { type: 'object' },
+  ({ what }, fields, name) => readId(what, readMap(what, fields[name]), 'id', 'signed'),
+  (id) => ({ id }),
+);
+
+export const timeToLiveResponse: ResponseCodec<LeaseTimeToLiveResult> = {
+  readResponse: (fields, revision) => ({
+    ...lease.readResponse(fields, revision),
+    granted_ttl_ms: readInteger('timetolive', fields, 'granted_ttl_ms'),
+    keys: readList('timetolive', fields, 'keys').map((key) => readBytes('timetolive', { key }, 'key')),
+  }),
+  writeResponse: ({ id, ttl_ms, granted_ttl_ms, keys }, list) => ({
+    id,
+    // The remaining time is rounded down (B-55).
+    ttl: Math.floor(ttl_ms / SECOND_MS),
+    ttl_ms,
+    granted_ttl: grantedSeconds(granted_ttl_ms),
+    granted_ttl_ms,
+    keys: list(keys, (key) => key),
+  }),
+};

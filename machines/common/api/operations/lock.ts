@@ -1,0 +1,79 @@
+/** The lock and election operations. */
+import { isMap, readMap } from '../../formats/read-fields.js';
+import { errorOf, QuorateError } from '../errors.js';
+import { validateTtl } from '../validation.js';
+import { always, checked, field } from './field.js';
+import { keyValue } from './kv-response-codec.js';
+import { requestedTtl } from './lease-fields.js';
+import { operation } from './operation.js';
+import { message, propertiesOf } from './message.js';
+
+const key = always(
+  checked(field.bytes, (bytes) => {
+    if (bytes.length === 0) throw errorOf('EmptyKey');
+  }),
+);
+const value = always(field.bytes);
+/** 0: a lease of `ttl_ms` (0: the default TTL) is granted, and its id is in the response. */
+const lease = always(field.leaseId);
+const revision = field.headerRevision;
+
+/** Proves leadership. `rev` is the create revision of the key, and serves as fencing token. */
+const leaderKey = field.map('leader', { name: field.bytes, key, rev: field.integer, lease });
+
+/** etcd has its own error for a missing leader. Clients send it back, so it is always checked as a request. */
+const leader: typeof leaderKey = {
+  ...leaderKey,
+  read: (scope, fields, name) => {
+    if (!scope.isRequest) readMap(scope.what, fields[name]);
+    if (!isMap(fields[name])) throw new QuorateError('InvalidArgument', '"leader" field must be provided');
+    return leaderKey.read({ ...scope, isRequest: true }, fields, name);
+  },
+};
+
+/** A campaign's value is read and written after its TTL, but listed before it. */
+const campaignProperties = propertiesOf({ name: key, lease, value, ttl_ms: requestedTtl });
+
+const atLeader = { servedBy: 'leader', route: 'delegate' } as const;
+
+export const lockOperations = [
+  operation('lock.lock', {
+    request: { name: key, lease, ttl_ms: requestedTtl },
+    response: {
+      revision,
+      key: field.bytes,
+      /** The fencing token: greater than that of every earlier holder. */
+      rev: field.integer,
+      lease,
+    },
+    ...atLeader,
+    effect: 'write',
+    validate: validateTtl,
+  }),
+  operation('lock.unlock', { request: { key }, response: { revision }, ...atLeader, effect: 'write' }),
+  operation('election.campaign', {
+    request: message('campaign', { name: key, lease, ttl_ms: requestedTtl, value }, campaignProperties),
+    response: { revision, leader },
+    ...atLeader,
+    effect: 'write',
+    validate: validateTtl,
+  }),
+  operation('election.proclaim', { request: { leader, value }, response: { revision }, ...atLeader, effect: 'write' }),
+  operation('election.leader', {
+    request: { name: key },
+    response: { revision, kv: keyValue },
+    ...atLeader,
+    effect: 'read',
+  }),
+  operation('election.observe', {
+    request: {
+      name: key,
+      /** Waits for the first new leader or value after this revision. 0: the current leader will do. */
+      after_revision: always(field.integer),
+    },
+    response: { revision, kv: keyValue },
+    ...atLeader,
+    effect: 'read',
+  }),
+  operation('election.resign', { request: { leader }, response: { revision }, ...atLeader, effect: 'write' }),
+] as const;

@@ -1,0 +1,73 @@
+/** The fields that `watch.history` and `kv.history` share with watch streams: key ranges and events. */
+import { NUL } from '../../base/bytes.js';
+import type { Fields, Value } from '../../formats/msgpack-decode.js';
+import { readBytes, readFields, readList, readMap, readText } from '../../formats/read-fields.js';
+import type { DeleteCause } from '../commands.js';
+import { badRequest } from '../errors.js';
+import { limits } from '../../limits.js';
+import type { KeyRange, WatchEvent } from '../watch-types.js';
+import { field, valueField } from './field.js';
+import { type Field, propertiesOf } from './message.js';
+import { withoutDefaults } from './kv-request-writers.js';
+import { readKeyValue, writeKeyValue } from './kv-response-codec.js';
+
+const range = { key: field.bytes, range_end: field.bytes };
+const RANGE_FIELDS = new Set(Object.keys(range));
+
+/** The key and range end, unless only `ranges` are given; an empty key means the first of all keys, as in etcd. */
+export function readRanges(what: string, fields: Fields): readonly KeyRange[] {
+  const others = readList(what, fields, 'ranges').map((value) =>
+    readRange(what, readFields(what, value, RANGE_FIELDS)),
+  );
+  if (others.length >= limits.watch_ranges_max) {
+    throw badRequest(`${what}: ${others.length} ranges given; at most ${limits.watch_ranges_max} go in one watcher`);
+  }
+  const own = fields['key'] !== undefined || fields['range_end'] !== undefined || others.length === 0;
+  return own ? [readRange(what, fields), ...others] : others;
+}
+
+function readRange(what: string, fields: Fields): KeyRange {
+  const key = readBytes(what, fields, 'key');
+  return { key: key.length === 0 ? NUL : key, range_end: readBytes(what, fields, 'range_end') };
+}
+
+/** The first range is written as in etcd, the others in `ranges`. */
+export function writeRanges([first, ...others]: readonly KeyRange[]): Fields {
+  const written = first === undefined ? {} : withoutDefaults(first);
+  return others.length === 0 ? written : { ...written, ranges: others.map(withoutDefaults) };
+}
+
+export const keyRanges: Field<readonly KeyRange[]> = {
+  properties: () => propertiesOf({ ...range, ranges: field.list(field.map('range', range)) }),
+  read: ({ what }, fields) => readRanges(what, fields),
+  write: writeRanges,
+};
+
+export const writeEvent = ({ event, prev_kv }: WatchEvent): Fields => ({
+  type: event.type,
+  kv: writeKeyValue(event.kv),
+  prev_kv: prev_kv === null ? null : writeKeyValue(prev_kv),
+  cause: event.cause,
+});
+
+export function readEvent(value: Value | undefined): WatchEvent {
+  const fields = readMap('event', value);
+  const { prev_kv } = fields;
+  const type = readText('event', fields, 'type');
+  if (type !== 'put' && type !== 'delete') throw badRequest(`watch: an event of type ${JSON.stringify(type)}`);
+  // An unknown cause is passed on as it is, not reported as `user`.
+  const cause = (readText('event', fields, 'cause') || 'user') as DeleteCause;
+  return {
+    event: { type, kv: readKeyValue(fields['kv']), cause },
+    prev_kv: prev_kv === undefined || prev_kv === null ? null : readKeyValue(prev_kv),
+  };
+}
+
+export const watchEvent = valueField({ type: 'object' }, (_, fields, name) => readEvent(fields[name]), writeEvent);
+
+/** An event without its previous pair. */
+export const storeEvent = valueField(
+  { type: 'object' },
+  (_, fields, name) => readEvent(fields[name]).event,
+  ({ type, kv, cause }) => ({ type, kv: writeKeyValue(kv), cause }),
+);

@@ -1,0 +1,129 @@
+/** The reader's side of the snapshot operations, shared by the client and the etcd API. */
+import { detailedError, QuorateError } from './errors.js';
+import { limits } from '../limits.js';
+import type { Operation, RequestBody, ResultBody } from './operations/registry.js';
+
+type Part = ResultBody<'snapshot.read'>;
+type Begun = ResultBody<'snapshot.begin'>;
+
+/** Sends a request to `member`, or to any member. It retries as usual, and rejects with a QuorateError. */
+export type SendRequest = <Op extends Operation>(
+  op: Op,
+  body: RequestBody<Op>,
+  member: string | undefined,
+) => Promise<ResultBody<Op>>;
+
+export interface DownloadOptions {
+  readonly serializable: boolean;
+  /** Undefined: any member, preferably a follower that is not in `avoid`. */
+  readonly member: string | undefined;
+  readonly avoid?: readonly string[] | undefined;
+  /** Called when the member is chosen, and then several times a second until the file is ready. */
+  readonly progress?: (member: string, progress: Pick<Part, 'phase' | 'done_bytes' | 'total_bytes'>) => void;
+}
+
+export interface Download {
+  readonly member: string;
+  readonly file: NonNullable<Part['file']>;
+  /** The file's bytes in order. The download ends with the iteration. */
+  readonly chunks: () => AsyncGenerator<Uint8Array, void>;
+  /** Lets the member drop the file. Never rejects: the member also drops it by itself. */
+  readonly end: () => Promise<void>;
+}
+
+/** A multiple of etcd's blob size that fits a NATS message of the default size. */
+const CHUNK_BYTES = limits.backup_read_bytes_max;
+const CHUNKS_IN_FLIGHT = 4;
+/** NATS picks a member at random, so a follower of three members is missed once in 3^6 times. */
+const DRAWS_MAX = 6;
+
+/** Resolves when the member has written the file. */
+export async function openDownload(send: SendRequest, options: DownloadOptions): Promise<Download> {
+  const begun = await beginAtBestMember(send, options);
+  const { id, member } = begun;
+  let ending: Promise<void> | undefined;
+  const end = (): Promise<void> => (ending ??= endQuietly(send, begun));
+  const read = (offset: number, limit: number): Promise<Part> => send('snapshot.read', { id, offset, limit }, member);
+  try {
+    options.progress?.(member, { phase: 'waiting', done_bytes: 0, total_bytes: 0 });
+    for (;;) {
+      // The member holds back its answer for a while if the file is not ready.
+      const { file, ...progress } = await read(0, 1);
+      if (file !== null) return { member, file, end, chunks: () => readChunks(read, file.size_bytes, end) };
+      options.progress?.(member, progress);
+    }
+  } catch (error) {
+    await end();
+    throw error;
+  }
+}
+
+/** The cluster's subject reaches only members that run, know a leader and have these operations. */
+async function beginAtBestMember(send: SendRequest, options: DownloadOptions): Promise<Begun> {
+  const { serializable, member, avoid = [] } = options;
+  const begin = (): Promise<Begun> => send('snapshot.begin', { serializable }, member);
+  const cost = (begun: Begun): number => (avoid.includes(begun.member) ? 2 : Number(begun.is_leader));
+  let best = await begin().catch((error: unknown) => explainOldVersion(send, member, error));
+  for (let draws = 1; member === undefined && cost(best) > 0 && draws < DRAWS_MAX; draws++) {
+    const next = await begin().catch(() => null);
+    if (next === null) break;
+    const [kept, dropped] = cost(next) < cost(best) ? [next, best] : [best, next];
+    best = kept;
+    await endQuietly(send, dropped);
+  }
+  return best;
+}
+
+/** An earlier version does not subscribe to these operations, so it seems to be down. But it answers for its status. */
+async function explainOldVersion(send: SendRequest, member: string | undefined, error: unknown): Promise<never> {
+  if (!isUnserved(error)) throw error;
+  const [status, probe] = await Promise.allSettled([
+    send('maintenance.status', {}, member),
+    send('snapshot.end', { id: '' }, member),
+  ]);
+  if (status.status === 'rejected' || probe.status === 'fulfilled' || !isUnserved(probe.reason)) throw error;
+  throw detailedError(
+    'NotCapable',
+    `member ${status.value.name} runs a version that cannot save snapshots: upgrade it`,
+  );
+}
+
+const isUnserved = (error: unknown): boolean =>
+  error instanceof QuorateError && /^etcdserver: no leader$|^quorate: no member named/.test(error.message);
+
+async function endQuietly(send: SendRequest, { id, member }: Begun): Promise<void> {
+  await send('snapshot.end', { id }, member).catch(() => undefined);
+}
+
+async function* readChunks(
+  read: (offset: number, limit: number) => Promise<Part>,
+  size_bytes: number,
+  end: () => Promise<void>,
+): AsyncGenerator<Uint8Array, void> {
+  const readExactly = async (offset: number): Promise<Uint8Array> => {
+    const length = Math.min(CHUNK_BYTES, size_bytes - offset);
+    const { data } = await read(offset, length);
+    if (data.length === length) return data;
+    throw new QuorateError('DataLoss', `quorate: got ${data.length} snapshot bytes at ${offset}, not ${length}`);
+  };
+  const inFlight: Promise<Uint8Array>[] = [];
+  try {
+    for (let offset = 0; ;) {
+      for (; offset < size_bytes && inFlight.length < CHUNKS_IN_FLIGHT; offset += CHUNK_BYTES) {
+        const chunk = readExactly(offset);
+        // Its error is thrown when its turn comes, if it does.
+        chunk.catch(() => undefined);
+        inFlight.push(chunk);
+      }
+      const next = inFlight.shift();
+      if (next === undefined) return;
+      yield await next;
+    }
+  } finally {
+    await end();
+  }
+}
+
+/** The timeout of requests that a download can do without, so that a member that is down does not hold it up. */
+export const OPTIONAL_MS = 1_000;
+export const isOptional = (op: string): boolean => op === 'snapshot.end' || op === 'maintenance.status';

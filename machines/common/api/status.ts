@@ -1,0 +1,37 @@
+/** A member's status, the alarms that follow from it, and the hash of its state. */
+import { limits } from '../limits.js';
+import type { ResultBody } from './operations/registry.js';
+
+export type StatusResult = ResultBody<'maintenance.status'>;
+export type VitalSigns = NonNullable<StatusResult['vitals']>;
+
+/** The hash of a member's keys at one revision, by which members compare their states. */
+export interface StateHash {
+  readonly revision: number;
+  readonly compact_revision: number;
+  readonly hash: number;
+}
+
+export const BACKUP_PHASES = ['idle', 'volunteering', 'writing'] as const;
+
+/** What a member with a backup schedule reports to the others. */
+export interface BackupReport {
+  readonly phase: (typeof BACKUP_PHASES)[number];
+  readonly is_leader: boolean;
+  /** Of its own newest backup; null if it has none. An age holds however the members' clocks differ. */
+  readonly age_ms: number | null;
+  /** That backup's wall-clock time, or 0. It only orders the volunteers. */
+  readonly stamp_ms: number;
+}
+
+/** Etcd's alarm CORRUPT: the members' states differ, and no majority of them agrees. */
+export const isCorrupt = ({ errors }: Pick<StatusResult, 'errors'>): boolean =>
+  errors.some((error) => error.endsWith(' alarm:CORRUPT'));
+
+/** Etcd's alarm NOSPACE: the bytes in use fill the quota. */
+export const hasNoSpace = ({ errors }: Pick<StatusResult, 'errors'>): boolean =>
+  errors.some((error) => error.endsWith(' alarm:NOSPACE'));
+
+/** Whether the largest request would not fit beside `bytes` (B-76), or less than an eighth of a small quota is left. */
+export const fillsQuota = (bytes: number, quota_bytes: number): boolean =>
+  quota_bytes > 0 && bytes + Math.min(limits.request_bytes_max, quota_bytes / 8) > quota_bytes;

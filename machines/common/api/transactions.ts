@@ -1,0 +1,46 @@
+/** Properties of a transaction that follow from its operations alone. */
+import { compareBytes } from '../base/bytes.js';
+import type { TxnOperation, TxnRequest } from './commands.js';
+
+const every = (txn: TxnRequest, holds: (operation: TxnOperation) => boolean): boolean =>
+  txn.success.every(holds) && txn.failure.every(holds);
+
+/** Both branches hold only ranges, so it is served as a read. As in etcd, any nested transaction is proposed (B-17). */
+export const isReadOnly = (txn: TxnRequest): boolean => every(txn, (operation) => 'range' in operation);
+
+/** It has no put or delete at any depth, so a client that may only read may send it, even if it is proposed. */
+export const changesNothing = (txn: TxnRequest): boolean =>
+  every(txn, (operation) => 'range' in operation || ('txn' in operation && changesNothing(operation.txn)));
+
+/**
+ * It may be answered from local state, because all of its ranges may. A transaction of comparisons alone is
+ * linearizable; etcd answers it from local state, which may be stale.
+ */
+export const isSerializable = (txn: TxnRequest): boolean =>
+  txn.success.length + txn.failure.length > 0 &&
+  every(txn, (operation) => 'range' in operation && operation.range.serializable);
+
+/** A put in it, on either branch and at any depth, has a TTL and therefore a lease of its own. */
+export const makesLease = (txn: TxnRequest): boolean =>
+  [...txn.success, ...txn.failure].some((operation) =>
+    'txn' in operation ? makesLease(operation.txn) : 'put' in operation && operation.put.ttl_ms > 0,
+  );
+
+/** Visits the puts, deletes and ranges of both branches, at any depth. */
+export function forEachOperation(
+  txn: TxnRequest,
+  visit: (operation: Exclude<TxnOperation, { txn: unknown }>) => void,
+): void {
+  for (const branch of [txn.success, txn.failure]) {
+    for (const operation of branch) {
+      if ('txn' in operation) forEachOperation(operation.txn, visit);
+      else visit(operation);
+    }
+  }
+}
+
+export function sortedPutKeys(txn: TxnRequest): readonly Uint8Array[] {
+  const keys: Uint8Array[] = [];
+  forEachOperation(txn, (operation) => 'put' in operation && keys.push(operation.put.key));
+  return keys.sort(compareBytes);
+}

@@ -1,0 +1,162 @@
+/**
+ * The canonical bytes of entries, commands, configurations and peer messages: MessagePack, read by msgpack-decode.ts.
+ */
+import { Encoder } from '@msgpack/msgpack';
+import { EMPTY, putUint32, takeUint32 } from '../base/bytes.js';
+import { commandFromTuple, commandToTuple } from './command-codec.js';
+import type { Command } from '../api/commands.js';
+import { invariant } from '../base/invariant.js';
+import { configurationFromTuple, configurationToTuple } from './configuration-codec.js';
+import { messageFromTuple, messageToTuple } from './peer-codec.js';
+import { count, DecodeError, list, tuple, UnknownVersionError } from './decode-checks.js';
+import { MalformedError, unpack as unpackValue } from './msgpack-decode.js';
+import type { Configuration, Entry, Index, PeerMessage, Term } from '../raft-types.js';
+import { Slab } from '../base/slab.js';
+
+export { DecodeError, UnknownVersionError } from './decode-checks.js';
+
+const PEER_VERSION = 1;
+
+/**
+ * Depth: a transaction nests three arrays a level (limits.txn_depth_max). Ids of 64 bits are bigint, or they are
+ * rounded.
+ */
+const encoder = new Encoder({ useBigInt64: true, maxDepth: 256 });
+
+/** Commands live as long as the log has them; frames are sent and forgotten. */
+const [kept, transient] = [new Slab(), new Slab()];
+
+/**
+ * MessagePack: Uint8Array as bin, bigint as 64 bits, number as short as it goes. A fresh array that the caller owns.
+ */
+export function pack(value: unknown, slab = kept): Uint8Array {
+  return slab.copy(encoder.encodeSharedRef(value));
+}
+
+/**
+ * The one value that `bytes` hold, shape unchecked (decode-checks.ts checks it); DecodeError when they hold none, or
+ * more. Byte strings in it are views of `bytes`.
+ */
+export function unpack(bytes: Uint8Array): unknown {
+  try {
+    return unpackValue(plain(bytes), 'bigint');
+  } catch (error) {
+    if (!(error instanceof MalformedError)) throw error;
+    throw new DecodeError(`not MessagePack: ${error.message}`, { cause: error });
+  }
+}
+
+/** A Buffer would make every view of it a Buffer, with another slice() and another prototype. */
+const plain = (bytes: Uint8Array): Uint8Array =>
+  bytes.constructor === Uint8Array ? bytes : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+
+/* ---- commands ---------------------------------------------------------------------------------------------------- */
+
+/** Canonical: equal commands are equal bytes. */
+export const encodeCommand = (command: Command): Uint8Array => pack(commandToTuple(command));
+
+/** Keys and values are views of `bytes`, so a caller that keeps one longer than the entry must copy it. */
+export const decodeCommand = (bytes: Uint8Array): Command => commandFromTuple(unpack(bytes));
+
+/* ---- configurations ---------------------------------------------------------------------------------------------- */
+
+export const encodeConfiguration = (configuration: Configuration): Uint8Array =>
+  pack(configurationToTuple(configuration));
+
+export const decodeConfiguration = (bytes: Uint8Array): Configuration => configurationFromTuple(unpack(bytes));
+
+/* ---- entries ----------------------------------------------------------------------------------------------------- */
+
+/**
+ * An entry is a MessagePack array with every field at its place, so that the hot path neither encodes nor decodes:
+ *
+ *   94 | kind | cf index(8) | cf term(8) | c6 length(4) data(length)
+ *    0     1     2             11            20           25
+ */
+const ENTRY_HEAD = 25;
+const entryKinds = ['empty', 'command', 'configuration'] as const;
+const TWO_32 = 0x1_0000_0000;
+
+export const encodedEntryBytes = (entry: Entry): number => ENTRY_HEAD + dataOf(entry).length;
+
+export function encodeEntry(entry: Entry): Uint8Array {
+  const bytes = transient.carve(encodedEntryBytes(entry));
+  writeEntry(entry, bytes, 0);
+  return bytes;
+}
+
+export function writeEntry(entry: Entry, bytes: Uint8Array, at: number): void {
+  const data = dataOf(entry);
+  bytes[at] = 0x94;
+  bytes[at + 1] = entryKinds.indexOf(entry.kind);
+  putNumber(bytes, at + 2, entry.index);
+  putNumber(bytes, at + 11, entry.term);
+  bytes[at + 20] = 0xc6;
+  putUint32(bytes, at + 21, data.length);
+  bytes.set(data, at + ENTRY_HEAD);
+}
+
+/**
+ * The entry's data is a view of `bytes`, which live as long as the entry does. A caller whose `bytes` lie in a much
+ * larger buffer copies them first; a frame of entries or a log record is fine.
+ */
+export function decodeEntry(bytes: Uint8Array): Entry {
+  const whole = plain(bytes);
+  if (whole.length < ENTRY_HEAD)
+    throw new DecodeError(`entry: expected at least ${ENTRY_HEAD} bytes, got ${whole.length}`);
+  if (whole[0] !== 0x94 || whole[2] !== 0xcf || whole[11] !== 0xcf || whole[20] !== 0xc6) {
+    throw new DecodeError('entry: its head is not that of an entry');
+  }
+  if (takeUint32(whole, 21) !== whole.length - ENTRY_HEAD) {
+    throw new DecodeError(`entry: says ${takeUint32(whole, 21)} bytes of data, has ${whole.length - ENTRY_HEAD}`);
+  }
+  return entryOf(
+    whole[1] as number,
+    takeNumber(whole, 2, 'entry.index') as Index,
+    takeNumber(whole, 11, 'entry.term') as Term,
+    whole.subarray(ENTRY_HEAD),
+  );
+}
+
+function dataOf(entry: Entry): Uint8Array {
+  if (entry.kind === 'command') return entry.data;
+  return entry.kind === 'configuration' ? encodeConfiguration(entry.configuration) : EMPTY;
+}
+
+function entryOf(number: number, index: Index, term: Term, data: Uint8Array): Entry {
+  const kind = entryKinds[number];
+  if (kind === undefined) throw new UnknownVersionError('entry kind', number, entryKinds.length - 1);
+  if (index === 0 || term === 0) throw new DecodeError(`entry: index ${index} and term ${term} must both be above 0`);
+  if (kind === 'command') return { index, term, kind, data };
+  if (kind === 'configuration') return { index, term, kind, configuration: decodeConfiguration(data) };
+  if (data.length > 0) throw new DecodeError(`entry: an empty one carries ${data.length} bytes`);
+  return { index, term, kind };
+}
+
+function putNumber(bytes: Uint8Array, at: number, value: number): void {
+  invariant(Number.isSafeInteger(value) && value > 0, 'an index or term is a positive whole number', { value });
+  bytes[at] = 0xcf;
+  putUint32(bytes, at + 1, Math.floor(value / TWO_32));
+  putUint32(bytes, at + 5, value % TWO_32);
+}
+
+const takeNumber = (bytes: Uint8Array, at: number, what: string): number =>
+  count(takeUint32(bytes, at + 1) * TWO_32 + takeUint32(bytes, at + 5), what);
+
+/* ---- peer messages ----------------------------------------------------------------------------------------------- */
+
+/** The payload of one frame. */
+export function encodePeerMessages(messages: readonly PeerMessage[]): Uint8Array {
+  const tuples = messages.map((message) => messageToTuple(message, encodeEntry));
+  return transient.copy(encoder.encodeSharedRef([PEER_VERSION, tuples]));
+}
+
+/** Entries are views of `bytes` and keep them alive. */
+export function decodePeerMessages(bytes: Uint8Array): PeerMessage[] {
+  const values = list(unpack(bytes), 'peer frame');
+  const version = count(values[0], 'peer frame.version');
+  if (version !== PEER_VERSION) throw new UnknownVersionError('peer frame', version, PEER_VERSION);
+  return list(tuple(values, 2, 'peer frame')[1], 'peer frame.messages').map((message) =>
+    messageFromTuple(message, decodeEntry),
+  );
+}

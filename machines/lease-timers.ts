@@ -1,0 +1,198 @@
+/**
+ * The leader's lease timers: when each lease expires, and when its remaining time is checkpointed for the next leader.
+ * Timers sit on a timing wheel. A renewal only moves the deadline; a timer that fires too early is rescheduled. Each
+ * new leader builds this state afresh.
+ *
+ * A lease never expires early. A client counts the TTL from when it sent the request; the lessor counts from a later
+ * moment: when the grant was applied, a quorum confirmed a renewal, or this leader began. The last is safe because a
+ * checkpoint is never less than the time that remained, and a renewal is answered only once any checkpoint is cleared.
+ */
+import type { Lease, LeaseCheckpoint } from './common/api/leases.js';
+import { limits } from './common/limits.js';
+
+/**
+ * `live`: counting down. `clearing`: renewed, and the response waits for the checkpoint to be cleared. `revoking`:
+ * expired, and its revocation is proposed.
+ */
+type Phase = 'live' | 'clearing' | 'revoking';
+
+interface LeaseTimer {
+  readonly id: bigint;
+  readonly ttl_ms: number;
+  phase: Phase;
+  deadline_ms: number;
+  /** A checkpoint of the remaining time is proposed or committed. */
+  checkpointed: boolean;
+  /** The next checkpoint is due when this many eighths of the TTL are left. */
+  eighths: number;
+  /** The turn of the wheel that it was last put in. */
+  turn: number;
+}
+
+export interface Lessor {
+  readonly rows: Map<bigint, LeaseTimer>;
+  /** Timers by the turn of the wheel in which they may be due. */
+  readonly wheel: Map<number, Set<LeaseTimer>>;
+  /** The last turn that was fully processed. */
+  turn: number;
+}
+
+const TURN_MS = 50;
+/** The first checkpoint is at half of the TTL, so a client that renews at every third never causes one. */
+const FIRST_CHECKPOINT = 4;
+
+const turnOf = (at_ms: number): number => Math.ceil(at_ms / TURN_MS);
+
+/** Starts a new leader's timers: each lease gets its checkpointed time, or else its full TTL. */
+export function openLessor(leases: Iterable<Lease>, now_ms: number): Lessor {
+  const lessor: Lessor = { rows: new Map(), wheel: new Map(), turn: Math.floor(now_ms / TURN_MS) };
+  for (const lease of leases) addLease(lessor, lease, now_ms);
+  return lessor;
+}
+
+export function addLease(lessor: Lessor, lease: Lease, now_ms: number): void {
+  const { id, ttl_ms, remaining_ms } = lease;
+  const left_ms = remaining_ms > 0 ? remaining_ms : ttl_ms;
+  const timer: LeaseTimer = {
+    id,
+    ttl_ms,
+    phase: 'live',
+    deadline_ms: now_ms + left_ms,
+    checkpointed: remaining_ms > 0,
+    eighths: 0,
+    turn: 0,
+  };
+  timer.eighths = eighthsBelow(timer, now_ms);
+  dropLease(lessor, id);
+  lessor.rows.set(id, timer);
+  schedule(lessor, timer, lessor.turn);
+}
+
+export function dropLease({ rows, wheel }: Lessor, id: bigint): void {
+  const timer = rows.get(id);
+  if (timer === undefined) return;
+  rows.delete(id);
+  const timers = wheel.get(timer.turn);
+  timers?.delete(timer);
+  if (timers?.size === 0) wheel.delete(timer.turn);
+}
+
+/** The next eighth of its TTL that it has not reached, at most half. */
+const eighthsBelow = (timer: LeaseTimer, now_ms: number): number =>
+  Math.min(FIRST_CHECKPOINT, Math.ceil((8 * (timer.deadline_ms - now_ms)) / timer.ttl_ms) - 1);
+
+/** The time of the next checkpoint, or of expiry. */
+const dueAt = (timer: LeaseTimer): number => timer.deadline_ms - (timer.eighths * timer.ttl_ms) / 8;
+
+/** Puts the timer on the wheel, in a turn after `last`. */
+function schedule(lessor: Lessor, timer: LeaseTimer, last: number): void {
+  timer.turn = Math.max(last + 1, turnOf(dueAt(timer)));
+  lessor.wheel.set(timer.turn, (lessor.wheel.get(timer.turn) ?? new Set()).add(timer));
+}
+
+export interface Due {
+  /** Their revocation is to be proposed. */
+  readonly expired: bigint[];
+  /** Checkpoints to propose. */
+  readonly notes: LeaseCheckpoint[];
+}
+
+/** Advances the wheel to now. Nothing is due for a lease while `isAwaited`: a renewal or revocation is pending. */
+export function turnWheel(lessor: Lessor, now_ms: number, isAwaited: (id: bigint) => boolean): Due {
+  const due: Due = { expired: [], notes: [] };
+  const last = Math.floor(now_ms / TURN_MS);
+  while (lessor.turn < last) {
+    const turn = lessor.turn + 1;
+    const timers = lessor.wheel.get(turn) ?? [];
+    lessor.wheel.delete(turn);
+    lessor.turn = turn;
+    for (const timer of timers) {
+      const isDue = timer.phase === 'live' && dueAt(timer) <= now_ms && !isAwaited(timer.id) && hasCapacity(due);
+      if (!isDue || meetDue(timer, now_ms, due) === 'noted') schedule(lessor, timer, last);
+    }
+  }
+  return due;
+}
+
+const hasCapacity = ({ expired, notes }: Due): boolean =>
+  expired.length < limits.leases_expired_per_tick_max && notes.length < limits.leases_noted_per_tick_max;
+
+function meetDue(timer: LeaseTimer, now_ms: number, due: Due): 'over' | 'noted' {
+  if (timer.deadline_ms <= now_ms) {
+    timer.phase = 'revoking';
+    due.expired.push(timer.id);
+    return 'over';
+  }
+  timer.checkpointed = true;
+  timer.eighths = eighthsBelow(timer, now_ms);
+  due.notes.push({ id: timer.id, remaining_ms: Math.ceil(timer.deadline_ms - now_ms) });
+  return 'noted';
+}
+
+/**
+ * Detects an event loop stall, so that renewals that arrived during it are handled before any expiry. The hold lasts
+ * from the first late tick until one is on time, at most HOLD_MAX_MS: a loop that is always late must still expire
+ * leases.
+ */
+export interface Pulse {
+  ticked_ms: number;
+  held_ms: number | null;
+}
+
+const LATE_TICKS = 3;
+const HOLD_MAX_MS = 500;
+
+export function holdsBack(pulse: Pulse, now_ms: number, tick_ms: number): boolean {
+  const isLate = now_ms - pulse.ticked_ms > LATE_TICKS * tick_ms;
+  pulse.ticked_ms = now_ms;
+  if (isLate) pulse.held_ms ??= now_ms;
+  else pulse.held_ms = null;
+  return pulse.held_ms !== null && now_ms - pulse.held_ms <= HOLD_MAX_MS;
+}
+
+/** A renewal is done, needs the checkpoint cleared first, must wait for the revocation, or finds no lease. */
+export type Renewal = 'renewed' | 'clear' | 'revoking' | 'gone';
+
+export function renewLease(lessor: Lessor, id: bigint, now_ms: number): Renewal {
+  const timer = lessor.rows.get(id);
+  if (timer === undefined) return 'gone';
+  if (timer.phase === 'revoking') return 'revoking';
+  if (timer.checkpointed || timer.phase === 'clearing') {
+    timer.phase = 'clearing';
+    return 'clear';
+  }
+  extend(timer, now_ms);
+  return 'renewed';
+}
+
+/** The checkpoint was cleared, so the renewal takes effect. */
+export function confirmCleared(lessor: Lessor, id: bigint, now_ms: number): boolean {
+  const timer = lessor.rows.get(id);
+  if (timer?.phase !== 'clearing') return timer !== undefined && timer.phase === 'live';
+  timer.phase = 'live';
+  timer.checkpointed = false;
+  extend(timer, now_ms);
+  return true;
+}
+
+function extend(timer: LeaseTimer, now_ms: number): void {
+  timer.deadline_ms = now_ms + timer.ttl_ms;
+  timer.eighths = FIRST_CHECKPOINT;
+}
+
+/** A proposal to revoke the lease or clear its checkpoint was refused: the timer runs on and fires again. */
+export function reviveLease(lessor: Lessor, id: bigint): void {
+  const timer = lessor.rows.get(id);
+  if (timer === undefined) return;
+  const wasRevoking = timer.phase === 'revoking';
+  timer.phase = 'live';
+  if (wasRevoking) schedule(lessor, timer, lessor.turn);
+}
+
+/** Milliseconds, at least 0; undefined where there is no such lease. */
+export function remainingOf(lessor: Lessor, id: bigint, now_ms: number): number | undefined {
+  const timer = lessor.rows.get(id);
+  return timer === undefined ? undefined : Math.max(0, timer.deadline_ms - now_ms);
+}
+
+export const ttlOf = (lessor: Lessor, id: bigint): number => lessor.rows.get(id)?.ttl_ms ?? 0;

@@ -1,0 +1,77 @@
+/** What the stores are built on: files, and an ordered map of bytes. The symbols are injection tokens. */
+
+/** Files below one data directory; paths are relative to it, with `/`. Errors carry node's `code` (ENOSPC, EIO, …). */
+export interface Disk {
+  /** The whole file, or undefined when there is none. */
+  read(path: string): Promise<Uint8Array | undefined>;
+  /** Names in a directory, sorted; empty when there is none. */
+  list(directory: string): Promise<readonly string[]>;
+  /** Opens for writing, making the file when it is missing. Its existence is durable after syncDirectory. */
+  open(path: string): Promise<DiskFile>;
+  /** Creates its parents too; durable when this resolves. */
+  makeDirectory(path: string): Promise<void>;
+  /** Atomic; durable after syncDirectory of both parents. */
+  rename(from: string, to: string): Promise<void>;
+  /** A file, or a directory with all that is in it; nothing happens when it is missing. */
+  remove(path: string): Promise<void>;
+  syncDirectory(path: string): Promise<void>;
+}
+
+export interface DiskFile {
+  readonly size: number;
+  /** Writes all of `bytes` at `at`; not durable before sync. */
+  write(bytes: Uint8Array, at: number): Promise<void>;
+  /** Writes all of `bytes` at `at`; these bytes, and they alone, are durable when this resolves. As sync: no retry. */
+  writeSynced(bytes: Uint8Array, at: number): Promise<void>;
+  /** Extends the file with zeros to `size`, so that later writes below it change no metadata. */
+  allocate(size: number): Promise<void>;
+  truncate(size: number): Promise<void>;
+  /** Everything written is durable when this resolves. [safety] A failed sync is never tried again: the node ends. */
+  sync(): Promise<void>;
+  close(): Promise<void>;
+}
+export const DISK = Symbol('Disk');
+/** The path of the data directory, for the adapters that work below it. */
+export const DATA_DIRECTORY = Symbol('DataDirectory');
+
+export type EngineWrite =
+  | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
+  | { readonly type: 'delete'; readonly key: Uint8Array };
+
+/** A large batch comes in pages, between which its producer may yield to the event loop. */
+export type EngineBatch = readonly EngineWrite[] | AsyncIterable<readonly EngineWrite[]>;
+
+/** An ordered map from bytes to bytes. Keys compare as bytes. */
+export interface Engine {
+  /** In the order asked; undefined where there is none. */
+  getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]>;
+  /** All of it or none of it; durable when this resolves if `sync`, else after the next synced write. */
+  write(batch: EngineBatch, sync: boolean): Promise<void>;
+  /** Pairs with from ≤ key < to, in order, as of the moment of the call, in pages of about `page_bytes`. */
+  iterate(from: Uint8Array, to: Uint8Array, page_bytes?: number): AsyncIterable<readonly EnginePair[]>;
+  /** Deletes from ≤ key < to. Not atomic: use it only for what nothing refers to any more. */
+  deleteRange(from: Uint8Array, to: Uint8Array): Promise<void>;
+  /** Bytes on disk, estimated. */
+  size_bytes(): Promise<number>;
+  /** Frees the disk space of deleted rows by rewriting the rest. Throws QuorateError if `kept_bytes` do not fit. */
+  reclaim(kept_bytes?: number): Promise<void>;
+  close(): Promise<void>;
+}
+export type EnginePair = readonly [key: Uint8Array, value: Uint8Array];
+
+/** Opens the engine that lives in a directory below the data directory, making it when it is missing. */
+export interface EngineFactory {
+  open(directory: string): Promise<Engine>;
+  /** Removes a directory that open() made, closed before. */
+  destroy(directory: string): Promise<void>;
+  /** Names of the engines' directories below `parent`. */
+  list(parent: string): Promise<readonly string[]>;
+  /**
+   * Salvages a directory that does not open into a new one, and leaves the original unchanged. False if some data was
+   * unreadable. True proves nothing: the state must still be verified.
+   */
+  repair(damaged: string, into: string): Promise<boolean>;
+}
+export const ENGINE_FACTORY = Symbol('EngineFactory');
+/** Engines without the row checksums of engine/checked-engine.ts: they may return damaged bytes. */
+export const BARE_ENGINE_FACTORY = Symbol('BareEngineFactory');

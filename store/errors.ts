@@ -1,0 +1,29 @@
+/** The store's errors that end a node, or keep it from starting. */
+
+/** Data on disk is not what was written there: the node must not start, and must not be restarted (exit code 4). */
+export class DamagedError extends Error {
+  override readonly name = 'DamagedError';
+}
+/** Only the replicated state is damaged. Log and identity are intact, so it can be rebuilt or fetched from a peer. */
+export class DamagedStateError extends DamagedError {}
+/**
+ * The data directory is another process's, another node's, or a newer build's: nothing is wrong with it (exit code 2).
+ */
+export class DirectoryError extends Error {
+  override readonly name = 'DirectoryError';
+}
+/** The disk is full or a sync failed: nothing more can be kept (exit code 3). */
+export class DiskError extends Error {
+  override readonly name = 'DiskError';
+}
+
+/** The member that owns the data directory was removed from its cluster. */
+export class RemovedError extends Error {
+  override readonly name = 'RemovedError';
+  constructor() {
+    super(
+      'this member was removed from its cluster, and its data directory is not used again: to join as a new member, ' +
+        'start the node with --join on an empty directory',
+    );
+  }
+}

@@ -1,0 +1,187 @@
+/** The port at which a node serves clients. The NATS and in-memory adapters implement it and pass the same tests. */
+import type { Header, RequestId, StoreEvent } from '../../machines/common/api/commands.js';
+import type { QuorateError } from '../../machines/common/api/errors.js';
+import type { Drill, InspectionFrame, InspectionRequest } from '../../machines/common/api/inspection.js';
+import type { Operation, Request, Result } from '../../machines/common/api/operations/registry.js';
+import type { WatchCreate, WatchEvent, WatchMessage, WatchRequest } from '../../machines/common/api/watch-types.js';
+import type { Buckets } from '../../machines/common/base/histogram.js';
+import type { ClusterId, Revision, Term } from '../../machines/common/raft-types.js';
+import type { Loopback } from './link.js';
+import type { LinkMeters, Refused, Self } from './peers.js';
+
+export type { Operation, Request, Result };
+export { isWrite } from '../../machines/common/api/operations/registry.js';
+
+export type Answer =
+  | { readonly ok: true; readonly header: Header; readonly result: Result }
+  /** Applied, but its answer is too long or no longer kept. */
+  | { readonly ok: true; readonly header: Header; readonly truncated: true }
+  | { readonly ok: false; readonly error: QuorateError };
+
+/** A request that waits for its answer. `answer` is called exactly once. */
+export interface PendingRequest<Op extends Operation = Operation> {
+  readonly request: Request<Op>;
+  readonly id: RequestId | null;
+  /** How long the client waits, counted from arrival. */
+  readonly timeout_ms: number;
+  /** The term of the leader endpoint that received it; null for an endpoint that every member has. */
+  readonly term: Term | null;
+  /** The client has seen the state at this log index, so it must not be answered from an older state. */
+  readonly after_index?: number;
+  answer(answer: Answer): void;
+}
+
+/** One client's stream of watches, as a node sees it. */
+export interface WatchStream {
+  readonly isOpen: boolean;
+  /** So much waits for the NATS server that events should wait in the store. */
+  readonly isCongested: boolean;
+  /** Returns the bytes sent. 0: the stream now has a gap, or has ended. Throws if it cannot be encoded. */
+  send(message: WatchMessage): number;
+  beginResponse(): LongResponse;
+  /** Sends an error instead of the first message. */
+  refuse(error: QuorateError): void;
+  /** Sends the error of a malformed or refused request. The stream continues. */
+  complain(error: QuorateError): void;
+  /** Nothing more is sent or received. */
+  close(): void;
+}
+
+/** A response whose events are encoded part by part. */
+export interface LongResponse {
+  /** Returns the bytes of all events so far. */
+  add(events: readonly WatchEvent[]): number;
+  /** Sends the events in the message's only response, in paced pieces. Resolves like `WatchStream.send`. */
+  send(message: WatchMessage): Promise<number>;
+}
+
+export interface WatchListener {
+  asked(request: WatchRequest): void;
+  /** The client no longer listens to the stream. */
+  gone(): void;
+}
+
+/** The request that opens a stream. */
+export interface WatchOpening {
+  readonly create: WatchCreate;
+  /** Bytes that may be in flight without an acknowledgement; 0: the client does not acknowledge. */
+  readonly window_bytes: number;
+}
+
+/** One inspection, as a node sees it. */
+export interface InspectionStream {
+  /** Returns false if the frame, or a part of it, could not be sent. */
+  send(report: Omit<InspectionFrame, 'number'>): boolean;
+  /** Nothing more is sent. */
+  close(): void;
+}
+
+export interface InspectionListener {
+  /** The client no longer listens. */
+  gone(): void;
+}
+
+export interface ClientApiHandlers {
+  /** A client starts an inspection. */
+  inspecting(stream: InspectionStream, request: InspectionRequest): InspectionListener;
+  /** Whether drills are enabled. If not, their subjects do not exist. */
+  readonly drills: boolean;
+  /** Starts the drill and describes its effect. Rejects with a QuorateError if it is not possible now. */
+  drill(drill: Drill, for_ms: number): Promise<string>;
+  /** A client opens a watch stream. Its later requests go to the listener. */
+  watching(stream: WatchStream, opening: WatchOpening): WatchListener;
+  /** The requests of one message, in order. */
+  asked(requests: readonly PendingRequest[]): void;
+  link(state: 'silent' | 'heard'): void;
+  /** The data that `$SRV.STATS` shows beside the counters. */
+  stats(): Record<string, unknown>;
+  refused: Refused;
+  /** A request was dropped because its reply subject is too long, or one that clients may not make a node use. */
+  misdirected?(subject: string, reply: string): void;
+  /** Decoding or answering a request threw an unforeseen error. That request has failed. */
+  failed?(error: unknown): void;
+}
+
+/** An event as the event feed publishes it. */
+export interface FeedEvent {
+  /** The term of the publishing leader. The event may be older. */
+  readonly term: Term;
+  readonly revision: Revision;
+  /** Its position among the events of its revision, from 0. */
+  readonly sub: number;
+  /** Its key as subject tokens. */
+  readonly tokens: readonly string[];
+  /** Its sequence number under each prefix of that subject, beginning with the prefix of all events. */
+  readonly numbers: readonly number[];
+  readonly event: StoreEvent;
+}
+
+/** The feed's heartbeat: how far the leader has published. */
+export interface FeedBeat {
+  readonly term: Term;
+  readonly revision: Revision;
+  /** Events up to this revision may not have been published in this term. */
+  readonly unsent_revision: Revision;
+}
+
+/** The leader publishes each event at most once, to any number of subscribers. False: it could not be sent. */
+export interface EventFeed {
+  send(event: FeedEvent): boolean;
+  beat(beat: FeedBeat): boolean;
+  /** Increases whenever recently published messages may have been lost. */
+  readonly interruptions: number;
+}
+
+/** Latency histograms, in seconds, of the answered requests of one kind. */
+export interface Served {
+  readonly ok: Buckets;
+  readonly failed: Buckets;
+}
+
+/**
+ * The kinds by which requests are counted. A read-only transaction has its own, because it costs no more than a read.
+ */
+export type ServedKind = Operation | 'kv.txn.readonly';
+
+export interface ClientApiMeters {
+  readonly served: ReadonlyMap<ServedKind, Served>;
+  /** Streams of watches that were opened. */
+  readonly streams_opened: number;
+  /** Requests that were dropped because of their reply subject. */
+  readonly misdirected: number;
+  readonly links: readonly LinkMeters[];
+}
+
+/** A member that service discovery has found. */
+export interface ServingMember {
+  readonly member: string;
+  readonly cluster: ClusterId;
+}
+
+/** The API that a node offers its clients: NATS services and their endpoints. */
+export interface ClientApi {
+  /** Usable after open(). */
+  readonly feed: EventFeed;
+  open(self: Self, handlers: ClientApiHandlers): Promise<void>;
+  /** Before serve(): any member that serves under this cluster name. Throws a LinkError while disconnected. */
+  findServing(): Promise<ServingMember | null>;
+  /** Opens the member's own endpoints. Throws if a cluster with another id uses the same name. */
+  serve(cluster: ClusterId): Promise<void>;
+  /** Joins or leaves the queue group of the members that know a leader. */
+  noteLeader(heard: boolean): void;
+  /** Serves the `leaderless` subject while the member has had no leader for longer than an election takes. */
+  missLeader(missed: boolean): void;
+  /** Refuses requests that name no cluster id, while another cluster serves under the same name. */
+  requireClusterId(required: boolean): void;
+  /** Open the leader's endpoints, in a queue group of this term. */
+  lead(term: Term): void;
+  /** Drains the leader's endpoints. Requests in flight still arrive, marked with their term. */
+  retire(term: Term): void;
+  probe(): void;
+  readonly loopback?: Loopback;
+  readonly meters: ClientApiMeters;
+  /** Take no new requests; resolves when the answers are out. */
+  drain(): Promise<void>;
+  close(): Promise<void>;
+}
+export const CLIENT_API = Symbol('ClientDoor');

@@ -1,0 +1,75 @@
+/** The port of a client's connection. The NATS and in-memory adapters implement it and pass the same tests. */
+
+export interface LinkMessage {
+  readonly body: Uint8Array;
+  readonly headers: ReadonlyMap<string, string>;
+  readonly subject: string;
+  /** The reply subject. */
+  readonly reply?: string | undefined;
+}
+
+/** A request from a client in a node's own process. */
+export interface LocalRequest extends LinkMessage {
+  /** Identifies the client's connection. */
+  readonly inbox: string;
+  answer(message: LinkMessage): void;
+}
+
+/** Hands a request to the node directly. False: the node does not serve that subject now. */
+export type Loopback = (request: LocalRequest) => boolean;
+
+/** An open-ended stream of answers to one request. */
+export interface LinkStream {
+  close(): void;
+}
+
+export interface StreamHandlers {
+  message(message: LinkMessage): void;
+  /** Called once if the stream ends without close(): it has no responders, or the connection is lost. */
+  ended(error: LinkError): void;
+}
+
+/** A client's connection. */
+export interface ClientLink {
+  readonly max_payload: number;
+  /** False while disconnected: nothing is published then. */
+  readonly connected: boolean;
+  /** Set while the server refuses the connection. */
+  readonly trouble?: LinkError | undefined;
+  /** One answer; rejects with NoResponders, Timeout or Disconnected (LinkError). */
+  request(
+    subject: string,
+    body: Uint8Array,
+    headers: ReadonlyMap<string, string>,
+    timeout_ms: number,
+  ): Promise<LinkMessage>;
+  /**
+   * Collects answers to one request until `onAnswer` returns `done` or the timeout passes; rejects like `request`.
+   * `onPart` is called for each fragment of an incomplete answer.
+   */
+  requestMany(
+    subject: string,
+    body: Uint8Array,
+    headers: ReadonlyMap<string, string>,
+    timeout_ms: number,
+    onAnswer: (message: LinkMessage) => 'more' | 'done',
+    onPart?: () => void,
+  ): Promise<void>;
+  /** Delivers all answers to one request until it is closed. No handler is called before this returns. */
+  stream(subject: string, body: Uint8Array, headers: ReadonlyMap<string, string>, handlers: StreamHandlers): LinkStream;
+  /** Sends a message that expects no answer. False: it was not sent. */
+  publish(subject: string, body: Uint8Array, headers?: ReadonlyMap<string, string>): boolean;
+  close(): Promise<void>;
+}
+
+export class LinkError extends Error {
+  override readonly name = 'LinkError';
+  constructor(
+    /** `refused`: not let in; `denied`: let in, but not allowed to do this. */
+    readonly reason: 'noResponders' | 'timeout' | 'disconnected' | 'tooLarge' | 'closed' | 'refused' | 'denied',
+    message: string,
+    options?: ErrorOptions,
+  ) {
+    super(message, options);
+  }
+}

@@ -1,0 +1,127 @@
+/** The port between members. The NATS and in-memory adapters implement it and pass the same tests. */
+import type { ClientAddresses, MembershipMessage } from '../../machines/common/api/members.js';
+import type { BackupReport, StateHash } from '../../machines/common/api/status.js';
+import type { RestoredState } from '../../machines/common/lineage.js';
+import type {
+  ClusterId,
+  Configuration,
+  Epoch,
+  Member,
+  MemberId,
+  PeerMessage,
+  SnapshotOffer,
+} from '../../machines/common/raft-types.js';
+
+/** Another cluster serves under this one's name on these servers. */
+export class NameInUseError extends Error {
+  override readonly name = 'NameInUseError';
+}
+
+/** This node's identity, as its peers see it. */
+export interface Self {
+  readonly member: Member;
+  readonly cluster_name: string;
+  readonly epoch: Epoch;
+}
+
+/** Messages to nodes that have not joined a cluster yet. They are addressed by name, not by member id. */
+export type BootstrapMessage =
+  /** The founder (the first name in order) asks all listed members. `round` is repeated by the answer. */
+  | { readonly type: 'birth.asked'; readonly round: number; readonly members: readonly string[] }
+  /** `cluster` is null while the log is empty. */
+  | {
+      readonly type: 'birth.answered';
+      readonly round: number;
+      readonly members: readonly string[];
+      readonly cluster: ClusterId | null;
+      readonly restored?: RestoredState;
+    }
+  /** The cluster is bootstrapped. A listed member whose log is empty takes this as its first entry. */
+  | { readonly type: 'born'; readonly members: readonly Member[] };
+
+export type { ClientAddresses };
+
+export interface PeerHandlers {
+  message(message: PeerMessage): void;
+  bootstrap(from: Member, message: BootstrapMessage): void;
+  membership?(from: Member, message: MembershipMessage): void;
+  /** A membership request or answer had a bad signature. Nothing else is known of it. */
+  wrongKey?(of: 'request' | 'answer'): void;
+  addresses(from: MemberId, known: readonly ClientAddresses[]): void;
+  /** Another member reports the hash of its state. */
+  hash(from: MemberId, report: StateHash): void;
+  backupReport?(from: MemberId, report: BackupReport): void;
+  /** A peer asks for the next piece of a stream offered as `id`; null: the stream is unknown or over. */
+  piece(from: MemberId, id: string, number: number): Promise<Uint8Array | null>;
+  /** A connection has been silent for an election timeout, or works again. */
+  link(link: 'control' | 'bulk' | 'snapshot', state: 'silent' | 'heard'): void;
+  /**
+   * Reports a dropped frame and the reason (foreign cluster, identity, epoch, signature, damaged), for logs and
+   * counters. `from` is the name that the sender claims. `superseded`: members know a later epoch of this node's own
+   * identity.
+   */
+  dropped(reason: string, from?: string): void;
+  refused: Refused;
+}
+
+/** Reports that NATS denied this node an action or a connection. Refusals of one `kind` tend to repeat. */
+export type Refused = (kind: string, reason: string) => void;
+
+/** The counters of one connection to NATS. */
+export interface LinkMeters {
+  readonly link: 'control' | 'bulk' | 'snapshot' | 'door';
+  readonly connected: boolean;
+  /** How often it came back after it was lost. */
+  readonly reconnects: number;
+  /** How often the server reported that it was not read fast enough. */
+  readonly slow_consumers: number;
+}
+
+/** The traffic between this member and one peer. */
+export interface PeerTraffic {
+  sent_bytes: number;
+  received_bytes: number;
+  /** When the last frame from it arrived, by the node's clock; null: never. */
+  heard_ms: number | null;
+}
+
+export interface PeerMeters {
+  readonly members: ReadonlyMap<MemberId, PeerTraffic>;
+  /** Heartbeats that could not be sent. */
+  readonly heartbeats_unsent: number;
+  readonly links: readonly LinkMeters[];
+}
+
+/**
+ * Messages between members. Delivery is at most once, in any order. [safety] A receiver drops a frame that is of
+ * another cluster, is for or from another identity, has an epoch lower than the highest seen, answers an earlier epoch
+ * of the receiver, is addressed to a later one, or has a bad signature.
+ */
+export interface PeerTransport {
+  open(self: Self, handlers: PeerHandlers): Promise<void>;
+  /** From now on frames carry this cluster's id, and gossip is accepted only from members of `configuration`. */
+  join(cluster: ClusterId, configuration: Configuration): void;
+  /** Groups the messages into frames by receiver. Control and bulk messages use separate connections. */
+  send(envelopes: readonly { readonly to: MemberId; readonly message: PeerMessage }[]): void;
+  sendBootstrap(toName: string, message: BootstrapMessage): void;
+  /** Sends to every other node of this cluster name. Nodes of earlier versions do not receive it. */
+  sendMembership(message: MembershipMessage): void;
+  /** The highest epoch seen in that member's frames; 0 if there were none. */
+  epochOf(member: MemberId): Epoch;
+  /** Sends all client URLs that this member knows. Members of earlier versions neither receive nor send them. */
+  sendClientUrls(to: readonly MemberId[], known: readonly ClientAddresses[]): void;
+  /** Sends the hash of this member's state. Members of earlier versions do not receive it. */
+  sendHash(to: readonly MemberId[], report: StateHash): void;
+  /** Sends the state of this member's backup schedule. Members of earlier versions do not receive it. */
+  sendBackupReport(to: readonly MemberId[], report: BackupReport): void;
+  /**
+   * Fetches one chunk of an offered snapshot. Resolves with null after the last, or if the sender does not know the
+   * stream. Rejects if no answer comes.
+   */
+  pull(from: MemberId, offer: SnapshotOffer, number: number): Promise<Uint8Array | null>;
+  /** Tests each connection with a message to itself. Called every heartbeat. */
+  probe(): void;
+  readonly meters: PeerMeters;
+  close(): Promise<void>;
+}
+export const PEER_TRANSPORT = Symbol('PeerTransport');
