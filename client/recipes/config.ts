@@ -1,7 +1,7 @@
 /** Configuration as JSON under one key: checked at the start, followed from then on, never replaced by a bad one. */
 import { QuorateError } from '../../machines/common/api/errors.js';
 import type { CallOptions, Client, KeyValue, ResponseHeader } from '../types.js';
-import { mapLiveView } from './live-view.js';
+import { mapLiveView, type View } from './live-view.js';
 import { textOf } from './reads.js';
 
 /** Returns `value` as a configuration, or throws an error that says why it is invalid. */
@@ -43,9 +43,9 @@ export async function openConfig<T>(
   const reject = options.onRejected ?? (() => undefined);
   let good: { readonly config: T; readonly revision: number } | undefined;
   let seen = 0;
-  const views = mapLiveView(client, { key, prefix: false }, signal, ({ kvs }) => kvs.get(key));
-  const first = (await views.next()).value as KeyValue | undefined;
-  const accept = (kv: KeyValue | undefined): void => {
+  const views = mapLiveView(client, { key, prefix: false }, signal, (view) => statesOf(key, view));
+  const [first] = ((await views.next()).value ?? []) as readonly State[];
+  const accept = (kv: State): void => {
     if (kv === undefined || kv.modRevision === seen) return;
     seen = kv.modRevision;
     good = { config: parse(key, textOf(kv.value), validate), revision: kv.modRevision };
@@ -67,15 +67,16 @@ export async function openConfig<T>(
   });
 
   async function follow(): Promise<void> {
-    for await (const kv of views) {
-      try {
-        const before = good?.revision;
-        if (kv === undefined) throw missing(key);
-        accept(kv);
-        if (good !== undefined && good.revision !== before) options.onChange?.(good.config);
-      } catch (error) {
-        reject(error as Error);
-      }
+    for await (const states of views) states.forEach(change);
+  }
+  function change(kv: State): void {
+    try {
+      const before = good?.revision;
+      if (kv === undefined) throw missing(key);
+      accept(kv);
+      if (good !== undefined && good.revision !== before) options.onChange?.(good.config);
+    } catch (error) {
+      reject(error as Error);
     }
   }
   const last = () => good as { readonly config: T; readonly revision: number };
@@ -90,6 +91,13 @@ export async function openConfig<T>(
     close: () => ended.abort(),
   };
 }
+
+/** The key's pair; undefined while there is none. */
+type State = KeyValue | undefined;
+
+/** Each change of a view counts: a good value may arrive together with the bad one that replaces it. */
+const statesOf = (key: string, { kvs, events }: View): readonly State[] =>
+  events.length === 0 ? [kvs.get(key)] : events.map(({ type, kv }) => (type === 'put' ? kv : undefined));
 
 function parse<T>(key: string, text: string, validate: Validate<T>): T {
   try {

@@ -7,6 +7,7 @@ import { createServiceRegistry } from '../../client/recipes/service-registry.js'
 import { openSession } from '../../client/recipes/session.js';
 import { createTaskScheduler } from '../../client/recipes/task-scheduler.js';
 import { followWork, startWork } from '../../client/recipes/progress.js';
+import type { WatchEvent } from '../../client/watch-types.js';
 import { toText } from '../../machines/common/base/bytes.js';
 import { errorOfCall } from './client-of.js';
 import { turn } from './manual-clock.js';
@@ -83,6 +84,28 @@ test('a configuration that is written badly or deleted leaves the last good one,
   assert.match(rejected[0] ?? '', /^quorate: the configuration \/config is not usable: size is "big"; it must be/);
   assert.match(rejected[1] ?? '', /not usable: .*JSON/);
   assert.equal(rejected[2], 'quorate: there is no configuration under /config');
+  config.close();
+});
+
+test('a good configuration counts also where it arrives in one response with the bad one after it', async () => {
+  const { client } = modelCluster();
+  await client.kv.put('/config', '{"size":1}');
+  async function* inPairs(watcher: ReturnType<typeof client.watch>) {
+    let events: WatchEvent[] = [];
+    for await (const response of watcher) {
+      events = [...events, ...response.events];
+      if (events.length === 2) yield { ...response, events };
+    }
+  }
+  const watch: typeof client.watch = (...given) => {
+    const watcher = client.watch(...given);
+    return Object.create(watcher, { [Symbol.asyncIterator]: { value: () => inPairs(watcher) } }) as typeof watcher;
+  };
+  const config = await openConfig({ ...client, watch }, '/config', settings);
+  await client.kv.put('/config', '{"size":2}');
+  await client.kv.put('/config', '{"size":"big"}');
+  await turn();
+  assert.equal(config.current.size, 2);
   config.close();
 });
 
