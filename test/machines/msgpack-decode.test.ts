@@ -1,9 +1,8 @@
-/** The shortcuts for key-value pairs give what the general ways give. */
+/** The MessagePack decoder keeps similar names apart, though it caches them, and refuses what is cut short. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MalformedError, unpack, type Value } from '../../machines/common/formats/msgpack-decode.js';
 import { pack } from '../../transport/wire/msgpack-encode.js';
-import { writeKeyValue } from '../../machines/common/api/operations/kv-response-codec.js';
 
 const pair = {
   key: Uint8Array.of(1),
@@ -35,20 +34,7 @@ test('a name that differs from that of a pair in any one byte is kept', () => {
   }
 });
 
-test('a pair is written as the map of its fields is', () => {
-  for (const lease of [0n, -1n, 2n ** 62n]) {
-    assert.deepEqual(pack(writeKeyValue({ ...pair, lease })), pack({ ...pair, lease }));
-  }
-});
-
 test('a pair that is cut short is refused', () => {
   const bytes = pack(pair);
   for (let end = 0; end < bytes.length; end++) assert.throws(() => unpack(bytes.subarray(0, end)), MalformedError);
-});
-
-test('nested maps that differ from a pair in their last name are read once, not twice at each level', () => {
-  const { lease, ...rest } = pair;
-  let nested: Value = null;
-  for (let level = 0; level < 100; level++) nested = { ...rest, key: nested, other: lease };
-  assert.deepEqual(unpack(pack(nested)), nested);
 });

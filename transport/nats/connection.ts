@@ -6,7 +6,6 @@ import { type AccessNames, accessOptions, type ConnectionOptions, wrongAccess } 
 import { requestRefusalReason } from './handshake.js';
 import { isTimeout, classifyDialError } from './errors.js';
 import { LinkError } from '../ports/link.js';
-import { useDirectIo } from './direct-io.js';
 
 const DIAL_TIMEOUT_MS = 2_000;
 
@@ -19,9 +18,7 @@ export async function connectNats(options: ConnectionOptions, name: string): Pro
   if (wrong.length > 0) throw new LinkError('refused', `quorate: ${wrong.join('; ')}`);
   const dialler = new Dialler();
   try {
-    const connection = await connect(dialler.use(natsOptions(options, name)));
-    useDirectIo(connection);
-    return connection;
+    return await connect(dialler.use(natsOptions(options, name)));
   } catch (thrown) {
     const error = dialler.certificateError ?? thrown;
     const servers = options.servers.map(withoutSecrets).join(', ');

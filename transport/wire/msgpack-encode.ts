@@ -1,7 +1,6 @@
 /** A MessagePack encoder that writes into one growing buffer: the counterpart of msgpack-decode.ts. */
 import type { Fields, Value } from '../../machines/common/formats/msgpack-decode.js';
 import { Slab } from '../../machines/common/base/slab.js';
-import { type PackedName, PAIR_TYPE, PairFields, pairNames } from '../../machines/common/formats/msgpack-pair.js';
 
 const TWO_32 = 2 ** 32;
 const KEPT_BYTES = 64 * 1024;
@@ -78,7 +77,6 @@ function writeValue(value: Value): void {
   else if (typeof value === 'bigint') writeBig(value);
   else if (value === null) writeByte(0xc0);
   else if (value instanceof Uint8Array) writeBytes(value);
-  else if (value instanceof PairFields) writePair(value);
   else if (isList(value)) writeList(value);
   else writeMap(value);
 }
@@ -144,28 +142,6 @@ function writeMap(map: Fields): void {
     writeText(name);
     writeValue(map[name] as Value);
   }
-}
-
-function writePair(pair: PairFields): void {
-  writeByte(PAIR_TYPE);
-  writePairName(0);
-  writeBytes(pair.key);
-  writePairName(1);
-  writeNumber(pair.create_revision);
-  writePairName(2);
-  writeNumber(pair.mod_revision);
-  writePairName(3);
-  writeNumber(pair.version);
-  writePairName(4);
-  writeBytes(pair.value);
-  writePairName(5);
-  writeBig(pair.lease);
-}
-
-function writePairName(position: number): void {
-  const name = pairNames[position] as PackedName;
-  const start = reserve(name.length);
-  name.write(outView, start);
 }
 
 function writeNumber(value: number): void {

@@ -4,7 +4,6 @@
  * that trusts an array's length can be made to fill the memory with a few bytes.
  */
 import { tooManyValues } from '../api/errors.js';
-import { type PackedName, PAIR_TYPE, pairNames } from './msgpack-pair.js';
 
 export type Value = null | boolean | number | bigint | string | Uint8Array | readonly Value[] | Fields;
 export interface Fields {
@@ -59,7 +58,7 @@ function take(count: number): number {
 function readValue(): Value {
   const type = bytes[take(1)] as number;
   if (type < 0x80) return type;
-  if (type < 0x90) return (type === PAIR_TYPE && readPair()) || readMap(type & 0x0f);
+  if (type < 0x90) return readMap(type & 0x0f);
   if (type < 0xa0) return readList(type & 0x0f);
   if (type < 0xc0) return readShortText(type & 0x1f);
   if (type >= 0xe0) return type - 0x100;
@@ -167,32 +166,6 @@ function readMap(length: number): Fields {
   }
   depth--;
   return map;
-}
-
-/** A literal is much cheaper than one field after the other. Null, with nothing read, for any other map. */
-function readPair(): Fields | null {
-  const start = at;
-  const key = depth < DEPTH_MAX ? readPairField(0) : null;
-  const create_revision = key === null ? null : readPairField(1);
-  const mod_revision = create_revision === null ? null : readPairField(2);
-  const version = mod_revision === null ? null : readPairField(3);
-  const value = version === null ? null : readPairField(4);
-  const lease = value === null ? null : readPairField(5);
-  if (lease !== null) return { key, create_revision, mod_revision, version, value, lease };
-  at = start;
-  return null;
-}
-
-/** Null if another name is there. Nothing nested is read: it would be read again if a later name differs. */
-function readPairField(position: number): Value {
-  const name = pairNames[position] as PackedName;
-  const type = bytes[at + name.length];
-  if (type === undefined || !name.isAt(view, at)) return null;
-  at += name.length + 1;
-  if (type < 0x80) return type;
-  if (type === 0xc4) return readBytes(view.getUint8(take(1)));
-  if (type === 0xc5) return readBytes(view.getUint16(take(2)));
-  return type >= 0xcc && type <= 0xd3 ? readNumber(type) : null;
 }
 
 /** A container cannot hold more values than bytes are left: nothing is allocated on a forged length. */

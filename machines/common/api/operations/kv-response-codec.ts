@@ -6,10 +6,15 @@ import { badRequest } from '../errors.js';
 import { revision as asRevision } from '../../raft-types.js';
 import { valueField } from './field.js';
 import type { ResponseCodec, WriteList } from './message.js';
-import { PairFields } from '../../formats/msgpack-pair.js';
 
-export const writeKeyValue = (kv: KeyValue): Fields =>
-  new PairFields(kv.key, kv.create_revision, kv.mod_revision, kv.version, kv.value, kv.lease) as unknown as Fields;
+export const writeKeyValue = (kv: KeyValue): Fields => ({
+  key: kv.key,
+  create_revision: kv.create_revision,
+  mod_revision: kv.mod_revision,
+  version: kv.version,
+  value: kv.value,
+  lease: kv.lease,
+});
 
 export function readKeyValue(value: Value | undefined): KeyValue {
   const kv = readMap('kv', value);
