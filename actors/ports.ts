@@ -102,8 +102,6 @@ export interface NodeSettings {
   readonly version: string;
   readonly tick_ms: number;
   readonly heartbeat_ticks: number;
-  /** Ticks come one by one also while the node is idle. */
-  readonly single_ticks?: boolean;
   readonly election_ticks: number;
   readonly request_bytes_max: number;
   readonly txn_ops_max: number;

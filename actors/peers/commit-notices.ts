@@ -8,7 +8,7 @@ import type { EffectOf, MemberId, PeerMessage, ReadId } from '../../machines/com
 
 /**
  * No read has this id. A member with watchers, or with serializable reads that wait, requests a read index with it at
- * an interval, to get its entries and notices at once. A leader that does not know this answers as usual, and Raft
+ * an interval, to get its notices at once. A leader that does not know this answers as usual, and Raft
  * ignores the answer.
  */
 export const WATCHING = 0 as ReadId;

@@ -6,6 +6,6 @@ export type PeersMessage =
   | EffectOf<'send' | 'announce'>
   /** All members whose removal is committed. */
   | { readonly type: 'removed'; readonly ids: readonly MemberId[] }
-  /** Watchers or serializable reads here wait for the leader's entries and its commit index. */
+  /** Watchers or serializable reads here wait for the leader's commit index. */
   | { readonly type: 'waiting' }
   | Tick;

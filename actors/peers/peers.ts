@@ -22,7 +22,6 @@ import { nameOf, logRoleChanges } from './role-log.js';
 import { holdNotices, type Notices, type Outgoing, WaitingReports, WATCHING } from './commit-notices.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import { findMember } from '../../machines/common/api/members.js';
-import { Thrift } from './thrift.js';
 
 export interface PeersInput {
   readonly ports: NodePorts;
@@ -52,7 +51,6 @@ export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, inp
     const leaving = notices.sift(envelopes);
     if (leaving.length > 0) ports.peers.send(leaving);
   };
-  const thrift = new Thrift(ports.clock, send);
   const waiting = new WaitingReports(input.self.member.id, ports.clock);
 
   const clientUrls = gossipClientUrls({
@@ -64,12 +62,12 @@ export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, inp
   });
 
   ports.peers.join(cluster, known.configuration);
-  inbound.peers = handlersOf(input, system, known, clientUrls, notices, thrift);
+  inbound.peers = handlersOf(input, system, known, clientUrls, notices);
 
   receive((message) => {
     switch (message.type) {
       case 'send':
-        return send(thrift.sift(deliverOwn(system, message.letters)));
+        return send(deliverOwn(system, message.letters));
       case 'waiting':
         return send(waiting.take());
       case 'announce':
@@ -78,7 +76,6 @@ export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, inp
           known.configuration = message.configuration;
           ports.peers.join(cluster, known.configuration);
         }
-        thrift.reset(input.self.member.id, known.configuration);
         hadLeader ||= message.leader !== null;
         clientUrls.announced(known.configuration, message.leader);
         logRole(message);
@@ -98,7 +95,6 @@ export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, inp
   return () => {
     inbound.peers = null;
     notices.close();
-    thrift.close();
   };
 });
 
@@ -108,7 +104,6 @@ function handlersOf(
   known: KnownMembers,
   clientUrls: ClientUrls,
   notices: Notices,
-  thrift: Thrift,
 ): Omit<PeerHandlers, 'refused'> {
   const { ports, self } = input;
   const logDropped = logDroppedFrames(ports, self.member.name);
@@ -118,7 +113,6 @@ function handlersOf(
     message: (message) => {
       // [safety] A removed member disturbs nobody, whatever its term.
       if (known.removed.has(message.from)) return;
-      thrift.received(message);
       if (message.type === 'readIndex.asked' && message.id === WATCHING) notices.noteWatching(message.from);
       else if (hasCapacity(message)) post(system, 'raft', message);
     },

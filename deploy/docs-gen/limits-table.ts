@@ -35,12 +35,6 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
     bounds: 'bytes in a leader’s log that are not committed (one batch is always let in)',
     then: '`etcdserver: too many requests`',
   },
-  spare_interval_ms: {
-    bounds: 'the time between messages to a voter that the quorum does not need',
-    then: 'it gets what was held',
-  },
-  spare_bytes_max: { bounds: 'the entries held for such a voter', then: 'they are sent' },
-  spare_patience_ms: { bounds: 'the wait for another round while something is held for it', then: 'that is sent' },
   log_entries_kept: { bounds: 'entries that trimming the log leaves', then: '', flag: '--snapshot-count (half of it)' },
   log_entries_before_trim: { bounds: 'entries that make the log be trimmed', then: '', flag: '--snapshot-count' },
   log_bytes_before_trim: {

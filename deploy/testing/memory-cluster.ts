@@ -68,7 +68,7 @@ export class MemoryCluster {
       return new Member({
         scheduler,
         network,
-        settings: { ...settings, single_ticks: true },
+        settings,
         ticks,
         logger: options.logger?.(name) ?? silent,
       });

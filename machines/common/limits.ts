@@ -19,11 +19,6 @@ export const limits = {
   uncommitted_bytes_max: 64 * MiB,
   /** How long a new commit index waits for an append to carry it. */
   commit_notice_ms: 5,
-  /** A voter that the quorum does not need gets one message in this time, or for this many bytes of entries. */
-  spare_interval_ms: 20,
-  spare_bytes_max: 256 * KiB,
-  /** What is held for it leaves when no round has begun for this long. */
-  spare_patience_ms: 5,
 
   /* the log */
   log_entries_kept: 5_000,

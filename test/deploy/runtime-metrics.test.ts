@@ -42,10 +42,9 @@ test('an event loop that stood still shows', async () => {
   const vitals = openRuntimeStats();
   let ticked = (): void => undefined;
   const system = { get: () => ({ send: () => ticked() }) };
-  const settings = { tick_ms: 50, heartbeat_ticks: 2, event_feed: false };
+  const settings = { tick_ms: 50, event_feed: false };
   const barrier = { hasUnwritten: () => false };
-  const kv = { leases: { size: 0 } };
-  const ticker = createActor(tickerActor, { input: { clock: realClock, vitals, settings, barrier, kv } });
+  const ticker = createActor(tickerActor, { input: { clock: realClock, vitals, settings, barrier } });
   Object.assign(ticker.system, system);
   ticker.start();
   blockFor(200);
