@@ -84,17 +84,17 @@ export const clientApiHandlers = (inbound: InboundHandlers): ClientApiHandlers =
     if (inbound.clientApi) return inbound.clientApi.asked(requests);
     for (const pending of requests) pending.answer({ ok: false, error: errorOf('NoLeader') });
   },
-  watching: (stream, opening) => {
-    if (inbound.watching) return inbound.watching(stream, opening);
+  watching: (stream, opening, principal) => {
+    if (inbound.watching) return inbound.watching(stream, opening, principal);
     throw errorOf('NoLeader');
   },
-  inspecting: (stream, request) => {
-    if (inbound.inspecting) return inbound.inspecting(stream, request);
+  inspecting: (stream, request, principal) => {
+    if (inbound.inspecting) return inbound.inspecting(stream, request, principal);
     throw errorOf('NoLeader');
   },
   drills: inbound.drills,
-  drill: async (drill, for_ms) => {
-    if (inbound.drill) return inbound.drill(drill, for_ms);
+  drill: async (drill, for_ms, principal) => {
+    if (inbound.drill) return inbound.drill(drill, for_ms, principal);
     throw errorOf('NoLeader');
   },
   link: (state) => inbound.clientApi?.link(state),

@@ -2,6 +2,7 @@
 import { fromCallback } from 'xstate';
 import { unreachable } from '../../machines/common/base/invariant.js';
 import { limits } from '../../machines/common/limits.js';
+import { MEMBER } from '../../machines/common/api/principal.js';
 import type { ExportResult } from '../../store/ports.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 import { post, type System } from '../dispatch.js';
@@ -66,6 +67,7 @@ export async function writeBackup(system: System, path: string): Promise<ExportR
   await new Promise<void>((resolve, reject) => {
     const read: PendingRequest = {
       request: { op: 'cluster.list', body: { linearizable: true } },
+      principal: MEMBER,
       id: null,
       term: null,
       timeout_ms: limits.request_timeout_ms,

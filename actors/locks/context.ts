@@ -4,6 +4,7 @@ import type { CoordinationResult } from '../../machines/common/api/lock-types.js
 import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
 import type { Revision, Term } from '../../machines/common/raft-types.js';
+import type { Principal } from '../../machines/common/api/principal.js';
 import type { Answer, PendingRequest, Request } from '../../transport/ports/client-api.js';
 import { post, type System } from '../dispatch.js';
 import type { NodePorts } from '../ports.js';
@@ -57,16 +58,22 @@ export interface LockContext extends LockServiceInput {
   renewed_ms: number;
 }
 
-export function send(context: LockContext, request: Request, timeout_ms: number): Promise<Answer> {
+export function send(
+  context: LockContext,
+  principal: Principal,
+  request: Request,
+  timeout_ms: number,
+): Promise<Answer> {
   const { term } = context;
   if (term === null) return Promise.resolve({ ok: false, error: errorOf('LeaderChanged') });
   return new Promise((answer) => {
-    post(context.system, 'requests', { type: 'asked', requests: [{ request, id: null, timeout_ms, term, answer }] });
+    const pending = { request, principal, id: null, timeout_ms, term, answer };
+    post(context.system, 'requests', { type: 'asked', requests: [pending] });
   });
 }
 
 export async function perform(context: LockContext, caller: PendingRequest, request: Request): Promise<Succeeded> {
-  const answer = await send(context, request, Math.min(caller.timeout_ms, limits.request_timeout_ms));
+  const answer = await send(context, caller.principal, request, Math.min(caller.timeout_ms, limits.request_timeout_ms));
   if (!answer.ok) throw answer.error;
   return answer;
 }

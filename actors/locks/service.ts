@@ -9,6 +9,7 @@ import type { CoordinationRequest } from '../../machines/common/api/lock-types.j
 import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
 import { unreachable } from '../../machines/common/base/invariant.js';
 import { limits } from '../../machines/common/limits.js';
+import { MEMBER } from '../../machines/common/api/principal.js';
 import type { FlushResult } from '../../store/ports.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
 import { acquire } from './acquire.js';
@@ -147,6 +148,6 @@ function tick(context: LockContext, now_ms: number): void {
   const ids = [...new Set([...context.waiting].map(({ lease }) => lease))];
   for (let at = 0; at < ids.length; at += limits.keepalive_leases_max) {
     const body = { ids: ids.slice(at, at + limits.keepalive_leases_max) };
-    void send(context, { op: 'lease.keepalive', body }, WAITING_TTL_MS / 3);
+    void send(context, MEMBER, { op: 'lease.keepalive', body }, WAITING_TTL_MS / 3);
   }
 }

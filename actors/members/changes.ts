@@ -21,14 +21,14 @@ const WAIT_HEARTBEATS = 10;
 
 export function enqueueCommand(state: MembersState, pending: PendingRequest<MemberOperation>): void {
   const { clock, random, vitals } = state.ports;
-  const { id, request, timeout_ms, term } = pending;
+  const { id, request, timeout_ms } = pending;
   const key = id === null ? null : `${toHex(id.client)}-${id.number}`;
   const fresh = memberId(BigInt(`0x${toHex(random.bytes(8))}`) || 1n);
   const answer: PendingRequest['answer'] = (given) => {
     if (!given.ok && request.op === 'cluster.promote') countFailedPromotion(vitals.counts, given.error);
     pending.answer(given);
   };
-  const callers = [{ pending: { id, request, timeout_ms, term, answer }, deadline_ms: clock.now_ms() + timeout_ms }];
+  const callers = [{ pending: { ...pending, answer }, deadline_ms: clock.now_ms() + timeout_ms }];
   enqueue(state, { key, intent: { type: 'command', request, key, fresh }, callers });
 }
 

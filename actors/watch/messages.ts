@@ -1,6 +1,7 @@
 /** The messages that the watch hub and the event feed accept. */
 import type { RevisionEvents, WatchRequest } from '../../machines/common/api/watch-types.js';
 import type { EffectOf, Index } from '../../machines/common/raft-types.js';
+import type { Principal } from '../../machines/common/api/principal.js';
 import type { Tick } from '../tick.js';
 import type { Group, Transfer } from './session.js';
 import type { FlushResult, History, Page } from '../../store/ports.js';
@@ -24,8 +25,18 @@ export type WatchHubMessage =
   | { readonly type: 'rested' }
   /** A snapshot has replaced the state. */
   | { readonly type: 'switched'; readonly written: FlushResult }
-  | { readonly type: 'opened'; readonly stream: WatchStream; readonly opening: WatchOpening }
-  | { readonly type: 'asked'; readonly stream: WatchStream; readonly request: WatchRequest }
+  | {
+      readonly type: 'opened';
+      readonly stream: WatchStream;
+      readonly opening: WatchOpening;
+      readonly principal: Principal;
+    }
+  | {
+      readonly type: 'asked';
+      readonly stream: WatchStream;
+      readonly request: WatchRequest;
+      readonly principal: Principal;
+    }
   /** The stream's client has gone. */
   | { readonly type: 'gone'; readonly stream: WatchStream }
   /** Results of the hub's own reads from the store. */

@@ -11,6 +11,7 @@ import {
 import { normalize, spanOf } from '../../machines/ranges.js';
 import { newWatcher, hasBegun } from '../../machines/watchers.js';
 import { isEmptyRange } from '../../machines/common/base/bytes.js';
+import type { Principal } from '../../machines/common/api/principal.js';
 import { isFetchingState } from '../raft/raft.js';
 import { post } from '../dispatch.js';
 import { startReads, releaseLagging } from './catch-up.js';
@@ -19,12 +20,12 @@ import { channelOf, type Hub } from './hub-state.js';
 import { acknowledge, type Bundle, type WatcherRecord, type Session, enqueue } from './session.js';
 
 /** Requests are handled in order, except `acknowledge` and `end`, which need no store and never wait. */
-export function receiveRequest(hub: Hub, session: Session, request: WatchRequest): void {
-  if (request.type === 'acknowledge' || request.type === 'end') return answer(hub, session, request);
+export function receiveRequest(hub: Hub, session: Session, request: WatchRequest, principal: Principal): void {
+  if (request.type === 'acknowledge' || request.type === 'end') return answer(hub, session, request, principal);
   const index = indexNeeded(hub, request);
-  if (session.waiting.length === 0 && index <= hub.applied) return answer(hub, session, request);
+  if (session.waiting.length === 0 && index <= hub.applied) return answer(hub, session, request, principal);
   if (session.waiting.length >= limits.watchers_per_session_max) return endSession(hub, session);
-  session.waiting.push({ request, index });
+  session.waiting.push({ request, principal, index });
   post(hub.system, 'state', { type: 'flushRequested' });
 }
 
@@ -47,17 +48,17 @@ export function answerWaiting(hub: Hub): void {
       const [first] = session.waiting;
       if (first === undefined || first.index > hub.applied) break;
       session.waiting.shift();
-      answer(hub, session, first.request);
+      answer(hub, session, first.request, first.principal);
     }
     needsFlush ||= session.waiting.length > 0;
   }
   if (needsFlush) post(hub.system, 'state', { type: 'flushRequested' });
 }
 
-function answer(hub: Hub, session: Session, request: WatchRequest): void {
+function answer(hub: Hub, session: Session, request: WatchRequest, principal: Principal): void {
   switch (request.type) {
     case 'create':
-      createWatcher(hub, session, request.create);
+      createWatcher(hub, session, request.create, principal);
       break;
     case 'cancel': {
       // As in etcd, an unknown id gets no response.
@@ -82,7 +83,7 @@ function answer(hub: Hub, session: Session, request: WatchRequest): void {
   flushOrEnd(hub, session);
 }
 
-function createWatcher(hub: Hub, session: Session, create: WatchCreate): void {
+function createWatcher(hub: Hub, session: Session, create: WatchCreate, principal: Principal): void {
   const { status } = hub.ports.kv;
   const refused = reasonAgainst(hub, session, create);
   if (refused !== null) {
@@ -98,15 +99,23 @@ function createWatcher(hub: Hub, session: Session, create: WatchCreate): void {
     const rest = { canceled: true, compact_revision: status.compact_revision };
     return enqueue(session, watchResponse([id], status.revision, rest));
   }
-  addWatcher(hub, session, create, id, first);
+  addWatcher(hub, session, create, principal, id, first);
   startReads(hub);
 }
 
-function addWatcher(hub: Hub, session: Session, create: WatchCreate, id: number, first: number): void {
+function addWatcher(
+  hub: Hub,
+  session: Session,
+  create: WatchCreate,
+  principal: Principal,
+  id: number,
+  first: number,
+): void {
   const bundle = bundleFor(hub, session, create);
   const initialState = newWatcher(first, channelOf(hub, bundle).settled);
   const watcher: WatcherRecord = {
     id,
+    principal,
     bundle,
     state: create.initial_state ? { phase: 'catchingUp', next: first } : initialState,
     initial: create.initial_state ? { revision: first - 1, after: create.initial_after } : null,

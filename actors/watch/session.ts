@@ -10,6 +10,7 @@ import type {
 } from '../../machines/common/api/watch-types.js';
 import type { Watcher } from '../../machines/watchers.js';
 import { eventsBytes, grouped } from '../../machines/common/api/sizes.js';
+import type { Principal } from '../../machines/common/api/principal.js';
 import type { LongResponse, WatchStream } from '../../transport/ports/client-api.js';
 
 /** Watchers of one session with the same ranges and options. They share responses. */
@@ -31,6 +32,7 @@ export interface Span {
 
 export interface WatcherRecord {
   readonly id: number;
+  readonly principal: Principal;
   readonly bundle: Bundle;
   state: Watcher;
   /** The part of the initial state that is still to be sent. */
@@ -87,7 +89,7 @@ export interface Session {
   beat_ms: number;
   progressAsked: boolean;
   /** Requests queued, in order, from a `create` on that waits for the state to reach its index. */
-  waiting: { readonly request: WatchRequest; readonly index: number }[];
+  waiting: { readonly request: WatchRequest; readonly principal: Principal; readonly index: number }[];
   ended: boolean;
 }
 

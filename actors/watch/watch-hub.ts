@@ -25,6 +25,7 @@ import { endPace, hasRested, newPace } from './throttle.js';
 import { assumeRead, newSession, type WatcherRecord, sendControl, type Session, enqueue } from './session.js';
 import { channelOf, headerNow, type Hub, indexNow, isWatched, newChannel, watchStats } from './hub-state.js';
 import { isJoining } from '../../machines/common/api/members.js';
+import type { Principal } from '../../machines/common/api/principal.js';
 
 export interface WatchHubInput {
   readonly ports: NodePorts;
@@ -39,10 +40,10 @@ export const watchHubActor = fromCallback<WatchHubMessage, WatchHubInput>((actor
   const { input, receive } = actor;
   const system: System = actor.system;
   const hub = newHub(input, system);
-  input.inbound.watching = (stream, opening) => {
-    post(system, 'watchHub', { type: 'opened', stream, opening });
+  input.inbound.watching = (stream, opening, opener) => {
+    post(system, 'watchHub', { type: 'opened', stream, opening, principal: opener });
     return {
-      asked: (request) => post(system, 'watchHub', { type: 'asked', stream, request }),
+      asked: (request, principal) => post(system, 'watchHub', { type: 'asked', stream, request, principal }),
       gone: () => post(system, 'watchHub', { type: 'gone', stream }),
     };
   };
@@ -109,10 +110,10 @@ function handle(hub: Hub, message: WatchHubMessage): void {
     case 'switched':
       return hub.backlog.add(written(hub, message.written), []);
     case 'opened':
-      return opened(hub, message.stream, message.opening);
+      return opened(hub, message.stream, message.opening, message.principal);
     case 'asked': {
       const session = hub.sessions.get(message.stream);
-      return session === undefined ? undefined : receiveRequest(hub, session, message.request);
+      return session === undefined ? undefined : receiveRequest(hub, session, message.request, message.principal);
     }
     case 'gone': {
       const session = hub.sessions.get(message.stream);
@@ -180,7 +181,7 @@ function needsStore({ ports, previous, readingPrevious, behind, reading, session
   return false;
 }
 
-function opened(hub: Hub, stream: WatchStream, { create, window_bytes }: WatchOpening): void {
+function opened(hub: Hub, stream: WatchStream, { create, window_bytes }: WatchOpening, principal: Principal): void {
   if (hub.draining) return stream.refuse(errorOf('Stopped'));
   if (hub.joining || isFetchingState(hub.system)) return stream.refuse(errorOf('CatchingUp'));
   if (hub.learner) return stream.refuse(errorOf('NotSupportedForLearner'));
@@ -191,7 +192,7 @@ function opened(hub: Hub, stream: WatchStream, { create, window_bytes }: WatchOp
   }
   const session = newSession(stream, window_bytes, hub.ports.clock.now_ms());
   hub.sessions.set(stream, session);
-  receiveRequest(hub, session, { type: 'create', create });
+  receiveRequest(hub, session, { type: 'create', create }, principal);
 }
 
 function tick(hub: Hub, now_ms: number): void {

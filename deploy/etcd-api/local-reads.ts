@@ -8,6 +8,7 @@ import { isOutcome } from '../../client/connection/retry-policy.js';
 import { errors, type QuorateError } from '../../machines/common/api/errors.js';
 import type { Clock } from '../../machines/common/base/clock.js';
 import { routeOf } from '../../machines/common/api/operations/registry.js';
+import { ANONYMOUS } from '../../machines/common/api/principal.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
 
 export type LocalNode = Pick<RunningNode, 'request'>;
@@ -39,7 +40,9 @@ export function withLocalReads(cluster: ClusterClient, node: () => LocalNode | n
       const timeout_ms = alone ? how.timeout_ms : Math.min(how.timeout_ms, TIMEOUT_MS);
       // As in etcd, a client reads its own writes at the same member, even with a serializable read.
       const requestLocally = (after_index: number): Promise<Answer> =>
-        new Promise((answer) => gather({ request, id: null, timeout_ms, term: null, after_index, answer }, own));
+        new Promise((answer) =>
+          gather({ request, principal: ANONYMOUS, id: null, timeout_ms, term: null, after_index, answer }, own),
+        );
       let answer = await requestLocally(cluster.seenIndex());
       // The node is behind a response that this server has sent, and may have neither a leader nor NATS. It then
       // answers from the state that it has; the caller knows what its own client has seen.

@@ -5,6 +5,7 @@ import { NUL } from '../../machines/common/base/bytes.js';
 import type { RangeRequest } from '../../machines/common/api/commands.js';
 import { defaultRange } from '../../machines/common/api/default-requests.js';
 import { hasNoSpace, isCorrupt } from '../../machines/common/api/status.js';
+import { MEMBER } from '../../machines/common/api/principal.js';
 import type { Answer, PendingRequest, Request } from '../../transport/ports/client-api.js';
 import type { LinkMeters } from '../../transport/ports/peers.js';
 import { within } from '../clock.js';
@@ -162,7 +163,7 @@ function reader(node: CheckedNode, { election_ticks, tick_ms }: NodeSettings): R
 
 const send = (node: CheckedNode, request: Request, timeout_ms: number): Promise<Answer> =>
   new Promise((answer) => {
-    const pending: PendingRequest = { request, id: null, timeout_ms, term: null, answer };
+    const pending: PendingRequest = { request, principal: MEMBER, id: null, timeout_ms, term: null, answer };
     node.request([pending]);
   });
 

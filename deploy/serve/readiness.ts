@@ -3,6 +3,7 @@ import type { RunningNode } from '../../actors/node.js';
 import type { NodePorts, NodeSettings } from '../../actors/ports.js';
 import type { Answer } from '../../transport/ports/client-api.js';
 import { pause, within } from '../clock.js';
+import { MEMBER } from '../../machines/common/api/principal.js';
 
 type Node = Pick<RunningNode, 'serving' | 'request' | 'isLearner'>;
 
@@ -30,7 +31,9 @@ async function hasCaughtUp(node: Node, timeout_ms: number): Promise<boolean> {
   const request = { op: 'cluster.list', body: { linearizable: !isLearner } } as const;
   const answer = await within(
     2 * timeout_ms,
-    new Promise<Answer>((answer) => node.request([{ request, id: null, timeout_ms, term: null, answer }])),
+    new Promise<Answer>((answer) =>
+      node.request([{ request, principal: MEMBER, id: null, timeout_ms, term: null, answer }]),
+    ),
   );
   if (answer?.ok !== true || 'truncated' in answer || answer.result.op !== 'cluster.list') return false;
   const { member_id, raft_index } = answer.header;

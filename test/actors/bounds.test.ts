@@ -20,6 +20,7 @@ import {
   memberId,
   type Term,
 } from '../../machines/common/raft-types.js';
+import { ANONYMOUS } from '../../machines/common/api/principal.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
 import type { Self } from '../../transport/ports/peers.js';
 import { stillVitals } from '../../deploy/testing/simulated/still-vitals.js';
@@ -72,6 +73,7 @@ test('reads that are with the store count as waiting: beyond the bound, another 
   const request = { op: 'kv.range' as const, body: { ...rangeRequest('a'), serializable: true } as RangeRequest };
   const submit: PendingRequest = {
     request,
+    principal: ANONYMOUS,
     id: null,
     timeout_ms: 1_000,
     term: null,
@@ -107,7 +109,14 @@ test('a put that just fits is not too large because there is no space for it', (
   const term = 1 as Term;
   actor.send({ type: 'openDoor', term });
   const answers: Answer[] = [];
-  const submit: PendingRequest = { request, id, timeout_ms: 1_000, term, answer: (given) => void answers.push(given) };
+  const submit: PendingRequest = {
+    request,
+    principal: ANONYMOUS,
+    id,
+    timeout_ms: 1_000,
+    term,
+    answer: (given) => void answers.push(given),
+  };
   actor.send({ type: 'asked', requests: [submit] });
   assert.deepEqual(answers, [], 'its refusal goes through the log');
   actor.stop();

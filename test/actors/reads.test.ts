@@ -8,6 +8,7 @@ import { trackFailures } from '../../actors/requests/failures.js';
 import { stillVitals } from '../../deploy/testing/simulated/still-vitals.js';
 import type { RangeRequest } from '../../machines/common/api/commands.js';
 import { index } from '../../machines/common/raft-types.js';
+import { ANONYMOUS } from '../../machines/common/api/principal.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
 import { DamagedStateError } from '../../store/errors.js';
@@ -40,9 +41,15 @@ async function openMember() {
     read: (body: RangeRequest, after_index: number) =>
       new Promise<Answer>((answer) => {
         const request = { op: 'kv.range', body } as const;
-        addRead(reads, { request, id: null, timeout_ms: 1, term: null, after_index, answer }, 'local', 0, {
-          last: null,
-        });
+        addRead(
+          reads,
+          { request, principal: ANONYMOUS, id: null, timeout_ms: 1, term: null, after_index, answer },
+          'local',
+          0,
+          {
+            last: null,
+          },
+        );
       }).then((answer) => answer.ok && [answer.header.revision, answer.header.raft_index]),
     put: async (key: string) => {
       await driver.apply(put(key, 'v'));
@@ -108,7 +115,9 @@ test('an exception in a read or in its answer fails that read, and only a damage
         resolve(given.ok ? 'none' : `${given.error.code}: ${given.error.message}`);
       };
       const request = { op: 'kv.range', body: { ...all, keys_only: true } } as const;
-      addRead(reads, { request, id: null, timeout_ms: 1, term: null, answer }, 'local', 0, { last: null });
+      addRead(reads, { request, principal: ANONYMOUS, id: null, timeout_ms: 1, term: null, answer }, 'local', 0, {
+        last: null,
+      });
     });
   assert.equal(await errorOf(true), 'Internal: quorate: the request failed: RangeError: Invalid string length');
   Object.assign(kv, { range: () => Promise.reject(new TypeError('a bug')) });

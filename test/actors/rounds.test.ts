@@ -13,6 +13,7 @@ import {
   type Writes,
 } from '../../actors/requests/writes.js';
 import { index, type Term, term } from '../../machines/common/raft-types.js';
+import { ANONYMOUS } from '../../machines/common/api/principal.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 import { stillVitals } from '../../deploy/testing/simulated/still-vitals.js';
 import { rangeRequest } from '../store/kv-steps.js';
@@ -73,7 +74,7 @@ test('what an earlier term left without an outcome holds nothing up', () => {
 test('[safety] a read that came behind a write in one message does not leave before it', () => {
   const answer = (): void => undefined;
   const request = { op: 'kv.range', body: rangeRequest('a') } as const;
-  const submit: PendingRequest = { request, id: null, timeout_ms: 1_000, term: null, answer };
+  const submit: PendingRequest = { request, principal: ANONYMOUS, id: null, timeout_ms: 1_000, term: null, answer };
   const reads = openReads({ self: { epoch: 1 }, applied: index(0), committed: index(0) } as unknown as Reads['of']);
   const writes = openWrites(stillVitals.counts);
   const behind: Group = { last: gatherWrite(writes, ignored, term(1), new Uint8Array(1), 0) };

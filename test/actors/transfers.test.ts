@@ -13,6 +13,7 @@ import {
 } from '../../actors/requests/transfers.js';
 import { limits } from '../../machines/common/limits.js';
 import { index, type MemberId, memberId, type Role, term } from '../../machines/common/raft-types.js';
+import { ANONYMOUS } from '../../machines/common/api/principal.js';
 import type { Answer } from '../../transport/ports/client-api.js';
 
 const [own, other, third, learner] = [1n, 2n, 3n, 4n].map(memberId) as [MemberId, MemberId, MemberId, MemberId];
@@ -37,7 +38,7 @@ function leading() {
   const submit = (target: MemberId, timeout_ms = 60_000): void => {
     const answer = (given: Answer): void => void answers.push(given.ok ? 'done' : given.error.message);
     const request = { op: 'maintenance.moveleader', body: { target } } as const;
-    transferTo(transfers, { request, id: null, timeout_ms, term: null, answer }, 0);
+    transferTo(transfers, { request, principal: ANONYMOUS, id: null, timeout_ms, term: null, answer }, 0);
   };
   const tick = (times: number, now_ms = 0): void => {
     for (let n = 0; n < times; n++) expireTransfers(transfers, now_ms);

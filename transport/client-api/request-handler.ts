@@ -6,6 +6,7 @@ import { errorOf, type QuorateError } from '../../machines/common/api/errors.js'
 import { invariant } from '../../machines/common/base/invariant.js';
 import { limits } from '../../machines/common/limits.js';
 import type { ClusterId } from '../../machines/common/raft-types.js';
+import { ANONYMOUS } from '../../machines/common/api/principal.js';
 import { BatchAnswers } from './batch-responses.js';
 import { createRequestMemory, type RequestMemory } from './request-memory.js';
 import { type Outbound, replyError, replyOne } from './responses.js';
@@ -154,7 +155,7 @@ function receiveOne(state: HandlerState, message: RequestMessage, op: Operation)
   const answer = answerOnce(state, message, kindOf(request), options.clock.now_ms(), release, (given) =>
     replyOne(message, op, given, encoding, state.outbound),
   );
-  options.handlers.asked([{ request, id, timeout_ms, term: message.term, answer }]);
+  options.handlers.asked([{ request, principal: ANONYMOUS, id, timeout_ms, term: message.term, answer }]);
 }
 
 function receiveBatch(state: HandlerState, message: RequestMessage): void {
@@ -180,7 +181,7 @@ function receiveBatch(state: HandlerState, message: RequestMessage): void {
     }
     operations.set(item.number, item.request.op);
     const id = client !== null && isWrite(item.request) ? { client, number: item.number, since: item.since } : null;
-    requests.push({ request: item.request, id, timeout_ms, term: message.term, answer });
+    requests.push({ request: item.request, principal: ANONYMOUS, id, timeout_ms, term: message.term, answer });
   }
   if (items.length === 0) answers.end();
   for (const sendRefusal of refused) sendRefusal();

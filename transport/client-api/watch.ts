@@ -2,6 +2,7 @@
 import { concatBytes } from '../../machines/common/base/bytes.js';
 import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
+import { ANONYMOUS } from '../../machines/common/api/principal.js';
 import { pieceBytes, wholeBytes } from './large-responses.js';
 import { partsOf, pieceHeaders } from '../wire/fragment-headers.js';
 import { replyError, sendBody } from './responses.js';
@@ -21,14 +22,14 @@ export function openWatch(options: RequestHandlerOptions, sessions: Sessions, me
   const session = openSession(options, sessions, message);
   const liveness = new Liveness(message, encoding);
   const stream = streamTo(options, message, session, encoding, liveness);
-  const listener = options.handlers.watching(stream, opening);
+  const listener = options.handlers.watching(stream, opening, ANONYMOUS);
   session.begin({
     receive: (body) => {
       try {
         if (body.length > options.request_bytes_max) throw errorOf('RequestTooLarge');
         const request = decodeWatchRequest(body);
         liveness.received(request);
-        listener.asked(request);
+        listener.asked(request, ANONYMOUS);
       } catch (error) {
         if (!(error instanceof QuorateError)) throw error;
         stream.complain(error);

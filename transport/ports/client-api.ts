@@ -6,6 +6,7 @@ import type { Operation, Request, Result } from '../../machines/common/api/opera
 import type { WatchCreate, WatchEvent, WatchMessage, WatchRequest } from '../../machines/common/api/watch-types.js';
 import type { Buckets } from '../../machines/common/base/histogram.js';
 import type { ClusterId, Revision, Term } from '../../machines/common/raft-types.js';
+import type { Principal } from '../../machines/common/api/principal.js';
 import type { Loopback } from './link.js';
 import type { LinkMeters, Refused, Self } from './peers.js';
 
@@ -21,6 +22,7 @@ export type Answer =
 /** A request that waits for its answer. `answer` is called exactly once. */
 export interface PendingRequest<Op extends Operation = Operation> {
   readonly request: Request<Op>;
+  readonly principal: Principal;
   readonly id: RequestId | null;
   /** How long the client waits, counted from arrival. */
   readonly timeout_ms: number;
@@ -56,7 +58,8 @@ export interface LongResponse {
 }
 
 export interface WatchListener {
-  asked(request: WatchRequest): void;
+  /** Each watcher has the principal of its own `create`, because an etcd API server's clients share streams. */
+  asked(request: WatchRequest, principal: Principal): void;
   /** The client no longer listens to the stream. */
   gone(): void;
 }
@@ -83,13 +86,13 @@ export interface InspectionListener {
 
 export interface ClientApiHandlers {
   /** A client starts an inspection. */
-  inspecting(stream: InspectionStream, request: InspectionRequest): InspectionListener;
+  inspecting(stream: InspectionStream, request: InspectionRequest, principal: Principal): InspectionListener;
   /** Whether drills are enabled. If not, their subjects do not exist. */
   readonly drills: boolean;
   /** Starts the drill and describes its effect. Rejects with a QuorateError if it is not possible now. */
-  drill(drill: Drill, for_ms: number): Promise<string>;
+  drill(drill: Drill, for_ms: number, principal: Principal): Promise<string>;
   /** A client opens a watch stream. Its later requests go to the listener. */
-  watching(stream: WatchStream, opening: WatchOpening): WatchListener;
+  watching(stream: WatchStream, opening: WatchOpening, principal: Principal): WatchListener;
   /** The requests of one message, in order. */
   asked(requests: readonly PendingRequest[]): void;
   link(state: 'silent' | 'heard'): void;

@@ -13,6 +13,7 @@ import { watchHubActor } from '../../../actors/watch/watch-hub.js';
 import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
 import { MvccStore } from '../../../store/mvcc.js';
 import { defaultWatch } from '../../../machines/common/api/default-requests.js';
+import { ANONYMOUS } from '../../../machines/common/api/principal.js';
 import type { WatchStream } from '../../../transport/ports/client-api.js';
 import { bytesOf, Driver, eagerClock, memberOf } from '../../store/kv-steps.js';
 
@@ -104,11 +105,11 @@ export async function openHub(commit = 0) {
       complain: (error) => assert.fail(error.message),
       close: () => (closed = true),
     };
-    const listener = inbound.watching?.(stream, { create: first, window_bytes });
+    const listener = inbound.watching?.(stream, { create: first, window_bytes }, ANONYMOUS);
     assert.ok(listener !== undefined);
     return {
       said: received,
-      pending: (request: WatchRequest) => listener.asked(request),
+      pending: (request: WatchRequest) => listener.asked(request, ANONYMOUS),
       gone: () => listener.gone(),
       get isClosed() {
         return closed;

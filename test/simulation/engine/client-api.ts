@@ -4,6 +4,7 @@
  */
 import type { RequestId } from '../../../machines/common/api/commands.js';
 import type { Term } from '../../../machines/common/raft-types.js';
+import { ANONYMOUS } from '../../../machines/common/api/principal.js';
 import type {
   Answer,
   PendingRequest,
@@ -121,6 +122,7 @@ function pendingRequestOf(
   let over = false;
   const answeredBefore = endpoint.answered;
   return {
+    principal: ANONYMOUS,
     ...question,
     term,
     answer(answer) {

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { failIn } from '../../../actors/dispatch.js';
 import { memberId } from '../../../machines/common/raft-types.js';
+import { ANONYMOUS } from '../../../machines/common/api/principal.js';
 import { DamagedError, RemovedError } from '../../../store/errors.js';
 import type { Answer } from '../../../transport/ports/client-api.js';
 import { replace } from '../checks/committed-log.js';
@@ -77,7 +78,7 @@ play('leaders are removed down to one, which is then replaced', async (s) => {
   // Without a request id there is no retry: the old leader answers itself.
   const request = { op: 'cluster.remove', body: { id: memberId(0n), name: leader.name } } as const;
   const answered = new Promise<Answer>((answer) => {
-    leader.node?.request([{ request, id: null, timeout_ms: 5_000, term: null, answer }]);
+    leader.node?.request([{ request, principal: ANONYMOUS, id: null, timeout_ms: 5_000, term: null, answer }]);
   });
   assert.equal((await s.done(answered)).ok, true);
   const { members } = await s.done(s.client.cluster.memberRemove((await s.leader(s.cluster.members)).name));
@@ -159,7 +160,16 @@ play('a node that is ending of an error refuses requests, and keeps its reason',
   one.damaged = true;
   failIn(one.node.system, 'requests')(error);
   const request = { op: 'cluster.list', body: { linearizable: false } } as const;
-  one.node.request([{ request, id: null, timeout_ms: 100, term: null, answer: (answer) => void answers.push(answer) }]);
+  one.node.request([
+    {
+      request,
+      principal: ANONYMOUS,
+      id: null,
+      timeout_ms: 100,
+      term: null,
+      answer: (answer) => void answers.push(answer),
+    },
+  ]);
   assert.equal(answers[0]?.ok, false);
   assert.deepEqual(await s.ended(one), { ok: false, error });
 });

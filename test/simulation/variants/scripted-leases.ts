@@ -3,6 +3,7 @@ import type { Answer, Request } from '../../../transport/ports/client-api.js';
 import { must, type SimulationFailure } from '../checks/failure.js';
 import type { ClusterMember, ClusterTwist } from '../engine/cluster.js';
 import { playCluster, postToRaft, type Stage } from '../engine/cluster-script.js';
+import { ANONYMOUS } from '../../../machines/common/api/principal.js';
 
 const id = 7n;
 const ttl_ms = 3_000;
@@ -38,7 +39,9 @@ export const playRenewalAfterPause = (seed: number, twist?: ClusterTwist): Promi
     const second = await stage.leader(others);
     // In process, so that the paused leader gets no copy.
     const request: Request = { op: 'lease.revoke', body: { id } };
-    second.node?.request([{ request, id: null, timeout_ms: 2_000, term: null, answer: () => undefined }]);
+    second.node?.request([
+      { request, principal: ANONYMOUS, id: null, timeout_ms: 2_000, term: null, answer: () => undefined },
+    ]);
     await stage.until('the lease is revoked', () => stage.cluster.truth.leases.size === 0);
     const renewal = send(stage, first, keepAlive);
     first.incarnation?.resume();
