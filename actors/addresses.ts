@@ -3,7 +3,7 @@ import type { RaftEvent } from '../machines/common/raft-types.js';
 import type { ApplyJob, CompactorMessage, HashCheckMessage, StateWriterMessage } from './apply/messages.js';
 import type { BackupMessage, BackupScheduleMessage } from './backup/messages.js';
 import type { InspectorMessage } from './inspector/messages.js';
-import type { LessorMessage } from './leases/messages.js';
+import type { LeaseTickerMessage } from './leases/messages.js';
 import type { LockServiceMessage } from './locks/messages.js';
 import type { LogJob } from './log/messages.js';
 import type { MembersMessage } from './members/messages.js';
@@ -25,7 +25,7 @@ export interface MessagesByActor {
   readonly backupSchedule: BackupScheduleMessage;
   readonly compactor: CompactorMessage;
   readonly hashCheck: HashCheckMessage;
-  readonly leaseTicker: LessorMessage;
+  readonly leaseTicker: LeaseTickerMessage;
   readonly coordination: LockServiceMessage;
   readonly watchHub: WatchHubMessage;
   readonly eventFeed: EventFeedMessage;

@@ -11,7 +11,7 @@ import type { WatchStats } from './watch/hub-state.js';
 /** Shared by the actors. Each sets its own handlers when it starts and resets them to null when it stops. */
 export interface InboundHandlers {
   peers: Omit<PeerHandlers, 'refused'> | null;
-  clientApi: Pick<ClientApiHandlers, 'asked' | 'link'> | null;
+  clientApi: Pick<ClientApiHandlers, 'received' | 'link'> | null;
   watching: ClientApiHandlers['watching'] | null;
   inspecting: ClientApiHandlers['inspecting'] | null;
   isInspected: (() => boolean) | null;
@@ -80,8 +80,8 @@ export const peerHandlers = (inbound: InboundHandlers): PeerHandlers => ({
 });
 
 export const clientApiHandlers = (inbound: InboundHandlers): ClientApiHandlers => ({
-  asked: (requests) => {
-    if (inbound.clientApi) return inbound.clientApi.asked(requests);
+  received: (requests) => {
+    if (inbound.clientApi) return inbound.clientApi.received(requests);
     for (const pending of requests) pending.answer({ ok: false, error: errorOf('NoLeader') });
   },
   watching: (stream, opening, principal) => {
@@ -114,7 +114,7 @@ export function linkChanged(
   logger[state === 'silent' ? 'warn' : 'info'](`connection ${state}`, { link });
   // No election can happen over a silent connection, so the count restarts when it is back.
   const leaderless_ticks = state === 'heard' ? 0 : -Infinity;
-  post(system, 'requests', { type: 'noted', facts: { leaderless_ticks } });
+  post(system, 'requests', { type: 'stateUpdated', update: { leaderless_ticks } });
   if (link !== 'bulk' && link !== 'door') return;
   post(system, 'raft', { type: state === 'silent' ? 'link.silent' : 'link.heard', link });
 }

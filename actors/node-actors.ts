@@ -13,7 +13,7 @@ import { eventFeedActor } from './watch/event-feed.js';
 import type { InboundHandlers } from './inbound.js';
 import { hashCheckActor } from './apply/hash-check.js';
 import { inspectorActor } from './inspector/inspector.js';
-import { lessorActor } from './leases/lease-ticker.js';
+import { leaseTickerActor } from './leases/lease-ticker.js';
 import { logWriterActor } from './log/log-writer.js';
 import { peersActor } from './peers/peers.js';
 import type { NodePorts, NodeSettings } from './ports.js';
@@ -53,7 +53,7 @@ export function nodeActorsMachine(ports: NodePorts, raft: typeof raftActor, chan
       backupSchedule: backupScheduleActor,
       compactor: compactorActor,
       hashCheck: hashCheckActor,
-      leaseTicker: lessorActor,
+      leaseTicker: leaseTickerActor,
       coordination: lockServiceActor,
       watchHub: watchHubActor,
       eventFeed: eventFeedActor,

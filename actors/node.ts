@@ -28,7 +28,7 @@ export interface RunningNode {
   /** Resolves with the reason why the node ended. Never rejects. */
   readonly closed: Promise<Ending>;
   /** Current statistics; null while the node is in no cluster. */
-  facts(): NodeStats | null;
+  stats(): NodeStats | null;
   /** Whether it is a learner that waits for a command to promote it. */
   readonly isLearner: () => boolean;
   /** Submits requests from within the process. They may stay unanswered if the node ends. */
@@ -50,7 +50,7 @@ export function startNode(
   const consensus = withDirectSteps(raft, () => inbound.isInspected?.() ?? false);
   const lifecycle = lifecycleMachine<Recovered, NodeActorsInput>(nodeActorsMachine(ports, consensus, change)).provide({
     guards: {
-      mendable: ({ context }) => context.failure?.error instanceof DamagedStateError,
+      isRepairable: ({ context }) => context.failure?.error instanceof DamagedStateError,
     },
     actors: {
       recover: fromPromise(({ input }) => recover(ports, settings, input.damage)),
@@ -83,9 +83,9 @@ export function startNode(
     system: actor.system as System,
     serving,
     closed,
-    facts: () => inbound.stats?.() ?? null,
+    stats: () => inbound.stats?.() ?? null,
     isLearner: () => inbound.isLearner,
-    request: (requests) => clientApiHandlers(inbound).asked(requests),
+    request: (requests) => clientApiHandlers(inbound).received(requests),
     stop: () => {
       actor.send({ type: 'stop' });
       return closed;

@@ -103,7 +103,7 @@ async function replaceState(ports: NodePorts, own: MemberId, state: LogState, re
   const isWholeInLog = log.start.index === 0;
   const voters = state.configurations.at(-1)?.configuration.voters ?? [];
   if (!isWholeInLog && voters.length === 1 && voters[0]?.id === own) throw lostState(reason, damaged);
-  await condemn(ports, damaged, reason);
+  await markDamaged(ports, damaged, reason);
   const directory = await snapshots.unused();
   const source = isWholeInLog ? 'its own log' : 'another member';
   logger.error('the state is damaged and is built anew', { directory: damaged, reason, from: source });
@@ -113,7 +113,7 @@ async function replaceState(ports: NodePorts, own: MemberId, state: LogState, re
   return { applied, state: { ...state, stateDirectory: directory } };
 }
 
-async function condemn({ snapshots, clock }: NodePorts, directory: string, reason: string): Promise<void> {
+async function markDamaged({ snapshots, clock }: NodePorts, directory: string, reason: string): Promise<void> {
   const last = await snapshots.damage();
   if (last?.directory === directory) return;
   const now_ms = clock.wall_ms();
@@ -124,7 +124,7 @@ async function condemn({ snapshots, clock }: NodePorts, directory: string, reaso
         'remove store/damage.json in its data directory and start it again',
     );
   }
-  await snapshots.condemn({ directory, found: new Date(now_ms).toISOString(), reason });
+  await snapshots.markDamaged({ directory, found: new Date(now_ms).toISOString(), reason });
 }
 
 /** No other member has the state, and the log does not reach back to its beginning. */

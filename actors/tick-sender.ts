@@ -10,7 +10,7 @@ export interface TickerInput {
   readonly clock: Clock;
   readonly vitals: Pick<RuntimeStats, 'noteDelay'>;
   readonly settings: Pick<NodeSettings, 'tick_ms' | 'event_feed' | 'backup_schedule'>;
-  readonly barrier: Pick<FlushBarrier, 'hasUnwritten'>;
+  readonly barrier: Pick<FlushBarrier, 'hasUnflushed'>;
 }
 
 /** Actors whose deadlines are seconds or hours away get one tick in this many. */
@@ -20,7 +20,7 @@ const SLOW_TICKS = 4;
 function receiversOf({ settings, barrier }: TickerInput, number: number) {
   return [
     'raft',
-    barrier.hasUnwritten() && 'state',
+    barrier.hasUnflushed() && 'state',
     'requests',
     'peers',
     'members',

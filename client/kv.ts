@@ -1,5 +1,5 @@
 /** Keys and values: reads, writes, transactions, compaction and history. */
-import type { TxnRequest } from '../machines/common/api/commands.js';
+import type { TxnRequest } from '../machines/common/api/store-types.js';
 import { badRequest } from '../machines/common/api/errors.js';
 import { toDelete, toGet, toPut, toTxn } from './convert/responses.js';
 import type { Connection } from './connection/connection.js';

@@ -3,7 +3,7 @@
  * that callers and recipes never see it.
  */
 import { concatBytes, EMPTY, isNul, prefixEnd } from '../machines/common/base/bytes.js';
-import type { KeyValue, OperationResult, TxnOperation, TxnRequest } from '../machines/common/api/commands.js';
+import type { KeyValue, OperationResult, TxnOperation, TxnRequest } from '../machines/common/api/store-types.js';
 import { errorOf } from '../machines/common/api/errors.js';
 import type { KeyRange } from '../machines/common/api/watch-types.js';
 import type { Request, Result } from '../transport/ports/client-api.js';

@@ -6,7 +6,7 @@ import type {
   CompareTarget,
   TxnOperation,
   TxnRequest,
-} from '../machines/common/api/commands.js';
+} from '../machines/common/api/store-types.js';
 import { badRequest } from '../machines/common/api/errors.js';
 import { deleteRequest, leaseId, putRequest, rangeRequest, toBytes } from './convert/requests.js';
 import type {

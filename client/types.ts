@@ -1,5 +1,5 @@
 /** The client's public types: options, responses and methods. Field names are camelCase, and ids are bigint. */
-import type { SortOrder, SortTarget } from '../machines/common/api/commands.js';
+import type { SortOrder, SortTarget } from '../machines/common/api/store-types.js';
 import type { Clock, Random } from '../machines/common/base/clock.js';
 import type { ClientLink } from '../transport/ports/link.js';
 import type { KvHistory } from './history/types.js';

@@ -49,7 +49,7 @@ export function refusal(
   if (route !== 'propose') return null;
   if (state.corrupt) return errorOf('Corrupt');
   const behind = state.unapplied_entries > limits.apply_lag_entries_max;
-  if (behind || state.unapplied_bytes > limits.unwritten_bytes_max) return errorOf('RequestTooManyRequests');
+  if (behind || state.unapplied_bytes > limits.unflushed_bytes_max) return errorOf('RequestTooManyRequests');
   return null;
 }
 

@@ -3,7 +3,7 @@
  * Timers sit on a timing wheel. A renewal only moves the deadline; a timer that fires too early is rescheduled. Each
  * new leader builds this state afresh.
  *
- * A lease never expires early. A client counts the TTL from when it sent the request; the lessor counts from a later
+ * A lease never expires early. A client counts the TTL from when it sent the request; the lease ticker counts from a later
  * moment: when the grant was applied, a quorum confirmed a renewal, or this leader began. The last is safe because a
  * checkpoint is never less than the time that remained, and a renewal is answered only once any checkpoint is cleared.
  */
@@ -29,7 +29,7 @@ interface LeaseTimer {
   turn: number;
 }
 
-export interface Lessor {
+export interface LeaseTimers {
   readonly rows: Map<bigint, LeaseTimer>;
   /** Timers by the turn of the wheel in which they may be due. */
   readonly wheel: Map<number, Set<LeaseTimer>>;
@@ -44,13 +44,13 @@ const FIRST_CHECKPOINT = 4;
 const turnOf = (at_ms: number): number => Math.ceil(at_ms / TURN_MS);
 
 /** Starts a new leader's timers: each lease gets its checkpointed time, or else its full TTL. */
-export function openLessor(leases: Iterable<Lease>, now_ms: number): Lessor {
-  const lessor: Lessor = { rows: new Map(), wheel: new Map(), turn: Math.floor(now_ms / TURN_MS) };
-  for (const lease of leases) addLease(lessor, lease, now_ms);
-  return lessor;
+export function startTimers(leases: Iterable<Lease>, now_ms: number): LeaseTimers {
+  const timers: LeaseTimers = { rows: new Map(), wheel: new Map(), turn: Math.floor(now_ms / TURN_MS) };
+  for (const lease of leases) addLease(timers, lease, now_ms);
+  return timers;
 }
 
-export function addLease(lessor: Lessor, lease: Lease, now_ms: number): void {
+export function addLease(timers: LeaseTimers, lease: Lease, now_ms: number): void {
   const { id, ttl_ms, remaining_ms } = lease;
   const left_ms = remaining_ms > 0 ? remaining_ms : ttl_ms;
   const timer: LeaseTimer = {
@@ -63,12 +63,12 @@ export function addLease(lessor: Lessor, lease: Lease, now_ms: number): void {
     turn: 0,
   };
   timer.eighths = eighthsBelow(timer, now_ms);
-  dropLease(lessor, id);
-  lessor.rows.set(id, timer);
-  schedule(lessor, timer, lessor.turn);
+  dropLease(timers, id);
+  timers.rows.set(id, timer);
+  schedule(timers, timer, timers.turn);
 }
 
-export function dropLease({ rows, wheel }: Lessor, id: bigint): void {
+export function dropLease({ rows, wheel }: LeaseTimers, id: bigint): void {
   const timer = rows.get(id);
   if (timer === undefined) return;
   rows.delete(id);
@@ -85,9 +85,9 @@ const eighthsBelow = (timer: LeaseTimer, now_ms: number): number =>
 const dueAt = (timer: LeaseTimer): number => timer.deadline_ms - (timer.eighths * timer.ttl_ms) / 8;
 
 /** Puts the timer on the wheel, in a turn after `last`. */
-function schedule(lessor: Lessor, timer: LeaseTimer, last: number): void {
+function schedule(timers: LeaseTimers, timer: LeaseTimer, last: number): void {
   timer.turn = Math.max(last + 1, turnOf(dueAt(timer)));
-  lessor.wheel.set(timer.turn, (lessor.wheel.get(timer.turn) ?? new Set()).add(timer));
+  timers.wheel.set(timer.turn, (timers.wheel.get(timer.turn) ?? new Set()).add(timer));
 }
 
 export interface Due {
@@ -98,17 +98,17 @@ export interface Due {
 }
 
 /** Advances the wheel to now. Nothing is due for a lease while `isAwaited`: a renewal or revocation is pending. */
-export function turnWheel(lessor: Lessor, now_ms: number, isAwaited: (id: bigint) => boolean): Due {
+export function turnWheel(timers: LeaseTimers, now_ms: number, isAwaited: (id: bigint) => boolean): Due {
   const due: Due = { expired: [], notes: [] };
   const last = Math.floor(now_ms / TURN_MS);
-  while (lessor.turn < last) {
-    const turn = lessor.turn + 1;
-    const timers = lessor.wheel.get(turn) ?? [];
-    lessor.wheel.delete(turn);
-    lessor.turn = turn;
-    for (const timer of timers) {
+  while (timers.turn < last) {
+    const turn = timers.turn + 1;
+    const slot = timers.wheel.get(turn) ?? [];
+    timers.wheel.delete(turn);
+    timers.turn = turn;
+    for (const timer of slot) {
       const isDue = timer.phase === 'live' && dueAt(timer) <= now_ms && !isAwaited(timer.id) && hasCapacity(due);
-      if (!isDue || meetDue(timer, now_ms, due) === 'noted') schedule(lessor, timer, last);
+      if (!isDue || meetDue(timer, now_ms, due) === 'noted') schedule(timers, timer, last);
     }
   }
   return due;
@@ -153,8 +153,8 @@ export function holdsBack(pulse: Pulse, now_ms: number, tick_ms: number): boolea
 /** A renewal is done, needs the checkpoint cleared first, must wait for the revocation, or finds no lease. */
 export type Renewal = 'renewed' | 'clear' | 'revoking' | 'gone';
 
-export function renewLease(lessor: Lessor, id: bigint, now_ms: number): Renewal {
-  const timer = lessor.rows.get(id);
+export function renewLease(timers: LeaseTimers, id: bigint, now_ms: number): Renewal {
+  const timer = timers.rows.get(id);
   if (timer === undefined) return 'gone';
   if (timer.phase === 'revoking') return 'revoking';
   if (timer.checkpointed || timer.phase === 'clearing') {
@@ -166,8 +166,8 @@ export function renewLease(lessor: Lessor, id: bigint, now_ms: number): Renewal 
 }
 
 /** The checkpoint was cleared, so the renewal takes effect. */
-export function confirmCleared(lessor: Lessor, id: bigint, now_ms: number): boolean {
-  const timer = lessor.rows.get(id);
+export function confirmCleared(timers: LeaseTimers, id: bigint, now_ms: number): boolean {
+  const timer = timers.rows.get(id);
   if (timer?.phase !== 'clearing') return timer !== undefined && timer.phase === 'live';
   timer.phase = 'live';
   timer.checkpointed = false;
@@ -181,18 +181,18 @@ function extend(timer: LeaseTimer, now_ms: number): void {
 }
 
 /** A proposal to revoke the lease or clear its checkpoint was refused: the timer runs on and fires again. */
-export function reviveLease(lessor: Lessor, id: bigint): void {
-  const timer = lessor.rows.get(id);
+export function reviveLease(timers: LeaseTimers, id: bigint): void {
+  const timer = timers.rows.get(id);
   if (timer === undefined) return;
   const wasRevoking = timer.phase === 'revoking';
   timer.phase = 'live';
-  if (wasRevoking) schedule(lessor, timer, lessor.turn);
+  if (wasRevoking) schedule(timers, timer, timers.turn);
 }
 
 /** Milliseconds, at least 0; undefined where there is no such lease. */
-export function remainingOf(lessor: Lessor, id: bigint, now_ms: number): number | undefined {
-  const timer = lessor.rows.get(id);
+export function remainingOf(timers: LeaseTimers, id: bigint, now_ms: number): number | undefined {
+  const timer = timers.rows.get(id);
   return timer === undefined ? undefined : Math.max(0, timer.deadline_ms - now_ms);
 }
 
-export const ttlOf = (lessor: Lessor, id: bigint): number => lessor.rows.get(id)?.ttl_ms ?? 0;
+export const ttlOf = (timers: LeaseTimers, id: bigint): number => timers.rows.get(id)?.ttl_ms ?? 0;

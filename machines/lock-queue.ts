@@ -9,7 +9,7 @@
  * lease, as in etcd.
  */
 import { compareBytes, concatBytes, EMPTY, fromText, prefixEnd } from './common/base/bytes.js';
-import type { Compare, KeyValue, RangeRequest, TxnRequest, TxnResult } from './common/api/commands.js';
+import type { Compare, KeyValue, RangeRequest, TxnRequest, TxnResult } from './common/api/store-types.js';
 import type { CampaignRequest } from './common/api/lock-types.js';
 import { defaultCompare, defaultPut, defaultRange } from './common/api/default-requests.js';
 

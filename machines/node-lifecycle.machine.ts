@@ -59,7 +59,7 @@ export function lifecycleMachine<Recovered, Joined>(nodeActors: AnyStateMachine)
     },
     guards: {
       broken: ({ context }) => context.failure !== null,
-      mendable: () => false,
+      isRepairable: () => false,
       stopping: ({ context }) => context.stopping,
     },
     delays: { drainMax: limits.drain_max_ms },
@@ -136,9 +136,9 @@ export function lifecycleMachine<Recovered, Joined>(nodeActors: AnyStateMachine)
           src: 'close',
           input: ({ context }) => ({ error: context.failure?.error, retired: context.retired }),
           onDone: [
-            { guard: and(['mendable', not('stopping')]), target: 'recovering', actions: 'keepDamage' },
+            { guard: and(['isRepairable', not('stopping')]), target: 'recovering', actions: 'keepDamage' },
             // A stop was requested meanwhile: the next start finds the damage and repairs it.
-            { guard: 'mendable', target: 'closed', actions: 'keepDamage' },
+            { guard: 'isRepairable', target: 'closed', actions: 'keepDamage' },
             { guard: 'broken', target: 'failed' },
             { target: 'closed' },
           ],

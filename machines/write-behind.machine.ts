@@ -15,8 +15,8 @@ export interface WriteBehindContext {
 }
 
 type WriteBehindEvent<Written> =
-  /** Another batch was applied; `unwritten_bytes` is the total that waits. */
-  | { readonly type: 'decided'; readonly unwritten_bytes: number }
+  /** Another batch was applied; `unflushed_bytes` is the total that waits. */
+  | { readonly type: 'applied'; readonly unflushed_bytes: number }
   /** A reader waits for the next write. */
   | { readonly type: 'flushRequested' }
   | { readonly type: 'tick' }
@@ -46,7 +46,7 @@ const notProvided = (name: string) => (): never => {
   throw new Error(`write-behind: '${name}' is not provided`);
 };
 
-/** `Written` is the result of a write; the action `written` receives it with the number of batches written. */
+/** `Written` is the result of a write; the action `flushed` receives it with the number of batches flushed. */
 export function writeBehindMachine<Written>() {
   return setup({
     types: { context: {} as WriteBehindContext, events: {} as WriteBehindEvent<Written> },
@@ -56,14 +56,14 @@ export function writeBehindMachine<Written>() {
       remember: assign({ flushRequested: true }),
       takeAll: assign(({ context }) => ({ writing: context.waiting, waiting: 0, flushRequested: false })),
       write: sendTo('writer', { type: 'write' } satisfies WriteOrder),
-      written: (_, _done: { readonly batches: number; readonly outcome: Written }) => notProvided('written')(),
+      flushed: (_, _done: { readonly batches: number; readonly outcome: Written }) => notProvided('flushed')(),
       /** A failed write is not retried: the actor stops with the error. */
       fail: (_, { error }: { readonly error: unknown }) => {
         throw error;
       },
     },
     guards: {
-      bulky: (_, bytes: number) => bytes >= limits.unwritten_bytes_before_flush,
+      bulky: (_, bytes: number) => bytes >= limits.unflushed_bytes_before_flush,
       someWaiting: ({ context }) => context.waiting > 0,
       someWaitingInHurry: ({ context }) => context.waiting > 0 && context.flushRequested,
       inHurry: ({ context }) => context.flushRequested,
@@ -72,14 +72,14 @@ export function writeBehindMachine<Written>() {
     id: 'writeBehind',
     context: { waiting: 0, writing: 0, flushRequested: false },
     invoke: { src: 'writer', id: 'writer' },
-    initial: 'written',
+    initial: 'flushed',
     states: {
-      written: {
-        description: 'Everything applied is written.',
+      flushed: {
+        description: 'Everything applied is flushed.',
         on: {
-          decided: [
+          applied: [
             {
-              guard: { type: 'bulky', params: ({ event }) => event.unwritten_bytes },
+              guard: { type: 'bulky', params: ({ event }) => event.unflushed_bytes },
               target: 'writing',
               actions: 'count',
             },
@@ -89,15 +89,15 @@ export function writeBehindMachine<Written>() {
         },
       },
       awaited: {
-        description: 'A reader waits for an entry that is not applied yet: the next batch is written at once.',
-        on: { decided: { target: 'writing', actions: 'count' } },
+        description: 'A reader waits for an entry that is not applied yet: the next batch is flushed at once.',
+        on: { applied: { target: 'writing', actions: 'count' } },
       },
       resting: {
         description: 'Applied batches wait for a reader, the size limit or the next tick.',
         on: {
-          decided: [
+          applied: [
             {
-              guard: { type: 'bulky', params: ({ event }) => event.unwritten_bytes },
+              guard: { type: 'bulky', params: ({ event }) => event.unflushed_bytes },
               target: 'writing',
               actions: 'count',
             },
@@ -111,12 +111,12 @@ export function writeBehindMachine<Written>() {
         description: 'One write is under way; batches applied meanwhile go with the next.',
         entry: ['takeAll', 'write'],
         on: {
-          decided: { actions: 'count' },
+          applied: { actions: 'count' },
           flushRequested: { actions: 'remember' },
           writeDone: {
             target: 'next',
             actions: {
-              type: 'written',
+              type: 'flushed',
               params: ({ context, event }) => ({ batches: context.writing, outcome: event.outcome }),
             },
           },
@@ -129,7 +129,7 @@ export function writeBehindMachine<Written>() {
           { guard: 'someWaitingInHurry', target: 'writing' },
           { guard: 'someWaiting', target: 'resting' },
           { guard: 'inHurry', target: 'awaited' },
-          { target: 'written' },
+          { target: 'flushed' },
         ],
       },
     },

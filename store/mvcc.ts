@@ -71,7 +71,7 @@ export class MvccStore implements KvStore {
       // A sweep that a crash cut short left no trace in memory: it begins anew (B-25).
       state.finished_compaction = -1;
       this.#work();
-      return { applied: state.written.index as Index };
+      return { applied: state.flushed.index as Index };
     } catch (error) {
       await engine.close();
       throw error;
@@ -120,7 +120,7 @@ export class MvccStore implements KvStore {
       // [safety] A failed sync is never tried again: what the disk holds now is not known.
       throw (this.#failure = asError(error));
     });
-    this.#backgroundWork.grown_bytes += batch.mark.record_bytes - state.written.record_bytes + batch.journal_bytes;
+    this.#backgroundWork.grown_bytes += batch.mark.record_bytes - state.flushed.record_bytes + batch.journal_bytes;
     return makeVisible(state, pending, batch);
   }
 
@@ -133,13 +133,13 @@ export class MvccStore implements KvStore {
     return this.#state?.overlay.revision ?? 0;
   }
 
-  get unwritten_bytes(): number {
+  get unflushed_bytes(): number {
     return this.#pending.bytes + (this.#writing?.bytes ?? 0);
   }
 
   get status(): KvStatus {
     const state = this.#open();
-    const { revision, compact_revision } = state.written;
+    const { revision, compact_revision } = state.flushed;
     const { db_size, db_size_in_use } = sizesOf(state, this.#backgroundWork);
     return { revision: revision as Revision, compact_revision, db_size, db_size_in_use, keys: state.index.alive };
   }
@@ -187,7 +187,7 @@ export class MvccStore implements KvStore {
   }
 
   async reclaim(): Promise<void> {
-    const done = this.#waiters.reclaimed.wait(this.#open().written.compact_revision);
+    const done = this.#waiters.reclaimed.wait(this.#open().flushed.compact_revision);
     this.#work();
     await done;
   }

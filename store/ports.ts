@@ -4,16 +4,16 @@
  */
 import type {
   Command,
-  Decision,
+  CommandResult,
   HashKvResult,
   KeyValue,
-  Operation,
+  CommandBody,
   RangeRequest,
   RangeResult,
   StoreEvent,
   TxnRequest,
   TxnResult,
-} from '../machines/common/api/commands.js';
+} from '../machines/common/api/store-types.js';
 import type { QuorateError } from '../machines/common/api/errors.js';
 import type { Lease } from '../machines/common/api/leases.js';
 import type { ClientAddresses } from '../machines/common/api/members.js';
@@ -180,9 +180,9 @@ export interface AppliedEntry {
   readonly index: Index;
   readonly term: Term;
   /** Null for empty and configuration entries. */
-  readonly decision: Decision | null;
+  readonly result: CommandResult | null;
   /** For metrics: what was carried out, even if `decision` is truncated. Undefined for a repeated request. */
-  readonly executed?: Decision | undefined;
+  readonly executed?: CommandResult | undefined;
   /** The leases that it changed. */
   readonly leases: readonly LeaseChange[];
 }
@@ -196,7 +196,7 @@ export interface LeaseChange {
 
 export interface FlushResult {
   /** The state is durable up to here. */
-  readonly applied: Index;
+  readonly index: Index;
   readonly revision: Revision;
   /** The events of whole revisions, in order, that became visible with this write. */
   readonly events: readonly { readonly revision: Revision; readonly events: readonly StoreEvent[] }[];
@@ -288,13 +288,13 @@ export interface KvStore {
    */
   apply(entries: readonly Entry[], isAwaited?: (index: Index) => boolean): Promise<readonly AppliedEntry[]>;
   /** The error for an operation that would cost too much to apply to the present state, or null. */
-  errorInCost(operation: Operation): QuorateError | null;
+  errorInCost(operation: CommandBody): QuorateError | null;
   /** Writes everything applied so far in one synced batch with its applied index. One call at a time. */
   flush(): Promise<FlushResult>;
   /** What the next flushes will return, but only the revisions after `after`. The log has these changes already. */
   unflushed(after: number): FlushResult;
   /** Bytes applied and not yet flushed. */
-  readonly unwritten_bytes: number;
+  readonly unflushed_bytes: number;
   readonly status: KvStatus;
   /** The state as written, durable and visible. Throws QuorateError (Compacted, FutureRev). */
   range(request: RangeRequest): Promise<RangeResult>;
@@ -418,7 +418,7 @@ export interface SnapshotStore {
   /** The damage that was found last, whether it is mended or not. */
   damage(): Promise<Damage | null>;
   /** Durably marks a state directory as damaged, so that no later start trusts it. */
-  condemn(damage: Damage): Promise<void>;
+  markDamaged(damage: Damage): Promise<void>;
   /** The name of a state directory that does not exist. */
   unused(): Promise<string>;
   /** As EngineFactory.repair. */

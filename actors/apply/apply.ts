@@ -2,7 +2,7 @@
 import { limits } from '../../machines/common/limits.js';
 import type { Entry, Index, SnapshotMark } from '../../machines/common/raft-types.js';
 import type { AppliedEntry, FlushResult } from '../../store/ports.js';
-import { countDecided, timed } from '../stats/metric-counters.js';
+import { countApplied, timed } from '../stats/metric-counters.js';
 import { groupCommitActor } from '../log/group-commit.js';
 import { post } from '../dispatch.js';
 import type { ApplyJob } from './messages.js';
@@ -13,34 +13,34 @@ import type { NodePorts } from '../ports.js';
  * replaces the state.
  */
 export interface FlushBarrier {
-  nextWrite(): Promise<void>;
+  nextFlush(): Promise<void>;
   /** Whether the state writer knows of a batch that its next flush has to take. */
-  isOrdered: boolean;
+  isFlushScheduled: boolean;
   /** Counts an applied batch that awaits a flush. */
-  ordered(): void;
+  scheduleFlush(): void;
   /** Counts this many batches as flushed. */
-  written(batches: number): void;
-  hasUnwritten(): boolean;
+  flushed(batches: number): void;
+  hasUnflushed(): boolean;
   /** Resolves once every applied batch is flushed. */
-  allWritten(): Promise<void>;
+  allFlushed(): Promise<void>;
 }
 
 export function createFlushBarrier(): FlushBarrier {
   let waiting: (() => void)[] = [];
   let open = 0;
-  const nextWrite = (): Promise<void> => new Promise((resolve) => waiting.push(resolve));
+  const nextFlush = (): Promise<void> => new Promise((resolve) => waiting.push(resolve));
   return {
-    nextWrite,
-    isOrdered: false,
-    ordered() {
-      this.isOrdered = true;
+    nextFlush,
+    isFlushScheduled: false,
+    scheduleFlush() {
+      this.isFlushScheduled = true;
       open++;
     },
-    hasUnwritten: () => open > 0,
-    allWritten: async () => {
-      while (open > 0) await nextWrite();
+    hasUnflushed: () => open > 0,
+    allFlushed: async () => {
+      while (open > 0) await nextFlush();
     },
-    written: (batches) => {
+    flushed: (batches) => {
       open -= batches;
       const ready = waiting;
       waiting = [];
@@ -56,7 +56,7 @@ export interface AwaitedEntries {
 
 /** The result of one group of jobs. */
 export interface Applied {
-  readonly decided: readonly AppliedEntry[];
+  readonly applied: readonly AppliedEntry[];
   readonly switched: SnapshotMark | null;
   /** The entries before which the store stopped, so that large results can leave first. */
   readonly left: readonly Entry[];
@@ -87,40 +87,40 @@ export const applyActor = (
       const [first] = jobs;
       if (first?.type === 'switch') {
         // [safety] A flush meant for the old state must not run on the new one: it would report the new index to Raft.
-        await barrier.allWritten();
+        await barrier.allFlushed();
         await kv.switchTo(first.stateDirectory);
         await snapshots.sweep(first.stateDirectory);
-        return { decided: [], switched: first.mark, left: [] };
+        return { applied: [], switched: first.mark, left: [] };
       }
       const entries: Entry[] = [];
       for (const job of jobs) if (job.type === 'apply') for (const entry of job.entries) entries.push(entry);
       // A backlog waits for each flush. Otherwise it would hold the event loop, and heartbeats would go unanswered.
       const isBacklog = entries.length >= limits.apply_lag_entries_max;
-      const unwritten_max = isBacklog ? limits.unwritten_bytes_before_flush : limits.unwritten_bytes_max;
-      while (kv.unwritten_bytes > unwritten_max) await barrier.nextWrite();
-      const decided = await timed(vitals, 'apply', () => kv.apply(entries, awaited.has));
-      return { decided, switched: null, left: entries.slice(decided.length) };
+      const unflushed_max = isBacklog ? limits.unflushed_bytes_before_flush : limits.unflushed_bytes_max;
+      while (kv.unflushed_bytes > unflushed_max) await barrier.nextFlush();
+      const applied = await timed(vitals, 'apply', () => kv.apply(entries, awaited.has));
+      return { applied, switched: null, left: entries.slice(applied.length) };
     },
     leftOver: ({ left }) => (left.length === 0 ? [] : [{ type: 'apply', entries: left }]),
-    written: (system, _jobs, { decided, switched }) => {
+    written: (system, _jobs, { applied, switched }) => {
       if (switched) {
-        const written: FlushResult = { applied: switched.index, revision: kv.status.revision, events: [] };
+        const flushed: FlushResult = { index: switched.index, revision: kv.status.revision, events: [] };
         post(system, 'raft', { type: 'snapshot.installed', mark: switched });
-        post(system, 'requests', { type: 'written', written });
-        post(system, 'watchHub', { type: 'switched', written });
+        post(system, 'requests', { type: 'flushed', flushed });
+        post(system, 'watchHub', { type: 'switched', flushed });
       }
-      const last = decided.at(-1);
+      const last = applied.at(-1);
       if (last === undefined) return;
-      countDecided(vitals.counts, decided);
-      // Answers are sent once the entries are applied, without waiting for the flush. The lessor is notified first, so
+      countApplied(vitals.counts, applied);
+      // Answers are sent once the entries are applied, without waiting for the flush. The lease ticker is notified first, so
       // that it knows a lease before the client can renew it.
-      const leases = decided.flatMap((entry) => entry.leases);
-      post(system, 'leaseTicker', { type: 'decided', term: last.term, leases });
-      post(system, 'watchHub', { type: 'decided', index: last.index });
-      post(system, 'requests', { type: 'decided', decided });
+      const leases = applied.flatMap((entry) => entry.leases);
+      post(system, 'leaseTicker', { type: 'applied', term: last.term, leases });
+      post(system, 'watchHub', { type: 'applied', index: last.index });
+      post(system, 'requests', { type: 'applied', entries: applied });
       // A flush takes all that is applied, so only the first batch is news, or one that makes the flush urgent.
-      if (barrier.isOrdered && kv.unwritten_bytes < limits.unwritten_bytes_before_flush) return;
-      barrier.ordered();
-      post(system, 'state', { type: 'decided', unwritten_bytes: kv.unwritten_bytes });
+      if (barrier.isFlushScheduled && kv.unflushed_bytes < limits.unflushed_bytes_before_flush) return;
+      barrier.scheduleFlush();
+      post(system, 'state', { type: 'applied', unflushed_bytes: kv.unflushed_bytes });
     },
   });

@@ -8,7 +8,7 @@ import { errorOf } from '../../machines/common/api/errors.js';
 import { fillsQuota } from '../../machines/common/api/status.js';
 import type { Term } from '../../machines/common/raft-types.js';
 import { post } from '../dispatch.js';
-import type { Outcome } from '../requests/messages.js';
+import type { ProposalResult } from '../requests/messages.js';
 import type { CompactorMessage } from './messages.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 
@@ -26,8 +26,8 @@ export const compactorActor = fromCallback<CompactorMessage, CompactorInput>(({ 
   /** [safety] The proposal names the term it was made in, and is refused in any other. */
   const propose = (revision: number, term: Term): void => {
     if (revision <= kv.status.compact_revision) return;
-    const done = (outcome: Outcome): void => {
-      const decision = outcome.ok ? outcome.entry.decision : null;
+    const done = (outcome: ProposalResult): void => {
+      const decision = outcome.ok ? outcome.entry.result : null;
       const error = outcome.ok ? decision?.type === 'error' && errorOf(decision.error) : outcome.error;
       if (error instanceof Error) logger.warn('automatic compaction failed', { revision, error: error.message });
       else logger.info('compacted', { revision, mode: mode.mode });

@@ -40,7 +40,7 @@ export const hashCheckActor = fromCallback<HashCheckMessage, HashCheckInput>(({ 
     finding = found;
     const { revision } = comparison;
     if (found === 'split') logger.error('the members’ states differ, and no majority agrees', { revision });
-    post(system, 'requests', { type: 'noted', facts: { corrupt: found === 'split' } });
+    post(system, 'requests', { type: 'stateUpdated', update: { corrupt: found === 'split' } });
     post(system, 'backupSchedule', { type: 'compared', corrupt: found === 'split' });
     if (found !== 'wrong') return;
     const why = `at revision ${revision} it is not what a majority of the members has`;

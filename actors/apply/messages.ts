@@ -10,8 +10,8 @@ export type ApplyJob =
   | { readonly type: 'switch'; readonly mark: SnapshotMark; readonly stateDirectory: string };
 
 export type StateWriterMessage =
-  /** A batch was applied and awaits a flush. `unwritten_bytes` is the total over all such batches. */
-  | { readonly type: 'decided'; readonly unwritten_bytes: number }
+  /** A batch was applied and awaits a flush. `unflushed_bytes` is the total over all such batches. */
+  | { readonly type: 'applied'; readonly unflushed_bytes: number }
   /** A read, a watcher or a snapshot is waiting for the next flush. */
   | { readonly type: 'flushRequested' }
   | Tick;

@@ -10,18 +10,18 @@ export const stateWriterActor = (kv: KvStore, barrier: FlushBarrier, vitals: Run
   writeBehindMachine<FlushResult>().provide({
     actors: {
       writer: writer(() => {
-        barrier.isOrdered = false;
+        barrier.isFlushScheduled = false;
         return timed(vitals, 'store', () => kv.flush());
       }),
     },
     actions: {
-      written: ({ system }, { batches, outcome }) => {
-        barrier.written(batches);
-        post(system, 'raft', { type: 'applied', index: outcome.applied });
-        post(system, 'requests', { type: 'written', written: outcome });
-        post(system, 'coordination', { type: 'written', written: outcome });
-        post(system, 'watchHub', { type: 'written', written: outcome });
-        post(system, 'eventFeed', { type: 'written', written: outcome });
+      flushed: ({ system }, { batches, outcome }) => {
+        barrier.flushed(batches);
+        post(system, 'raft', { type: 'applied', index: outcome.index });
+        post(system, 'requests', { type: 'flushed', flushed: outcome });
+        post(system, 'coordination', { type: 'flushed', flushed: outcome });
+        post(system, 'watchHub', { type: 'flushed', flushed: outcome });
+        post(system, 'eventFeed', { type: 'flushed', flushed: outcome });
       },
     },
   });

@@ -73,7 +73,7 @@ export async function writeBackup(system: System, path: string): Promise<ExportR
       timeout_ms: limits.request_timeout_ms,
       answer: (outcome) => (outcome.ok ? resolve() : reject(outcome.error)),
     };
-    post(system, 'requests', { type: 'asked', requests: [read] });
+    post(system, 'requests', { type: 'received', requests: [read] });
   });
   return callBackup<ExportResult>(system, (reply) => ({ type: 'write', path, reply }));
 }

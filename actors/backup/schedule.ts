@@ -39,7 +39,7 @@ export const backupScheduleActor = fromCallback<BackupScheduleMessage, BackupSch
     write: (path) => writeBackup(system, path),
     publish: (report, backup) => {
       ports.peers.sendBackupReport(others, report);
-      postIfOpen(system, 'requests', { type: 'noted', facts: { backup } });
+      postIfOpen(system, 'requests', { type: 'stateUpdated', update: { backup } });
     },
   });
 

@@ -1,10 +1,10 @@
-/** The requests actor's calls to the lessor. Renewals and TTL requests take the path of linearizable reads. */
+/** The requests actor's calls to the lease ticker. Renewals and TTL requests take the path of linearizable reads. */
 import type { Answer, PendingRequest, Result } from '../../transport/ports/client-api.js';
 import { post, postIfOpen, type System } from '../dispatch.js';
 import type { LeaseAnswer, LeaseQuestion } from './messages.js';
 
-/** Resolves with the lessor's answer, once a quorum round has confirmed that this member leads. */
-export const sendToLessor =
+/** Resolves with the lease ticker's answer, once a quorum round has confirmed that this member leads. */
+export const sendToLeaseTicker =
   (system: System) =>
   (question: LeaseQuestion): Promise<Result> =>
     new Promise((resolve, reject) => {
@@ -13,7 +13,7 @@ export const sendToLessor =
     });
 
 /**
- * Wraps a renewal or a revocation, so that the lessor proposes nothing for its leases until it is settled. Other
+ * Wraps a renewal or a revocation, so that the lease ticker proposes nothing for its leases until it is settled. Other
  * requests pass unchanged.
  *
  * [safety] An expiry or a checkpoint names only the id. Logged behind a revocation, it could meet a lease that was

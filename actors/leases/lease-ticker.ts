@@ -10,24 +10,24 @@ import {
   addLease,
   dropLease,
   holdsBack,
-  type Lessor,
-  openLessor,
+  type LeaseTimers,
+  startTimers,
   reviveLease,
   turnWheel,
 } from '../../machines/lease-timers.js';
 import type { LeaseChange } from '../../store/ports.js';
 import { post } from '../dispatch.js';
-import type { LessorMessage } from './messages.js';
-import type { Outcome } from '../requests/messages.js';
-import { checkpoint, type LessorInput, type LessorState, resumeAll } from './state.js';
+import type { LeaseTickerMessage } from './messages.js';
+import type { ProposalResult } from '../requests/messages.js';
+import { checkpoint, type LeaseTickerInput, type LeaseTickerState, resumeAll } from './state.js';
 import { confirmed } from './renewals.js';
 
-export const lessorActor = fromCallback<LessorMessage, LessorInput>((actor) => {
-  const state: LessorState = {
+export const leaseTickerActor = fromCallback<LeaseTickerMessage, LeaseTickerInput>((actor) => {
+  const state: LeaseTickerState = {
     ...actor.input,
     system: actor.system,
     serving: null,
-    lessor: null,
+    timers: null,
     awaited: new Map(),
     unsettled: [],
     waiting: new Map(),
@@ -36,15 +36,15 @@ export const lessorActor = fromCallback<LessorMessage, LessorInput>((actor) => {
   actor.receive((message) => handle(state, message));
 });
 
-function handle(state: LessorState, message: LessorMessage): void {
+function handle(state: LeaseTickerState, message: LeaseTickerMessage): void {
   switch (message.type) {
     case 'openDoor':
       state.serving = message.term;
       return;
     case 'closeDoor':
       return stepDown(state);
-    case 'decided':
-      return decided(state, message.term, message.leases);
+    case 'applied':
+      return applied(state, message.term, message.leases);
     case 'awaited':
       for (const id of message.ids) state.awaited.set(id, (state.awaited.get(id) ?? 0) + 1);
       return;
@@ -60,34 +60,34 @@ function handle(state: LessorState, message: LessorMessage): void {
 }
 
 /** [safety] A deposed leader's deadlines are void, and waiting renewals fail with LeaderChanged. */
-function stepDown(state: LessorState): void {
+function stepDown(state: LeaseTickerState): void {
   state.serving = null;
-  state.lessor = null;
+  state.timers = null;
   const { waiting } = state;
   state.waiting = new Map();
   for (const list of waiting.values()) for (const resume of list) resume(errorOf('LeaderChanged'));
 }
 
 /** [safety] Timing starts with an entry of the leader's own term, so no earlier leader's renewal is missed. */
-function decided(state: LessorState, term: Term, leases: readonly LeaseChange[]): void {
-  const { ports, lessor } = state;
+function applied(state: LeaseTickerState, term: Term, leases: readonly LeaseChange[]): void {
+  const { ports, timers } = state;
   if (state.serving === null) return;
   const now_ms = ports.clock.now_ms();
-  if (lessor === null) {
-    if (term >= state.serving) state.lessor = openLessor(ports.kv.leases.all(), now_ms);
+  if (timers === null) {
+    if (term >= state.serving) state.timers = startTimers(ports.kv.leases.all(), now_ms);
     return;
   }
   for (const { id, before, after } of leases) {
     if (after === null) {
-      dropLease(lessor, id);
+      dropLease(timers, id);
       resumeAll(state, id, 'gone');
-    } else if (before === null) addLease(lessor, after, now_ms);
+    } else if (before === null) addLease(timers, after, now_ms);
   }
 }
 
 /** An empty checkpoint is applied behind everything that this leader has logged before it. */
-function releaseOnceApplied(state: LessorState, ids: readonly bigint[]): void {
-  // A later lessor begins with all earlier entries applied.
+function releaseOnceApplied(state: LeaseTickerState, ids: readonly bigint[]): void {
+  // A later lease ticker begins with all earlier entries applied.
   if (state.serving === null) return release(state, ids);
   checkpoint(state, [], (outcome) => {
     if (outcome.ok) release(state, ids);
@@ -95,7 +95,7 @@ function releaseOnceApplied(state: LessorState, ids: readonly bigint[]): void {
   });
 }
 
-function release(state: LessorState, ids: readonly bigint[]): void {
+function release(state: LeaseTickerState, ids: readonly bigint[]): void {
   for (const id of ids) {
     const count = (state.awaited.get(id) ?? 0) - 1;
     if (count > 0) state.awaited.set(id, count);
@@ -106,28 +106,28 @@ function release(state: LessorState, ids: readonly bigint[]): void {
 /* ---- expiry ----------------------------------------------------------------------------------------------------- */
 
 /** No lease expires right after a stall: renewals that arrived during it go first. */
-function tick(state: LessorState, now_ms: number): void {
-  const { lessor, settings } = state;
+function tick(state: LeaseTickerState, now_ms: number): void {
+  const { timers, settings } = state;
   const held = holdsBack(state.pulse, now_ms, settings.tick_ms);
   if (state.unsettled.length > 0) releaseOnceApplied(state, state.unsettled.splice(0).flat());
-  if (lessor === null || held) return;
-  const { expired, notes } = turnWheel(lessor, now_ms, (id) => state.awaited.has(id));
+  if (timers === null || held) return;
+  const { expired, notes } = turnWheel(timers, now_ms, (id) => state.awaited.has(id));
   if (notes.length > 0) checkpoint(state, notes, () => undefined);
-  if (expired.length > 0) revoke(state, lessor, expired);
+  if (expired.length > 0) revoke(state, timers, expired);
 }
 
-function revoke(state: LessorState, lessor: Lessor, ids: readonly bigint[]): void {
+function revoke(state: LeaseTickerState, timers: LeaseTimers, ids: readonly bigint[]): void {
   const { serving, system } = state;
   if (serving === null) return;
   const proposals = ids.map((id) => ({
     operation: { type: 'lease.revoke', id, expired: true } as const,
     term: serving,
-    done: (outcome: Outcome): void => {
+    done: (outcome: ProposalResult): void => {
       if (outcome.ok) state.ports.vitals.counts.leases_expired++;
-      if (outcome.ok || state.lessor !== lessor) return;
+      if (outcome.ok || state.timers !== timers) return;
       // [safety] The revocation may still be applied, so renewals wait for it as long as this member leads.
       if (outcome.error.maybe_applied) return;
-      reviveLease(lessor, id);
+      reviveLease(timers, id);
       resumeAll(state, id, outcome.error);
     },
   }));

@@ -5,11 +5,11 @@ import type { Tick } from '../tick.js';
 import type { LeaseChange } from '../../store/ports.js';
 import type { Request, Result } from '../../transport/ports/client-api.js';
 
-export type LessorMessage =
+export type LeaseTickerMessage =
   /** The leader starts or stops serving. It times the leases from the first entry of its term on. */
   | EffectOf<'openDoor' | 'closeDoor'>
   /** Entries were applied: the term of the last one, and their changes to leases. */
-  | { readonly type: 'decided'; readonly term: Term; readonly leases: readonly LeaseChange[] }
+  | { readonly type: 'applied'; readonly term: Term; readonly leases: readonly LeaseChange[] }
   /** A renewal or a revocation of these leases has arrived. */
   | { readonly type: 'awaited'; readonly ids: readonly bigint[] }
   /** It was answered, successfully or not. A revocation that timed out may still be in the log. */

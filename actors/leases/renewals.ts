@@ -2,25 +2,29 @@
 import { errorOf } from '../../machines/common/api/errors.js';
 import {
   confirmCleared,
-  type Lessor,
+  type LeaseTimers,
   remainingOf,
   renewLease,
   reviveLease,
   ttlOf,
 } from '../../machines/lease-timers.js';
 import type { LeaseAnswer, LeaseQuestion } from './messages.js';
-import { checkpoint, type LessorState, resumeAll, type Waiting } from './state.js';
+import { checkpoint, type LeaseTickerState, resumeAll, type Waiting } from './state.js';
 
-export function confirmed(state: LessorState, question: LeaseQuestion, answer: (answer: LeaseAnswer) => void): void {
-  const { lessor, ports } = state;
-  if (lessor === null) return answer({ ok: false, error: errorOf('LeaderChanged') });
-  if (question.op === 'lease.keepalive') return renewAll(state, lessor, question.body.ids, answer);
+export function confirmed(
+  state: LeaseTickerState,
+  question: LeaseQuestion,
+  answer: (answer: LeaseAnswer) => void,
+): void {
+  const { timers, ports } = state;
+  if (timers === null) return answer({ ok: false, error: errorOf('LeaderChanged') });
+  if (question.op === 'lease.keepalive') return renewAll(state, timers, question.body.ids, answer);
   const { id } = question.body;
-  const remaining_ms = remainingOf(lessor, id, ports.clock.now_ms());
+  const remaining_ms = remainingOf(timers, id, ports.clock.now_ms());
   const body = {
     id,
     ttl_ms: remaining_ms === undefined ? -1 : Math.floor(remaining_ms),
-    granted_ttl_ms: ttlOf(lessor, id),
+    granted_ttl_ms: ttlOf(timers, id),
     keys: [],
   };
   answer({ ok: true, result: { op: 'lease.timetolive', body } });
@@ -28,8 +32,8 @@ export function confirmed(state: LessorState, question: LeaseQuestion, answer: (
 
 /** Answers once all of them are renewed or gone. */
 function renewAll(
-  state: LessorState,
-  lessor: Lessor,
+  state: LeaseTickerState,
+  timers: LeaseTimers,
   ids: readonly bigint[],
   answer: (answer: LeaseAnswer) => void,
 ): void {
@@ -44,9 +48,9 @@ function renewAll(
   ids.forEach((id, n) => {
     const renewed = (): void => {
       state.ports.vitals.counts.leases_renewed++;
-      leases[n] = { id, ttl_ms: ttlOf(lessor, id) };
+      leases[n] = { id, ttl_ms: ttlOf(timers, id) };
     };
-    const renewal = renewLease(lessor, id, now_ms);
+    const renewal = renewLease(timers, id, now_ms);
     if (renewal === 'renewed') return renewed();
     if (renewal === 'gone') return;
     open++;
@@ -60,31 +64,31 @@ function renewAll(
       close();
     });
   });
-  clear(state, lessor, toClear);
+  clear(state, timers, toClear);
   close();
 }
 
-function wait(state: LessorState, id: bigint, resume: Waiting): void {
+function wait(state: LeaseTickerState, id: bigint, resume: Waiting): void {
   const list = state.waiting.get(id);
   if (list === undefined) state.waiting.set(id, [resume]);
   else list.push(resume);
 }
 
 /** [safety] The next leader would start from the checkpoint, so a renewal counts only once that is cleared. */
-function clear(state: LessorState, lessor: Lessor, ids: readonly bigint[]): void {
+function clear(state: LeaseTickerState, timers: LeaseTimers, ids: readonly bigint[]): void {
   if (ids.length === 0) return;
-  const timers = ids.map((id) => lessor.rows.get(id));
+  const cleared = ids.map((id) => timers.rows.get(id));
   checkpoint(
     state,
     ids.map((id) => ({ id, remaining_ms: 0 })),
     (outcome) => {
-      if (state.lessor !== lessor) return;
+      if (state.timers !== timers) return;
       const now_ms = state.ports.clock.now_ms();
       // [safety] A lease that was granted again meanwhile has a new timer, and its own checkpoint to clear.
-      for (const id of ids.filter((each, n) => lessor.rows.get(each) === timers[n])) {
-        if (outcome.ok) resumeAll(state, id, confirmCleared(lessor, id, now_ms) ? 'cleared' : 'gone');
+      for (const id of ids.filter((each, n) => timers.rows.get(each) === cleared[n])) {
+        if (outcome.ok) resumeAll(state, id, confirmCleared(timers, id, now_ms) ? 'cleared' : 'gone');
         else {
-          reviveLease(lessor, id);
+          reviveLease(timers, id);
           resumeAll(state, id, outcome.error);
         }
       }

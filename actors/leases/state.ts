@@ -1,13 +1,13 @@
-/** The lessor actor's state, and the steps that renewals and expiry share. */
+/** The lease ticker actor's state, and the steps that renewals and expiry share. */
 import type { QuorateError } from '../../machines/common/api/errors.js';
 import type { LeaseCheckpoint } from '../../machines/common/api/leases.js';
 import type { Term } from '../../machines/common/raft-types.js';
-import type { Lessor, Pulse } from '../../machines/lease-timers.js';
+import type { LeaseTimers, Pulse } from '../../machines/lease-timers.js';
 import { post, type System } from '../dispatch.js';
-import type { Outcome } from '../requests/messages.js';
+import type { ProposalResult } from '../requests/messages.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 
-export interface LessorInput {
+export interface LeaseTickerInput {
   readonly ports: NodePorts;
   readonly settings: NodeSettings;
 }
@@ -15,11 +15,11 @@ export interface LessorInput {
 /** A renewal that waits: for its lease's revocation, or for a checkpoint to be cleared. */
 export type Waiting = (outcome: 'gone' | 'cleared' | QuorateError) => void;
 
-export interface LessorState extends LessorInput {
+export interface LeaseTickerState extends LeaseTickerInput {
   readonly system: System;
   /** The term being served. Leases are timed once an entry of it is applied. */
   serving: Term | null;
-  lessor: Lessor | null;
+  timers: LeaseTimers | null;
   /** Renewals and revocations that have arrived and are not settled. */
   readonly awaited: Map<bigint, number>;
   /** Revocations whose outcome is still unknown. The next tick tries again. */
@@ -28,16 +28,16 @@ export interface LessorState extends LessorInput {
   readonly pulse: Pulse;
 }
 
-export function resumeAll(state: LessorState, id: bigint, outcome: Parameters<Waiting>[0]): void {
+export function resumeAll(state: LeaseTickerState, id: bigint, outcome: Parameters<Waiting>[0]): void {
   const list = state.waiting.get(id);
   state.waiting.delete(id);
   for (const resume of list ?? []) resume(outcome);
 }
 
 export function checkpoint(
-  state: LessorState,
+  state: LeaseTickerState,
   leases: readonly LeaseCheckpoint[],
-  done: (outcome: Outcome) => void,
+  done: (outcome: ProposalResult) => void,
 ): void {
   const { serving, system } = state;
   if (serving === null) return;

@@ -15,7 +15,7 @@ import {
   untake,
 } from '../../machines/lock-queue.js';
 import { toHex } from '../../machines/common/base/bytes.js';
-import type { KeyValue } from '../../machines/common/api/commands.js';
+import type { KeyValue } from '../../machines/common/api/store-types.js';
 import type { CampaignRequest, CoordinationResult, LockResult } from '../../machines/common/api/lock-types.js';
 import { errorOf, isError, QuorateError } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';

@@ -1,5 +1,5 @@
 /** The lock service's state, and its access to the store as an in-process client of this member. */
-import type { RangeResult, TxnRequest, TxnResult } from '../../machines/common/api/commands.js';
+import type { RangeResult, TxnRequest, TxnResult } from '../../machines/common/api/store-types.js';
 import type { CoordinationResult } from '../../machines/common/api/lock-types.js';
 import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
@@ -68,7 +68,7 @@ export function send(
   if (term === null) return Promise.resolve({ ok: false, error: errorOf('LeaderChanged') });
   return new Promise((answer) => {
     const pending = { request, principal, id: null, timeout_ms, term, answer };
-    post(context.system, 'requests', { type: 'asked', requests: [pending] });
+    post(context.system, 'requests', { type: 'received', requests: [pending] });
   });
 }
 

@@ -1,6 +1,6 @@
 /** Serves `election.observe`: waits for an election's next leader, or for the current leader's next value. */
 import { holder, isBelow } from '../../machines/lock-queue.js';
-import type { KeyValue } from '../../machines/common/api/commands.js';
+import type { KeyValue } from '../../machines/common/api/store-types.js';
 import type { ObserveRequest } from '../../machines/common/api/lock-types.js';
 import { hasLeaderChanged } from '../../machines/common/api/election-leader.js';
 import { errorOf, isError } from '../../machines/common/api/errors.js';

@@ -8,5 +8,5 @@ import type { PendingRequest } from '../../transport/ports/client-api.js';
 export type LockServiceMessage =
   | EffectOf<'openDoor' | 'closeDoor'>
   | { readonly type: 'coordinate'; readonly pending: PendingRequest; readonly request: CoordinationRequest }
-  | { readonly type: 'written'; readonly written: FlushResult }
+  | { readonly type: 'flushed'; readonly flushed: FlushResult }
   | Tick;

@@ -54,8 +54,8 @@ function handle(context: LockContext, message: LockServiceMessage): void {
       return resumeWhere(pending(context), () => true, 'closed');
     case 'coordinate':
       return void serve(context, message.pending, message.request);
-    case 'written':
-      return noteWritten(context, message.written);
+    case 'flushed':
+      return noteFlushed(context, message.flushed);
     case 'tick':
       return tick(context, message.now_ms);
     default:
@@ -113,19 +113,19 @@ async function answerTo(context: LockContext, caller: PendingRequest, request: C
 /* ---- waking contenders ------------------------------------------------------------------------------------------ */
 
 /** Looking through a large revision would hold the event loop, so everything that waits reads again instead. */
-function noteWritten(context: LockContext, written: FlushResult): void {
-  if (written.events.some(({ events }) => events.length > limits.watch_slice_events)) {
+function noteFlushed(context: LockContext, flushed: FlushResult): void {
+  if (flushed.events.some(({ events }) => events.length > limits.watch_slice_events)) {
     context.largeRevisions++;
     return resumeWhere(pending(context), () => true, 'freed');
   }
-  noteChanges(context, written);
-  noteEnds(context, written);
+  noteChanges(context, flushed);
+  noteEnds(context, flushed);
 }
 
-function noteEnds(context: LockContext, written: FlushResult): void {
+function noteEnds(context: LockContext, flushed: FlushResult): void {
   if (context.looking === 0 && context.waiting.size === 0) return;
   const ended = new Set<string>();
-  for (const { events } of written.events) {
+  for (const { events } of flushed.events) {
     for (const event of events) if (event.type === 'delete') ended.add(toHex(event.kv.key));
   }
   if (ended.size === 0) return;

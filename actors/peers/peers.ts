@@ -56,7 +56,7 @@ export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, inp
   const clientUrls = gossipClientUrls({
     ...input,
     changed: (reports) => {
-      post(system, 'requests', { type: 'noted', facts: reportedUrls(reports) });
+      post(system, 'requests', { type: 'stateUpdated', update: reportedUrls(reports) });
       post(system, 'members', { type: 'reported', reports });
     },
   });

@@ -8,7 +8,7 @@ import type { Answer, PendingRequest } from '../../transport/ports/client-api.js
 import { operationOf, toAnswer } from './responses.js';
 import { holdLeases } from '../leases/lease-requests.js';
 import { failIn } from '../dispatch.js';
-import type { Outcome } from './messages.js';
+import type { ProposalResult } from './messages.js';
 import { isBeyondLog, refuseBeyondLog } from './foreign-writes.js';
 import { addRead, noteShown } from './reads.js';
 import { normalizeCommand } from './normalize-command.js';
@@ -75,7 +75,7 @@ function propose(state: RequestsState, pending: PendingRequest, full: boolean, n
   // [safety] Every released member knows the names of these errors. The client gets the particulars.
   const refused = full ? 'NoSpace' : tooCostly && 'RequestTooLarge';
   const term = pending.term ?? memberState.serving ?? memberState.term;
-  const done = (outcome: Outcome): void => {
+  const done = (outcome: ProposalResult): void => {
     const answer = outcome.ok ? answerOfEntry(state, outcome.entry) : outcome;
     if (!answer.ok && tooCostly && isError(answer.error, 'RequestTooLarge')) failures.fail(pending, tooCostly);
     else answerWrite(state, pending, answer);

@@ -77,7 +77,7 @@ export const admissionStateOf = (
 });
 
 /** Applied data counts against the quota before it is flushed. Free space does not: the store releases it. */
-export const quotaUsed = ({ kv }: Pick<NodePorts, 'kv'>): number => kv.status.db_size_in_use + kv.unwritten_bytes;
+export const quotaUsed = ({ kv }: Pick<NodePorts, 'kv'>): number => kv.status.db_size_in_use + kv.unflushed_bytes;
 
 /** Records the announcement. Returns true if it names a new leader. */
 export function updateLeader(memberState: MemberState, announcement: EffectOf<'announce'>): boolean {

@@ -1,5 +1,5 @@
 /** The messages that the requests actor accepts. */
-import type { Operation } from '../../machines/common/api/commands.js';
+import type { CommandBody } from '../../machines/common/api/store-types.js';
 import type { QuorateError } from '../../machines/common/api/errors.js';
 import type { EffectOf, Index, Term } from '../../machines/common/raft-types.js';
 import type { MemberState } from './member-state.js';
@@ -8,18 +8,18 @@ import type { AppliedEntry, FlushResult } from '../../store/ports.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 
 export type RequestsMessage =
-  | { readonly type: 'asked'; readonly requests: readonly PendingRequest[] }
+  | { readonly type: 'received'; readonly requests: readonly PendingRequest[] }
   | { readonly type: 'propose'; readonly proposals: readonly OwnProposal[] }
   | { readonly type: 'flush' }
-  | { readonly type: 'decided'; readonly decided: readonly AppliedEntry[] }
-  | { readonly type: 'written'; readonly written: FlushResult }
+  | { readonly type: 'applied'; readonly entries: readonly AppliedEntry[] }
+  | { readonly type: 'flushed'; readonly flushed: FlushResult }
   /** Watchers were sent the events up to this index, which may not be flushed yet. */
   | { readonly type: 'delivered'; readonly index: Index; readonly revision: number }
   | { readonly type: 'drain' }
   /** An update of the member state from another actor. */
   | {
-      readonly type: 'noted';
-      readonly facts: Partial<
+      readonly type: 'stateUpdated';
+      readonly update: Partial<
         Pick<MemberState, 'backup' | 'catch_up' | 'client_urls' | 'corrupt' | 'leaderless_ticks' | 'peer_urls'>
       >;
     }
@@ -31,12 +31,12 @@ export type RequestsMessage =
     >;
 
 /** The result of a proposal. */
-export type Outcome =
+export type ProposalResult =
   { readonly ok: true; readonly entry: AppliedEntry } | { readonly ok: false; readonly error: QuorateError };
 
 /** A proposal that the node makes itself. [safety] It names the term it was made in; Raft refuses it in another. */
 export interface OwnProposal {
-  readonly operation: Operation;
+  readonly operation: CommandBody;
   readonly term: Term;
-  readonly done: (outcome: Outcome) => void;
+  readonly done: (outcome: ProposalResult) => void;
 }

@@ -2,7 +2,7 @@
  * Fills in the parts of a command that depend on the leader's flags or on randomness before it is proposed, so that
  * every member applies it alike.
  */
-import type { Operation, PutRequest, TxnOperation, TxnRequest } from '../../machines/common/api/commands.js';
+import type { CommandBody, PutRequest, TxnOperation, TxnRequest } from '../../machines/common/api/store-types.js';
 import type { Random } from '../../machines/common/base/clock.js';
 import { makesLease } from '../../machines/common/api/transactions.js';
 import type { NodeSettings } from '../ports.js';
@@ -10,7 +10,7 @@ import type { NodeSettings } from '../ports.js';
 type Settings = Pick<NodeSettings, 'min_lease_ttl_ms'>;
 
 /** Leases get an id where they were given none, and no less than the smallest TTL. */
-export function normalizeCommand(operation: Operation, settings: Settings, random: Random): Operation {
+export function normalizeCommand(operation: CommandBody, settings: Settings, random: Random): CommandBody {
   switch (operation.type) {
     case 'put':
       return operation.put.ttl_ms === 0

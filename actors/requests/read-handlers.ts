@@ -23,7 +23,7 @@ export interface ReadContext extends RequestsInput {
   /** The latest committed configuration, which is never older than the applied state. */
   readonly committedMembers: () => Configuration | null;
   /** Renews leases, or reports the time left of one. Rejects with the error for the client. */
-  readonly lessor: (request: Request<LeaseRead>) => Promise<Result>;
+  readonly leaseTicker: (request: Request<LeaseRead>) => Promise<Result>;
 }
 
 /** What it throws fails the request (failures.ts). */
@@ -37,11 +37,11 @@ const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>
   'kv.range': (range, { ports }) => ports.kv.rangeCached(range) ?? ports.kv.range(range),
   'kv.txn': (txn, { ports }) => ports.kv.read(txn),
   'kv.history': (query, { ports }) => ports.kv.keyChanges(query),
-  'lease.keepalive': fromLessor('lease.keepalive'),
+  'lease.keepalive': fromLeaseTicker('lease.keepalive'),
   'lease.timetolive': async (body, node, applied) => {
     // The keys first: a lease that still lives afterwards has not lost them by its end.
     const keys = body.keys ? await node.ports.kv.leaseKeys(body.id) : [];
-    const lease = await fromLessor('lease.timetolive')(body, node, applied);
+    const lease = await fromLeaseTicker('lease.timetolive')(body, node, applied);
     return lease.ttl_ms < 0 ? lease : { ...lease, keys };
   },
   'lease.list': (_, { ports }) => ({ leases: Array.from(ports.kv.leases.all(), ({ id }) => id) }),
@@ -81,9 +81,9 @@ function memberList({ linearizable }: RequestBody<'cluster.list'>, node: ReadCon
   return { members: configuration ? listMembers(settings.cluster_name, configuration, memberState) : [] };
 }
 
-function fromLessor<Op extends LeaseRead>(op: Op): ReadHandler<Op> {
-  return async (body, { lessor }): Promise<ResultBody<Op>> =>
-    (await lessor({ op, body } as Request<LeaseRead>)).body as ResultBody<Op>;
+function fromLeaseTicker<Op extends LeaseRead>(op: Op): ReadHandler<Op> {
+  return async (body, { leaseTicker }): Promise<ResultBody<Op>> =>
+    (await leaseTicker({ op, body } as Request<LeaseRead>)).body as ResultBody<Op>;
 }
 
 /** The events of whole revisions, as many as fit in one response. */

@@ -1,5 +1,5 @@
 /** Pending reads. Each waits for a read index, then for the state to reach that index, then for its handler. */
-import type { Header } from '../../machines/common/api/commands.js';
+import type { Header } from '../../machines/common/api/store-types.js';
 import { errorOf, type QuorateError } from '../../machines/common/api/errors.js';
 import { index, type Index, type ReadId, bootCount } from '../../machines/common/raft-types.js';
 import type { Operation, PendingRequest, Result } from '../../transport/ports/client-api.js';
@@ -26,14 +26,14 @@ export interface Reads {
     readonly requestFlush: () => void;
   };
   nextId: number;
-  /** The state is written up to here. */
-  applied: Index;
+  /** The state is flushed up to here. */
+  flushed: Index;
   /** It is applied in memory up to here. */
-  decided: Index;
+  applied: Index;
   /** The highest index whose effects this member has shown, in an answer or to a watcher. */
   answered: Index;
   gathered: PendingRead[];
-  readonly asked: TransientMap<ReadId, readonly PendingRead[]>;
+  readonly inFlight: TransientMap<ReadId, readonly PendingRead[]>;
   waiting: PendingRead[];
   /** The header of the last answer. */
   header: Header | null;
@@ -45,20 +45,20 @@ export const openReads = (of: Reads['of']): Reads => ({
   of,
   // [safety] Ids from before a restart are not reused, because an answer to one may still be in flight.
   nextId: bootCount(of.self.epoch) * 2 ** 32 + 1,
+  flushed: of.applied,
   applied: of.applied,
-  decided: of.applied,
   // Anything known to be committed may have been answered before the restart.
   answered: of.committed,
   gathered: [],
-  asked: new TransientMap(),
+  inFlight: new TransientMap(),
   waiting: [],
   header: null,
   serving: 0,
 });
 
-export function readsWaiting({ asked, gathered, waiting, serving }: Reads): number {
+export function readsWaiting({ inFlight, gathered, waiting, serving }: Reads): number {
   let count = gathered.length + waiting.length + serving;
-  if (asked.size > 0) for (const batch of asked.values()) count += batch.length;
+  if (inFlight.size > 0) for (const batch of inFlight.values()) count += batch.length;
   return count;
 }
 
@@ -75,8 +75,8 @@ export function addRead(
   const read: PendingRead = { pending, deadline_ms: now_ms + pending.timeout_ms, after: group.last, index: index(0) };
   if (route === 'readIndex') return void reads.gathered.push(read);
   // [safety] No read is older than this member's earlier answers, or than the index that the client has seen.
-  serveWhenApplied(reads, read, withoutState.has(pending.request.op) ? index(0) : seenBefore(reads, pending));
-  if (read.index > reads.decided) postIfOpen(reads.of.system, 'peers', { type: 'waiting' });
+  serveWhenReached(reads, read, withoutState.has(pending.request.op) ? index(0) : seenBefore(reads, pending));
+  if (read.index > reads.applied) postIfOpen(reads.of.system, 'peers', { type: 'waiting' });
 }
 
 const seenBefore = ({ answered }: Reads, { after_index = 0 }: PendingRequest): Index =>
@@ -86,7 +86,7 @@ const seenBefore = ({ answered }: Reads, { after_index = 0 }: PendingRequest): I
  * A read index costs every member as much as dozens of the reads that share it, so only one is requested at a time.
  * Reads that arrive meanwhile share the next.
  */
-export const isReadIndexDue = ({ asked }: Reads): boolean => asked.size === 0;
+export const isReadIndexDue = ({ inFlight }: Reads): boolean => inFlight.size === 0;
 
 /**
  * All reads that are taken share one id, which is never used again. While writes wait, so do the reads that came behind
@@ -99,15 +99,15 @@ export function takeReads(reads: Reads, now_ms: number, writesWait: boolean): Re
   reads.gathered = all.filter(stays);
   if (batch.length === 0) return null;
   const id = reads.nextId++ as ReadId;
-  reads.asked.set(id, batch);
+  reads.inFlight.set(id, batch);
   return id;
 }
 
 export function serveIndexed(reads: Reads, id: ReadId, upTo: Index): void {
-  const batch = reads.asked.get(id) ?? [];
-  reads.asked.delete(id);
+  const batch = reads.inFlight.get(id) ?? [];
+  reads.inFlight.delete(id);
   for (const read of batch) {
-    serveWhenApplied(reads, read, index(Math.max(upTo, read.after?.index ?? 0, reads.answered)));
+    serveWhenReached(reads, read, index(Math.max(upTo, read.after?.index ?? 0, reads.answered)));
   }
 }
 
@@ -117,8 +117,8 @@ export function voidReads(reads: Reads, ids: readonly ReadId[]): void {
   const error = errorOf(leader === null ? 'NoLeader' : 'LeaderChanged');
   reads.of.ports.vitals.counts.read_indexes_failed += ids.length;
   for (const id of ids) {
-    for (const read of reads.asked.get(id) ?? []) refuse(read, error);
-    reads.asked.delete(id);
+    for (const read of reads.inFlight.get(id) ?? []) refuse(read, error);
+    reads.inFlight.delete(id);
   }
 }
 
@@ -129,28 +129,28 @@ export function noteShown(reads: Reads, at: Index, revision: number): void {
   if (revision > memberState.shown_revision) memberState.shown_revision = revision;
 }
 
-export function serveDecided(reads: Reads, upTo: Index): void {
-  if (upTo > reads.decided) reads.decided = upTo;
+export function serveApplied(reads: Reads, upTo: Index): void {
+  if (upTo > reads.applied) reads.applied = upTo;
   if (reads.waiting.length === 0) return;
   const { waiting } = reads;
   reads.waiting = [];
   for (const read of waiting) if (!tryToServe(reads, read)) reads.waiting.push(read);
-  if (reads.waiting.some((read) => read.index <= reads.decided)) reads.of.requestFlush();
+  if (reads.waiting.some((read) => read.index <= reads.applied)) reads.of.requestFlush();
 }
 
-export function serveWritten(reads: Reads, upTo: Index): void {
-  if (upTo > reads.applied) reads.applied = upTo;
-  serveDecided(reads, upTo);
+export function serveFlushed(reads: Reads, upTo: Index): void {
+  if (upTo > reads.flushed) reads.flushed = upTo;
+  serveApplied(reads, upTo);
 }
 
 export function expireReads(reads: Reads, now_ms: number): void {
   reads.waiting = keepWaiting(reads.waiting, now_ms);
-  for (const [id, batch] of reads.asked) {
+  for (const [id, batch] of reads.inFlight) {
     const kept = keepWaiting(batch, now_ms);
     if (kept.length === 0) {
-      reads.asked.delete(id);
+      reads.inFlight.delete(id);
       reads.of.ports.vitals.counts.read_indexes_failed++;
-    } else if (kept.length < batch.length) reads.asked.set(id, kept);
+    } else if (kept.length < batch.length) reads.inFlight.set(id, kept);
   }
 }
 
@@ -162,22 +162,22 @@ function keepWaiting(batch: readonly PendingRead[], now_ms: number): PendingRead
   });
 }
 
-function serveWhenApplied(reads: Reads, read: PendingRead, upTo: Index): void {
+function serveWhenReached(reads: Reads, read: PendingRead, upTo: Index): void {
   read.index = upTo;
   if (tryToServe(reads, read)) return;
   // If the read before it waits for a flush, the end of that one asks for the next.
-  const isRequested = (reads.waiting.at(-1)?.index ?? Infinity) <= reads.decided;
+  const isRequested = (reads.waiting.at(-1)?.index ?? Infinity) <= reads.applied;
   reads.waiting.push(read);
-  if (upTo <= reads.decided && !isRequested) reads.of.requestFlush();
+  if (upTo <= reads.applied && !isRequested) reads.of.requestFlush();
 }
 
 /**
  * [safety] No read is answered before the state it promises is applied. That is enough for a single key in memory; all
- * other reads wait until it is written too.
+ * other reads wait until it is flushed too.
  */
 function tryToServe(reads: Reads, read: PendingRead): boolean {
   try {
-    if (read.index > reads.applied) return read.index <= reads.decided && serveFromMemory(reads, read);
+    if (read.index > reads.flushed) return read.index <= reads.applied && serveFromMemory(reads, read);
     serve(reads, read);
   } catch (error) {
     reads.of.failures.fail(read.pending, error);
@@ -200,7 +200,7 @@ function answerAt(reads: Reads, read: PendingRead, at: Index, result: Result): v
 }
 
 function serve(reads: Reads, read: PendingRead): void {
-  const at = reads.applied;
+  const at = reads.flushed;
   const result = handleRead(read.pending.request, reads.of, at);
   if (!(result instanceof Promise)) return answerAt(reads, read, at, result);
   reads.serving++;

@@ -10,7 +10,7 @@ import { raftNow } from '../raft/raft.js';
 import { committedConfiguration } from '../members/state.js';
 import { nodeStatsOf } from '../stats/node-stats.js';
 import { linkChanged } from '../inbound.js';
-import { sendToLessor } from '../leases/lease-requests.js';
+import { sendToLeaseTicker } from '../leases/lease-requests.js';
 import { failIn, post, postIfOpen, type System } from '../dispatch.js';
 import type { OwnProposal, RequestsMessage } from './messages.js';
 import type { RequestsInput } from './input.js';
@@ -19,9 +19,9 @@ import {
   isReadIndexDue,
   noteShown,
   openReads,
-  serveDecided,
+  serveApplied,
   serveIndexed,
-  serveWritten,
+  serveFlushed,
   takeReads,
   voidReads,
 } from './reads.js';
@@ -58,7 +58,7 @@ export const requestsActor = fromCallback<RequestsMessage, ActorInput>((actor) =
     memberState,
     failures: trackFailures(input.inbound.failed, failIn(system, 'requests')),
     requestFlush,
-    lessor: sendToLessor(system),
+    leaseTicker: sendToLeaseTicker(system),
     committedMembers: () => {
       const raft = raftNow(system);
       return raft === undefined ? null : committedConfiguration(raft.context);
@@ -79,7 +79,7 @@ export const requestsActor = fromCallback<RequestsMessage, ActorInput>((actor) =
     transfers,
   };
   input.inbound.clientApi = {
-    asked: (requests) => post(system, 'requests', { type: 'asked', requests: requests }),
+    received: (requests) => post(system, 'requests', { type: 'received', requests: requests }),
     link: (change) => linkChanged(input.ports.logger, system, 'door', change),
   };
   input.awaited.has = (index) => writes.appended.get(index) !== undefined;
@@ -88,7 +88,7 @@ export const requestsActor = fromCallback<RequestsMessage, ActorInput>((actor) =
       ...input,
       system,
       memberState,
-      applied: reads.applied,
+      applied: reads.flushed,
       proposals_pending: writesWaiting(state.writes),
     });
   const detach = (): void => {
@@ -111,7 +111,7 @@ export const requestsActor = fromCallback<RequestsMessage, ActorInput>((actor) =
 function handle(state: RequestsState, message: RequestsMessage): void {
   const { memberState, writes, reads, roundDelay } = state;
   switch (message.type) {
-    case 'asked':
+    case 'received':
       admitAll(state, message.requests);
       return flushSoon(state);
     case 'propose':
@@ -123,10 +123,10 @@ function handle(state: RequestsState, message: RequestsMessage): void {
     case 'refuseProposals':
       refuseWrites(writes, message.ids, requestError(message.reason));
       return flushSoon(state);
-    case 'decided':
+    case 'applied':
       roundDelay.roundEnded(writesWaiting(writes));
-      answerWrites(writes, message.decided);
-      serveDecided(reads, message.decided.at(-1)?.index ?? reads.decided);
+      answerWrites(writes, message.entries);
+      serveApplied(reads, message.entries.at(-1)?.index ?? reads.applied);
       return flushSoon(state);
     case 'delivered':
       return noteShown(reads, message.index, message.revision);
@@ -136,8 +136,8 @@ function handle(state: RequestsState, message: RequestsMessage): void {
     case 'voidReads':
       voidReads(reads, message.ids);
       return flushSoon(state);
-    case 'written':
-      return serveWritten(reads, message.written.applied);
+    case 'flushed':
+      return serveFlushed(reads, message.flushed.index);
     case 'openDoor':
       memberState.serving = message.term;
       beginTransfers(state.transfers);
@@ -152,8 +152,8 @@ function handle(state: RequestsState, message: RequestsMessage): void {
     case 'drain':
       memberState.draining = true;
       return state.ports.clientApi.noteLeader(false);
-    case 'noted':
-      Object.assign(memberState, message.facts);
+    case 'stateUpdated':
+      Object.assign(memberState, message.update);
       return;
     case 'failed':
       throw message.error;

@@ -1,5 +1,5 @@
 /** Converts requests to log operations, and applied entries and the member's state to answers. */
-import type { Header, Operation } from '../../machines/common/api/commands.js';
+import type { Header, CommandBody } from '../../machines/common/api/store-types.js';
 import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
 import { invariant } from '../../machines/common/base/invariant.js';
 import { fillsQuota, type StatusResult, type VitalSigns } from '../../machines/common/api/status.js';
@@ -24,7 +24,7 @@ export function headerOf(cluster: ClusterId, member: MemberId, revision: number,
 }
 
 /** The log operation of a request that is proposed. */
-export function operationOf(request: Request): Operation {
+export function operationOf(request: Request): CommandBody {
   switch (request.op) {
     case 'kv.put':
       return { type: 'put', put: request.body };
@@ -44,39 +44,39 @@ export function operationOf(request: Request): Operation {
 }
 
 export function toAnswer(cluster: ClusterId, member: MemberId, entry: AppliedEntry): Answer {
-  const { decision } = entry;
-  invariant(decision !== null, 'a command is decided, not passed over', { index: entry.index });
-  if (decision.type === 'error') return { ok: false, error: errorOf(decision.error) };
+  const { result } = entry;
+  invariant(result !== null, 'a command is decided, not passed over', { index: entry.index });
+  if (result.type === 'error') return { ok: false, error: errorOf(result.error) };
   const header = (revision: number): Header => headerOf(cluster, member, revision, entry.term, entry.index);
-  switch (decision.type) {
+  switch (result.type) {
     case 'put':
-      return { ok: true, header: header(decision.put.revision), result: { op: 'kv.put', body: decision.put } };
+      return { ok: true, header: header(result.put.revision), result: { op: 'kv.put', body: result.put } };
     case 'delete':
-      return { ok: true, header: header(decision.delete.revision), result: { op: 'kv.delete', body: decision.delete } };
+      return { ok: true, header: header(result.delete.revision), result: { op: 'kv.delete', body: result.delete } };
     case 'txn':
-      return { ok: true, header: header(decision.txn.revision), result: { op: 'kv.txn', body: decision.txn } };
+      return { ok: true, header: header(result.txn.revision), result: { op: 'kv.txn', body: result.txn } };
     case 'compact':
       return {
         ok: true,
-        header: header(decision.compact.revision),
-        result: { op: 'kv.compact', body: decision.compact },
+        header: header(result.compact.revision),
+        result: { op: 'kv.compact', body: result.compact },
       };
     case 'lease.grant':
       return {
         ok: true,
-        header: header(decision.grant.revision),
-        result: { op: 'lease.grant', body: decision.grant },
+        header: header(result.grant.revision),
+        result: { op: 'lease.grant', body: result.grant },
       };
     case 'lease.revoke':
       return {
         ok: true,
-        header: header(decision.revoke.revision),
-        result: { op: 'lease.revoke', body: decision.revoke },
+        header: header(result.revoke.revision),
+        result: { op: 'lease.revoke', body: result.revoke },
       };
     case 'lease.checkpoint':
       throw new QuorateError('Internal', 'quorate: a checkpoint of leases is asked for by no client');
     case 'truncated':
-      return { ok: true, header: header(decision.revision), truncated: true };
+      return { ok: true, header: header(result.revision), truncated: true };
   }
 }
 
@@ -112,7 +112,7 @@ export function statusOf(of: {
     name: of.settings.name,
     version: of.settings.version,
     storage_version: STORAGE_VERSION,
-    db_size: kv.status.db_size + kv.unwritten_bytes,
+    db_size: kv.status.db_size + kv.unflushed_bytes,
     db_size_quota: of.settings.quota_bytes,
     db_size_in_use,
     leader: leader ?? 0n,

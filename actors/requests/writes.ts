@@ -3,14 +3,14 @@ import { errorOf, type QuorateError } from '../../machines/common/api/errors.js'
 import { index, type Index, type Proposal, type ProposalId, type Term } from '../../machines/common/raft-types.js';
 import { compareBytes } from '../../machines/common/base/bytes.js';
 import type { AppliedEntry } from '../../store/ports.js';
-import type { Outcome } from './messages.js';
+import type { ProposalResult } from './messages.js';
 import type { Counts } from '../ports.js';
 import { TransientMap } from '../../machines/common/base/transient-map.js';
 
 /** The origin of a write: a client, or the node itself. */
 export interface Writer {
   readonly timeout_ms: number;
-  done(outcome: Outcome): void;
+  done(outcome: ProposalResult): void;
 }
 
 export interface PendingWrite {
@@ -92,7 +92,7 @@ export const gatherOnce =
       return write;
     }
     const others: Writer[] = [];
-    const done = (outcome: Outcome): void => {
+    const done = (outcome: ProposalResult): void => {
       repeats.delete(large);
       for (const each of [writer, ...others]) each.done(outcome);
     };

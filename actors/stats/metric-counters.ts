@@ -1,5 +1,5 @@
 /** The counters and timings that the actors record for metrics. */
-import type { TxnResult } from '../../machines/common/api/commands.js';
+import type { TxnResult } from '../../machines/common/api/store-types.js';
 import { type QuorateError, withoutDetail } from '../../machines/common/api/errors.js';
 import { count, doubling } from '../../machines/common/base/histogram.js';
 import type { AppliedEntry } from '../../store/ports.js';
@@ -27,8 +27,8 @@ export const newCounts = (): Counts => ({
   last_backup: null,
 });
 
-export function countDecided(counts: Counts, decided: readonly AppliedEntry[]): void {
-  for (const { executed: decision, leases } of decided) {
+export function countApplied(counts: Counts, applied: readonly AppliedEntry[]): void {
+  for (const { executed: decision, leases } of applied) {
     if (decision?.type === 'put') counts.puts++;
     else if (decision?.type === 'delete') counts.deletes++;
     else if (decision?.type === 'txn') countTxn(counts, decision.txn);

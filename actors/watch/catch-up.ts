@@ -1,6 +1,6 @@
 /** Watchers that are behind: a bounded number of them at a time read from the store, in turn, until they are live. */
 import { limits } from '../../machines/common/limits.js';
-import type { KeyValue } from '../../machines/common/api/commands.js';
+import type { KeyValue } from '../../machines/common/api/store-types.js';
 import { type WatchEvent, watchResponse } from '../../machines/common/api/watch-types.js';
 import { advance } from '../../machines/watchers.js';
 import type { History, Page } from '../../store/ports.js';
@@ -16,7 +16,7 @@ import { continueTransfers, queueTransfer } from './transfers.js';
 export function startReads(hub: Hub): void {
   continueTransfers(hub);
   // [safety] The store must have all that the live watchers were sent.
-  if (hub.behind.size > 0 && hub.ahead.applied > hub.applied) {
+  if (hub.behind.size > 0 && hub.ahead.index > hub.flushed) {
     return postIfOpen(hub.system, 'state', { type: 'flushRequested' });
   }
   for (const watcher of hub.behind) {

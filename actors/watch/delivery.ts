@@ -1,5 +1,5 @@
 /** Delivers writes to live watchers, without reading the events back from the store. */
-import type { StoreEvent } from '../../machines/common/api/commands.js';
+import type { StoreEvent } from '../../machines/common/api/store-types.js';
 import { limits } from '../../machines/common/limits.js';
 import { eventsBytes, grouped } from '../../machines/common/api/sizes.js';
 import { type RevisionEvents, type WatchEvent, watchResponse } from '../../machines/common/api/watch-types.js';

@@ -52,9 +52,9 @@ export const eventFeedActor = fromCallback<EventFeedMessage, EventFeedInput>(
         case 'closeDoor':
           state = term = null;
           return;
-        case 'written':
-          applied = message.written.applied;
-          state?.backlog.add(publishAll(state, message.written), message.written.events);
+        case 'flushed':
+          applied = message.flushed.index;
+          state?.backlog.add(publishAll(state, message.flushed), message.flushed.events);
           return beginIfDue();
         case 'continue':
           return state?.backlog.work();
@@ -82,9 +82,9 @@ function begin(ports: NodePorts, term: Term, backlog: Backlog): FeedState {
 /** Publishing an event costs about twice as much as handing it to watchers. */
 const EVENT_COST = 2;
 
-function* publishAll(state: FeedState, written: FlushResult): Job {
+function* publishAll(state: FeedState, flushed: FlushResult): Job {
   const { ports, term, numbers } = state;
-  for (const { revision, events } of written.events) {
+  for (const { revision, events } of flushed.events) {
     for (const [sub, event] of events.entries()) {
       const tokens = tokensOf(event.kv.key);
       // [safety] An event is numbered even if it is not sent, so that subscribers see the gap.
@@ -93,7 +93,7 @@ function* publishAll(state: FeedState, written: FlushResult): Job {
       yield EVENT_COST;
     }
   }
-  state.revision = written.revision;
+  state.revision = flushed.revision;
 }
 
 /** An event that cannot be encoded is lost like any other. */

@@ -1,5 +1,5 @@
 /** The watch hub's state: its sessions, the watched ranges, and how far delivery has come. */
-import type { Header } from '../../machines/common/api/commands.js';
+import type { Header } from '../../machines/common/api/store-types.js';
 import type { ClusterId, Index, MemberId, Term } from '../../machines/common/raft-types.js';
 import type { RevisionEvents } from '../../machines/common/api/watch-types.js';
 import { makeRangeIndex, type RangeIndex } from '../../machines/range-index.js';
@@ -60,13 +60,13 @@ export interface Hub {
   leader: boolean;
   learner: boolean;
   joining: boolean;
-  /** `applied` is the last flushed index; `decided` is the last index applied in memory. */
+  /** `flushed` is the last flushed index; `applied` is the last index applied in memory. */
+  flushed: number;
   applied: number;
-  decided: number;
   /** The commit index at the start. This member may have answered up to it before, even if its state is lost. */
   readonly committed: number;
   /** How far events were last taken from memory, before their flush. */
-  ahead: { readonly applied: number; readonly revision: number };
+  ahead: { readonly index: number; readonly revision: number };
   draining: boolean;
   readonly pace: WatchPace;
   /** The total of events sent. */
@@ -109,7 +109,7 @@ export const isWatched = ({ plain, previous }: Hub): boolean => !plain.index.isE
 export const channelOf = (hub: Hub, { create }: Bundle): Channel => (create.prev_kv ? hub.previous : hub.plain);
 
 /** The last index whose events the hub has received. */
-export const indexNow = ({ applied, ahead }: Hub): Index => Math.max(applied, ahead.applied) as Index;
+export const indexNow = ({ flushed, ahead }: Hub): Index => Math.max(flushed, ahead.index) as Index;
 
 /** Deliveries may be ahead of the flushed state. */
 export const revisionNow = (hub: Hub): number => Math.max(hub.ports.kv.status.revision, hub.ahead.revision);

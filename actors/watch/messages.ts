@@ -17,14 +17,14 @@ export type Reading =
 type Continue = Readonly<Record<'type', 'continue'>>;
 
 export type WatchHubMessage =
-  | { readonly type: 'written'; readonly written: FlushResult }
+  | { readonly type: 'flushed'; readonly flushed: FlushResult }
   /** Applied up to this index, and possibly answered, but not flushed yet. */
-  | { readonly type: 'decided'; readonly index: Index }
+  | { readonly type: 'applied'; readonly index: Index }
   | Continue
   /** The pause between two deliveries is over. */
   | { readonly type: 'rested' }
   /** A snapshot has replaced the state. */
-  | { readonly type: 'switched'; readonly written: FlushResult }
+  | { readonly type: 'switched'; readonly flushed: FlushResult }
   | {
       readonly type: 'opened';
       readonly stream: WatchStream;
@@ -32,7 +32,7 @@ export type WatchHubMessage =
       readonly principal: Principal;
     }
   | {
-      readonly type: 'asked';
+      readonly type: 'received';
       readonly stream: WatchStream;
       readonly request: WatchRequest;
       readonly principal: Principal;
@@ -50,4 +50,4 @@ export type WatchHubMessage =
   | Tick;
 
 export type EventFeedMessage =
-  EffectOf<'openDoor' | 'closeDoor'> | { readonly type: 'written'; readonly written: FlushResult } | Continue | Tick;
+  EffectOf<'openDoor' | 'closeDoor'> | { readonly type: 'flushed'; readonly flushed: FlushResult } | Continue | Tick;

@@ -23,7 +23,7 @@ import { acknowledge, type Bundle, type WatcherRecord, type Session, enqueue } f
 export function receiveRequest(hub: Hub, session: Session, request: WatchRequest, principal: Principal): void {
   if (request.type === 'acknowledge' || request.type === 'end') return answer(hub, session, request, principal);
   const index = indexNeeded(hub, request);
-  if (session.waiting.length === 0 && index <= hub.applied) return answer(hub, session, request, principal);
+  if (session.waiting.length === 0 && index <= hub.flushed) return answer(hub, session, request, principal);
   if (session.waiting.length >= limits.watchers_per_session_max) return endSession(hub, session);
   session.waiting.push({ request, principal, index });
   post(hub.system, 'state', { type: 'flushRequested' });
@@ -36,8 +36,8 @@ export function receiveRequest(hub: Hub, session: Session, request: WatchRequest
 function indexNeeded(hub: Hub, request: WatchRequest): number {
   if (request.type !== 'create') return 0;
   // The next index comes with the fetched state.
-  const fetched = isFetchingState(hub.system) ? hub.decided + 1 : 0;
-  return Math.max(hub.decided, hub.ahead.applied, hub.committed, fetched, request.create.after_index);
+  const fetched = isFetchingState(hub.system) ? hub.applied + 1 : 0;
+  return Math.max(hub.applied, hub.ahead.index, hub.committed, fetched, request.create.after_index);
 }
 
 /** Handles the requests that waited for the state to reach their index. */
@@ -46,7 +46,7 @@ export function answerWaiting(hub: Hub): void {
   for (const session of hub.sessions.values()) {
     while (!session.ended && session.waiting.length > 0) {
       const [first] = session.waiting;
-      if (first === undefined || first.index > hub.applied) break;
+      if (first === undefined || first.index > hub.flushed) break;
       session.waiting.shift();
       answer(hub, session, first.request, first.principal);
     }

@@ -1,5 +1,5 @@
 /** Sends responses to a session's watchers, holds watchers back, and ends them. */
-import type { StoreEvent } from '../../machines/common/api/commands.js';
+import type { StoreEvent } from '../../machines/common/api/store-types.js';
 import { eventsNotEncoded } from '../../machines/common/api/errors.js';
 import { type WatchResponse, watchResponse } from '../../machines/common/api/watch-types.js';
 import { advance } from '../../machines/watchers.js';

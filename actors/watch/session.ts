@@ -1,5 +1,5 @@
 /** A client's watch stream: its watchers, its outbox and its flow-control window. */
-import type { Header } from '../../machines/common/api/commands.js';
+import type { Header } from '../../machines/common/api/store-types.js';
 import { limits } from '../../machines/common/limits.js';
 import type {
   KeyRange,
@@ -79,8 +79,8 @@ export interface Session {
   outbox_bytes: number;
   number: number;
   /** Sent and not acknowledged, oldest first. */
-  flying: { readonly number: number; readonly bytes: number }[];
-  flying_bytes: number;
+  inFlight: { readonly number: number; readonly bytes: number }[];
+  in_flight_bytes: number;
   /** One of its watchers is being sent a large revision. */
   transferring: boolean;
   /** A long message is on its way in pieces, and only heartbeats may pass it. */
@@ -104,8 +104,8 @@ export const newSession = (stream: WatchStream, window_bytes: number, now_ms: nu
   outbox: [],
   outbox_bytes: 0,
   number: 0,
-  flying: [],
-  flying_bytes: 0,
+  inFlight: [],
+  in_flight_bytes: 0,
   transferring: false,
   blocked: false,
   nextId: 0,
@@ -118,26 +118,26 @@ export const newSession = (stream: WatchStream, window_bytes: number, now_ms: nu
 const canSend = ({ blocked, stream }: Session): boolean => !blocked && !stream.isCongested;
 
 export const hasCapacity = (session: Session): boolean =>
-  session.flying_bytes + session.outbox_bytes < session.window_bytes && canSend(session);
+  session.in_flight_bytes + session.outbox_bytes < session.window_bytes && canSend(session);
 
 /** Half of the window is free: enough to be worth going on. */
 export const isHalfFree = (session: Session): boolean =>
-  session.flying_bytes * 2 <= session.window_bytes && canSend(session);
+  session.in_flight_bytes * 2 <= session.window_bytes && canSend(session);
 
 export function acknowledge(session: Session, number: number): void {
   let count = 0;
-  for (const message of session.flying) {
+  for (const message of session.inFlight) {
     if (message.number > number) break;
-    session.flying_bytes -= message.bytes;
+    session.in_flight_bytes -= message.bytes;
     count++;
   }
-  session.flying.splice(0, count);
+  session.inFlight.splice(0, count);
 }
 
 /** Takes for read what a client that does not acknowledge can have read in this time. */
 export function assumeRead(session: Session, elapsed_ms: number): void {
   if (session.acknowledges) return;
-  session.flying_bytes = Math.max(0, session.flying_bytes - (limits.watch_bytes_per_second * elapsed_ms) / 1_000);
+  session.in_flight_bytes = Math.max(0, session.in_flight_bytes - (limits.watch_bytes_per_second * elapsed_ms) / 1_000);
 }
 
 /** Queues a response for the next `flushOrEnd`. */
@@ -165,8 +165,8 @@ export const nextMessage = (session: Session, header: Header, responses: readonl
 /** Counts the next message as sent. */
 export function noteSent(session: Session, bytes: number): void {
   session.number++;
-  session.flying_bytes += bytes;
-  if (session.acknowledges) session.flying.push({ number: session.number, bytes });
+  session.in_flight_bytes += bytes;
+  if (session.acknowledges) session.inFlight.push({ number: session.number, bytes });
 }
 
 /** Sends a heartbeat or the end of the stream. Neither counts against the window. */

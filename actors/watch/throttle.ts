@@ -6,7 +6,7 @@ import type { Hub, WatchPace } from './hub-state.js';
 export const newPace = (): WatchPace => ({ receivers: 0, since_ms: -Infinity, timer: null });
 
 /** Whether the next delivery may begin. If not, the hub is sent `rested` when it may. */
-export function hasRested({ pace, ports, system }: Hub): boolean {
+export function mayDeliver({ pace, ports, system }: Hub): boolean {
   if (pace.timer !== null) return false;
   const rest_ms = Math.min(pace.receivers * limits.watch_rest_each_ms, limits.watch_rest_ms_max);
   const left_ms = pace.since_ms + rest_ms - ports.clock.now_ms();

@@ -21,7 +21,7 @@ import { receiveHistory, releaseLagging, startReads } from './catch-up.js';
 import { receivePrevious, receiveWrites } from './delivery.js';
 import { cancelCompacted, endSession, flushOrEnd } from './sending.js';
 import { noteResponseSent, receivePart } from './transfers.js';
-import { endPace, hasRested, newPace } from './throttle.js';
+import { endPace, mayDeliver, newPace } from './throttle.js';
 import { assumeRead, newSession, type WatcherRecord, sendControl, type Session, enqueue } from './session.js';
 import { channelOf, headerNow, type Hub, indexNow, isWatched, newChannel, watchStats } from './hub-state.js';
 import { isJoining } from '../../machines/common/api/members.js';
@@ -43,7 +43,7 @@ export const watchHubActor = fromCallback<WatchHubMessage, WatchHubInput>((actor
   input.inbound.watching = (stream, opening, opener) => {
     post(system, 'watchHub', { type: 'opened', stream, opening, principal: opener });
     return {
-      asked: (request, principal) => post(system, 'watchHub', { type: 'asked', stream, request, principal }),
+      received: (request, principal) => post(system, 'watchHub', { type: 'received', stream, request, principal }),
       gone: () => post(system, 'watchHub', { type: 'gone', stream }),
     };
   };
@@ -83,10 +83,10 @@ function newHub({ ports, settings, self, cluster, raft }: WatchHubInput, system:
     leader: false,
     learner: false,
     joining: false,
+    flushed: applied,
     applied,
-    decided: applied,
     committed: hardState.commit,
-    ahead: { applied, revision },
+    ahead: { index: applied, revision },
     draining: false,
     pace: newPace(),
     events: 0,
@@ -95,23 +95,23 @@ function newHub({ ports, settings, self, cluster, raft }: WatchHubInput, system:
 
 function handle(hub: Hub, message: WatchHubMessage): void {
   switch (message.type) {
-    case 'written':
-      hub.backlog.add(written(hub, message.written), message.written.events);
+    case 'flushed':
+      hub.backlog.add(flushed(hub, message.flushed), message.flushed.events);
       return deliverApplied(hub);
     case 'continue':
       hub.backlog.work();
       startReads(hub);
       return deliverApplied(hub);
-    case 'decided':
-      hub.decided = Math.max(hub.decided, message.index);
+    case 'applied':
+      hub.applied = Math.max(hub.applied, message.index);
       return deliverApplied(hub);
     case 'rested':
       return deliverApplied(hub);
     case 'switched':
-      return hub.backlog.add(written(hub, message.written), []);
+      return hub.backlog.add(flushed(hub, message.flushed), []);
     case 'opened':
       return opened(hub, message.stream, message.opening, message.principal);
-    case 'asked': {
+    case 'received': {
       const session = hub.sessions.get(message.stream);
       return session === undefined ? undefined : receiveRequest(hub, session, message.request, message.principal);
     }
@@ -148,8 +148,8 @@ function handle(hub: Hub, message: WatchHubMessage): void {
 }
 
 /** The state of a snapshot comes without events, so it makes every watcher catch up. */
-function* written(hub: Hub, result: FlushResult): Job {
-  hub.applied = result.applied;
+function* flushed(hub: Hub, result: FlushResult): Job {
+  hub.flushed = result.index;
   yield* receiveWrites(hub, result);
   answerWaiting(hub);
   startReads(hub);
@@ -157,17 +157,17 @@ function* written(hub: Hub, result: FlushResult): Job {
 
 /** Delivers what is applied and not flushed: from memory if it can, or else by requesting the flush. */
 function deliverApplied(hub: Hub): void {
-  if (!isWatched(hub) || !hub.backlog.isEmpty || hub.decided <= indexNow(hub) || !hasRested(hub)) return;
+  if (!isWatched(hub) || !hub.backlog.isEmpty || hub.applied <= indexNow(hub) || !mayDeliver(hub)) return;
   if (needsStore(hub)) {
     hub.pace.since_ms = hub.ports.clock.now_ms();
     return post(hub.system, 'state', { type: 'flushRequested' });
   }
   const unflushed = hub.ports.kv.unflushed(hub.plain.delivered);
-  // The missing revisions were flushed a moment ago, and `written` is on its way.
+  // The missing revisions were flushed a moment ago, and `flushed` is on its way.
   if ((unflushed.events[0]?.revision ?? unflushed.revision + 1) !== hub.plain.delivered + 1) return;
-  hub.ahead = { applied: unflushed.applied, revision: unflushed.revision };
+  hub.ahead = { index: unflushed.index, revision: unflushed.revision };
   // [safety] First, so that a watcher that reads what it was sent finds it.
-  post(hub.system, 'requests', { type: 'delivered', index: unflushed.applied, revision: unflushed.revision });
+  post(hub.system, 'requests', { type: 'delivered', index: unflushed.index, revision: unflushed.revision });
   hub.backlog.add(receiveWrites(hub, unflushed), unflushed.events);
   startReads(hub);
 }
@@ -175,7 +175,7 @@ function deliverApplied(hub: Hub): void {
 /** [safety] Previous values, catching up and new watchers rest on the flushed state, so delivery must not outrun it. */
 function needsStore({ ports, previous, readingPrevious, behind, reading, sessions }: Hub): boolean {
   // So many events take too long to gather in one turn, and their flush is due anyway.
-  if (ports.kv.unwritten_bytes > limits.unwritten_bytes_before_flush) return true;
+  if (ports.kv.unflushed_bytes > limits.unflushed_bytes_before_flush) return true;
   if (!previous.index.isEmpty || readingPrevious || behind.size > 0 || reading.size > 0) return true;
   for (const { waiting } of sessions.values()) if (waiting.length > 0) return true;
   return false;
@@ -203,7 +203,7 @@ function tick(hub: Hub, now_ms: number): void {
     sendProgress(hub, session);
     for (const watcher of session.notified) notify(hub, watcher, now_ms);
     // [safety] A heartbeat has a revision, and that of a state that is being rebuilt is long past.
-    const isDue = now_ms - session.beat_ms >= limits.watch_heartbeat_ms && hub.applied >= hub.committed;
+    const isDue = now_ms - session.beat_ms >= limits.watch_heartbeat_ms && hub.flushed >= hub.committed;
     if (isDue) sendHeartbeat(hub, session, now_ms);
     flushOrEnd(hub, session);
   }

@@ -76,8 +76,8 @@ function takeWaiting(queue: SendQueue): readonly Call[] {
 
 function isFull(state: ConnectionState, call: Call, batched: number, batched_bytes: number): boolean {
   const inFlight = state.inFlight + batched;
-  const over = state.inFlight_bytes + batched_bytes + call.bytes > bounds.flying_bytes_max;
-  return inFlight > 0 && (over || inFlight >= bounds.flying_max);
+  const over = state.in_flight_bytes + batched_bytes + call.bytes > bounds.in_flight_bytes_max;
+  return inFlight > 0 && (over || inFlight >= bounds.in_flight_max);
 }
 
 /** Submits a read to learn the log index and the cluster's id, both of which a write must name. */

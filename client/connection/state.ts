@@ -16,8 +16,8 @@ export const bounds = {
   /** Bytes of calls that have no outcome yet; beyond, a call is refused. */
   held_bytes_max: 256 * MiB,
   /** Bytes and calls that are sent and not answered; beyond, calls wait. */
-  flying_bytes_max: 16 * MiB,
-  flying_max: 16_384,
+  in_flight_bytes_max: 16 * MiB,
+  in_flight_max: 16_384,
   /** Kept free in a message for its headers. */
   headers_bytes: 1024,
 } as const;
@@ -61,7 +61,7 @@ export interface ConnectionState {
   indexSeen_ms: number;
   held_bytes: number;
   inFlight: number;
-  inFlight_bytes: number;
+  in_flight_bytes: number;
   /** The in-flight limit is reached: calls wait for others to be answered. */
   full: boolean;
   /** No call is due before this. */
@@ -113,7 +113,7 @@ export const newConnectionState = (parts: ConnectionParts): ConnectionState => (
   indexSeen_ms: -Infinity,
   held_bytes: 0,
   inFlight: 0,
-  inFlight_bytes: 0,
+  in_flight_bytes: 0,
   full: false,
   earliest_ms: Infinity,
 });
@@ -147,14 +147,14 @@ export function admit(state: ConnectionState, call: Call): void {
 export function markInFlight(state: ConnectionState, call: Call, attempt: Attempt): void {
   call.attempt = attempt;
   state.inFlight++;
-  state.inFlight_bytes += call.bytes;
+  state.in_flight_bytes += call.bytes;
 }
 
 function clearInFlight(state: ConnectionState, call: Call): void {
   if (call.attempt === null) return;
   call.attempt = null;
   state.inFlight--;
-  state.inFlight_bytes -= call.bytes;
+  state.in_flight_bytes -= call.bytes;
 }
 
 /** Puts a call back into its queue after a failed attempt. */

@@ -1,6 +1,6 @@
 /** Converts the caller's arguments and options to requests with every default filled in. */
 import { EMPTY, fromText, NUL, prefixEnd } from '../../machines/common/base/bytes.js';
-import type { DeleteRequest, PutRequest, RangeRequest } from '../../machines/common/api/commands.js';
+import type { DeleteRequest, PutRequest, RangeRequest } from '../../machines/common/api/store-types.js';
 import { badRequest } from '../../machines/common/api/errors.js';
 import type { Bytes, DeleteOptions, GetOptions, PutOptions } from '../types.js';
 

@@ -8,7 +8,7 @@ import type {
   PutResult,
   RangeResult,
   TxnResult,
-} from '../../machines/common/api/commands.js';
+} from '../../machines/common/api/store-types.js';
 import type { LeaseGrantResult, LeaseTimeToLiveResult } from '../../machines/common/api/leases.js';
 import type { StatusResult } from '../../machines/common/api/status.js';
 import type { WatchEvent as WireEvent, WatchResponse as WireResponse } from '../../machines/common/api/watch-types.js';

@@ -1,5 +1,5 @@
 /** Implements the etcd API's `ClusterPort` with the client: requests and watches in their wire types. */
-import type { Header } from '../../machines/common/api/commands.js';
+import type { Header } from '../../machines/common/api/store-types.js';
 import type { ClusterPort } from '../../transport/etcd-api/cluster-port.js';
 import type { ClientLink } from '../../transport/ports/link.js';
 import { clientOn, connectionOver } from '../client.js';

@@ -1,5 +1,5 @@
 /** A watcher's subscription: tracks its position in the history, so that it can leave a stream and resume on any. */
-import type { Header } from '../../machines/common/api/commands.js';
+import type { Header } from '../../machines/common/api/store-types.js';
 import { type QuorateError, errorOf } from '../../machines/common/api/errors.js';
 import type { WatchCreate, WatchResponse as WireResponse } from '../../machines/common/api/watch-types.js';
 import type { ConnectionState } from '../connection/state.js';

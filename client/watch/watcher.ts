@@ -1,5 +1,5 @@
 /** The public `Watcher`: an async iterator and an event emitter over a subscription. */
-import type { Header } from '../../machines/common/api/commands.js';
+import type { Header } from '../../machines/common/api/store-types.js';
 import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
 import type { WatchCreate } from '../../machines/common/api/watch-types.js';
 import { onAbort } from '../connection/abort-signals.js';

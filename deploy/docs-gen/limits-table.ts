@@ -102,13 +102,13 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
     bounds: 'answers that were handed to NATS and have not passed its server',
     then: 'an answer above 64 KiB becomes `etcdserver: too many requests`, or for a write its header alone',
   },
-  unwritten_bytes_max: {
-    bounds: 'commands that wait to be applied; and again those that are applied and not written',
+  unflushed_bytes_max: {
+    bounds: 'commands that wait to be applied; and again those that are applied and not flushed',
     then: '`etcdserver: too many requests`; applying waits for the write',
   },
-  unwritten_bytes_before_flush: {
-    bounds: 'applied commands that gather before they are written',
-    then: 'they are written',
+  unflushed_bytes_before_flush: {
+    bounds: 'applied commands that gather before they are flushed',
+    then: 'they are flushed',
   },
   quota_bytes: {
     bounds: 'the bytes of the state that are in use',
@@ -185,8 +185,8 @@ const clientRows: Record<keyof typeof bounds, LimitDescription> = {
     bounds: 'calls without an outcome',
     then: 'ResourceExhausted: `quorate: client: … await some before making more`',
   },
-  flying_bytes_max: { bounds: 'calls that were sent and not answered', then: 'the next ones wait' },
-  flying_max: { bounds: 'the same, counted', then: 'the next ones wait' },
+  in_flight_bytes_max: { bounds: 'calls that were sent and not answered', then: 'the next ones wait' },
+  in_flight_max: { bounds: 'the same, counted', then: 'the next ones wait' },
   headers_bytes: { bounds: 'space reserved in a message for its headers', then: '' },
 };
 

@@ -10,10 +10,10 @@ export const backupMetrics: readonly Metric[] = [
   gauge(
     'quorate_backup_age_seconds',
     'The age of the newest scheduled backup of all members; +Inf if this member knows of none.',
-    ({ facts }) => seconds(facts?.backup?.age_ms),
+    ({ stats }) => seconds(stats?.backup?.age_ms),
   ),
-  gauge('quorate_backup_failing', 'Whether the last scheduled backup of this member failed.', ({ facts }) =>
-    facts?.backup ? Number(facts.backup.error !== '') : null,
+  gauge('quorate_backup_failing', 'Whether the last scheduled backup of this member failed.', ({ stats }) =>
+    stats?.backup ? Number(stats.backup.error !== '') : null,
   ),
   counter(
     'quorate_backup_successes_total',

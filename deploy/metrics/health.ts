@@ -2,7 +2,7 @@
 import type { NodeSettings } from '../../actors/ports.js';
 import type { RunningNode } from '../../actors/node.js';
 import { NUL } from '../../machines/common/base/bytes.js';
-import type { RangeRequest } from '../../machines/common/api/commands.js';
+import type { RangeRequest } from '../../machines/common/api/store-types.js';
 import { defaultRange } from '../../machines/common/api/default-requests.js';
 import { hasNoSpace, isCorrupt } from '../../machines/common/api/status.js';
 import { MEMBER } from '../../machines/common/api/principal.js';
@@ -10,7 +10,7 @@ import type { Answer, PendingRequest, Request } from '../../transport/ports/clie
 import type { LinkMeters } from '../../transport/ports/peers.js';
 import { within } from '../clock.js';
 
-export interface CheckedNode extends Pick<RunningNode, 'facts' | 'request'> {
+export interface CheckedNode extends Pick<RunningNode, 'stats' | 'request'> {
   /** To NATS; none before they are first dialled. */
   connections(): readonly Pick<LinkMeters, 'link' | 'connected'>[];
 }
@@ -59,17 +59,17 @@ export function createHealth(node: CheckedNode, settings: NodeSettings): Health 
     livez: {
       // A node serves no read outside its cluster, or while it catches up; answering proves it alive.
       serializable_read: async () => {
-        const facts = node.facts();
-        return facts === null || facts.status.is_learner || facts.rebuilding ? null : read(true);
+        const stats = node.stats();
+        return stats === null || stats.status.is_learner || stats.rebuilding ? null : read(true);
       },
     },
     readyz: {
       data_corruption: async () => withoutAgreement(node),
-      serializable_read: async () => (node.facts() === null ? notInCluster : read(true)),
-      linearizable_read: async () => (node.facts() === null ? notInCluster : read(false)),
-      non_learner: async () => (node.facts()?.status.is_learner === true ? 'this member is a learner' : null),
+      serializable_read: async () => (node.stats() === null ? notInCluster : read(true)),
+      linearizable_read: async () => (node.stats() === null ? notInCluster : read(false)),
+      non_learner: async () => (node.stats()?.status.is_learner === true ? 'this member is a learner' : null),
       nats_connected: async () => withoutNats(node),
-      not_draining: async () => (node.facts()?.draining === true ? 'this member is draining' : null),
+      not_draining: async () => (node.stats()?.draining === true ? 'this member is draining' : null),
     },
   };
   const countOf = (type: HealthKind) => (name: string) => ({ type, name, last: 0, success: 0, error: 0 });
@@ -103,8 +103,8 @@ export function createHealth(node: CheckedNode, settings: NodeSettings): Health 
 
 /** Corruption that members find by comparing their states. A node that finds its own data damaged exits instead. */
 function withoutAgreement(node: CheckedNode): string | null {
-  const facts = node.facts();
-  return facts !== null && isCorrupt(facts.status) ? 'alarm activated: CORRUPT' : null;
+  const stats = node.stats();
+  return stats !== null && isCorrupt(stats.status) ? 'alarm activated: CORRUPT' : null;
 }
 
 /** A node that cannot be reached may still read from its own state, and a cluster of one leads itself. */
@@ -137,12 +137,12 @@ async function wrongOverall(
   serializable: boolean,
   read: Reader,
 ): Promise<string | null> {
-  const facts = node.facts();
-  if (facts !== null && hasNoSpace(facts.status) && !excluded.has('NOSPACE')) return 'ALARM NOSPACE';
-  if (facts !== null && isCorrupt(facts.status) && !excluded.has('CORRUPT')) return 'ALARM CORRUPT';
+  const stats = node.stats();
+  if (stats !== null && hasNoSpace(stats.status) && !excluded.has('NOSPACE')) return 'ALARM NOSPACE';
+  if (stats !== null && isCorrupt(stats.status) && !excluded.has('CORRUPT')) return 'ALARM CORRUPT';
   if (!serializable && withoutNats(node) !== null) return 'NATS NOT CONNECTED';
-  if (!serializable && (facts?.status.leader ?? 0n) === 0n) return 'RAFT NO LEADER';
-  if (facts === null) return `RANGE ERROR:${notInCluster}`;
+  if (!serializable && (stats?.status.leader ?? 0n) === 0n) return 'RAFT NO LEADER';
+  if (stats === null) return `RANGE ERROR:${notInCluster}`;
   const wrong = await read(serializable);
   return wrong === null ? null : `RANGE ERROR:${wrong}`;
 }
@@ -151,7 +151,7 @@ async function wrongOverall(
 function reader(node: CheckedNode, { election_ticks, tick_ms }: NodeSettings): Reader {
   const timeout_ms = 5_000 + 2 * election_ticks * tick_ms;
   return async (serializable) => {
-    if (node.facts()?.rebuilding === true) return 'this member is rebuilding or fetching its state';
+    if (node.stats()?.rebuilding === true) return 'this member is rebuilding or fetching its state';
     const answer = await within(
       timeout_ms + 1_000,
       send(node, { op: 'kv.range', body: probe(serializable) }, timeout_ms),

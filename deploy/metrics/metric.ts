@@ -11,7 +11,7 @@ import type { HealthCounts } from './health.js';
 export interface View {
   readonly settings: NodeSettings;
   /** Null while the node is in no cluster. */
-  readonly facts: NodeStats | null;
+  readonly stats: NodeStats | null;
   readonly counts: Counts;
   readonly signs: VitalSigns;
   readonly clientApi: Pick<ClientApiMeters, 'served' | 'streams_opened' | 'misdirected'>;
@@ -109,6 +109,6 @@ function samplesOf(name: string, labels: Readonly<Record<string, string>>, { fir
 
 /** A value that exists only while the node is a member of a cluster. */
 export const fact =
-  (read: (facts: NodeStats) => number): Read =>
-  ({ facts }) =>
-    facts === null ? null : read(facts);
+  (read: (stats: NodeStats) => number): Read =>
+  ({ stats }) =>
+    stats === null ? null : read(stats);

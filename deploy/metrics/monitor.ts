@@ -45,7 +45,7 @@ function look(node: RunningNode, ports: NodePorts, settings: NodeSettings, healt
   const peers = whenOpen(() => ports.peers.meters, closedPeers);
   return {
     settings,
-    facts: node.facts(),
+    stats: node.stats(),
     counts: vitals.counts,
     signs: vitals.read(),
     clientApi,

@@ -25,8 +25,8 @@ export const networkMetrics: readonly Metric[] = [
     'Whether a peer sent a message within an election timeout. A leader lists all peers, a follower its leader.',
     ['Local', 'Remote'],
     (view) =>
-      (view.facts?.partners ?? []).map((member) => [
-        { Local: hex16(view.facts?.member ?? 0n), Remote: hex16(member) },
+      (view.stats?.partners ?? []).map((member) => [
+        { Local: hex16(view.stats?.member ?? 0n), Remote: hex16(member) },
         isActive(view, member) ? 1 : 0,
       ]),
   ),

@@ -66,7 +66,7 @@ async function pageOf(pages: Pages, method: string, url: string): Promise<Page> 
     case 'health':
       return healthPage(pages.health, searchParams);
     case 'version':
-      return versionPage(pages, pages.node.facts() !== null);
+      return versionPage(pages, pages.node.stats() !== null);
     default:
       return checkPage(pages.health, first as HealthKind, second, searchParams);
   }

@@ -8,14 +8,14 @@ import { metricTypeOf } from '../../transport/client-api/metrics.js';
 const ROLES: readonly Role[] = ['follower', 'learner', 'preCandidate', 'candidate', 'leader', 'removed'];
 
 export const serverMetrics: readonly Metric[] = [
-  gauge('etcd_server_has_leader', 'Whether this member has a leader: 1 yes, 0 no.', ({ facts }) =>
-    facts !== null && facts.status.leader !== 0n ? 1 : 0,
+  gauge('etcd_server_has_leader', 'Whether this member has a leader: 1 yes, 0 no.', ({ stats }) =>
+    stats !== null && stats.status.leader !== 0n ? 1 : 0,
   ),
-  gauge('etcd_server_is_leader', 'Whether this member leads.', ({ facts }) =>
-    facts?.status.role === 'leader' ? 1 : 0,
+  gauge('etcd_server_is_leader', 'Whether this member leads.', ({ stats }) =>
+    stats?.status.role === 'leader' ? 1 : 0,
   ),
-  gauge('etcd_server_is_learner', 'Whether this member is a learner.', ({ facts }) =>
-    facts?.status.is_learner === true ? 1 : 0,
+  gauge('etcd_server_is_learner', 'Whether this member is a learner.', ({ stats }) =>
+    stats?.status.is_learner === true ? 1 : 0,
   ),
   counter(
     'etcd_server_learner_promote_successes',
@@ -73,8 +73,8 @@ export const serverMetrics: readonly Metric[] = [
     'The size of the state from which puts are refused; 0: none.',
     ({ settings }) => Math.max(0, settings.quota_bytes),
   ),
-  gauges('etcd_server_id', 'The id of this member, as a label.', ['server_id'], ({ facts }) =>
-    facts === null ? [] : [[{ server_id: hex16(facts.member) }, 1]],
+  gauges('etcd_server_id', 'The id of this member, as a label.', ['server_id'], ({ stats }) =>
+    stats === null ? [] : [[{ server_id: hex16(stats.member) }, 1]],
   ),
   gauges('etcd_server_version', 'The version of this software, as a label.', ['server_version'], ({ settings }) => [
     [{ server_version: settings.version }, 1],
@@ -83,7 +83,7 @@ export const serverMetrics: readonly Metric[] = [
     'etcd_cluster_version',
     'The version of the cluster, as a label.',
     ['cluster_version'],
-    ({ settings, facts }) => (facts === null ? [] : [[{ cluster_version: minorVersion(settings.version) }, 1]]),
+    ({ settings, stats }) => (stats === null ? [] : [[{ cluster_version: minorVersion(settings.version) }, 1]]),
   ),
   counters(
     'etcd_server_client_requests_total',
@@ -140,10 +140,10 @@ export const serverMetrics: readonly Metric[] = [
     'The term that this member is in.',
     fact(({ status }) => status.raft_term),
   ),
-  gauges('quorate_role', 'The role of this member: 1 for the one it has, 0 for the others.', ['role'], ({ facts }) =>
-    ROLES.map((role) => [{ role }, facts?.status.role === role ? 1 : 0]),
+  gauges('quorate_role', 'The role of this member: 1 for the one it has, 0 for the others.', ['role'], ({ stats }) =>
+    ROLES.map((role) => [{ role }, stats?.status.role === role ? 1 : 0]),
   ),
-  gauge('quorate_draining', 'Whether this member takes no new requests and answers those it has.', ({ facts }) =>
-    facts?.draining === true ? 1 : 0,
+  gauge('quorate_draining', 'Whether this member takes no new requests and answers those it has.', ({ stats }) =>
+    stats?.draining === true ? 1 : 0,
   ),
 ];

@@ -50,7 +50,7 @@ export const storeMetrics: readonly Metric[] = [
   counter(
     'etcd_debugging_mvcc_events_total',
     'Events that this member sent to watchers.',
-    ({ facts }) => facts?.events_sent ?? 0,
+    ({ stats }) => stats?.events_sent ?? 0,
   ),
   gauge(
     'etcd_debugging_mvcc_watcher_total',

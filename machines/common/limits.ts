@@ -63,9 +63,9 @@ export const limits = {
   answers_unsent_bytes_max: 512 * MiB,
 
   /* the store */
-  unwritten_bytes_max: 64 * MiB,
+  unflushed_bytes_max: 64 * MiB,
   /** Applied changes are flushed at the latest when they reach this size. */
-  unwritten_bytes_before_flush: 4 * MiB,
+  unflushed_bytes_before_flush: 4 * MiB,
   quota_bytes: 2 * 1024 * MiB,
   /** Free space in the store's files is released from this size on, once it is a third of them. */
   free_bytes_before_reclaim: 16 * MiB,
@@ -203,7 +203,7 @@ invariant(
 invariant(limits.commit_notice_ms < limits.tick_ms, 'a commit is told before the next heartbeat', limits);
 invariant(limits.log_entries_kept < limits.log_entries_before_trim, 'a trimmed log keeps a tail', limits);
 invariant(
-  limits.unwritten_bytes_before_flush < limits.unwritten_bytes_max,
+  limits.unflushed_bytes_before_flush < limits.unflushed_bytes_max,
   'the state writes before it is full',
   limits,
 );

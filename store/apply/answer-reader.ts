@@ -2,7 +2,7 @@
  * Reads what only a write's answer needs: its ranges and previous pairs. The write's changes depend on none of it, so
  * the answer is given up when it costs too much, and the write is applied all the same.
  */
-import type { KeyValue, RangeRequest, RangeResult } from '../../machines/common/api/commands.js';
+import type { KeyValue, RangeRequest, RangeResult } from '../../machines/common/api/store-types.js';
 import { limits } from '../../machines/common/limits.js';
 import type { Revision } from '../../machines/common/raft-types.js';
 import { keyBytesOf, type Reading } from '../read/locate.js';

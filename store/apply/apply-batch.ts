@@ -1,6 +1,6 @@
 /** Applies a batch of committed entries to the overlay, and collects their changes for the next flush. */
 import { decodeCommand } from '../../machines/common/formats/codec.js';
-import type { Command, Decision } from '../../machines/common/api/commands.js';
+import type { Command, CommandResult } from '../../machines/common/api/store-types.js';
 import { limits } from '../../machines/common/limits.js';
 import type { Entry, Index } from '../../machines/common/raft-types.js';
 import { pairBytes } from '../../machines/common/api/sizes.js';
@@ -11,7 +11,7 @@ import { applyOperation } from './apply-command.js';
 import { prefetch } from './prefetch.js';
 import { digestOf } from './request-digest.js';
 import { refuse } from './state-overlay.js';
-import { outcomeOf, truncated } from './recorded-result.js';
+import { recordResult, truncated } from './recorded-result.js';
 import type { AppliedEntry } from '../ports.js';
 import { UNCOUNTED } from '../read/read-budget.js';
 import { clientName, type RequestRecord } from './request-dedup.js';
@@ -21,12 +21,12 @@ import type { StoreState } from '../state/store-state.js';
 const ANSWERS_BYTES = 4 * 1024 * 1024;
 
 interface Step {
-  readonly decision: Decision | null;
+  readonly result: CommandResult | null;
   readonly record: RequestRecord | null;
-  readonly executed?: Decision;
+  readonly executed?: CommandResult;
 }
 
-const NO_COMMAND: Step = { decision: null, record: null };
+const NO_COMMAND: Step = { result: null, record: null };
 
 /** Applies the entries in order, at least one, until their answers or the unflushed changes are too large. */
 export async function applyBatch(
@@ -47,7 +47,7 @@ export async function applyBatch(
     applied.push(commit(state, entry, step, pending()));
     answers_bytes += answer.read_bytes;
     if (answer.read_bytes > 0) await state.pace(workOfBytes(answer.read_bytes));
-    if (answers_bytes >= ANSWERS_BYTES || pending().bytes > limits.unwritten_bytes_max) break;
+    if (answers_bytes >= ANSWERS_BYTES || pending().bytes > limits.unflushed_bytes_max) break;
     if (state.fetch_count > fetch_count && applied.length >= prefetched)
       prefetched = await prefetch(state, entries, applied.length);
   }
@@ -55,7 +55,7 @@ export async function applyBatch(
 }
 
 /** [safety] In one step, the entry's revision becomes the applied one and a part of the next flush. */
-function commit(state: StoreState, entry: Entry, { decision, record, executed }: Step, pending: Pending): AppliedEntry {
+function commit(state: StoreState, entry: Entry, { result, record, executed }: Step, pending: Pending): AppliedEntry {
   const { changes, leases } = state.overlay.commit();
   // The first change counts without its overhead, so a single put weighs no more than its entry.
   let bytes = -limits.key_memory_bytes;
@@ -76,7 +76,7 @@ function commit(state: StoreState, entry: Entry, { decision, record, executed }:
   pending.term = entry.term;
   pending.revision = state.overlay.revision;
   pending.compact_revision = state.overlay.compact_revision;
-  return { index: entry.index, term: entry.term, decision, executed, leases };
+  return { index: entry.index, term: entry.term, result, executed, leases };
 }
 
 /** [safety] Checks for a duplicate request before anything reads the state. */
@@ -85,14 +85,14 @@ async function applyCommand(state: StoreState, index: number, command: Command, 
   const { request, refused, operation } = command;
   const digest = request === null ? 0 : digestOf(operation);
   const known = request === null ? null : requests.lookup(request, digest, index, overlay.revision);
-  if (known !== null) return { decision: known, record: null };
+  if (known !== null) return { result: known, record: null };
   const applying = { state, pace, share: UNCOUNTED, answer };
   // The leader records its refusal in the command, so that every member reaches the same result.
   const result = refused === null ? await applyOperation(applying, operation) : refuse(overlay, refused);
   const decision = answer.isGivenUp ? truncated(result) : result;
   // A negative number, which only earlier versions logged, cannot be recorded.
-  if (request === null || request.number < 0) return { decision, executed: result, record: null };
+  if (request === null || request.number < 0) return { result: decision, executed: result, record: null };
   const client = clientName(request.client);
-  const record = { index, client, number: request.number, digest, outcome: outcomeOf(decision) };
-  return { decision, executed: result, record };
+  const record = { index, client, number: request.number, digest, result: recordResult(decision) };
+  return { result: decision, executed: result, record };
 }

@@ -3,18 +3,18 @@
  * [safety] Its changes depend only on the command and the replicated state: no flag, no clock, no randomness.
  */
 import type {
-  Decision,
+  CommandResult,
   DeleteRequest,
   DeleteResult,
   KeyValue,
-  Operation,
+  CommandBody,
   OperationResult,
   PutRequest,
   PutResult,
   TxnOperation,
   TxnRequest,
   TxnResult,
-} from '../../machines/common/api/commands.js';
+} from '../../machines/common/api/store-types.js';
 import type { ErrorName } from '../../machines/common/api/errors.js';
 import { EMPTY } from '../../machines/common/base/bytes.js';
 import { unreachable } from '../../machines/common/base/invariant.js';
@@ -36,7 +36,7 @@ export interface Applying extends Reading {
 }
 
 /** Leaves the operation's changes in the overlay, for the caller to commit. After an error there are none. */
-export async function applyOperation(applying: Applying, operation: Operation): Promise<Decision> {
+export async function applyOperation(applying: Applying, operation: CommandBody): Promise<CommandResult> {
   const { overlay } = applying.state;
   switch (operation.type) {
     case 'put': {
@@ -61,7 +61,7 @@ export async function applyOperation(applying: Applying, operation: Operation): 
 }
 
 /** Compaction is logical here (B-23): from now on nothing before `revision` is read. */
-function applyCompact(overlay: StateOverlay, revision: number): Decision {
+function applyCompact(overlay: StateOverlay, revision: number): CommandResult {
   if (revision <= overlay.compact_revision) return refuse(overlay, 'Compacted');
   if (revision > overlay.revision) return refuse(overlay, 'FutureRev');
   overlay.compact_revision = revision;
@@ -127,7 +127,7 @@ interface Path {
 
 type Step = Exclude<TxnOperation, { txn: TxnRequest }> | { readonly path: Path };
 
-async function applyTxn(applying: Applying, txn: TxnRequest): Promise<Decision> {
+async function applyTxn(applying: Applying, txn: TxnRequest): Promise<CommandResult> {
   const path = await choosePath(applying, txn);
   const error = checkPath(applying, path);
   if (error !== null) return refuse(applying.state.overlay, error);

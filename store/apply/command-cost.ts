@@ -5,11 +5,11 @@
 import { countBelow, isNul } from '../../machines/common/base/bytes.js';
 import type {
   DeleteRequest,
-  Operation,
+  CommandBody,
   PutRequest,
   RangeRequest,
   TxnRequest,
-} from '../../machines/common/api/commands.js';
+} from '../../machines/common/api/store-types.js';
 import { QuorateError } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
 import { workOfBytes } from '../../machines/common/base/time-slices.js';
@@ -27,7 +27,7 @@ const RANGE_WORK = 50;
 const ATTACHMENT_BYTES = 128;
 
 /** The error for a command that would cost too much, or null. */
-export function errorInCost(state: StoreState, operation: Operation): QuorateError | null {
+export function errorInCost(state: StoreState, operation: CommandBody): QuorateError | null {
   if (operation.type !== 'put' && operation.type !== 'delete' && operation.type !== 'txn') return null;
   const estimate = new Estimate(state, operation.type === 'txn' ? operation.txn : null);
   if (operation.type === 'put') estimate.addPut(operation.put);
@@ -103,9 +103,9 @@ class Estimate {
   }
 
   error(): QuorateError | null {
-    const { memory_bytes_max, written } = this.state;
+    const { memory_bytes_max, flushed } = this.state;
     // The sizes of values are not known without reading them.
-    const kept_bytes = Math.min(this.#kept_values * limits.request_bytes_max, written.record_bytes);
+    const kept_bytes = Math.min(this.#kept_values * limits.request_bytes_max, flushed.record_bytes);
     const most = `${Math.round(memory_bytes_max / MiB)} MiB of memory`;
     if (this.#work > limits.write_keys_max) {
       return tooCostly(`look at more than ${limits.write_keys_max} keys; use fewer or narrower ranges, or compact`);

@@ -1,6 +1,6 @@
 /** Fills the value cache for commands that are about to be applied, so that not each of them waits for the engine. */
 import { decodeCommand } from '../../machines/common/formats/codec.js';
-import type { Operation, TxnOperation } from '../../machines/common/api/commands.js';
+import type { CommandBody, TxnOperation } from '../../machines/common/api/store-types.js';
 import type { Entry } from '../../machines/common/raft-types.js';
 import { forEachOperation } from '../../machines/common/api/transactions.js';
 import { locateOne } from '../read/locate.js';
@@ -33,7 +33,7 @@ export async function prefetch(state: StoreState, entries: readonly Entry[], fir
 }
 
 /** The single keys whose records it may read. */
-function keysRead(operation: Operation): readonly Uint8Array[] {
+function keysRead(operation: CommandBody): readonly Uint8Array[] {
   const keys: Uint8Array[] = [];
   const add = (each: TxnOperation): void => {
     if ('range' in each) keys.push(each.range.key);

@@ -5,20 +5,20 @@
 import { EMPTY } from '../../machines/common/base/bytes.js';
 import { pack, unpack } from '../../machines/common/formats/codec.js';
 import type {
-  Decision,
+  CommandResult,
   KeyValue,
   OperationResult,
   PutResult,
   RangeResult,
   TxnResult,
-} from '../../machines/common/api/commands.js';
+} from '../../machines/common/api/store-types.js';
 import { unreachable } from '../../machines/common/base/invariant.js';
 import { limits } from '../../machines/common/limits.js';
 import type { Revision } from '../../machines/common/raft-types.js';
 import { pairBytes } from '../../machines/common/api/sizes.js';
 import { Slab } from '../../machines/common/base/slab.js';
 
-export type Outcome = number | Uint8Array;
+export type RecordedResult = number | Uint8Array;
 
 /** The overhead of a key-value pair, in addition to its key and value. */
 export const KV_WEIGHT = 32;
@@ -26,7 +26,7 @@ export const KV_WEIGHT = 32;
 /** Outcomes outlive the log's commands, and in their slab would keep all of them alive. */
 const outcomes = new Slab();
 
-export function outcomeOf(decision: Decision): Outcome {
+export function recordResult(decision: CommandResult): RecordedResult {
   if (decision.type === 'put' && decision.put.prev_kv === null && decision.put.lease === 0n)
     return decision.put.revision;
   // [safety] Replicated state: this bound and the weights below are part of command version 1.
@@ -34,10 +34,10 @@ export function outcomeOf(decision: Decision): Outcome {
   return pack(toPlain(kept), outcomes);
 }
 
-export function decisionOf(outcome: Outcome): Decision {
+export function readResult(outcome: RecordedResult): CommandResult {
   if (typeof outcome === 'number')
     return { type: 'put', put: { revision: outcome as Revision, prev_kv: null, lease: 0n } };
-  return revive(unpack(outcome), '') as Decision;
+  return revive(unpack(outcome), '') as CommandResult;
 }
 
 /** Numbers above 2^32 come back as bigint; only ids of leases are meant to be. */
@@ -49,7 +49,7 @@ function revive(value: unknown, field: string): unknown {
 }
 
 /** Plain objects of strings, numbers, bytes and lists: the packer keeps field names, and the order is fixed here. */
-function toPlain(decision: Decision): unknown {
+function toPlain(decision: CommandResult): unknown {
   switch (decision.type) {
     case 'put':
       return { type: 'put', put: plainPut(decision.put) };
@@ -112,7 +112,7 @@ function plainResult(result: OperationResult): unknown {
   return { txn: plainTxn(result.txn) };
 }
 
-function weightOf(decision: Decision): number {
+function weightOf(decision: CommandResult): number {
   switch (decision.type) {
     case 'put':
     case 'delete':
@@ -141,7 +141,7 @@ function weightOfResult(result: OperationResult): number {
 const weightOfKv = (kv: KeyValue): number => KV_WEIGHT + pairBytes(kv);
 export const weightOfKvs = (kvs: readonly KeyValue[]): number => kvs.reduce((sum, kv) => sum + weightOfKv(kv), 0);
 
-export function truncated(decision: Decision): Decision {
+export function truncated(decision: CommandResult): CommandResult {
   if (decision.type === 'put') return { type: 'truncated', revision: decision.put.revision };
   if (decision.type === 'delete') return { type: 'truncated', revision: decision.delete.revision };
   if (decision.type === 'txn') return { type: 'truncated', revision: decision.txn.revision };

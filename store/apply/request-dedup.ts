@@ -2,10 +2,10 @@
  * Deduplication by request id: replicated state that makes a write sent twice apply once. A record counts as soon as it
  * is applied. Once outside the window, it is dropped when the flush that covers it is durable.
  */
-import type { Decision, RequestId } from '../../machines/common/api/commands.js';
+import type { CommandResult, RequestId } from '../../machines/common/api/store-types.js';
 import { limits } from '../../machines/common/limits.js';
 import { BytesReader, makeWriter } from '../state/varint.js';
-import { decisionOf, type Outcome } from './recorded-result.js';
+import { readResult, type RecordedResult } from './recorded-result.js';
 import { toLatin1 } from '../state/keys.js';
 import { ClientRequests } from './client-requests.js';
 
@@ -19,11 +19,11 @@ export interface RequestRecord {
   readonly client: string;
   readonly number: number;
   readonly digest: number;
-  readonly outcome: Outcome;
+  readonly result: RecordedResult;
 }
 
 /** The recorded result of a request, or null if it is new and must be applied. */
-export type Answer = Decision | null;
+export type Answer = CommandResult | null;
 
 export interface RequestTable {
   /** The answer for a request met at log index `index`; `error` decisions carry the store's `revision`. */
@@ -53,8 +53,8 @@ export function clientName(client: Uint8Array): string {
 /** What `encodeRecords` makes of the numbers and lengths of a usual record. */
 const NUMBERS_BYTES = 16;
 
-const storedBytes = ({ client, outcome }: RequestRecord): number =>
-  NUMBERS_BYTES + client.length + (typeof outcome === 'number' ? 0 : outcome.length);
+const storedBytes = ({ client, result }: RequestRecord): number =>
+  NUMBERS_BYTES + client.length + (typeof result === 'number' ? 0 : result.length);
 
 export function makeRequestTable(): RequestTable {
   const clients = new Map<string, ClientRequests<RequestRecord>>();
@@ -80,10 +80,10 @@ export function makeRequestTable(): RequestTable {
     lookup(request, digest, index, revision) {
       const oldest = oldestForgotten(index);
       const known = clients.get(clientName(request.client))?.get(request.number);
-      const error = (name: 'RequestIdReused' | 'RequestExpired'): Decision =>
-        ({ type: 'error', error: name, revision }) as Decision;
+      const error = (name: 'RequestIdReused' | 'RequestExpired'): CommandResult =>
+        ({ type: 'error', error: name, revision }) as CommandResult;
       if (known !== undefined && known.index > oldest) {
-        return known.digest === digest ? decisionOf(known.outcome) : error('RequestIdReused');
+        return known.digest === digest ? readResult(known.result) : error('RequestIdReused');
       }
       // [safety] A request first sent before the window began may have been applied and forgotten.
       return request.since < oldest ? error('RequestExpired') : null;
@@ -128,12 +128,12 @@ export function encodeRecords(records: Iterable<RequestRecord>): Buffer {
     writer.latin1(record.client);
     writer.number(record.number);
     writer.number(record.digest);
-    if (typeof record.outcome === 'number') {
+    if (typeof record.result === 'number') {
       writer.number(0);
-      writer.number(record.outcome);
+      writer.number(record.result);
     } else {
       writer.number(1);
-      writer.bytes(record.outcome);
+      writer.bytes(record.result);
     }
   }
   return writer.take();
@@ -147,7 +147,7 @@ export function* decodeRecords(row: Uint8Array): Iterable<RequestRecord> {
     const client = reader.latin1();
     const number = reader.number();
     const digest = reader.number();
-    const outcome = reader.number() === 0 ? reader.number() : reader.bytes();
-    yield { index, client, number, digest, outcome };
+    const result = reader.number() === 0 ? reader.number() : reader.bytes();
+    yield { index, client, number, digest, result };
   }
 }

@@ -3,7 +3,13 @@
  * with the request records, so changing it requires a new command version (this is version 1).
  */
 import { crc32c } from '@node-rs/crc32';
-import type { Compare, Operation, RangeRequest, TxnOperation, TxnRequest } from '../../machines/common/api/commands.js';
+import type {
+  Compare,
+  CommandBody,
+  RangeRequest,
+  TxnOperation,
+  TxnRequest,
+} from '../../machines/common/api/store-types.js';
 import { unreachable } from '../../machines/common/base/invariant.js';
 import { shortCrc } from '../engine/short-crc.js';
 
@@ -15,7 +21,7 @@ interface Lanes {
   b: number;
 }
 
-export function digestOf(operation: Operation): number {
+export function digestOf(operation: CommandBody): number {
   const lanes: Lanes = { a: 0x9dc5, b: 0x1b3 };
   switch (operation.type) {
     case 'put':

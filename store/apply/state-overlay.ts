@@ -3,7 +3,7 @@
  * turns of the event loop. They belong to the next revision, so no read sees them before it is committed.
  */
 import SortedBTree from 'sorted-btree';
-import type { Decision, DeleteCause, KeyValue } from '../../machines/common/api/commands.js';
+import type { CommandResult, DeleteCause, KeyValue } from '../../machines/common/api/store-types.js';
 import type { Lease } from '../../machines/common/api/leases.js';
 import type { ErrorName } from '../../machines/common/api/errors.js';
 import { invariant } from '../../machines/common/base/invariant.js';
@@ -21,7 +21,7 @@ export interface Committed {
   readonly leases: readonly LeaseChange[];
 }
 
-export const refuse = (overlay: StateOverlay, error: ErrorName): Decision => ({
+export const refuse = (overlay: StateOverlay, error: ErrorName): CommandResult => ({
   type: 'error',
   error,
   revision: overlay.revision as Revision,

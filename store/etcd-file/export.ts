@@ -65,13 +65,13 @@ export async function exportState(state: StoreState, clock: Clock, target: Expor
 
 function takeView(state: StoreState): View {
   checkOpen(state);
-  const { engine, written } = state;
+  const { engine, flushed } = state;
   return {
     state,
-    mark: written,
+    mark: flushed,
     keys: state.index.alive,
     leases: state.flushed_leases,
-    isSwept: state.finished_compaction >= written.compact_revision,
+    isSwept: state.finished_compaction >= flushed.compact_revision,
     changeRows: engine.iterate(...prefixRange(revisionPrefix), SLICE_BYTES)[Symbol.asyncIterator](),
     leaseRows: engine.iterate(...prefixRange(leasePrefix), SLICE_BYTES)[Symbol.asyncIterator](),
     releaseIndex: holdLaterSweeps(state),

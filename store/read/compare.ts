@@ -1,6 +1,6 @@
 /** The comparisons of a transaction (B-11, B-19), on the state before it. */
 import { compareBytes, EMPTY } from '../../machines/common/base/bytes.js';
-import type { Compare, CompareResult, KeyValue } from '../../machines/common/api/commands.js';
+import type { Compare, CompareResult, KeyValue } from '../../machines/common/api/store-types.js';
 import { unreachable } from '../../machines/common/base/invariant.js';
 import { RECORD_WORK } from '../../machines/common/base/time-slices.js';
 import { keyRange } from '../state/key-index.js';

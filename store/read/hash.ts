@@ -1,6 +1,6 @@
 /** Hashes by which members are compared: of the key-value data up to a revision, and of the whole replicated state. */
 import { crc32c } from '@node-rs/crc32';
-import type { HashKvResult, StoredConfiguration } from '../../machines/common/api/commands.js';
+import type { HashKvResult, StoredConfiguration } from '../../machines/common/api/store-types.js';
 import type { Index, Revision } from '../../machines/common/raft-types.js';
 import { isNewestAt } from '../state/key-history.js';
 import {
@@ -28,11 +28,11 @@ type Pages = AsyncIterable<readonly EnginePair[]>;
 export async function hashKv(state: StoreState, requested: number): Promise<HashKvResult> {
   for (;;) {
     const hash_revision = resolveRevision(state, requested);
-    const { revision, compact_revision } = state.written;
+    const { revision, compact_revision } = state.flushed;
     const pages = state.engine.iterate(...prefixRange(revisionPrefix));
     const hash = await hashRecords(state, pages, compact_revision, hash_revision, EMPTY);
     // A compaction during the scan changed the index that decides which records count: start again.
-    if (state.written.compact_revision !== compact_revision) continue;
+    if (state.flushed.compact_revision !== compact_revision) continue;
     return { revision: revision as Revision, hash, compact_revision, hash_revision };
   }
 }
@@ -41,8 +41,8 @@ export async function hashState(state: StoreState): Promise<{ readonly applied: 
   for (;;) {
     // Serialized with writes, so that the iterators and the mark describe the same state.
     const taken = await state.inTurn(async () => ({
-      mark: state.written,
-      hash: hashRest(state.written, state.configuration, encodeRecords(state.requests.remembered(state.written.index))),
+      mark: state.flushed,
+      hash: hashRest(state.flushed, state.configuration, encodeRecords(state.requests.remembered(state.flushed.index))),
       leases: [
         state.engine.iterate(...prefixRange(leasePrefix)),
         state.engine.iterate(...prefixRange(attachmentPrefix)),
@@ -53,7 +53,7 @@ export async function hashState(state: StoreState): Promise<{ readonly applied: 
     let start = taken.hash;
     for (const pages of taken.leases) start = await hashPairs(pages, start);
     const hash = await hashRecords(state, taken.pages, compact_revision, revision, start);
-    if (state.written.compact_revision === compact_revision) return { applied: index as Index, hash };
+    if (state.flushed.compact_revision === compact_revision) return { applied: index as Index, hash };
   }
 }
 

@@ -1,5 +1,5 @@
 /** Reads past events and pages of the state, for watchers that are catching up. */
-import type { KeyValue, StoreEvent } from '../../machines/common/api/commands.js';
+import type { KeyValue, StoreEvent } from '../../machines/common/api/store-types.js';
 import { errorOf, revisionTooLarge } from '../../machines/common/api/errors.js';
 import type { Clock } from '../../machines/common/base/clock.js';
 import type { KeyRange, RevisionEvents, WatchEvent } from '../../machines/common/api/watch-types.js';
@@ -55,7 +55,7 @@ const ADVICE = 'watch it with fragment, or go on from the next revision';
 
 /** Whole revisions, or else a part of one that has more than a fragment holds. */
 async function readPart(state: StoreState, request: HistoryRequest): Promise<History> {
-  const { revision } = state.written;
+  const { revision } = state.flushed;
   const { from, sub = 0, before } = request;
   refuseCompacted(state, from);
   const spans = request.ranges.map(({ key, range_end }) => keyRange(key, range_end));
@@ -91,7 +91,7 @@ function byRevision(events: readonly WatchEvent[]): readonly RevisionEvents[] {
 }
 
 function refuseCompacted(state: StoreState, from: number): void {
-  if (from < state.written.compact_revision) throw errorOf('Compacted');
+  if (from < state.flushed.compact_revision) throw errorOf('Compacted');
 }
 
 /** The events that a call has found from `start` on, and before `end`. */
@@ -147,7 +147,7 @@ async function collectFromIndex(state: StoreState, spans: readonly Span[], found
       if (record === undefined) {
         refuseCompacted(state, from);
         // At the compacted revision itself: it was overwritten later in the same revision.
-        if (location.main <= state.written.compact_revision) continue;
+        if (location.main <= state.flushed.compact_revision) continue;
         throw new DamagedStateError(`store: the record of revision ${location.main}.${location.sub} is missing`);
       }
       if (!found.take(record, location)) return;
@@ -160,7 +160,7 @@ async function scan(state: StoreState, spans: readonly Span[], found: Found): Pr
   const { start, end } = found;
   let scanned = 0;
   let last = start.main;
-  const inOrder = makeOrderCheck(state.written.compact_revision, start);
+  const inOrder = makeOrderCheck(state.flushed.compact_revision, start);
   const [from, to] = [revisionKey(start.main, start.sub), revisionKey(end.main, end.sub)];
   for await (const page of state.engine.iterate(from, to, PAGE_BYTES)) {
     for (const [stored, record] of page) {

@@ -1,5 +1,5 @@
 /** Reads a page of one key's changes, newest first. The key index locates each, so nothing else is looked at. */
-import type { StoreEvent } from '../../machines/common/api/commands.js';
+import type { StoreEvent } from '../../machines/common/api/store-types.js';
 import { futureRevision } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
 import type { RequestBody, ResultBody } from '../../machines/common/api/operations/registry.js';
@@ -19,7 +19,7 @@ export async function readKeyChanges(
 ): Promise<ResultBody<'kv.history'>> {
   const limit = Math.min(request.limit > 0 ? request.limit : Infinity, limits.watch_read_revisions);
   for (;;) {
-    const { revision, compact_revision } = state.written;
+    const { revision, compact_revision } = state.flushed;
     if (request.revision > revision) throw futureRevision(request.revision, revision);
     const upTo = request.revision > 0 ? request.revision : revision;
     const history = state.index.get(toLatin1(request.key));
@@ -27,7 +27,7 @@ export async function readKeyChanges(
     const events = await fetchEvents(state, locations.slice(0, limit));
     if (events === null) {
       // A concurrent compaction may have removed the records: retry on the current state.
-      if (state.written.compact_revision > compact_revision) continue;
+      if (state.flushed.compact_revision > compact_revision) continue;
       throw new DamagedStateError(`store: records of a key's history up to revision ${upTo} are missing`);
     }
     const next_revision = locations[events.length]?.main ?? 0;

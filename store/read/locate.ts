@@ -2,7 +2,7 @@
  * Finds the keys of a range as they were at one revision, in slices. Beyond the flushed revision, the overlay's changes
  * lie over the key index. Flushes between the slices change nothing of the result.
  */
-import type { RangeRequest } from '../../machines/common/api/commands.js';
+import type { RangeRequest } from '../../machines/common/api/store-types.js';
 import { limits } from '../../machines/common/limits.js';
 import type { Pace } from '../../machines/common/base/time-slices.js';
 import { createOf, isAliveAt, isNewestAt, type KeyHistory, locationAt, versionOf } from '../state/key-history.js';
@@ -25,13 +25,13 @@ export function locateOne(state: StoreState, key: string, revision: number, with
 }
 
 function locateIn(
-  { overlay, leases, written }: StoreState,
+  { overlay, leases, flushed }: StoreState,
   key: string,
   history: KeyHistory | undefined,
   revision: number,
   withMetadata: boolean,
 ): Located | undefined {
-  const change = revision > written.revision ? overlay.changeAt(key, revision) : undefined;
+  const change = revision > flushed.revision ? overlay.changeAt(key, revision) : undefined;
   if (change !== undefined) return change.tombstone ? undefined : { key, location: change, record: change.kv };
   const location = history === undefined ? undefined : locationAt(history, revision);
   if (history === undefined || location === undefined) return undefined;
@@ -57,7 +57,7 @@ export async function* scanKeys(
   { revision, keys_max = Infinity, backward = false, withMetadata = false }: Scan,
 ): AsyncGenerator<readonly Located[]> {
   const { index } = state;
-  const changed = revision > state.written.revision ? await state.overlay.sortedKeys(pace) : null;
+  const changed = revision > state.flushed.revision ? await state.overlay.sortedKeys(pace) : null;
   let { from, to } = range;
   let [wanted, deleted] = [keys_max, 0];
   for (let most = FEW_KEYS + 1; wanted > 0 && from < to; most = Math.min(8 * most, SLICE_KEYS)) {
@@ -112,7 +112,7 @@ export async function locate(reading: Reading, request: RangeRequest, revision: 
 
 /** The index counts, and the overlay's keys correct that: for the same keys in one turn, with no flush between. */
 async function countKeys({ state, pace }: Reading, { from, to }: KeyRange, revision: number): Promise<number> {
-  const changed = revision > state.written.revision ? await state.overlay.sortedKeys(pace) : null;
+  const changed = revision > state.flushed.revision ? await state.overlay.sortedKeys(pace) : null;
   let count = 0;
   for (let next = from; next < to;) {
     if (next !== from) await pace(limits.keys_per_turn_max);

@@ -1,5 +1,5 @@
 /** Reads the pairs as they were before events, for watchers with `prev_kv`. */
-import type { KeyValue, StoreEvent } from '../../machines/common/api/commands.js';
+import type { KeyValue, StoreEvent } from '../../machines/common/api/store-types.js';
 import { limits } from '../../machines/common/limits.js';
 import { pairBytes } from '../../machines/common/api/sizes.js';
 import type { WatchEvent } from '../../machines/common/api/watch-types.js';
@@ -33,7 +33,7 @@ async function fetchPrevious(state: StoreState, events: readonly StoreEvent[]): 
   const absent: { readonly n: number; readonly location: RevisionLocation }[] = [];
   for (const [n, { type, kv }] of events.entries()) {
     const before = kv.mod_revision - 1;
-    if ((type === 'put' && kv.version === 1) || before < state.written.compact_revision) continue;
+    if ((type === 'put' && kv.version === 1) || before < state.flushed.compact_revision) continue;
     const key = toLatin1(kv.key);
     const history = state.index.get(key);
     const location = history === undefined ? undefined : locationAt(history, before);

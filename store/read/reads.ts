@@ -5,7 +5,7 @@ import type {
   RangeResult,
   TxnRequest,
   TxnResult,
-} from '../../machines/common/api/commands.js';
+} from '../../machines/common/api/store-types.js';
 import { type ErrorName, errorOf } from '../../machines/common/api/errors.js';
 import { invariant } from '../../machines/common/base/invariant.js';
 import type { Clock } from '../../machines/common/base/clock.js';
@@ -35,10 +35,10 @@ export function errorInRevision({ revision, compact_revision }: Revisions, reque
 }
 
 /** Throws Compacted and FutureRev. */
-export function resolveRevision({ written }: Pick<StoreState, 'written'>, requested: number): number {
-  const error = errorInRevision(written, requested);
+export function resolveRevision({ flushed }: Pick<StoreState, 'flushed'>, requested: number): number {
+  const error = errorInRevision(flushed, requested);
   if (error !== null) throw errorOf(error);
-  return requested > 0 ? requested : written.revision;
+  return requested > 0 ? requested : flushed.revision;
 }
 
 /** Runs a read within the budget. A compaction that comes meanwhile leaves it its records. */
@@ -56,7 +56,7 @@ async function withReading<T>(state: StoreState, work: (reading: Reading) => Pro
 export const readRange = (state: StoreState, request: RangeRequest): Promise<RangeResult> =>
   withReading(state, (reading) => {
     resolveRevision(state, request.revision);
-    return rangeAt(reading, request, state.written.revision);
+    return rangeAt(reading, request, state.flushed.revision);
   });
 
 /** `current` is the revision that counts as the latest. The request's own is known to be readable. */
@@ -75,19 +75,19 @@ export async function rangeAt(reading: Reading, request: RangeRequest, current: 
 /** A read-only transaction, all of it at one revision. */
 export const readTxn = (state: StoreState, txn: TxnRequest): Promise<TxnResult> =>
   withReading(state, async (reading) => {
-    const { written } = state;
-    const succeeded = await allHold(reading, txn.compare, written.revision);
+    const { flushed } = state;
+    const succeeded = await allHold(reading, txn.compare, flushed.revision);
     const ranges = (succeeded ? txn.success : txn.failure).map((operation) => {
       invariant('range' in operation, 'a transaction that only reads has only ranges', {});
-      resolveRevision({ written }, operation.range.revision);
+      resolveRevision({ flushed }, operation.range.revision);
       return operation.range;
     });
     const responses: OperationResult[] = [];
     for (const range of ranges) {
       if (responses.length > 0) await reading.pace(RECORD_WORK);
-      responses.push({ range: await rangeAt(reading, range, written.revision) });
+      responses.push({ range: await rangeAt(reading, range, flushed.revision) });
     }
-    return { revision: written.revision as Revision, succeeded, responses };
+    return { revision: flushed.revision as Revision, succeeded, responses };
   });
 
 export async function readLeaseKeys(state: StoreState, clock: Clock, id: bigint): Promise<readonly Uint8Array[]> {
@@ -112,7 +112,7 @@ export async function readLeaseKeys(state: StoreState, clock: Clock, id: bigint)
 export function readCached(state: StoreState, request: RangeRequest): RangeResult | null {
   const range = keyRange(request.key, request.range_end);
   if (!range.single) return readCachedRange(state, request, range);
-  return readCachedKey(state, request, range.from, resolveRevision(state, request.revision), state.written.revision);
+  return readCachedKey(state, request, range.from, resolveRevision(state, request.revision), state.flushed.revision);
 }
 
 /** Reads one cached key of the applied state; null also for a request that names a revision. */
@@ -139,7 +139,7 @@ function readCachedKey(
 }
 
 function readCachedRange(state: StoreState, request: RangeRequest, range: KeyRange): RangeResult | null {
-  const revision = state.written.revision as Revision;
+  const revision = state.flushed.revision as Revision;
   // [safety] The cache has the newest records of the index, which is ahead while a flush is added to it.
   if (resolveRevision(state, request.revision) !== revision || state.index.revision > revision) return null;
   if (!needsValues(request) || needsLastRows(request)) return null;

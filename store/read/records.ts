@@ -1,6 +1,6 @@
 /** Gets the records of located keys: from memory where they are, else from the engine, in pages. */
 import { EMPTY } from '../../machines/common/base/bytes.js';
-import type { KeyValue } from '../../machines/common/api/commands.js';
+import type { KeyValue } from '../../machines/common/api/store-types.js';
 import { limits } from '../../machines/common/limits.js';
 import { pairBytes } from '../../machines/common/api/sizes.js';
 import { RECORD_WORK } from '../../machines/common/base/time-slices.js';

@@ -146,9 +146,9 @@ export async function streamOf(
     head: {
       cluster,
       cluster_name,
-      revision: state.written.revision as Revision,
-      index: state.written.index as Index,
-      term: state.written.term as Term,
+      revision: state.flushed.revision as Revision,
+      index: state.flushed.index as Index,
+      term: state.flushed.term as Term,
       configuration: state.configuration.configuration,
     },
     pages: state.engine.iterate(Uint8Array.of(0), AFTER_EVERY_KEY)[Symbol.asyncIterator](),

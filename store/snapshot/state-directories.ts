@@ -48,7 +48,7 @@ export class StateDirectories implements SnapshotStore {
     return readDamage(this.disk);
   }
 
-  async condemn(damage: Damage): Promise<void> {
+  async markDamaged(damage: Damage): Promise<void> {
     await this.disk.makeDirectory(PARENT);
     await writeDamage(this.disk, damage);
   }

@@ -62,7 +62,7 @@ function isReclaimDue(state: StoreState, work: BackgroundWork, { waiters }: Back
   return waiters.reclaimed.size > 0 || free_bytes >= Math.max(bytes, share * db_size_in_use);
 }
 
-const isSweepDue = (state: StoreState): boolean => state.finished_compaction < state.written.compact_revision;
+const isSweepDue = (state: StoreState): boolean => state.finished_compaction < state.flushed.compact_revision;
 
 export const isBackgroundWorkDue = (state: StoreState, work: BackgroundWork, context: BackgroundContext): boolean =>
   isSweepDue(state) ||

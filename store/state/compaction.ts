@@ -13,7 +13,7 @@ import { compactionWrite, measureRecords, writeUncounting } from './usage.js';
 
 /** Deletes all that the flushed compaction allows. After a restart it starts over (B-25). */
 export async function sweep(state: StoreState, clock: Clock): Promise<void> {
-  const revision = state.written.compact_revision;
+  const revision = state.flushed.compact_revision;
   const isHeld = (): boolean => [...state.sweepHolds].some((hold) => hold.revision < revision);
   while (!state.closed && isHeld()) await pause(clock, limits.compaction_pause_ms);
   let next: string | undefined = FIRST_KEY;
@@ -23,13 +23,13 @@ export async function sweep(state: StoreState, clock: Clock): Promise<void> {
   }
   if (state.closed) return;
   // Synced, because the caller of a physical compaction is promised that the data is gone.
-  await state.inTurn(() => state.engine.write([compactionWrite(revision, state.written)], true));
+  await state.inTurn(() => state.engine.write([compactionWrite(revision, state.flushed)], true));
   state.finished_compaction = revision;
 }
 
 /** Until the returned function is called, the key index loses nothing that the present compaction keeps. */
 export function holdLaterSweeps(state: StoreState): () => void {
-  const hold = { revision: state.written.compact_revision };
+  const hold = { revision: state.flushed.compact_revision };
   state.sweepHolds.add(hold);
   return () => void state.sweepHolds.delete(hold);
 }

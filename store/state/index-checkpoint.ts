@@ -21,7 +21,7 @@ export const isCheckpointDue = (state: StoreState, journal_bytes_min: number): b
 
 export async function checkpointIndex(state: StoreState, clock: Clock): Promise<void> {
   const previous = state.base;
-  const { written: mark, journal_bytes } = state;
+  const { flushed: mark, journal_bytes } = state;
   const generation = previous.generation + 1;
   // Remove the pages of an interrupted attempt.
   await state.inTurn(() => clearPages(state, generation, null));
@@ -47,7 +47,7 @@ export async function checkpointIndex(state: StoreState, clock: Clock): Promise<
   }
   await state.inTurn(async () => {
     if (state.closed) return;
-    const base: Base = { format: 1, mark, generation, pages, page_bytes, pages_to: state.written.index };
+    const base: Base = { format: 1, mark, generation, pages, page_bytes, pages_to: state.flushed.index };
     const switched: EngineWrite[] = [{ type: 'put', key: baseKey, value: encodeJson(base) }];
     // [safety] Synced, after all its pages in the same log: from here on the chain begins at `mark`.
     await state.engine.write(switched, true);

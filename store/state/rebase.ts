@@ -19,12 +19,12 @@ export async function rebaseState(
   clock: Clock,
 ): Promise<void> {
   const state = await recoverState(engine, clock);
-  const { written } = state;
-  invariant(mark.index > written.index, 'a new cluster begins after its state', { mark, applied: written.index });
+  const { flushed } = state;
+  invariant(mark.index > flushed.index, 'a new cluster begins after its state', { mark, applied: flushed.index });
   const { index, term, configuration } = mark;
-  const revision = written.revision + revision_jump;
+  const revision = flushed.revision + revision_jump;
   // [safety] Clients may have seen revisions that this state lacks. None of them is ever given another meaning.
-  const compact_revision = revision_jump > 0 ? revision : written.compact_revision;
+  const compact_revision = revision_jump > 0 ? revision : flushed.compact_revision;
   const pending = {
     ...emptyPending(),
     index,

@@ -4,7 +4,7 @@
  *
  *     kind:1 | key length:4 | [create:8 | version:8 | lease:8] | key | [value]
  */
-import type { DeleteCause, KeyValue, StoreEvent } from '../../machines/common/api/commands.js';
+import type { DeleteCause, KeyValue, StoreEvent } from '../../machines/common/api/store-types.js';
 import { EMPTY } from '../../machines/common/base/bytes.js';
 import { invariant } from '../../machines/common/base/invariant.js';
 import { pairBytes } from '../../machines/common/api/sizes.js';

@@ -1,6 +1,6 @@
 /** The in-memory state of an open revision store, shared by recovery, writes, reads, compaction and checkpoints. */
-import type { KeyValue } from '../../machines/common/api/commands.js';
-import type { StoredConfiguration } from '../../machines/common/api/commands.js';
+import type { KeyValue } from '../../machines/common/api/store-types.js';
+import type { StoredConfiguration } from '../../machines/common/api/store-types.js';
 import type { Configuration } from '../../machines/common/raft-types.js';
 import { encodeConfiguration, decodeConfiguration } from '../../machines/common/formats/codec.js';
 import type { Pace } from '../../machines/common/base/time-slices.js';
@@ -55,7 +55,7 @@ export interface StoreState {
   /** How often records were fetched from the engine. */
   fetch_count: number;
   /** The state as written: durable and visible. */
-  written: Mark;
+  flushed: Mark;
   configuration: StoredConfiguration;
   base: Base;
   journal_bytes: number;

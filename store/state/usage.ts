@@ -14,8 +14,8 @@ const READ_BYTES = 1024 * 1024;
 const FIRST_READ_ROWS = 8;
 const READ_ROWS_MAX = 256;
 
-export function bytesInUse({ written, base, journal_bytes, requests, request_rows, leases }: StoreState): number {
-  const records = written.record_bytes + written.records * ROW_BYTES;
+export function bytesInUse({ flushed, base, journal_bytes, requests, request_rows, leases }: StoreState): number {
+  const records = flushed.record_bytes + flushed.records * ROW_BYTES;
   const index = base.page_bytes + journal_bytes;
   const requestIds = requests.bytes + request_rows.length * ROW_BYTES;
   return records + index + requestIds + leases.size * LEASE_BYTES + leases.attachedBytes(ROW_BYTES);
@@ -40,7 +40,7 @@ export async function measureRecords(engine: Engine, keys: readonly Uint8Array[]
 /** Replaces the counts by true ones, while writes go on. No sweep may run meanwhile. */
 export async function recountRecords(state: StoreState): Promise<void> {
   const { before, pages } = await state.inTurn(async () => ({
-    before: state.written,
+    before: state.flushed,
     pages: state.engine.iterate(...prefixRange(revisionPrefix)),
   }));
   let { records, record_bytes } = before;
@@ -73,25 +73,25 @@ export async function writeUncounting(
   deletes: readonly EngineWrite[],
 ): Promise<void> {
   if (state.closed) return;
-  const { written } = state;
+  const { flushed } = state;
   // An earlier version that was stopped in a sweep may have left too low an estimate beside our row.
   const left = {
-    ...written,
-    records: Math.max(0, written.records - gone.records),
-    record_bytes: Math.max(0, written.record_bytes - gone.record_bytes),
+    ...flushed,
+    records: Math.max(0, flushed.records - gone.records),
+    record_bytes: Math.max(0, flushed.record_bytes - gone.record_bytes),
   };
   await state.engine.write([...deletes, compactionWrite(state.finished_compaction, left)], false);
-  state.written = left;
+  state.flushed = left;
 }
 
 /** `last` is the mark at the end of the journal. */
 export function readCompactionRow(
   row: Uint8Array | undefined,
   last: Mark,
-): Pick<StoreState, 'written' | 'finished_compaction' | 'is_counted'> {
+): Pick<StoreState, 'flushed' | 'finished_compaction' | 'is_counted'> {
   const { revision, counts }: CompactionRow = row === undefined ? { revision: -1 } : (decodeJson(row) as CompactionRow);
   return {
-    written: counts?.index === last.index ? { ...last, ...counts } : last,
+    flushed: counts?.index === last.index ? { ...last, ...counts } : last,
     finished_compaction: revision,
     is_counted: counts !== undefined || last.compact_revision < 0,
   };

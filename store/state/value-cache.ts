@@ -1,5 +1,5 @@
 /** The newest records of keys that were lately written or read, bounded by bytes. */
-import type { KeyValue } from '../../machines/common/api/commands.js';
+import type { KeyValue } from '../../machines/common/api/store-types.js';
 import { pairBytes } from '../../machines/common/api/sizes.js';
 import { Slab } from '../../machines/common/base/slab.js';
 import type { RevisionLocation } from './key-history.js';

@@ -20,14 +20,14 @@ const REVISION_BYTE = revisionPrefix.charCodeAt(0);
 export async function verifyState(state: StoreState, clock: Clock): Promise<void> {
   for (;;) {
     const { revision, compact_revision, rows } = await state.inTurn(async () => ({
-      ...state.written,
+      ...state.flushed,
       rows: state.engine.iterate(FIRST_ROW, PAST_LAST_ROW),
     }));
     const found = await countRecords(state, rows, compact_revision);
     const known = await countKnown(state, clock, compact_revision, revision);
     // A concurrent compaction changes the index that decides which records count.
     if (state.closed) return;
-    if (state.written.compact_revision !== compact_revision) continue;
+    if (state.flushed.compact_revision !== compact_revision) continue;
     if (found === known) return;
     throw new DamagedStateError(`store: it holds ${found} records, and the key index knows ${known}`);
   }

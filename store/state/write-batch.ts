@@ -1,5 +1,5 @@
 /** Applied changes that wait for the next flush, and the single engine batch that they become. */
-import type { StoreEvent, StoredConfiguration } from '../../machines/common/api/commands.js';
+import type { StoreEvent, StoredConfiguration } from '../../machines/common/api/store-types.js';
 import type { Revision } from '../../machines/common/raft-types.js';
 import { pairBytes } from '../../machines/common/api/sizes.js';
 import { RECORD_WORK, workOfBytes } from '../../machines/common/base/time-slices.js';
@@ -60,7 +60,7 @@ export interface WrittenBatch {
 /** [safety] One synced batch: data, link, request records; all of it or none of it. Call it in turn. */
 export async function writeBatch(state: StoreState, pending: Pending): Promise<WrittenBatch> {
   const { index, term, revision, compact_revision, changes } = pending;
-  const { records, record_bytes } = state.written;
+  const { records, record_bytes } = state.flushed;
   const mark = { index, term, revision, compact_revision, records: records + changes.length, record_bytes };
   let journal_bytes = 0;
   async function* pages(): AsyncGenerator<readonly EngineWrite[]> {
@@ -76,7 +76,7 @@ export async function writeBatch(state: StoreState, pending: Pending): Promise<W
       journal.push(encodeChanges(some));
       yield writes;
     }
-    const link = encodeLink(state.written.index, mark, journal);
+    const link = encodeLink(state.flushed.index, mark, journal);
     journal_bytes = link.length;
     yield otherWrites(state, pending, link);
   }
@@ -122,7 +122,7 @@ export async function makeVisible(
   }
   for (const { before, after } of pending.leases) state.flushed_leases += Number(!before) - Number(!after);
   state.overlay.renew();
-  state.written = mark;
+  state.flushed = mark;
   if (pending.configuration !== null) state.configuration = pending.configuration;
   const oldest = oldestForgotten(mark.index);
   const forgotten = state.request_rows.findIndex((to) => to > oldest);
@@ -134,8 +134,8 @@ export async function makeVisible(
 }
 
 export const nothingNew = (state: StoreState): FlushResult => ({
-  applied: state.written.index as FlushResult['applied'],
-  revision: state.written.revision as Revision,
+  index: state.flushed.index as FlushResult['index'],
+  revision: state.flushed.revision as Revision,
   events: [],
 });
 
@@ -143,7 +143,7 @@ export const nothingNew = (state: StoreState): FlushResult => ({
 export function unflushedAfter(state: StoreState, batches: readonly (readonly Change[])[], after: number): FlushResult {
   const changes = batches.flatMap((batch) => batch.slice(batch.findLastIndex(({ main }) => main <= after) + 1));
   return {
-    applied: state.applied_index as FlushResult['applied'],
+    index: state.applied_index as FlushResult['index'],
     revision: state.overlay.revision as Revision,
     events: addEvents([], changes),
   };

@@ -9,7 +9,7 @@ import type { NodePorts, NodeSettings } from '../../actors/ports.js';
 import { requestsActor } from '../../actors/requests/requests.js';
 import { fromText } from '../../machines/common/base/bytes.js';
 import { encodeCommand } from '../../machines/common/formats/codec.js';
-import type { RangeRequest } from '../../machines/common/api/commands.js';
+import type { RangeRequest } from '../../machines/common/api/store-types.js';
 import { limits } from '../../machines/common/limits.js';
 import { defaultPut } from '../../machines/common/api/default-requests.js';
 import {
@@ -80,15 +80,15 @@ test('reads that are with the store count as waiting: beyond the bound, another 
     answer: (given) => void answers.push(given),
   };
   const most = Array<PendingRequest>(limits.requests_waiting_max).fill(submit);
-  actor.send({ type: 'asked', requests: most });
+  actor.send({ type: 'received', requests: most });
   assert.equal(answers.length, 0);
-  actor.send({ type: 'asked', requests: [submit] });
+  actor.send({ type: 'received', requests: [submit] });
   const messages = () => answers.map((answer) => (answer.ok ? 'ok' : answer.error.message));
   assert.deepEqual(messages(), ['etcdserver: too many requests']);
   answerAll();
   await new Promise(setImmediate);
   assert.equal(answers.length, most.length + 1);
-  actor.send({ type: 'asked', requests: [submit] });
+  actor.send({ type: 'received', requests: [submit] });
   await new Promise(setImmediate);
   assert.equal(messages().at(-1), 'ok', 'there is capacity again');
   actor.stop();
@@ -100,7 +100,7 @@ test('a put that just fits is not too large because there is no space for it', (
   const request_bytes_max = encodeCommand({ request: id, refused: null, operation: operationOf(request) }).length;
   const ports = {
     clock: { now_ms: () => 0, soon: nothing },
-    kv: { status: { revision: 1, db_size_in_use: 0 }, unwritten_bytes: 0 },
+    kv: { status: { revision: 1, db_size_in_use: 0 }, unflushed_bytes: 0 },
     log: { last: 0 },
     clientApi: { lead: nothing },
     vitals: stillVitals,
@@ -117,7 +117,7 @@ test('a put that just fits is not too large because there is no space for it', (
     term,
     answer: (given) => void answers.push(given),
   };
-  actor.send({ type: 'asked', requests: [submit] });
+  actor.send({ type: 'received', requests: [submit] });
   assert.deepEqual(answers, [], 'its refusal goes through the log');
   actor.stop();
 });

@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createLogThrottle } from '../../actors/stats/log-throttle.js';
 import { initialState } from '../../actors/requests/member-state.js';
-import { addRead, openReads, type Reads, serveDecided, serveWritten } from '../../actors/requests/reads.js';
+import { addRead, openReads, type Reads, serveApplied, serveFlushed } from '../../actors/requests/reads.js';
 import { trackFailures } from '../../actors/requests/failures.js';
 import { stillVitals } from '../../deploy/testing/simulated/still-vitals.js';
-import type { RangeRequest } from '../../machines/common/api/commands.js';
+import type { RangeRequest } from '../../machines/common/api/store-types.js';
 import { index } from '../../machines/common/raft-types.js';
 import { ANONYMOUS } from '../../machines/common/api/principal.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
@@ -53,9 +53,9 @@ async function openMember() {
       }).then((answer) => answer.ok && [answer.header.revision, answer.header.raft_index]),
     put: async (key: string) => {
       await driver.apply(put(key, 'v'));
-      serveDecided(reads, index(driver.index));
+      serveApplied(reads, index(driver.index));
     },
-    flush: async () => serveWritten(reads, (await kv.flush()).applied),
+    flush: async () => serveFlushed(reads, (await kv.flush()).index),
   };
 }
 

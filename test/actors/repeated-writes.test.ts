@@ -1,7 +1,7 @@
 /** Large writes that their clients send again while they are on their way. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Outcome } from '../../actors/requests/messages.js';
+import type { ProposalResult } from '../../actors/requests/messages.js';
 import { index, type Term } from '../../machines/common/raft-types.js';
 import type { AppliedEntry } from '../../store/ports.js';
 import {
@@ -20,7 +20,7 @@ function gathering() {
   const repeats: Repeats = new Set();
   const reported: string[] = [];
   const gather = (who: string, data: Uint8Array, within = term) => {
-    const done = (outcome: Outcome): void => void reported.push(`${who} ${outcome.ok ? 'done' : 'failed'}`);
+    const done = (outcome: ProposalResult): void => void reported.push(`${who} ${outcome.ok ? 'done' : 'failed'}`);
     return gatherOnce(repeats)(writes, { timeout_ms: 1_000, done }, within, data, 0);
   };
   const proposed = () => [...takeWrites(writes, 0).values()].flat();

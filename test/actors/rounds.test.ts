@@ -33,7 +33,7 @@ function propose(writes: Writes, first: number): number {
 const decide = (writes: Writes, from: number, count: number, inTerm: Term): void =>
   answerWrites(
     writes,
-    Array.from({ length: count }, (_, n) => ({ index: index(from + n), term: inTerm, decision: null, leases: [] })),
+    Array.from({ length: count }, (_, n) => ({ index: index(from + n), term: inTerm, result: null, leases: [] })),
   );
 
 test('a round begins when none is under way, or when as much has come as is', () => {
@@ -83,8 +83,8 @@ test('[safety] a read that came behind a write in one message does not leave bef
   addRead(reads, submit, 'readIndex', 0, { last: null });
   const alone = takeReads(reads, 0, true);
   assert.ok(alone !== null);
-  assert.equal(reads.asked.get(alone)?.length, 1);
+  assert.equal(reads.inFlight.get(alone)?.length, 1);
   const both = takeReads(reads, 0, false);
   assert.ok(both !== null && both !== alone);
-  assert.equal(reads.asked.get(both)?.length, 1);
+  assert.equal(reads.inFlight.get(both)?.length, 1);
 });

@@ -22,7 +22,7 @@ function startActors(kv: MvccStore, received: (message: Received) => void): Syst
   const snapshots = {
     receive: none,
     damage: none,
-    condemn: none,
+    markDamaged: none,
     unused: none,
     repair: none,
     rebase: none,
@@ -71,16 +71,16 @@ test('writes ordered for the old state are over before an installed snapshot tak
   const reported: string[] = [];
   let done = (): void => undefined;
   const switched = new Promise<void>((resolve) => (done = resolve));
-  let decided = (): void => undefined;
+  let applied = (): void => undefined;
   const system = startActors(kv, (message) => {
-    if (message.type === 'decided') decided();
-    if (message.type === 'applied') reported.push(`applied ${message.index}`);
+    if ('entries' in message) applied();
+    if (message.type === 'applied' && 'index' in message) reported.push(`applied ${message.index}`);
     if (message.type !== 'snapshot.installed') return;
     reported.push(`installed ${message.mark.index}`);
     done();
   });
   const apply = async (index: number): Promise<void> => {
-    const answered = new Promise<void>((resolve) => (decided = resolve));
+    const answered = new Promise<void>((resolve) => (applied = resolve));
     const job: ApplyJob = { type: 'apply', entries: [entryOf(index, put('b', String(index)))] };
     post(system, 'apply', { type: 'add', items: [job] });
     await answered;

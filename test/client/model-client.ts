@@ -9,7 +9,7 @@ import type { KeepAlive } from '../../client/lease-types.js';
 import type { Client, KeyValue, ResponseHeader } from '../../client/types.js';
 import type { EventCause, Watcher, WatchEvent, WatchOptions, WatchResponse } from '../../client/watch-types.js';
 import { fromText, prefixEnd, toHex, toText } from '../../machines/common/base/bytes.js';
-import type { Operation, PutRequest, TxnOperation } from '../../machines/common/api/commands.js';
+import type { CommandBody, PutRequest, TxnOperation } from '../../machines/common/api/store-types.js';
 import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
 import { type ClusterId, index, memberId, term } from '../../machines/common/raft-types.js';
 import type { Request, Result } from '../../transport/ports/client-api.js';
@@ -48,7 +48,7 @@ export function modelCluster(): ModelCluster {
   /** Of the deletes of a revision, where it was not a user's. */
   const causes = new Map<number, EventCause>();
 
-  const run = (operation: Operation): Result => {
+  const run = (operation: CommandBody): Result => {
     const { model: next, decision } = step(model, withoutLeases(operation));
     if (decision.type === 'error') throw errorOf(decision.error);
     if (decision.type === 'truncated') throw new Error('the model keeps everything');
@@ -194,7 +194,7 @@ export function modelCluster(): ModelCluster {
 
 const fromHex = (hex: string): Uint8Array => Uint8Array.from(Buffer.from(hex, 'hex'));
 
-function execute(request: Request, run: (operation: Operation) => Result): Result {
+function execute(request: Request, run: (operation: CommandBody) => Result): Result {
   if (request.op === 'kv.put') return run({ type: 'put', put: request.body });
   if (request.op === 'kv.delete') return run({ type: 'delete', delete: request.body });
   if (request.op === 'kv.txn') return run({ type: 'txn', txn: request.body });
@@ -209,14 +209,14 @@ function execute(request: Request, run: (operation: Operation) => Result): Resul
 const revisionOf = (result: Result): number =>
   result.op === 'cluster.list' || !('revision' in result.body) ? 0 : Number(result.body.revision);
 
-function putsOf(operation: Operation, took: boolean): readonly PutRequest[] {
+function putsOf(operation: CommandBody, took: boolean): readonly PutRequest[] {
   if (operation.type === 'put') return [operation.put];
   if (operation.type !== 'txn') return [];
   const chosen = took ? operation.txn.success : operation.txn.failure;
   return chosen.flatMap((each) => ('put' in each ? [each.put] : []));
 }
 
-function withoutLeases(operation: Operation): Operation {
+function withoutLeases(operation: CommandBody): CommandBody {
   const bare = (each: TxnOperation): TxnOperation => ('put' in each ? { put: { ...each.put, lease: 0n } } : each);
   if (operation.type === 'put') return { type: 'put', put: { ...operation.put, lease: 0n } };
   if (operation.type !== 'txn') return operation;

@@ -33,7 +33,7 @@ const NO_HEADERS: ReadonlyMap<string, string> = new Map();
 
 const nobody: ClientApiHandlers = {
   ...uninspected,
-  asked: () => assert.fail('nobody asks'),
+  received: () => assert.fail('nobody asks'),
   watching: () => assert.fail('nobody watches'),
   link: () => undefined,
   refused: () => undefined,

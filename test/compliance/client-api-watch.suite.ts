@@ -71,7 +71,7 @@ export function clientApiWatchSuite(name: string, begin: () => Promise<ClientApi
         watching: (stream, given) => {
           if (refused === undefined) opened.add({ stream, opening: given });
           else stream.refuse(refused);
-          return { asked: (request) => asked.add(request), gone: () => asked.add('gone') };
+          return { received: (request) => asked.add(request), gone: () => asked.add('gone') };
         },
       });
       await clientApi.serve(CLUSTER);

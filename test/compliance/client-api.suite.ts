@@ -1,7 +1,7 @@
 /** What every ClientApi and ClientLink promise each other; NATS and memory run the same cases. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Header } from '../../machines/common/api/commands.js';
+import type { Header } from '../../machines/common/api/store-types.js';
 import { errorOf } from '../../machines/common/api/errors.js';
 import { defaultPut, defaultRange } from '../../machines/common/api/default-requests.js';
 import { type ClusterId, memberId, revision, term, type Term } from '../../machines/common/raft-types.js';
@@ -68,7 +68,7 @@ export function clientApiSuite(name: string, begin: () => Promise<ClientApiWorld
       const answer = options.answer ?? ((ask: PendingRequest) => ask.answer(answerTo(ask)));
       const asked: (readonly PendingRequest[])[] = [];
       const clientApi = await fixture.open(cluster, member, {
-        asked: (requests) => {
+        received: (requests) => {
           asked.push(requests);
           for (const ask of requests) answer(ask);
         },

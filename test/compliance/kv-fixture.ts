@@ -1,6 +1,6 @@
 /** A revision store on a given engine, with shorthands for requests. */
 import assert from 'node:assert/strict';
-import type { Decision, KeyValue, RangeResult } from '../../machines/common/api/commands.js';
+import type { CommandResult, KeyValue, RangeResult } from '../../machines/common/api/store-types.js';
 import { type ErrorName, errors, QuorateError } from '../../machines/common/api/errors.js';
 import { MvccStore } from '../../store/mvcc.js';
 import type { EngineFactory } from '../../store/engine/ports.js';
@@ -53,7 +53,7 @@ export const refusedAs = (name: ErrorName) => (error: unknown) => {
   assert.equal(error.message, errors[name].message);
   return true;
 };
-export const isError = (decision: Decision, name: ErrorName, revision: number): void =>
+export const isError = (decision: CommandResult, name: ErrorName, revision: number): void =>
   assert.deepEqual(decision, { type: 'error', error: name, revision });
 
 export type KvTest = (title: string, body: (fixture: KvFixture, factory: EngineFactory) => Promise<void>) => void;

@@ -1,14 +1,14 @@
 /** Leases as the replicated state has them: B-51 … B-53 and B-57, and a TTL given on a put. */
 import assert from 'node:assert/strict';
-import type { Operation } from '../../machines/common/api/commands.js';
+import type { CommandBody } from '../../machines/common/api/store-types.js';
 import { fromText } from '../../machines/common/base/bytes.js';
-import type { StoreEvent } from '../../machines/common/api/commands.js';
+import type { StoreEvent } from '../../machines/common/api/store-types.js';
 import { clusterOf, entryOf, plain, put, putRequest, remove, txn } from '../store/kv-steps.js';
 import { type KvFixture, isError, type KvTest } from './kv-fixture.js';
 
-const grant = (id: bigint, ttl_ms = 60_000): Operation => ({ type: 'lease.grant', grant: { id, ttl_ms } });
-const revoke = (id: bigint, expired = false): Operation => ({ type: 'lease.revoke', id, expired });
-const note = (id: bigint, remaining_ms: number): Operation => ({
+const grant = (id: bigint, ttl_ms = 60_000): CommandBody => ({ type: 'lease.grant', grant: { id, ttl_ms } });
+const revoke = (id: bigint, expired = false): CommandBody => ({ type: 'lease.revoke', id, expired });
+const note = (id: bigint, remaining_ms: number): CommandBody => ({
   type: 'lease.checkpoint',
   leases: [{ id, remaining_ms }],
 });
@@ -154,20 +154,24 @@ export function describeLeases(kvTest: KvTest): void {
     await third.store.close();
   });
 
-  kvTest('a decision names what it changed among the leases: the lessor counts by it', async ({ store, driver }) => {
-    const apply = async (index: number, operation: Operation) => (await store.apply([entryOf(index, operation)]))[0];
-    const lease = { id: 1n, ttl_ms: 60_000, remaining_ms: 0 };
-    assert.deepEqual((await apply(1, grant(1n)))?.leases, [{ id: 1n, before: null, after: lease }]);
-    assert.deepEqual((await apply(2, grant(1n)))?.leases, [], 'refused: nothing');
-    const noted = { ...lease, remaining_ms: 5 };
-    assert.deepEqual((await apply(3, note(1n, 5)))?.leases, [{ id: 1n, before: lease, after: noted }]);
-    assert.deepEqual((await apply(4, revoke(1n)))?.leases, [{ id: 1n, before: noted, after: null }]);
-    driver.index = 4;
-  });
+  kvTest(
+    'a decision names what it changed among the leases: the lease ticker counts by it',
+    async ({ store, driver }) => {
+      const apply = async (index: number, operation: CommandBody) =>
+        (await store.apply([entryOf(index, operation)]))[0];
+      const lease = { id: 1n, ttl_ms: 60_000, remaining_ms: 0 };
+      assert.deepEqual((await apply(1, grant(1n)))?.leases, [{ id: 1n, before: null, after: lease }]);
+      assert.deepEqual((await apply(2, grant(1n)))?.leases, [], 'refused: nothing');
+      const noted = { ...lease, remaining_ms: 5 };
+      assert.deepEqual((await apply(3, note(1n, 5)))?.leases, [{ id: 1n, before: lease, after: noted }]);
+      assert.deepEqual((await apply(4, revoke(1n)))?.leases, [{ id: 1n, before: noted, after: null }]);
+      driver.index = 4;
+    },
+  );
 
   kvTest('[safety] the hash of the state knows of every lease, note and attachment', async (fixture) => {
     const hashes = new Set<number>();
-    const steps: readonly Operation[] = [
+    const steps: readonly CommandBody[] = [
       put('a', '1'),
       grant(1n),
       note(1n, 5),

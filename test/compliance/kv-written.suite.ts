@@ -33,11 +33,11 @@ export function describeWritten(kvTest: KvTest): void {
       assert.equal(last.txn.revision, 4, 'apply sees what was applied before it');
       assert.deepEqual(await rows(), ['a=1@2']);
       assert.equal(store.status.revision, 2);
-      assert.ok(store.unwritten_bytes > 0);
+      assert.ok(store.unflushed_bytes > 0);
       const writing = store.flush();
       await driver.apply(put('a', '3'));
       const written = await writing;
-      assert.deepEqual([written.applied, written.revision], [4, 4]);
+      assert.deepEqual([written.index, written.revision], [4, 4]);
       assert.deepEqual(await rows(), ['a=2@3', 'b=1@4']);
       assert.deepEqual(
         plain(written.events.map(({ revision, events }) => [revision, events.map((event) => event.kv.key)])),
@@ -48,7 +48,7 @@ export function describeWritten(kvTest: KvTest): void {
       );
       assert.equal((await store.flush()).revision, 5);
       assert.deepEqual(await rows(), ['a=3@5', 'b=1@4']);
-      assert.equal(store.unwritten_bytes, 0);
+      assert.equal(store.unflushed_bytes, 0);
       assert.deepEqual((await store.flush()).events, []);
     },
   );
@@ -61,12 +61,12 @@ export function describeWritten(kvTest: KvTest): void {
       // The record of a is not in memory after a restart: applying waits for it with b applied.
       const applying = driver.apply(put('b', '1'), put('a', '2', { prev_kv: true }), put('c', '1'));
       while (store.applied_revision < 3) await Promise.resolve();
-      assert.equal((await store.flush()).applied, 2);
+      assert.equal((await store.flush()).index, 2);
       assert.deepEqual(await rows(), ['a=1@2', 'b=1@3']);
       await applying;
       assert.deepEqual(await rows(), ['a=1@2', 'b=1@3']);
       await driver.apply(put('d', '1'));
-      assert.equal((await store.flush()).applied, 5);
+      assert.equal((await store.flush()).index, 5);
       const again = await reopen();
       assert.deepEqual(await again.rows(), ['a=2@4', 'b=1@3', 'c=1@5', 'd=1@6']);
       await again.store.close();
@@ -104,13 +104,13 @@ export function describeWritten(kvTest: KvTest): void {
     ];
     const applied = await fixture.store.apply(entries);
     assert.deepEqual(
-      applied.map(({ index, term, decision }) => [index, term, decision]),
+      applied.map(({ index, term, result }) => [index, term, result]),
       [
         [1, 1, null],
         [2, 3, null],
       ],
     );
-    assert.equal((await fixture.store.flush()).applied, 2);
+    assert.equal((await fixture.store.flush()).index, 2);
     const again = await fixture.reopen();
     const source = await again.store.snapshot(clusterOf(1n), 'test');
     assert.deepEqual(source.mark, { index: 2, term: 3, configuration });

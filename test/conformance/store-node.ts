@@ -46,7 +46,7 @@ export async function openStoreNode(): Promise<{ readonly client: Client; readon
   };
   await clientApi.open(self, {
     ...uninspected,
-    asked: node,
+    received: node,
     watching,
     link: () => undefined,
     stats: () => ({}),

@@ -14,7 +14,7 @@ import type { View } from '../../deploy/metrics/metric.js';
 import { freePorts } from '../../deploy/up/nats-server.js';
 import { count, doubling } from '../../machines/common/base/histogram.js';
 import { errorOf } from '../../machines/common/api/errors.js';
-import type { TxnOperation } from '../../machines/common/api/commands.js';
+import type { TxnOperation } from '../../machines/common/api/store-types.js';
 import { memberId } from '../../machines/common/raft-types.js';
 import { createClientApiCounter, kindOf } from '../../transport/client-api/metrics.js';
 import type { Answer, PendingRequest, Request } from '../../transport/ports/client-api.js';
@@ -40,7 +40,7 @@ const wellFacts = {
 } as unknown as NodeStats;
 const ok = { ok: true } as unknown as Answer;
 
-let facts: NodeStats | null;
+let stats: NodeStats | null;
 let answer: (request: PendingRequest) => void;
 let connections: readonly { readonly link: 'door' | 'control'; readonly connected: boolean }[];
 let requested: PendingRequest[];
@@ -48,7 +48,7 @@ let origin = '';
 let view: View;
 
 const node = {
-  facts: () => facts,
+  stats: () => stats,
   connections: () => connections,
   request: (batch: readonly PendingRequest[]) => {
     requested.push(...batch);
@@ -70,7 +70,7 @@ after(() => {
   server.closeAllConnections();
 });
 beforeEach(() => {
-  facts = wellFacts;
+  stats = wellFacts;
   connections = [
     { link: 'control', connected: true },
     { link: 'door', connected: true },
@@ -79,7 +79,7 @@ beforeEach(() => {
   requested = [];
   view = {
     settings,
-    facts,
+    stats,
     counts: newCounts(),
     signs: stillSigns,
     clientApi: { served: new Map(), streams_opened: 0, misdirected: 0 },
@@ -126,7 +126,7 @@ describe('/livez and /readyz', () => {
 
   test('states that differ without a majority make it unready', async () => {
     const errors = ['memberID:1 alarm:CORRUPT'];
-    facts = { ...wellFacts, status: { ...wellFacts.status, errors } };
+    stats = { ...wellFacts, status: { ...wellFacts.status, errors } };
     assert.match((await get('/readyz')).body, /^\[-\]data_corruption failed: alarm activated: CORRUPT\n/);
     assert.match((await get('/health')).body, /"reason":"ALARM CORRUPT"/);
   });
@@ -139,7 +139,7 @@ describe('/livez and /readyz', () => {
   });
 
   test('before it is in its cluster it lives, is not ready, and is asked nothing', async () => {
-    facts = null;
+    stats = null;
     assert.equal((await get('/livez')).status, 200);
     const { status, body } = await get('/readyz');
     assert.equal(status, 503);
@@ -159,15 +159,15 @@ describe('/livez and /readyz', () => {
   });
 
   test('a learner that catches up refuses every read, and lives', async () => {
-    facts = { ...wellFacts, status: { ...wellFacts.status, is_learner: true } };
+    stats = { ...wellFacts, status: { ...wellFacts.status, is_learner: true } };
     answer = (request) => request.answer({ ok: false, error: errorOf('NoLeader') });
     assert.deepEqual([(await get('/livez')).status, (await get('/readyz/serializable_read')).status], [200, 503]);
-    facts = wellFacts;
+    stats = wellFacts;
     assert.equal((await get('/livez')).status, 503);
   });
 
   test('one that rebuilds its state lives, and is neither ready nor healthy, whatever it could read', async () => {
-    facts = { ...wellFacts, rebuilding: true };
+    stats = { ...wellFacts, rebuilding: true };
     const pages = await Promise.all(
       ['/livez', '/readyz', '/health', '/health?serializable=true'].map((path) => get(path)),
     );
@@ -179,10 +179,10 @@ describe('/livez and /readyz', () => {
   });
 
   test('one that drains, and a learner, are not ready, and live', async () => {
-    facts = { ...wellFacts, draining: true };
+    stats = { ...wellFacts, draining: true };
     assert.match((await get('/readyz')).body, /\[-\]not_draining failed: this member is draining/);
     assert.equal((await get('/livez')).status, 200);
-    facts = { ...wellFacts, status: { ...wellFacts.status, is_learner: true } };
+    stats = { ...wellFacts, status: { ...wellFacts.status, is_learner: true } };
     assert.match((await get('/readyz')).body, /\[-\]non_learner failed/);
   });
 });
@@ -196,15 +196,15 @@ describe('/health', () => {
       [status, body],
       [503, '{"health":"false","reason":"RANGE ERROR:etcdserver: request timed out"}\n'],
     );
-    facts = { ...wellFacts, status: { ...wellFacts.status, leader: 0n } };
+    stats = { ...wellFacts, status: { ...wellFacts.status, leader: 0n } };
     assert.match((await get('/health')).body, /"reason":"RAFT NO LEADER"/);
-    facts = { ...wellFacts, status: { ...wellFacts.status, leader: 0n, errors: ['memberID:1 alarm:NOSPACE'] } };
+    stats = { ...wellFacts, status: { ...wellFacts.status, leader: 0n, errors: ['memberID:1 alarm:NOSPACE'] } };
     assert.match((await get('/health')).body, /"reason":"ALARM NOSPACE"/);
     assert.match((await get('/health?exclude=NOSPACE')).body, /"reason":"RAFT NO LEADER"/);
   });
 
   test('asked of this member alone, it needs no leader', async () => {
-    facts = { ...wellFacts, status: { ...wellFacts.status, leader: 0n } };
+    stats = { ...wellFacts, status: { ...wellFacts.status, leader: 0n } };
     answer = refuseReads(false, errorOf('NoLeader'));
     assert.equal((await get('/health?serializable=true')).status, 200);
   });
@@ -231,7 +231,7 @@ test('whatever is no GET is refused, and whatever is no page is not found', asyn
 
 test('/version is of this software, and undecided before there is a cluster', async () => {
   assert.equal((await get('/version')).body, '{"etcdserver":"1.2.3","etcdcluster":"1.2.0","storage":"3.6.0"}');
-  facts = null;
+  stats = null;
   assert.match((await get('/version')).body, /"etcdcluster":"not_decided"/);
 });
 
@@ -260,7 +260,7 @@ describe('/metrics', () => {
   });
 
   test('a node that is in no cluster says so, and nothing that it cannot know', async () => {
-    view = { ...view, facts: null };
+    view = { ...view, stats: null };
     const { body } = await get('/metrics');
     assert.equal(sampleOf(body, 'etcd_server_has_leader'), '0');
     assert.equal(sampleOf(body, 'etcd_server_proposals_committed_total'), undefined);

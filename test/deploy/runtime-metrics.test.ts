@@ -43,7 +43,7 @@ test('an event loop that stood still shows', async () => {
   let ticked = (): void => undefined;
   const system = { get: () => ({ send: () => ticked() }) };
   const settings = { tick_ms: 50, event_feed: false };
-  const barrier = { hasUnwritten: () => false };
+  const barrier = { hasUnflushed: () => false };
   const ticker = createActor(tickerActor, { input: { clock: realClock, vitals, settings, barrier } });
   Object.assign(ticker.system, system);
   ticker.start();

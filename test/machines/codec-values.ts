@@ -6,7 +6,7 @@ import type {
   RangeRequest,
   TxnOperation,
   TxnRequest,
-} from '../../machines/common/api/commands.js';
+} from '../../machines/common/api/store-types.js';
 import type {
   Configuration,
   Entry,

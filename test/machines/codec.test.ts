@@ -1,7 +1,7 @@
 /** The canonical bytes: they round-trip, they are the same for the same thing, and garbage is refused by name. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import type { Command, Operation, PutRequest, TxnRequest } from '../../machines/common/api/commands.js';
+import type { Command, CommandBody, PutRequest, TxnRequest } from '../../machines/common/api/store-types.js';
 import { InvariantError } from '../../machines/common/base/invariant.js';
 import {
   decodeCommand,
@@ -77,7 +77,7 @@ describe('round trips', () => {
 });
 
 describe('versions', () => {
-  const versionIn = (operation: Operation): unknown =>
+  const versionIn = (operation: CommandBody): unknown =>
     (unpack(encodeCommand({ request: null, refused: null, operation })) as readonly unknown[])[0];
   const put = (ttl_ms: number): PutRequest => ({ ...putOf(chanceFrom(7)), ttl_ms });
   const nested = (ttl_ms: number): TxnRequest => ({
@@ -105,7 +105,7 @@ describe('versions', () => {
   });
 
   test('every word on leases comes back as it was', () => {
-    const words: readonly Operation[] = [
+    const words: readonly CommandBody[] = [
       { type: 'lease.grant', grant: { id: -(2n ** 63n), ttl_ms: 9_000_000_000_000 } },
       { type: 'lease.revoke', id: 2n ** 63n - 1n, expired: false },
       { type: 'lease.revoke', id: -1n, expired: true },

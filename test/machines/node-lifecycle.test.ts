@@ -35,7 +35,7 @@ function startLifecycle(steps: { recover?: Error; join?: Error | Promise<string>
       close: step<void>('close', steps.close ?? undefined),
     },
     actions: { leave: () => void did.push('leave') },
-    guards: { mendable: ({ context }) => String(context.failure?.error).includes('mendable') },
+    guards: { isRepairable: ({ context }) => String(context.failure?.error).includes('repairable') },
   });
   const actor = createActor(machine);
   const ended = new Promise<Ending>((resolve) =>
@@ -79,16 +79,16 @@ test('what can be mended closes the member and recovers again, unless it was tol
   actor.start();
   await running();
   const mended = running();
-  actorsEnd.fail(new Error('mendable'));
+  actorsEnd.fail(new Error('repairable'));
   await new Promise((resolve) => setImmediate(resolve));
   await mended;
-  assert.deepEqual(did, ['recover', 'join log', 'close', 'recover from mendable', 'join log']);
+  assert.deepEqual(did, ['recover', 'join log', 'close', 'recover from repairable', 'join log']);
   const stop = actor.subscribe((snapshot) => {
     if (!snapshot.matches('closing')) return;
     stop.unsubscribe();
     actor.send({ type: 'stop' });
   });
-  actorsEnd.fail(new Error('mendable, too late'));
+  actorsEnd.fail(new Error('repairable, too late'));
   assert.deepEqual(await ended, { ok: true, retired: false });
   assert.equal(did.filter((what) => what.startsWith('recover')).length, 2);
 });

@@ -1,7 +1,7 @@
 /** Stateless checks: each error, and which comes first. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { TxnOperation, TxnRequest } from '../../machines/common/api/commands.js';
+import type { TxnOperation, TxnRequest } from '../../machines/common/api/store-types.js';
 import { type ErrorName, errors } from '../../machines/common/api/errors.js';
 import { isSerializable, isReadOnly } from '../../machines/common/api/transactions.js';
 import { validate } from '../../machines/common/api/operations/registry.js';

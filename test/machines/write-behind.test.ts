@@ -8,22 +8,22 @@ import { writeBehindMachine, writer } from '../../machines/write-behind.machine.
 /** A chart whose writes end when the test says so. */
 function begin() {
   const under_way: { done(outcome: string): void; fail(error: Error): void }[] = [];
-  const written: unknown[] = [];
+  const flushed: unknown[] = [];
   const failures: unknown[] = [];
   const actor = createActor(
     writeBehindMachine<string>().provide({
       actors: { writer: writer(() => new Promise<string>((done, fail) => under_way.push({ done, fail }))) },
-      actions: { written: (_, done) => void written.push([done.batches, done.outcome]) },
+      actions: { flushed: (_, done) => void flushed.push([done.batches, done.outcome]) },
     }),
   );
   actor.subscribe({ error: (error) => failures.push(error) });
   actor.start();
   const turn = () => new Promise<void>((resolve) => setImmediate(resolve));
   return {
-    written,
+    flushed,
     failures,
     state: () => actor.getSnapshot().value,
-    apply: (unwritten_bytes = 100) => actor.send({ type: 'decided', unwritten_bytes }),
+    apply: (unflushed_bytes = 100) => actor.send({ type: 'applied', unflushed_bytes }),
     hurry: () => actor.send({ type: 'flushRequested' }),
     tick: () => actor.send({ type: 'tick' }),
     writes: async () => {
@@ -52,10 +52,10 @@ test('what is applied waits for the tick, and one write takes all of it', async 
   writeBehind.tick();
   assert.equal(await writeBehind.writes(), 1);
   await writeBehind.end('two');
-  assert.deepEqual(writeBehind.written, [[2, 'two']]);
-  assert.equal(writeBehind.state(), 'written');
+  assert.deepEqual(writeBehind.flushed, [[2, 'two']]);
+  assert.equal(writeBehind.state(), 'flushed');
   writeBehind.tick();
-  assert.equal(await writeBehind.writes(), 0, 'nothing is written where nothing waits');
+  assert.equal(await writeBehind.writes(), 0, 'nothing is flushed where nothing waits');
 });
 
 test('a reader, or the bulk of it, ends the waiting at once', async () => {
@@ -65,10 +65,10 @@ test('a reader, or the bulk of it, ends the waiting at once', async () => {
   assert.equal(await reader.writes(), 1);
   const bulk = begin();
   bulk.apply();
-  bulk.apply(limits.unwritten_bytes_before_flush);
+  bulk.apply(limits.unflushed_bytes_before_flush);
   assert.equal(await bulk.writes(), 1);
   const bulkAtOnce = begin();
-  bulkAtOnce.apply(limits.unwritten_bytes_before_flush);
+  bulkAtOnce.apply(limits.unflushed_bytes_before_flush);
   assert.equal(await bulkAtOnce.writes(), 1);
 });
 
@@ -89,11 +89,11 @@ test('a reader that comes during a write is served by the next one, begun at onc
   await writeBehind.end('first');
   assert.equal(await writeBehind.writes(), 1, 'the second write');
   await writeBehind.end('second');
-  assert.deepEqual(writeBehind.written, [
+  assert.deepEqual(writeBehind.flushed, [
     [1, 'first'],
     [1, 'second'],
   ]);
-  assert.equal(writeBehind.state(), 'written');
+  assert.equal(writeBehind.state(), 'flushed');
 });
 
 test('a reader that came during a write waits on where nothing was applied meanwhile', async () => {

@@ -4,9 +4,9 @@
  */
 import type {
   Compare,
-  Decision,
+  CommandResult,
   KeyValue,
-  Operation,
+  CommandBody,
   OperationResult,
   PutRequest,
   RangeRequest,
@@ -14,7 +14,7 @@ import type {
   TxnOperation,
   TxnRequest,
   TxnResult,
-} from '../../machines/common/api/commands.js';
+} from '../../machines/common/api/store-types.js';
 import type { ErrorName } from '../../machines/common/api/errors.js';
 import type { Revision } from '../../machines/common/raft-types.js';
 
@@ -37,7 +37,10 @@ class Refused extends Error {
   }
 }
 
-export function step(model: KvModel, operation: Operation): { readonly model: KvModel; readonly decision: Decision } {
+export function step(
+  model: KvModel,
+  operation: CommandBody,
+): { readonly model: KvModel; readonly decision: CommandResult } {
   try {
     return execute(model, operation);
   } catch (error) {
@@ -46,7 +49,10 @@ export function step(model: KvModel, operation: Operation): { readonly model: Kv
   }
 }
 
-function execute(model: KvModel, operation: Operation): { readonly model: KvModel; readonly decision: Decision } {
+function execute(
+  model: KvModel,
+  operation: CommandBody,
+): { readonly model: KvModel; readonly decision: CommandResult } {
   if (operation.type === 'compact') {
     if (operation.revision <= model.compact_revision) throw new Refused('Compacted');
     if (operation.revision > model.revision) throw new Refused('FutureRev');
@@ -74,10 +80,10 @@ interface Work {
 const latest = (model: KvModel): Contents => model.contents[model.revision] as Contents;
 const revisionOf = (work: Work): Revision => (work.model.revision + (work.changed ? 1 : 0)) as Revision;
 
-const isLeaseWord = (operation: Operation): operation is Extract<Operation, { type: `lease.${string}` }> =>
+const isLeaseWord = (operation: CommandBody): operation is Extract<CommandBody, { type: `lease.${string}` }> =>
   operation.type.startsWith('lease.');
 
-function apply(work: Work, operation: Extract<Operation, { type: 'put' | 'delete' | 'txn' }>): Decision {
+function apply(work: Work, operation: Extract<CommandBody, { type: 'put' | 'delete' | 'txn' }>): CommandResult {
   if (operation.type === 'txn') {
     const chosen = choose(work, operation.txn);
     check(work, chosen);
@@ -85,9 +91,14 @@ function apply(work: Work, operation: Extract<Operation, { type: 'put' | 'delete
   }
   if (operation.type === 'put') {
     checkPut(work, operation.put);
-    return { type: 'put', put: (perform(work, operation) as { put: Extract<Decision, { type: 'put' }>['put'] }).put };
+    return {
+      type: 'put',
+      put: (perform(work, operation) as { put: Extract<CommandResult, { type: 'put' }>['put'] }).put,
+    };
   }
-  const { delete: result } = perform(work, operation) as { delete: Extract<Decision, { type: 'delete' }>['delete'] };
+  const { delete: result } = perform(work, operation) as {
+    delete: Extract<CommandResult, { type: 'delete' }>['delete'];
+  };
   return { type: 'delete', delete: result };
 }
 

@@ -1,7 +1,7 @@
 /** Replaying the journal in key order gives the same index as adding each change when it was written. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Operation } from '../../machines/common/api/commands.js';
+import type { CommandBody } from '../../machines/common/api/store-types.js';
 import { applyBatch } from '../../store/apply/apply-batch.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { sweep } from '../../store/state/compaction.js';
@@ -23,7 +23,7 @@ type Random = ReturnType<typeof makeRandom>;
 const randomKey = (random: Random): string =>
   'p'.repeat(random(2) * 125) + Array.from({ length: 1 + random(6) }, () => '\0a\x80\xff'[random(4)]).join('');
 
-function randomWrite(random: Random): Operation {
+function randomWrite(random: Random): CommandBody {
   const [kind, key, id] = [random(100), randomKey(random), BigInt(1 + random(4))];
   const bytes = fromLatin1(key);
   if (kind < 4) return { type: 'lease.grant', grant: { id, ttl_ms: 5_000 } };
@@ -34,13 +34,13 @@ function randomWrite(random: Random): Operation {
   return put(bytes, '', { lease: kind < 60 ? id : 0n });
 }
 
-const randomWrites = (random: Random): Operation[] =>
+const randomWrites = (random: Random): CommandBody[] =>
   Array.from({ length: 1 + random(300) }, () => randomWrite(random));
 
 const open = (engine: StoreState['engine']): Promise<StoreState> => recoverState(engine, eagerClock);
 const sweepAll = (state: StoreState): Promise<void> => sweep(state, eagerClock);
 
-const write = (state: StoreState, operations: readonly Operation[]): Promise<void> =>
+const write = (state: StoreState, operations: readonly CommandBody[]): Promise<void> =>
   state.inTurn(async () => {
     const pending = emptyPending();
     const entries = operations.map((operation) => entryOf(++state.applied_index, operation));
@@ -57,7 +57,7 @@ function assertSameIndex(actual: KeyIndex, state: StoreState): void {
   const contentsOf = (index: KeyIndex): unknown[] => {
     const contents: unknown[] = [index.alive];
     index.visit(FIRST_KEY, PAST_LAST_KEY, Infinity, (key, history) => contents.push(`${key} ${String(history)}`));
-    for (let { revision } = state.written; revision >= state.written.compact_revision; revision -= 97) {
+    for (let { revision } = state.flushed; revision >= state.flushed.compact_revision; revision -= 97) {
       contents.push(index.count(FIRST_KEY, PAST_LAST_KEY, revision, Infinity).count);
     }
     return contents;
@@ -73,7 +73,7 @@ for (const seed of [1, 2, 3]) {
       // A write during a checkpoint is both in the pages and in the journal.
       const checkpoint = round % 7 === 0 ? checkpointIndex(state, eagerClock) : null;
       await Promise.all([checkpoint, write(state, randomWrites(random))]);
-      if (random(4) === 0) await write(state, [compact(1 + random(state.written.revision))]);
+      if (random(4) === 0) await write(state, [compact(1 + random(state.flushed.revision))]);
       await sweepAll(state);
       const opened = await open(state.engine);
       // The journal brings compacted changes back, so a store sweeps again after opening.

@@ -3,15 +3,15 @@ import { fromText } from '../../machines/common/base/bytes.js';
 import { encodeCommand } from '../../machines/common/formats/codec.js';
 import type {
   Compare,
-  Decision,
+  CommandResult,
   DeleteRequest,
-  Operation,
+  CommandBody,
   PutRequest,
   RangeRequest,
   RequestId,
   TxnOperation,
   TxnRequest,
-} from '../../machines/common/api/commands.js';
+} from '../../machines/common/api/store-types.js';
 import { defaultCompare, defaultPut, defaultRange } from '../../machines/common/api/default-requests.js';
 import type { ErrorName } from '../../machines/common/api/errors.js';
 import type { Clock } from '../../machines/common/base/clock.js';
@@ -53,21 +53,21 @@ export const compare = (
   given: Given<Compare> = {},
 ): Compare => fill(defaultCompare(bytesOf(key)), { target, result, ...given });
 
-export const put = (...given: Parameters<typeof putRequest>): Operation & { type: 'put' } => ({
+export const put = (...given: Parameters<typeof putRequest>): CommandBody & { type: 'put' } => ({
   type: 'put',
   put: putRequest(...given),
 });
-export const remove = (...given: Parameters<typeof deleteRequest>): Operation & { type: 'delete' } => ({
+export const remove = (...given: Parameters<typeof deleteRequest>): CommandBody & { type: 'delete' } => ({
   type: 'delete',
   delete: deleteRequest(...given),
 });
-export const compact = (revision: number): Operation => ({ type: 'compact', revision });
+export const compact = (revision: number): CommandBody => ({ type: 'compact', revision });
 export const txnRequest = (
   compares: readonly Compare[],
   success: readonly TxnOperation[],
   failure: readonly TxnOperation[] = [],
 ): TxnRequest => ({ compare: compares, success, failure });
-export const txn = (...given: Parameters<typeof txnRequest>): Operation & { type: 'txn' } => ({
+export const txn = (...given: Parameters<typeof txnRequest>): CommandBody & { type: 'txn' } => ({
   type: 'txn',
   txn: txnRequest(...given),
 });
@@ -83,7 +83,7 @@ export const eagerClock: Clock = {
 
 export const entryOf = (
   index: number,
-  operation: Operation,
+  operation: CommandBody,
   request: RequestId | null = null,
   refused: ErrorName | null = null,
 ): Entry => ({
@@ -95,7 +95,7 @@ export const entryOf = (
 
 /** An operation, with its request id where it has one. */
 export type Step =
-  Operation | { readonly operation: Operation; readonly request?: RequestId; readonly refused?: ErrorName };
+  CommandBody | { readonly operation: CommandBody; readonly request?: RequestId; readonly refused?: ErrorName };
 
 /** Drives one store through a log: each operation is the next entry. */
 export class Driver {
@@ -110,7 +110,7 @@ export class Driver {
   }
 
   /** Decides without writing. */
-  async apply(...operations: readonly Step[]): Promise<Decision[]> {
+  async apply(...operations: readonly Step[]): Promise<CommandResult[]> {
     const entries = operations.map((given) => {
       const full = 'type' in given ? { operation: given } : given;
       return entryOf(++this.index, full.operation, full.request ?? null, full.refused ?? null);
@@ -119,14 +119,14 @@ export class Driver {
     let applied: readonly AppliedEntry[] = [];
     while (applied.length < entries.length)
       applied = applied.concat(await this.store.apply(entries.slice(applied.length)));
-    return applied.map(({ decision }) => decision as Decision);
+    return applied.map(({ result }) => result as CommandResult);
   }
 
   /** Decides and writes; the decision of the last one. */
-  async run(...operations: readonly Step[]): Promise<Decision> {
+  async run(...operations: readonly Step[]): Promise<CommandResult> {
     const decisions = await this.apply(...operations);
     await this.store.flush();
-    return decisions.at(-1) as Decision;
+    return decisions.at(-1) as CommandResult;
   }
 
   async runForWritten(...operations: readonly Step[]): Promise<FlushResult> {

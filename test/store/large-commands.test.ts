@@ -1,7 +1,7 @@
 /** Commands that change or read many keys: they are applied in slices, bounded, and seen whole. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Operation, TxnOperation } from '../../machines/common/api/commands.js';
+import type { CommandBody, TxnOperation } from '../../machines/common/api/store-types.js';
 import { limits } from '../../machines/common/limits.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
@@ -39,7 +39,7 @@ async function filled(count: number, value = 'v', memory_bytes_max?: number) {
   return { store, driver, reopen };
 }
 
-const deletions: Record<string, Operation> = {
+const deletions: Record<string, CommandBody> = {
   'a prefix': remove('k/', prefix),
   'a lease': { type: 'lease.revoke', id: LEASE, expired: true },
 };
@@ -150,7 +150,7 @@ test('[safety] a member where nobody awaits the answers reads less, and records 
       await leader.store.apply([entry]),
       await follower.store.apply([entry], () => false),
     ];
-    skipped += Number(answered?.decision?.type !== applied?.decision?.type);
+    skipped += Number(answered?.result?.type !== applied?.result?.type);
     if (random(3) === 0) await follower.store.flush().then(follower.reopen);
   }
   await Promise.all([leader.store.flush(), follower.store.flush()]);
@@ -168,18 +168,18 @@ test('a batch ends where its answers are large, so that they can leave', async (
 test('what a write would cost is estimated before it is logged', async () => {
   const count = 5_000;
   const { store, driver } = await filled(count, 'v'.repeat(1_000), 4 * MiB);
-  const textOf = (operation: Operation): string => store.errorInCost(operation)?.message ?? 'admitted';
-  const ranges = (n: number, given: object = {}): Operation =>
+  const textOf = (operation: CommandBody): string => store.errorInCost(operation)?.message ?? 'admitted';
+  const ranges = (n: number, given: object = {}): CommandBody =>
     txn(
       [],
       times(n, () => ({ range: rangeRequest('k/', { ...prefix, ...given }) })),
     );
-  const compares = (n: number): Operation =>
+  const compares = (n: number): CommandBody =>
     txn(
       times(n, () => compare('k/', 'mod', 'greater', prefix)),
       [],
     );
-  const kept = (n: number): Operation =>
+  const kept = (n: number): CommandBody =>
     txn(
       [],
       times(n, (at) => ({ put: putRequest(keyOf(at), '', { ignore_value: true }) })),
@@ -220,7 +220,7 @@ test('what a write would cost is estimated before it is logged', async () => {
 
 test('each entry of a batch reports its own changes of leases, and no later one', async () => {
   const { store, driver } = await filled(1);
-  const operations: Operation[] = [put('a'), put('b'), { type: 'lease.revoke', id: LEASE, expired: false }];
+  const operations: CommandBody[] = [put('a'), put('b'), { type: 'lease.revoke', id: LEASE, expired: false }];
   const applied = await store.apply(operations.map((operation, n) => entryOf(driver.index + 1 + n, operation)));
   assert.deepEqual(
     applied.map(({ leases }) => leases.length),

@@ -3,7 +3,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Operation, RangeRequest } from '../../machines/common/api/commands.js';
+import type { CommandBody, RangeRequest } from '../../machines/common/api/store-types.js';
 import { QuorateError, errors } from '../../machines/common/api/errors.js';
 import type { Entry } from '../../machines/common/raft-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
@@ -38,7 +38,7 @@ function openStore(disk: MemoryEngineFactory): MvccStore {
 async function run(seed: number, operations: number): Promise<void> {
   const random = makeRandom(seed);
   const disk = new MemoryEngineFactory();
-  const log: { entry: Entry; operation: Operation; model: KvModel }[] = [];
+  const log: { entry: Entry; operation: CommandBody; model: KvModel }[] = [];
   const modelAt = (index: number): KvModel => (index === 0 ? emptyModel : (log[index - 1] as { model: KvModel }).model);
   let store = openStore(disk);
   await store.open(DIRECTORY);
@@ -56,25 +56,25 @@ async function run(seed: number, operations: number): Promise<void> {
       batch.push((log[index - 1] as { entry: Entry }).entry);
     }
     const writing = random(2) === 0 ? store.flush() : null;
-    for (const { index, decision } of await store.apply(batch)) {
-      const { operation } = log[index - 1] as { operation: Operation };
-      assert.deepEqual(plain(decision), plain(step(modelAt(index - 1), operation).decision), `decision at ${index}`);
+    for (const { index, result } of await store.apply(batch)) {
+      const { operation } = log[index - 1] as { operation: CommandBody };
+      assert.deepEqual(plain(result), plain(step(modelAt(index - 1), operation).decision), `decision at ${index}`);
     }
     const unflushed = store.unflushed(store.status.revision);
     const { revision } = modelAt(lastApplied + batch.length);
     assert.deepEqual(
-      [unflushed.applied, unflushed.revision, unflushed.events.map((each) => each.revision)],
+      [unflushed.index, unflushed.revision, unflushed.events.map((each) => each.revision)],
       [
         lastApplied + batch.length,
         revision,
         Array.from({ length: revision - store.status.revision }, (_, n) => store.status.revision + 1 + n),
       ],
     );
-    if (writing !== null) written = (await writing).applied;
+    if (writing !== null) written = (await writing).index;
     lastApplied += batch.length;
     if (random(3) === 0) {
       const done = await store.flush();
-      written = done.applied;
+      written = done.index;
       assert.equal(done.revision, modelAt(written).revision);
     }
     for (let n = 0; n < 3; n++) {

@@ -50,7 +50,7 @@ test('[safety] nothing of a batch is seen before the engine has all of it', asyn
   land();
   const written = await writing;
   assert.deepEqual(before, [2, 2]);
-  assert.deepEqual([written.applied, store.status.revision], [2, 3]);
+  assert.deepEqual([written.index, store.status.revision], [2, 3]);
   disk.beforeWrite = null;
   await store.close();
 });

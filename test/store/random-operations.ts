@@ -3,13 +3,13 @@ import type {
   Compare,
   CompareResult,
   CompareTarget,
-  Operation,
+  CommandBody,
   RangeRequest,
   SortOrder,
   SortTarget,
   TxnOperation,
   TxnRequest,
-} from '../../machines/common/api/commands.js';
+} from '../../machines/common/api/store-types.js';
 import { ALL, compare, deleteRequest, putRequest, rangeRequest } from './kv-steps.js';
 
 /** mulberry32: small, seeded, good enough for choosing. */
@@ -93,7 +93,7 @@ function randomTxn(random: Random, revision: number, depth: number): TxnRequest 
   return { compare: compares, success: branch(), failure: branch() };
 }
 
-export function randomOperation(random: Random, revision: number): Operation {
+export function randomOperation(random: Random, revision: number): CommandBody {
   const kind = random(20);
   if (kind < 9) return { type: 'put', ...randomPut(random, random(1000)) };
   if (kind < 12) return { type: 'delete', ...randomDelete(random) };

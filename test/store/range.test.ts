@@ -1,7 +1,7 @@
 /** A long range is finished in steps, and comes to the same as a short one in one go. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { KeyValue, RangeRequest } from '../../machines/common/api/commands.js';
+import type { KeyValue, RangeRequest } from '../../machines/common/api/store-types.js';
 import { defaultRange } from '../../machines/common/api/default-requests.js';
 import { revision } from '../../machines/common/raft-types.js';
 import { finishLongRange, finishRange } from '../../store/read/range.js';

@@ -1,7 +1,7 @@
 /** Request ids: at most once always, exactly once within the window. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Operation, RequestId } from '../../machines/common/api/commands.js';
+import type { CommandBody, RequestId } from '../../machines/common/api/store-types.js';
 import { limits } from '../../machines/common/limits.js';
 import type { Entry, Index, Term } from '../../machines/common/raft-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
@@ -134,25 +134,25 @@ test('the window: the last one remembered, the first one forgotten, and what sin
   // The entry at `window` forgets nothing (indexes up to 0), so does not the one after it: index 1 is its oldest
   // forgotten.
   const [kept] = await store.apply([repeat(window, 0)]);
-  assert.deepEqual(kept?.decision, first);
+  assert.deepEqual(kept?.result, first);
   const [expired] = await store.apply([repeat(window + 1, 0)]);
-  assert.deepEqual(expired?.decision, { type: 'error', error: 'RequestExpired', revision: 2 });
+  assert.deepEqual(expired?.result, { type: 'error', error: 'RequestExpired', revision: 2 });
   // First sent when index 1 had been seen: it cannot be the request that was applied there.
   const [done] = await store.apply([repeat(window + 2, 2)]);
-  assert.deepEqual(done?.decision, { type: 'put', put: { revision: 3, prev_kv: null, lease: 0n } });
+  assert.deepEqual(done?.result, { type: 'put', put: { revision: 3, prev_kv: null, lease: 0n } });
   await store.flush();
   const hash = await store.hashState();
   await store.close();
   const again = await open(disk);
   assert.deepEqual(await again.store.hashState(), hash);
   const [later] = await again.store.apply([repeat(window + 3, 2)]);
-  assert.deepEqual(later?.decision, done?.decision);
+  assert.deepEqual(later?.result, done?.result);
 });
 
 test('a grant repeated with its request id is the same lease, whatever id the next leader drew for it', async () => {
   const { store, driver } = await open();
   const grant = (lease: bigint, ttl_ms = 5_000) =>
-    ({ type: 'lease.grant', grant: { id: lease, ttl_ms } }) as const satisfies Operation;
+    ({ type: 'lease.grant', grant: { id: lease, ttl_ms } }) as const satisfies CommandBody;
   const first = await driver.run({ operation: grant(11n), request: id(1) });
   assert.deepEqual(await driver.run({ operation: grant(22n), request: id(1) }), first);
   const made = await driver.run({ operation: put('a', '1', { lease: 33n, ttl_ms: 900 }), request: id(2) });

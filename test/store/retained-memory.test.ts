@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeCommand } from '../../machines/common/formats/codec.js';
 import type { Revision } from '../../machines/common/raft-types.js';
-import { outcomeOf } from '../../store/apply/recorded-result.js';
+import { recordResult } from '../../store/apply/recorded-result.js';
 import { makeValueCache } from '../../store/state/value-cache.js';
 import { kv } from '../compliance/kv-fixture.js';
 import { put } from './kv-steps.js';
@@ -14,7 +14,7 @@ const pinnedBytes = (views: readonly Uint8Array[]): number =>
 test('recorded outcomes keep no commands alive', () => {
   const outcomes = Array.from({ length: 1_000 }, (_, n) => {
     encodeCommand({ request: null, refused: null, operation: put('key', new Uint8Array(2_000)) });
-    return outcomeOf({ type: 'lease.revoke', revoke: { revision: n as Revision } }) as Uint8Array;
+    return recordResult({ type: 'lease.revoke', revoke: { revision: n as Revision } }) as Uint8Array;
   });
   assert.ok(pinnedBytes(outcomes) < 200_000);
 });

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fromText } from '../../machines/common/base/bytes.js';
-import type { DeleteCause } from '../../machines/common/api/commands.js';
+import type { DeleteCause } from '../../machines/common/api/store-types.js';
 import {
   type Change,
   decodeRecord,

@@ -82,7 +82,7 @@ test("an earlier version's estimate is replaced by a count, while writes go on",
   await (await withChurn(factory)).store.close();
   const engine = await factory.open(DIRECTORY);
   const state = await recoverState(engine, eagerClock);
-  const { index, revision, compact_revision } = (state.written = { ...state.written, record_bytes: 7_000 });
+  const { index, revision, compact_revision } = (state.flushed = { ...state.flushed, record_bytes: 7_000 });
   await writeBatch(state, { ...emptyPending(), index: index + 1, revision, compact_revision });
   await engine.write([{ type: 'put', key: compactionKey, value: encodeJson({ revision }) }], true);
   await engine.close();

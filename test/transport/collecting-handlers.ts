@@ -7,7 +7,7 @@ import { uninspected } from '../model/uninspected.js';
 export const collectingInto = (pending: PendingRequest[]): ClientApiHandlers => ({
   ...uninspected,
   watching: () => assert.fail('nobody watches'),
-  asked: (those) => void pending.push(...those),
+  received: (those) => void pending.push(...those),
   link: () => undefined,
   refused: () => undefined,
   stats: () => ({}),

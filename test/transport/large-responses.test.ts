@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { realClock } from '../../deploy/clock.js';
-import type { KeyValue, OperationResult } from '../../machines/common/api/commands.js';
+import type { KeyValue, OperationResult } from '../../machines/common/api/store-types.js';
 import { defaultPut, defaultRange } from '../../machines/common/api/default-requests.js';
 import { type ClusterId, memberId, revision } from '../../machines/common/raft-types.js';
 import { createRequestHandler } from '../../transport/client-api/request-handler.js';

@@ -30,7 +30,7 @@ async function openLeader(t: TestContext, options: NatsServerOptions, more: Part
   });
   const handlers: ClientApiHandlers = {
     ...uninspected,
-    asked: (requests) => {
+    received: (requests) => {
       for (const pending of requests) {
         const value = new Uint8Array(pending.request.op === 'kv.range' ? pending.request.body.limit : 0).fill(97);
         const body = { revision: revision(1), kvs: [{ ...kv, value }], more: false, count: 1 };
@@ -39,7 +39,7 @@ async function openLeader(t: TestContext, options: NatsServerOptions, more: Part
     },
     watching: (stream) => {
       stream.send({ header, number: 1, responses: [], heartbeat: null, ended: '' });
-      return { asked: () => undefined, gone: () => undefined };
+      return { received: () => undefined, gone: () => undefined };
     },
     link: () => undefined,
     refused: () => undefined,

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { after, afterEach, before, test } from 'node:test';
 import { connect } from 'nats';
 import { pause, realClock } from '../../deploy/clock.js';
-import type { Header } from '../../machines/common/api/commands.js';
+import type { Header } from '../../machines/common/api/store-types.js';
 import { type ClusterId, type Epoch, index, memberId, revision, term } from '../../machines/common/raft-types.js';
 import type { ClientLink } from '../../transport/ports/link.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
@@ -61,7 +61,7 @@ async function openApi(
     { member: alice, cluster_name: 'faults', epoch: 1 as Epoch },
     {
       ...uninspected,
-      asked: (requests) => requests.forEach(answer),
+      received: (requests) => requests.forEach(answer),
       watching: () => assert.fail('nobody watches'),
       link: (state) => void links.push(state),
       refused: () => {},

@@ -40,7 +40,7 @@ test('a leader takes a local batch with its request id, term and checks, while N
     await server.stop();
   });
   const received: Pick<PendingRequest, 'id' | 'term'>[] = [];
-  const asked = (requests: readonly PendingRequest[]): void => {
+  const receive = (requests: readonly PendingRequest[]): void => {
     for (const each of requests) {
       received.push({ id: each.id, term: each.term });
       each.answer({ ok: true, header, result: { op: 'kv.compact', body: { revision: revision(1) } } });
@@ -49,7 +49,7 @@ test('a leader takes a local batch with its request id, term and checks, while N
   const unused = { watching: () => assert.fail('no watch'), link: () => undefined, refused: () => undefined };
   await api.open(
     { member, cluster_name: 'c', epoch: 1 as Epoch },
-    { ...uninspected, ...unused, asked, stats: () => ({}) },
+    { ...uninspected, ...unused, received: receive, stats: () => ({}) },
   );
   await api.serve(77n as ClusterId);
   const send = (cluster: bigint) =>

@@ -31,7 +31,7 @@ before(async () => {
     { member: alice, cluster_name: 'guarded', epoch: 1 as Epoch },
     {
       ...uninspected,
-      asked: (requests) => {
+      received: (requests) => {
         for (const request of requests) {
           served += 1;
           const result = { op: 'kv.put' as const, body: { revision: revision(1), prev_kv: null, lease: 0n } };

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encode } from '@msgpack/msgpack';
-import type { Header, TxnRequest } from '../../machines/common/api/commands.js';
+import type { Header, TxnRequest } from '../../machines/common/api/store-types.js';
 import { badRequest, errorOf, QuorateError } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
 import { revision, memberId, type ClusterId } from '../../machines/common/raft-types.js';

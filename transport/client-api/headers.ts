@@ -1,5 +1,5 @@
 /** Reads and validates the headers of a request. */
-import type { RequestId } from '../../machines/common/api/commands.js';
+import type { RequestId } from '../../machines/common/api/store-types.js';
 import { badRequest, errorOf } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
 import type { ClusterId } from '../../machines/common/raft-types.js';

@@ -155,7 +155,7 @@ function receiveOne(state: HandlerState, message: RequestMessage, op: Operation)
   const answer = answerOnce(state, message, kindOf(request), options.clock.now_ms(), release, (given) =>
     replyOne(message, op, given, encoding, state.outbound),
   );
-  options.handlers.asked([{ request, principal: ANONYMOUS, id, timeout_ms, term: message.term, answer }]);
+  options.handlers.received([{ request, principal: ANONYMOUS, id, timeout_ms, term: message.term, answer }]);
 }
 
 function receiveBatch(state: HandlerState, message: RequestMessage): void {
@@ -185,7 +185,7 @@ function receiveBatch(state: HandlerState, message: RequestMessage): void {
   }
   if (items.length === 0) answers.end();
   for (const sendRefusal of refused) sendRefusal();
-  if (requests.length > 0) handlers.asked(requests);
+  if (requests.length > 0) handlers.received(requests);
 }
 
 /** Counts a request as open until its one answer. `release` returns whether that completed the request's message. */

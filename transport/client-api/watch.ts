@@ -29,7 +29,7 @@ export function openWatch(options: RequestHandlerOptions, sessions: Sessions, me
         if (body.length > options.request_bytes_max) throw errorOf('RequestTooLarge');
         const request = decodeWatchRequest(body);
         liveness.received(request);
-        listener.asked(request, ANONYMOUS);
+        listener.received(request, ANONYMOUS);
       } catch (error) {
         if (!(error instanceof QuorateError)) throw error;
         stream.complain(error);

@@ -1,5 +1,5 @@
 /** The port through which the etcd API reaches the cluster. The NATS client implements it. */
-import type { Header } from '../../machines/common/api/commands.js';
+import type { Header } from '../../machines/common/api/store-types.js';
 import type { QuorateError } from '../../machines/common/api/errors.js';
 import type { WatchCreate, WatchEvent } from '../../machines/common/api/watch-types.js';
 import type { Answer, Request } from '../ports/client-api.js';

@@ -1,5 +1,5 @@
 /** Tracks the newest state that each client connection has seen, so that its serializable reads are never older. */
-import type { Header } from '../../machines/common/api/commands.js';
+import type { Header } from '../../machines/common/api/store-types.js';
 
 export interface Connection {
   /** The highest index of the log that an answer had. */

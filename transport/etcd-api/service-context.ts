@@ -1,5 +1,5 @@
 /** The context that all etcd services share: the cluster, and the member in whose name they answer. */
-import type { Header } from '../../machines/common/api/commands.js';
+import type { Header } from '../../machines/common/api/store-types.js';
 import { errorOf, errors, QuorateError, truncatedError } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
 import type { Request, Result } from '../ports/client-api.js';

@@ -1,5 +1,5 @@
 /** The port at which a node serves clients. The NATS and in-memory adapters implement it and pass the same tests. */
-import type { Header, RequestId, StoreEvent } from '../../machines/common/api/commands.js';
+import type { Header, RequestId, StoreEvent } from '../../machines/common/api/store-types.js';
 import type { QuorateError } from '../../machines/common/api/errors.js';
 import type { Drill, InspectionFrame, InspectionRequest } from '../../machines/common/api/inspection.js';
 import type { Operation, Request, Result } from '../../machines/common/api/operations/registry.js';
@@ -59,7 +59,7 @@ export interface LongResponse {
 
 export interface WatchListener {
   /** Each watcher has the principal of its own `create`, because an etcd API server's clients share streams. */
-  asked(request: WatchRequest, principal: Principal): void;
+  received(request: WatchRequest, principal: Principal): void;
   /** The client no longer listens to the stream. */
   gone(): void;
 }
@@ -94,7 +94,7 @@ export interface ClientApiHandlers {
   /** A client opens a watch stream. Its later requests go to the listener. */
   watching(stream: WatchStream, opening: WatchOpening, principal: Principal): WatchListener;
   /** The requests of one message, in order. */
-  asked(requests: readonly PendingRequest[]): void;
+  received(requests: readonly PendingRequest[]): void;
   link(state: 'silent' | 'heard'): void;
   /** The data that `$SRV.STATS` shows beside the counters. */
   stats(): Record<string, unknown>;

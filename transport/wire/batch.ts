@@ -1,7 +1,7 @@
 /** Encodes and decodes batches: several requests or answers in one message, with shared fields written once. */
 import { badRequest, QuorateError } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
-import type { Header } from '../../machines/common/api/commands.js';
+import type { Header } from '../../machines/common/api/store-types.js';
 import type { Fields, Value } from '../../machines/common/formats/msgpack-decode.js';
 import {
   describe,

@@ -1,5 +1,5 @@
 /** The sizes of requests and responses, measured by the keys and values in them. */
-import type { KeyValue, OperationResult, TxnResult } from '../../machines/common/api/commands.js';
+import type { KeyValue, OperationResult, TxnResult } from '../../machines/common/api/store-types.js';
 import { errorOf, type QuorateError } from '../../machines/common/api/errors.js';
 import { eventsBytes, pairBytes, rangeBytes, txnBytes } from '../../machines/common/api/sizes.js';
 import type { Answer, Request } from '../ports/client-api.js';

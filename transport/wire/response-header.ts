@@ -1,5 +1,5 @@
 /** Reads and writes an answer's header, either whole or as its difference from the header of a batch. */
-import type { Header } from '../../machines/common/api/commands.js';
+import type { Header } from '../../machines/common/api/store-types.js';
 import { type ClusterId, memberId } from '../../machines/common/raft-types.js';
 import type { Fields, Value } from '../../machines/common/formats/msgpack-decode.js';
 import { readId, readInteger, readMap } from '../../machines/common/formats/read-fields.js';

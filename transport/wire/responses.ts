@@ -1,5 +1,5 @@
 /** Converts between answers (a header and a result, or an error) and maps of etcd's field names. */
-import type { Header } from '../../machines/common/api/commands.js';
+import type { Header } from '../../machines/common/api/store-types.js';
 import { type ErrorCode, httpStatus, QuorateError } from '../../machines/common/api/errors.js';
 import type { Answer, Operation, Result } from '../ports/client-api.js';
 import { difference, readHeader, writeHeader } from './response-header.js';

@@ -1,6 +1,6 @@
 /** Requests in which every field but the key has its default. */
 import { EMPTY } from '../base/bytes.js';
-import type { Compare, PutRequest, RangeRequest } from './commands.js';
+import type { Compare, PutRequest, RangeRequest } from './store-types.js';
 import type { KeyRange, WatchCreate } from './watch-types.js';
 
 export const defaultRange = (key: Uint8Array): RangeRequest => ({

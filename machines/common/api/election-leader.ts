@@ -1,6 +1,6 @@
 /** Which changes of an election's leader its observers are sent. */
 import { compareBytes } from '../base/bytes.js';
-import type { KeyValue } from './commands.js';
+import type { KeyValue } from './store-types.js';
 
 /**
  * Whether `leader` is another leader than `seen`, or has proclaimed since. A winner's key is also written when it moves

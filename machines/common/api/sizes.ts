@@ -1,5 +1,5 @@
 /** The bytes of keys and values in pairs, ranges and transactions, for limits, buffers and the quota. */
-import type { PutRequest, TxnOperation, TxnRequest } from './commands.js';
+import type { PutRequest, TxnOperation, TxnRequest } from './store-types.js';
 import type { KeyRange, WatchEvent } from './watch-types.js';
 
 export const pairBytes = (pair: { readonly key: Uint8Array; readonly value: Uint8Array }): number =>

@@ -1,6 +1,6 @@
 /** Properties of a transaction that follow from its operations alone. */
 import { compareBytes } from '../base/bytes.js';
-import type { TxnOperation, TxnRequest } from './commands.js';
+import type { TxnOperation, TxnRequest } from './store-types.js';
 
 const every = (txn: TxnRequest, holds: (operation: TxnOperation) => boolean): boolean =>
   txn.success.every(holds) && txn.failure.every(holds);

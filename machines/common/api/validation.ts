@@ -3,7 +3,7 @@
  * checked when they are decoded.
  */
 import { compareBytes, countBelow, EMPTY } from '../base/bytes.js';
-import type { PutRequest, TxnOperation, TxnRequest } from './commands.js';
+import type { PutRequest, TxnOperation, TxnRequest } from './store-types.js';
 import type { ErrorName } from './errors.js';
 import { limits } from '../limits.js';
 import { sortedPutKeys } from './transactions.js';

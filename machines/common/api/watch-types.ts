@@ -1,5 +1,5 @@
 /** The requests and responses of a watch stream, with etcd's field names. */
-import type { Header, KeyValue, StoreEvent } from './commands.js';
+import type { Header, KeyValue, StoreEvent } from './store-types.js';
 
 /** etcd's range notation: an empty end means the one key, and `\0` all keys from it on. */
 export interface KeyRange {

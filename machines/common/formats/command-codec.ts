@@ -1,5 +1,5 @@
 /** Commands as tuples: compact arrays in a fixed order, so that equal commands are equal bytes on every member. */
-import type { Command, Operation, RequestId } from '../api/commands.js';
+import type { Command, CommandBody, RequestId } from '../api/store-types.js';
 import { type ErrorName, errors } from '../api/errors.js';
 import { unreachable } from '../base/invariant.js';
 import { isLeaseOperation, leaseFromTuple, leaseToTuple } from './lease-codec.js';
@@ -42,7 +42,7 @@ export function commandFromTuple(value: unknown): Command {
   };
 }
 
-function versionOf(operation: Operation): number {
+function versionOf(operation: CommandBody): number {
   if (operation.type === 'txn') return makesLease(operation.txn) ? 2 : 1;
   return isLeaseOperation(operation) || (operation.type === 'put' && operation.put.ttl_ms > 0) ? 2 : 1;
 }
@@ -68,7 +68,7 @@ function requestFromTuple(value: unknown): RequestId | null {
   };
 }
 
-function operationToTuple(operation: Operation): Tuple {
+function operationToTuple(operation: CommandBody): Tuple {
   switch (operation.type) {
     case 'put':
       return putToTuple(operation.put);
@@ -87,7 +87,7 @@ function operationToTuple(operation: Operation): Tuple {
   }
 }
 
-function operationFromTuple(value: unknown): Operation {
+function operationFromTuple(value: unknown): CommandBody {
   const values = list(value, 'operation');
   switch (values[0]) {
     case kind.put:

@@ -1,15 +1,15 @@
 /** The lease commands of the log, as tuples. */
-import type { Operation } from '../api/commands.js';
+import type { CommandBody } from '../api/store-types.js';
 import type { LeaseCheckpoint } from '../api/leases.js';
 import { unreachable } from '../base/invariant.js';
 import { operationKinds } from './operation-codec.js';
 import { count, flag, list, refuse, type Tuple, tuple, signed64 } from './decode-checks.js';
 
-export type LeaseOperation = Extract<Operation, { readonly type: `lease.${string}` }>;
+export type LeaseOperation = Extract<CommandBody, { readonly type: `lease.${string}` }>;
 
 const what = { grant: 0, revoke: 1, checkpoint: 2 } as const;
 
-export const isLeaseOperation = (operation: Operation): operation is LeaseOperation =>
+export const isLeaseOperation = (operation: CommandBody): operation is LeaseOperation =>
   operation.type.startsWith('lease.');
 
 export function leaseToTuple(operation: LeaseOperation): Tuple {

@@ -10,7 +10,7 @@ import type {
   SortTarget,
   TxnOperation,
   TxnRequest,
-} from '../api/commands.js';
+} from '../api/store-types.js';
 import { invariant } from '../base/invariant.js';
 import { limits } from '../limits.js';
 import {

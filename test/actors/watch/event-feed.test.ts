@@ -51,8 +51,8 @@ function startActor(event_feed = true, commit = 0) {
     /** One revision with puts to these keys. */
     write: (at: number, ...keys: string[]) => {
       const events = keys.map((key) => ({ type: 'put' as const, kv: kvOf(key, at), cause: 'user' as const }));
-      const written = { applied: index(at), revision: revision(at), events: [{ revision: revision(at), events }] };
-      send({ type: 'written', written });
+      const flushed = { index: index(at), revision: revision(at), events: [{ revision: revision(at), events }] };
+      send({ type: 'flushed', flushed });
     },
     /** The messages published since the last call. */
     heard: () => reported.splice(0),

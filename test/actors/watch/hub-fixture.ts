@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { createActor, fromCallback, fromTransition, setup } from 'xstate';
 import { toText } from '../../../machines/common/base/bytes.js';
-import type { Operation } from '../../../machines/common/api/commands.js';
+import type { CommandBody } from '../../../machines/common/api/store-types.js';
 import type { ClusterId, Index } from '../../../machines/common/raft-types.js';
 import type { WatchCreate, WatchEvent, WatchMessage, WatchRequest } from '../../../machines/common/api/watch-types.js';
 import { newInboundHandlers } from '../../../actors/inbound.js';
@@ -71,12 +71,12 @@ export async function openHub(commit = 0) {
   const deliver = (message: WatchHubMessage): void => post(system, 'watchHub', message);
 
   /** Writes, and notifies the hub unless the test delays or drops that. */
-  const write = async (...operations: Operation[]) => {
+  const write = async (...operations: CommandBody[]) => {
     await driver.apply(...operations);
-    const written = await kv.flush();
-    return { written, told: () => deliver({ type: 'written', written }) };
+    const flushed = await kv.flush();
+    return { flushed, told: () => deliver({ type: 'flushed', flushed }) };
   };
-  const run = async (...operations: Operation[]): Promise<void> => (await write(...operations)).told();
+  const run = async (...operations: CommandBody[]): Promise<void> => (await write(...operations)).told();
 
   const open = (first: WatchCreate, window_bytes = 0, bytes = 10) => {
     const received: WatchMessage[] = [];
@@ -109,7 +109,7 @@ export async function openHub(commit = 0) {
     assert.ok(listener !== undefined);
     return {
       said: received,
-      pending: (request: WatchRequest) => listener.asked(request, ANONYMOUS),
+      pending: (request: WatchRequest) => listener.received(request, ANONYMOUS),
       gone: () => listener.gone(),
       get isClosed() {
         return closed;
@@ -134,11 +134,11 @@ export async function openHub(commit = 0) {
     /** The indexes that reads were told not to fall behind. */
     shown,
     /** Applies without a flush. */
-    apply: async (...operations: Operation[]) => {
+    apply: async (...operations: CommandBody[]) => {
       await driver.apply(...operations);
-      deliver({ type: 'decided', index: driver.index as Index });
+      deliver({ type: 'applied', index: driver.index as Index });
     },
-    flush: async () => deliver({ type: 'written', written: await kv.flush() }),
+    flush: async () => deliver({ type: 'flushed', flushed: await kv.flush() }),
     run,
     write,
     deliver,

@@ -44,8 +44,8 @@ test('[safety] a write that does not follow the last one, and a replaced state, 
   await hub.run(put('a', '2'));
   await hub.settle();
   assert.deepEqual(watch.revisions(), ['2', '3']);
-  const { written } = await hub.write(put('a', '3'), put('b', '1'));
-  hub.deliver({ type: 'switched', written: { ...written, events: [] } });
+  const { flushed } = await hub.write(put('a', '3'), put('b', '1'));
+  hub.deliver({ type: 'switched', flushed: { ...flushed, events: [] } });
   await hub.run(put('a', '4'));
   await hub.settle();
   assert.deepEqual(watch.revisions(), ['2', '3', '4', '5', '6']);
@@ -80,9 +80,9 @@ test('the pairs before are asked for once; a watcher that joins meanwhile has th
   await hub.kv.close();
 });
 
-test('now is not before what this member has answered: a watcher waits for it to be written', async () => {
+test('now is not before what this member has answered: a watcher waits for it to be flushed', async () => {
   const hub = await openHub();
-  hub.deliver({ type: 'decided', index: 1 as Index });
+  hub.deliver({ type: 'applied', index: 1 as Index });
   assert.equal(hub.flushRequested(), 0, 'nobody watches');
   const watch = hub.open(create());
   watch.pending({ type: 'create', create: create({ start_revision: 1 }) });
@@ -114,8 +114,8 @@ test('[safety] a member that fetches a snapshot refuses streams, and watchers on
   hub.raft.installing = 'a snapshot';
   assert.equal(hub.open(create()).refused, errors.CatchingUp.message);
   watch.pending({ type: 'create', create: create() });
-  const { written } = await hub.write(put('a', '1'), put('a', '2'));
-  hub.deliver({ type: 'switched', written: { ...written, events: [] } });
+  const { flushed } = await hub.write(put('a', '1'), put('a', '2'));
+  hub.deliver({ type: 'switched', flushed: { ...flushed, events: [] } });
   await hub.settle();
   assert.deepEqual([watch.said[1]?.responses[0]?.revision, watch.revisions()], [3, []]);
   await hub.kv.close();
@@ -130,7 +130,7 @@ test('[safety] events leave before their flush and not again after it, and reads
   assert.deepEqual([revision, raft_index], [3, 2]);
   const flushed = await hub.kv.flush();
   await hub.apply(remove('a'));
-  hub.deliver({ type: 'written', written: flushed });
+  hub.deliver({ type: 'flushed', flushed: flushed });
   await hub.flush();
   assert.deepEqual(watch.revisions(), ['2', '3', '4']);
   await hub.kv.close();
@@ -178,7 +178,7 @@ test('a watcher that wants previous values has the flush requested, and does not
 test('[safety] what this member has answered to be compacted is gone for every watcher that comes after', async () => {
   const hub = await openHub();
   for (let n = 0; n < 2; n++) await hub.run(put('a', String(n)));
-  hub.deliver({ type: 'decided', index: 3 as Index });
+  hub.deliver({ type: 'applied', index: 3 as Index });
   const watch = hub.open(create({ start_revision: 2 }));
   await hub.settle();
   assert.deepEqual([watch.said.length, hub.flushRequested()], [0, 1]);

@@ -38,8 +38,8 @@ const way: readonly Inspected[] = [
   between(102, 'heard', 'n1', 'append.accepted', { upTo: 56 }),
   event(103, 'log.kept', { term: 4, end: { index: 58 } }),
   between(104, 'heard', 'n3', 'append.accepted', { upTo: 58 }),
-  event(105, 'decided', { term: 4, leases: [] }),
-  event(106, 'decided', { decided: [{ index: 57 }, { index: 58 }] }),
+  event(105, 'applied', { term: 4, leases: [] }),
+  event(106, 'applied', { entries: [{ index: 57 }, { index: 58 }] }),
   between(109, 'heard', 'n1', 'append.accepted', { upTo: 58 }),
 ];
 const reported = (events: readonly Inspected[]) => {

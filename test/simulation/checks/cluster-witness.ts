@@ -90,7 +90,11 @@ export function createClusterWitness(): ClusterWitness {
         open: async (directory) => noteApplied(await ports.kv.open(directory)),
         reset: async (directory) => noteApplied(await ports.kv.reset(directory)),
         switchTo: async (directory) => noteApplied(await ports.kv.switchTo(directory)),
-        flush: async () => noteApplied(await ports.kv.flush()),
+        flush: async () => {
+          const flushed = await ports.kv.flush();
+          applied = flushed.index;
+          return flushed;
+        },
       });
       const peers = replace(ports.peers, {
         send: (envelopes) => {

@@ -2,7 +2,7 @@
  * The ground truth: the committed entries, replayed by the model. Every member's results, states and local reads are
  * compared with it.
  */
-import type { Command, Decision, Operation } from '../../../machines/common/api/commands.js';
+import type { Command, CommandResult, CommandBody } from '../../../machines/common/api/store-types.js';
 import { decodeCommand } from '../../../machines/common/formats/codec.js';
 import { toHex } from '../../../machines/common/base/bytes.js';
 import type { Entry } from '../../../machines/common/raft-types.js';
@@ -100,7 +100,7 @@ export function createTruth(now_ms: () => number): Truth {
     return { ...fresh, output: next.output };
   };
 
-  const learnForeign = (operation: Operation): ForeignOutcome => {
+  const learnForeign = (operation: CommandBody): ForeignOutcome => {
     const outcome = stepForeign(state, held, operation);
     state = outcome.state;
     if (outcome.changes.length > 0) {
@@ -122,20 +122,20 @@ export function createTruth(now_ms: () => number): Truth {
     }
     const facts = { member, index: entry.index, term: entry.term, other: truth.term };
     must(truth.term === entry.term && truth.digest === digestOf(entry), 'state machine safety', facts);
-    if (entry.kind !== 'command' || truth.output === null || decided.decision === null) return;
-    const { decision } = decided;
-    const expired = decision.type === 'error' && decision.error === 'RequestExpired';
+    if (entry.kind !== 'command' || truth.output === null || decided.result === null) return;
+    const { result } = decided;
+    const expired = result.type === 'error' && result.error === 'RequestExpired';
     must(expired === (truth.output === 'expired'), 'a request that came too late is refused, and no other', facts);
     if (truth.output === 'expired') return;
     if ('changes' in truth.output) {
-      must(sameForeign(decision, truth.output), 'a decision on a lease is what the model says', {
+      must(sameForeign(result, truth.output), 'a decision on a lease is what the model says', {
         ...facts,
-        decision: decision.type,
+        decision: result.type,
         model: [truth.output.error, truth.output.state.revision],
       });
       return;
     }
-    const output = outputOfDecision(inputOf(decodeCommand(entry.data)), decision);
+    const output = outputOfDecision(inputOf(decodeCommand(entry.data)), result);
     const same = output === null || sameOutput(output, truth.output);
     must(same, 'a decision is what the model says', { ...facts, output, model: truth.output });
   };
@@ -184,13 +184,13 @@ export function createTruth(now_ms: () => number): Truth {
   };
 }
 
-function sameForeign(decision: Decision, { state, error }: ForeignOutcome): boolean {
+function sameForeign(decision: CommandResult, { state, error }: ForeignOutcome): boolean {
   if (decision.type === 'truncated') return true;
   if (decision.type === 'error' || error !== null) return decision.type === 'error' && decision.error === error;
   return revisionOf(decision) === state.revision;
 }
 
-function revisionOf(decision: Exclude<Decision, { type: 'error' | 'truncated' }>): number {
+function revisionOf(decision: Exclude<CommandResult, { type: 'error' | 'truncated' }>): number {
   switch (decision.type) {
     case 'put':
       return decision.put.revision;

@@ -3,7 +3,7 @@
  * histories are judged by what it came to (`changes`), so that the checker knows of no lease.
  */
 import { toText } from '../../../machines/common/base/bytes.js';
-import type { Compare, Operation, PutRequest, TxnOperation } from '../../../machines/common/api/commands.js';
+import type { Compare, CommandBody, PutRequest, TxnOperation } from '../../../machines/common/api/store-types.js';
 import { changeKeys, type KeyChange, type State } from './model.js';
 
 /** Leases that are there, and which key hangs on which. */
@@ -23,7 +23,7 @@ export interface ForeignOutcome {
 }
 
 /** The simulated key-value clients use keys of one character; all other clients use longer ones. */
-export function isForeign(operation: Operation): boolean {
+export function isForeign(operation: CommandBody): boolean {
   switch (operation.type) {
     case 'put':
       return operation.put.key.length > 1;
@@ -43,7 +43,7 @@ export function isForeign(operation: Operation): boolean {
 const textOf = (bytes: Uint8Array): string => toText(bytes) ?? '';
 
 /** Changes `held`; gives the next state. */
-export function stepForeign(state: State, held: Held, operation: Operation): ForeignOutcome {
+export function stepForeign(state: State, held: Held, operation: CommandBody): ForeignOutcome {
   switch (operation.type) {
     case 'put':
       return run(state, held, [operation], true);

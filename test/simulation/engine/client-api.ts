@@ -2,7 +2,7 @@
  * A simulated client API and the network in front of it. A request goes to one member, or to every serving leader, as
  * the queue groups of old and new terms both receive it. Requests and answers suffer the same faults as peer messages.
  */
-import type { RequestId } from '../../../machines/common/api/commands.js';
+import type { RequestId } from '../../../machines/common/api/store-types.js';
 import type { Term } from '../../../machines/common/raft-types.js';
 import { ANONYMOUS } from '../../../machines/common/api/principal.js';
 import type {
@@ -70,7 +70,7 @@ export function createClientNetwork(world: World, network: Network): ClientNetwo
         endpoint.incarnation.reach(() => {
           if (endpoint.handlers === null) return;
           endpoint.open++;
-          endpoint.handlers.asked([pendingRequestOf(world, network, endpoint, term, question, onAnswer)]);
+          endpoint.handlers.received([pendingRequestOf(world, network, endpoint, term, question, onAnswer)]);
         }),
       );
     }

@@ -1,6 +1,6 @@
 /** Simulated clients: few keys, unique values, one operation at a time each, retries under the same request id. */
 import { errors } from '../../../machines/common/api/errors.js';
-import type { RequestId } from '../../../machines/common/api/commands.js';
+import type { RequestId } from '../../../machines/common/api/store-types.js';
 import type { Chance } from '../../../deploy/testing/simulated/random.js';
 import type { Answerer, Question, ClientNetwork } from './client-api.js';
 import type { History } from '../checks/history.js';

@@ -2,14 +2,14 @@
 import { EMPTY, fromText, NUL, toHex, toText } from '../../../machines/common/base/bytes.js';
 import type {
   Command,
-  Decision,
+  CommandResult,
   KeyValue,
   OperationResult,
   PutRequest,
   RangeRequest,
   RequestId,
   TxnRequest,
-} from '../../../machines/common/api/commands.js';
+} from '../../../machines/common/api/store-types.js';
 import { errors, type QuorateError } from '../../../machines/common/api/errors.js';
 import { defaultCompare, defaultPut, defaultRange } from '../../../machines/common/api/default-requests.js';
 import { isOutcome } from '../../../client/connection/retry-policy.js';
@@ -136,7 +136,7 @@ function inputOfTxn(txn: TxnRequest): Input {
 }
 
 /** What the store decided, in the model's words. */
-export function outputOfDecision(input: Input, decision: Decision): Output | null {
+export function outputOfDecision(input: Input, decision: CommandResult): Output | null {
   switch (decision.type) {
     case 'put':
       return { type: 'done', revision: decision.put.revision };

@@ -1,6 +1,6 @@
 /** Parts of a node, broken, for the variants of the cluster. */
 import { decodeCommand, encodeCommand } from '../../../machines/common/formats/codec.js';
-import type { RequestId } from '../../../machines/common/api/commands.js';
+import type { RequestId } from '../../../machines/common/api/store-types.js';
 import { errors, QuorateError } from '../../../machines/common/api/errors.js';
 import type { ClusterId, SnapshotMark } from '../../../machines/common/raft-types.js';
 import type { NodePorts } from '../../../actors/ports.js';
@@ -78,7 +78,7 @@ export function answerLocally({ clientApi, kv }: NodePorts): ClientApi {
     open: (self, handlers) =>
       clientApi.open(self, {
         ...handlers,
-        asked: (requests) => handlers.asked(requests.filter((ask) => !answered(ask))),
+        received: (requests) => handlers.received(requests.filter((ask) => !answered(ask))),
       }),
   });
 }
@@ -161,7 +161,7 @@ export const stateFirst = (kv: KvStore): KvStore =>
         if (entry?.kind !== 'command') return one;
         const { operation } = decodeCommand(entry.data);
         if (operation.type !== 'compact' || operation.revision > compact_revision) return one;
-        return { ...one, decision: { type: 'error', error: 'Compacted', revision } };
+        return { ...one, result: { type: 'error', error: 'Compacted', revision } };
       });
     },
   });
@@ -171,7 +171,10 @@ export const stateFirst = (kv: KvStore): KvStore =>
 const withRequests = (clientApi: ClientApi, change: (ask: PendingRequest) => PendingRequest): ClientApi =>
   replace(clientApi, {
     open: (self, handlers) =>
-      clientApi.open(self, { ...handlers, asked: (requests) => handlers.asked(requests.map((ask) => change(ask))) }),
+      clientApi.open(self, {
+        ...handlers,
+        received: (requests) => handlers.received(requests.map((ask) => change(ask))),
+      }),
   });
 
 const isNotLeader = (answer: Answer): boolean => !answer.ok && answer.error.message === errors.NotLeader.message;
@@ -203,11 +206,11 @@ export function askAgainInNextTerm(clientApi: ClientApi): ClientApi {
   return replace(clientApi, {
     open: (self, given) => {
       handlers = given;
-      return clientApi.open(self, { ...given, asked: (requests) => given.asked(requests.map(hold)) });
+      return clientApi.open(self, { ...given, received: (requests) => given.received(requests.map(hold)) });
     },
     lead: (term) => {
       clientApi.lead(term);
-      handlers?.asked(held.splice(0).map((ask) => ({ ...ask, term })));
+      handlers?.received(held.splice(0).map((ask) => ({ ...ask, term })));
     },
   });
 }

@@ -85,7 +85,7 @@ function createDecider(kv: MvccStore): (sent: Sent) => Promise<void> {
       const id = client === null ? null : { client, number, since };
       const data = reads ? null : encodeCommand({ request: id, refused: null, operation: operationOf(request) });
       const [entry] = await kv.apply([data === null ? { ...at, kind: 'empty' } : { ...at, kind: 'command', data }]);
-      const decided = entry?.decision ? toAnswer(1n as ClusterId, memberId(1n), entry) : null;
+      const decided = entry?.result ? toAnswer(1n as ClusterId, memberId(1n), entry) : null;
       answers.push({ number, answer: decided ?? emptyRange(last) });
     }
     sent.answer(answers, true);

@@ -19,14 +19,14 @@ function splitRevisions(): IncarnationTwist {
     let held: FlushResult['events'] = [];
     return {
       flush: async () => {
-        const written = await kv.flush();
-        const events = [...held, ...written.events];
+        const flushed = await kv.flush();
+        const events = [...held, ...flushed.events];
         const last = events.at(-1);
         held = [];
-        if (last === undefined || last.events.length < 2) return { ...written, events };
+        if (last === undefined || last.events.length < 2) return { ...flushed, events };
         held = [{ revision: last.revision, events: last.events.slice(1) }];
         return {
-          ...written,
+          ...flushed,
           events: [...events.slice(0, -1), { revision: last.revision, events: last.events.slice(0, 1) }],
         };
       },
@@ -40,13 +40,13 @@ function notifiedOfSnapshots(): IncarnationTwist {
   return {
     rewriteMessage: (to, message) => {
       if (to !== 'watchHub') return [message];
-      const { type, written } = message as { readonly type: string; readonly written: { readonly revision: number } };
-      if (type !== 'written' && type !== 'switched') return [message];
+      const { type, flushed } = message as { readonly type: string; readonly flushed: { readonly revision: number } };
+      if (type !== 'flushed' && type !== 'switched') return [message];
       const before = received;
-      received = written.revision;
-      if (type === 'written' || received <= before) return [message];
+      received = flushed.revision;
+      if (type === 'flushed' || received <= before) return [message];
       const events = [before + 1, received].map((revision) => ({ revision, events: [] }));
-      return [{ type: 'written', written: { ...written, events } } as typeof message];
+      return [{ type: 'flushed', flushed: { ...flushed, events } } as typeof message];
     },
   };
 }

@@ -1,7 +1,7 @@
 /** Long answers of etcd's services have the same bytes as in one go, for gRPC and as JSON. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { KeyValue, TxnResult } from '../../../machines/common/api/commands.js';
+import type { KeyValue, TxnResult } from '../../../machines/common/api/store-types.js';
 import { revision } from '../../../machines/common/raft-types.js';
 import { toJson } from '../../../transport/etcd-api/json/json-codec.js';
 import { writeDelete, writePut, writeRange, writeTxn } from '../../../transport/etcd-api/services/kv-responses.js';

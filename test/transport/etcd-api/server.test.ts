@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers';
 import { describe, test } from 'node:test';
 import { openClusterClient } from '../../../client/etcd-api/cluster-client.js';
 import { realClock } from '../../../deploy/clock.js';
-import type { Header } from '../../../machines/common/api/commands.js';
+import type { Header } from '../../../machines/common/api/store-types.js';
 import { errors, QuorateError } from '../../../machines/common/api/errors.js';
 import type { ClusterPort } from '../../../transport/etcd-api/cluster-port.js';
 import { type Message, messageType } from '../../../transport/etcd-api/schema.js';

@@ -1,6 +1,6 @@
 /** Finds the leader of an election, and streams its changes for the Observe method. */
 import { prefixEnd } from '../../../machines/common/base/bytes.js';
-import type { KeyValue, RangeRequest } from '../../../machines/common/api/commands.js';
+import type { KeyValue, RangeRequest } from '../../../machines/common/api/store-types.js';
 import { hasLeaderChanged } from '../../../machines/common/api/election-leader.js';
 import { errorOf, QuorateError } from '../../../machines/common/api/errors.js';
 import { defaultRange, defaultWatch } from '../../../machines/common/api/default-requests.js';

@@ -1,6 +1,6 @@
 /** etcd's Election service. */
 import { EMPTY } from '../../../machines/common/base/bytes.js';
-import type { Compare, TxnOperation } from '../../../machines/common/api/commands.js';
+import type { Compare, TxnOperation } from '../../../machines/common/api/store-types.js';
 import { errorOf, QuorateError } from '../../../machines/common/api/errors.js';
 import { defaultCompare, defaultPut } from '../../../machines/common/api/default-requests.js';
 import type { Caller, Service } from '../service-types.js';

@@ -6,7 +6,7 @@ import type {
   RangeRequest,
   TxnOperation,
   TxnRequest,
-} from '../../../machines/common/api/commands.js';
+} from '../../../machines/common/api/store-types.js';
 import { badRequest, errorOf } from '../../../machines/common/api/errors.js';
 import type { RequestBody } from '../../../machines/common/api/operations/registry.js';
 import {

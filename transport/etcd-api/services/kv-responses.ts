@@ -6,7 +6,7 @@ import type {
   PutResult,
   RangeResult,
   TxnResult,
-} from '../../../machines/common/api/commands.js';
+} from '../../../machines/common/api/store-types.js';
 import type { Fields } from '../../../machines/common/formats/msgpack-decode.js';
 import { type MessageSize, FEW_PAIRS } from '../../wire/held-messages.js';
 import { areMany, ROWS_AT_ONCE, weightOfAll } from '../../wire/message-size.js';

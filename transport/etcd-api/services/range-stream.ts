@@ -1,6 +1,6 @@
 /** etcd 3.7's KV.RangeStream: a range that is read page by page at one revision, no faster than the client takes it. */
 import { concatBytes, NUL } from '../../../machines/common/base/bytes.js';
-import type { Header, KeyValue, RangeRequest, RangeResult } from '../../../machines/common/api/commands.js';
+import type { Header, KeyValue, RangeRequest, RangeResult } from '../../../machines/common/api/store-types.js';
 import { errorOf, QuorateError } from '../../../machines/common/api/errors.js';
 import type { TakeTurn } from '../../../machines/common/base/time-slices.js';
 import type { Message } from '../schema.js';

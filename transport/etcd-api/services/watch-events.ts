@@ -1,5 +1,5 @@
 /** Passes a watcher's events on to its stream. The watcher pauses when its client or the server's memory is behind. */
-import type { Header } from '../../../machines/common/api/commands.js';
+import type { Header } from '../../../machines/common/api/store-types.js';
 import { revisionTooLarge } from '../../../machines/common/api/errors.js';
 import { limits } from '../../../machines/common/limits.js';
 import type { WatchEvent } from '../../../machines/common/api/watch-types.js';

@@ -1,7 +1,7 @@
 /** etcd's Watch service: many watchers on one stream. */
 import type { Clock } from '../../../machines/common/base/clock.js';
 import type { TakeTurn } from '../../../machines/common/base/time-slices.js';
-import type { Header } from '../../../machines/common/api/commands.js';
+import type { Header } from '../../../machines/common/api/store-types.js';
 import { errors, eventsNotEncoded, QuorateError } from '../../../machines/common/api/errors.js';
 import { limits } from '../../../machines/common/limits.js';
 import { NO_WATCH_ID } from '../../../machines/common/api/watch-types.js';

@@ -30,9 +30,9 @@ export async function requestEach<T>(
   return { answers, failed };
 }
 
-export type Outcome<T> = { readonly response: T } | { readonly error: unknown };
+export type MemberReply<T> = { readonly response: T } | { readonly error: unknown };
 
-export const settle = <T>(pending: Promise<T>): Promise<Outcome<T>> =>
+export const settle = <T>(pending: Promise<T>): Promise<MemberReply<T>> =>
   pending.then(
     (response) => ({ response }),
     (error: unknown) => ({ error }),

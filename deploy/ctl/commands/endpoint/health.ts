@@ -14,7 +14,7 @@ import { defineCommand } from '../../support/command-context.js';
 import type { OpenContext, Run } from '../../support/command-context.js';
 import { CommandFailure, exitCodes } from '../../support/command-error.js';
 import { endpoints, settle, textOf } from './each-member.js';
-import type { Outcome } from './each-member.js';
+import type { MemberReply } from './each-member.js';
 
 interface Health {
   readonly endpoint: string;
@@ -54,7 +54,7 @@ async function checkHealth(cluster: ClusterAccess, endpoint: string): Promise<He
   return { endpoint, health: error === '', isLearner, took, error };
 }
 
-const readError = (outcome: Outcome<unknown>): string =>
+const readError = (outcome: MemberReply<unknown>): string =>
   'response' in outcome || isPermissionDenied(outcome.error) ? '' : textOf(outcome.error);
 
 /** Only a member's refusal counts; a permission error from NATS does not. */

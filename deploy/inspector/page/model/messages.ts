@@ -155,19 +155,22 @@ export interface Followed {
   readonly until_ms: number;
 }
 
+/** Earlier versions call the message `decided`. */
+export const isApplied = ({ type }: { readonly type: string }): boolean => type === 'applied' || type === 'decided';
+
 /** The last put that a leader received and applied; undefined if none was reported completely. */
 export function lastPut(
   newestFirst: Iterable<InspectionFrame>,
   nameOf: (member: string, sessionId: string) => string,
 ): Followed | undefined {
-  const decided = new Map<string, number>();
+  const applied = new Map<string, number>();
   for (const frame of newestFirst) {
     for (const report of [...frame.events].reverse()) {
       if (report.type !== '@xstate.event') continue;
       const name = nameOf(frame.member, report.sessionId);
       const at_ms = Number(report.createdAt);
-      if (report.event.type === 'decided' && name === 'requests') decided.set(frame.member, at_ms);
-      const end_ms = decided.get(frame.member);
+      if (isApplied(report.event) && name === 'requests') applied.set(frame.member, at_ms);
+      const end_ms = applied.get(frame.member);
       if (report.event.type === 'proposed' && name === 'raft' && end_ms !== undefined) {
         return { member: frame.member, from_ms: at_ms - 2, until_ms: end_ms + 1 };
       }

@@ -1,5 +1,6 @@
 /** Traces one put through the members, finding it in the leader's reports by its log index. */
 import type { Inspected, InspectionFrame } from '../../../../machines/common/api/inspection.js';
+import { isApplied } from './messages.js';
 
 export interface Passed {
   readonly member: string;
@@ -38,7 +39,12 @@ export function traceOfPut(
     );
     if (position < 0) continue;
     const after = events.slice(position);
-    const applied = after.find(({ report }) => isEvent(report, 'decided') && spans(report.event['decided'], index));
+    const applied = after.find(
+      ({ report }) =>
+        report.type === '@xstate.event' &&
+        isApplied(report.event) &&
+        spans(report.event['entries'] ?? report.event['decided'], index),
+    );
     return {
       leader,
       proposed_ms: events.slice(0, position).findLast(({ report }) => isEvent(report, 'proposed'))?.at_ms ?? null,

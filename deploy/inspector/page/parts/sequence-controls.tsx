@@ -70,7 +70,7 @@ export function Following({ recording, at_ms, nameOf, followed, follow }: Follow
     return (
       <>
         <span>
-          One put, from its proposal until it was decided: {Math.round(followed.until_ms - followed.from_ms)} ms.
+          One put, from its proposal until it was applied: {Math.round(followed.until_ms - followed.from_ms)} ms.
         </span>
         <button type="button" className="strong" onClick={() => follow(null)}>
           Show all messages again

@@ -11,7 +11,7 @@ import {
   readList,
   readWord,
 } from '../../formats/read-fields.js';
-import type { Compare, DeleteRequest, PutRequest, RangeRequest, TxnOperation, TxnRequest } from '../commands.js';
+import type { Compare, DeleteRequest, PutRequest, RangeRequest, TxnOperation, TxnRequest } from '../store-types.js';
 import { badRequest, errorOf, QuorateError } from '../errors.js';
 import { field } from './field.js';
 import { readTtl, requestedTtl } from './lease-fields.js';

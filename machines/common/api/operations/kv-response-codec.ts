@@ -1,7 +1,7 @@
 /** Codecs of range, put, delete and transaction responses, written by hand because most traffic goes through them. */
 import type { Fields, Value } from '../../formats/msgpack-decode.js';
 import { readBytes, readFlag, readId, readInteger, readList, readMap } from '../../formats/read-fields.js';
-import type { DeleteResult, KeyValue, OperationResult, PutResult, RangeResult, TxnResult } from '../commands.js';
+import type { DeleteResult, KeyValue, OperationResult, PutResult, RangeResult, TxnResult } from '../store-types.js';
 import { badRequest } from '../errors.js';
 import { revision as asRevision } from '../../raft-types.js';
 import { valueField } from './field.js';

@@ -2,7 +2,7 @@
 import { NUL } from '../../base/bytes.js';
 import type { Fields, Value } from '../../formats/msgpack-decode.js';
 import { readBytes, readFields, readList, readMap, readText } from '../../formats/read-fields.js';
-import type { DeleteCause } from '../commands.js';
+import type { DeleteCause } from '../store-types.js';
 import { badRequest } from '../errors.js';
 import { limits } from '../../limits.js';
 import type { KeyRange, WatchEvent } from '../watch-types.js';

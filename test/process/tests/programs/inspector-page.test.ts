@@ -65,7 +65,7 @@ describe('the inspector’s page', { skip }, () => {
     await page.locator('section[aria-label="Sequence of messages"]').scrollIntoViewIfNeeded();
     await page.locator('[data-message="append.sent"]').first().waitFor();
     await page.locator('[data-follow="put"]').click();
-    for (const message of ['proposed', 'append.sent', 'append.accepted', 'decided']) {
+    for (const message of ['proposed', 'append.sent', 'append.accepted', 'applied']) {
       await page.locator(`[data-message="${message}"]`).first().waitFor();
     }
     await page

@@ -153,7 +153,7 @@ export interface RequestId {
  * A change to the state machine. Its outcome depends only on the command and the replicated state
  * (store/apply/apply-command.ts).
  */
-export type Operation =
+export type CommandBody =
   | { readonly type: 'put'; readonly put: PutRequest }
   | { readonly type: 'delete'; readonly delete: DeleteRequest }
   | { readonly type: 'txn'; readonly txn: TxnRequest }
@@ -171,11 +171,11 @@ export interface Command {
    * not carried out and this is its outcome, unless the request id is already known.
    */
   readonly refused: ErrorName | null;
-  readonly operation: Operation;
+  readonly operation: CommandBody;
 }
 
 /** The outcome of an operation. An `error` is one too: it had no effect, and a repeated request gets it again. */
-export type Decision =
+export type CommandResult =
   | { readonly type: 'put'; readonly put: PutResult }
   | { readonly type: 'delete'; readonly delete: DeleteResult }
   | { readonly type: 'txn'; readonly txn: TxnResult }
