@@ -1,6 +1,6 @@
 /**
  * A campaigner: start several, each with a name, and stop one after the other. It survives the loss of the whole
- * cluster: when its lease has run out it takes a new one and queues anew.
+ * cluster: when its lease has run out it takes a new one and queues again.
  */
 import { startCampaigner } from './campaigner.js';
 import { connectToCluster, print, untilStopped } from './connecting.js';

@@ -16,7 +16,7 @@ const config: Config<Settings> = await followSettings(client, {
 });
 print(`begins with ${config.current.workers} workers`);
 
-// Somebody else writes; the second is a mistake.
+// Another process writes two configurations; the second is invalid.
 for (const written of ['{"workers":3}', '{"workers":-1}', '{"workers":4}']) await client.kv.put(key, written);
 // The event may have come before the put's answer, so the signal may have aborted already.
 await whenAborted(done.signal);

@@ -1,4 +1,4 @@
-/** A task scheduler: two workers share the tasks; one task fails at first, and its failed attempt is named. */
+/** A task scheduler: two workers share the tasks; one task fails at first, and the failed attempt is recorded. */
 import { createTaskScheduler, openSession } from '../client/index.js';
 import { connectToCluster, print } from './connecting.js';
 

@@ -1,4 +1,4 @@
-/** A progress report: a worker says how far it is, 0 to 100 %, and others follow. */
+/** A progress report: a worker reports 0 to 100 %, and others follow it. */
 import { followWork, startWork } from '../client/index.js';
 import { connectToCluster, print } from './connecting.js';
 

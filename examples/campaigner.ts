@@ -9,7 +9,7 @@ export interface Campaigner {
   readonly done: Promise<void>;
 }
 
-/** Campaigns until `stopped` aborts. When its lease has run out it takes a new one and queues anew. */
+/** Campaigns until `stopped` aborts. When its lease has run out it takes a new one and queues again. */
 export function startCampaigner(
   client: Client,
   name: string,

@@ -25,7 +25,7 @@ const files = topFolders.flatMap((folder) =>
   readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map((path) => join(folder, path)),
 );
 const documents = [
-  'README.md',
+  ...['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', 'client/recipes/README.md'],
   ...topFolders.map((folder) => `${folder}/README.md`),
   'deploy/client-package/README.md',
   ...readdirSync(join(root, 'docs'))
@@ -53,7 +53,8 @@ test('every top-level folder has a README of at most 40 lines', () => {
   }
 });
 
-test('the README lists every page', () => {
+test('the README has under 150 lines, and lists every page', () => {
+  assert.ok(readme.split('\n').length <= 150);
   for (const page of documents.filter((document) => document.startsWith('docs/') && document !== 'docs/etcd-door.md')) {
     assert.ok(readme.includes(`](${page})`), page);
   }
@@ -70,6 +71,24 @@ test('links and named files are there', () => {
       assert.ok(found, `${document} names ${name}`);
     }
   }
+});
+
+test('a link to a section names a heading', () => {
+  const anchorOf = (heading: string): string =>
+    heading
+      .toLowerCase()
+      .replace(/[^\w -]/g, '')
+      .replaceAll(' ', '-');
+  const broken = documents.flatMap((document) =>
+    [...readFileSync(join(root, document), 'utf8').matchAll(/\]\(([\w./-]*)#([^)]+)\)/g)].flatMap(
+      ([, page, anchor]) => {
+        const target = readFileSync(page ? join(root, dirname(document), page) : join(root, document), 'utf8');
+        const headings = [...target.matchAll(/^#+ (.*)$/gm)].map(([, heading = '']) => anchorOf(heading));
+        return headings.includes(anchor ?? '') ? [] : [`${document} links to ${page}#${anchor}`];
+      },
+    ),
+  );
+  assert.deepEqual(broken, []);
 });
 
 test('docs/requests.md names every operation and each of its fields', () => {
@@ -122,9 +141,8 @@ describe('the examples run as they stand', () => {
   }
 
   const programs: readonly (readonly [document: string, prints: RegExp])[] = [
-    ['README.md', /^written at revision \d+\n5 bytes\nnobody was faster: true\n$/],
+    ['README.md', /^written at revision \d+\nnobody was faster: true\n$/],
     ['docs/etcd-api.md', /^good evening\n$/],
-    ['docs/client.md', /^written under the lock: true\n$/],
     ['docs/from-etcd.md', /^etcd3 reads up\nquorate reads 2 workers\n$/],
     ['docs/from-jetstream.md', /^get: red\nunchanged: true\nstill the owner: true\nwatch: put blue\n$/],
   ];
@@ -133,6 +151,12 @@ describe('the examples run as they stand', () => {
       assert.match(run(withRealPorts(readFileSync(join(root, document), 'utf8'))), prints);
     });
   }
+
+  test('the TypeScript of docs/client.md prints what its comments say', () => {
+    const page = readFileSync(join(root, 'docs', 'client.md'), 'utf8');
+    const promised = [...page.matchAll(/console\.log\(.*\); \/\/ (.*)$/gm)].map(([, line]) => `${line}\n`);
+    assert.equal(run(page), promised.join(''));
+  });
 
   test('docs/etcd-api.md names what is not built, and nothing else', async () => {
     const missing: string[] = [];

@@ -1,4 +1,4 @@
-/** `npm run bench -- --write`: the results between the bench marks of docs/performance.md. */
+/** `npm run bench -- --write`: replaces the results between the bench marks of a document. */
 import { readFileSync, writeFileSync } from 'node:fs';
 
 const begin = '<!-- bench: written by npm run bench -- --write -->';

@@ -9,7 +9,7 @@
  *   --keys 1000000 (of `big`, `start`, `join` and `backup`, which takes a list too; `bulk` puts a quarter of them)
  *   --elections 7   --restarts 3 (of `big` and `start`)
  *   --quick (every goal in less time: --seconds 2 --elections 5 --connections 1; 100 callers except for put and get)
- *   --write (the results into docs/performance.md)
+ *   --write (the results into docs/performance.md and its appendix)
  *
  * Results are saved after each part. A measurement that fails is named in them, and makes the exit code 1.
  */
@@ -32,7 +32,7 @@ import { benchBulk, benchStart } from './one-node.js';
 import { readOptions } from './options.js';
 import type { BenchOptions } from './options.js';
 import { findQuorate } from './quorate.js';
-import { asMarkdown } from './report.js';
+import { allFigures, asMarkdown, goalTable } from './report.js';
 import type { Report } from './report.js';
 import type { Cluster, System } from './system.js';
 import { benchWatching, measureDelay } from './watching.js';
@@ -102,7 +102,10 @@ function save(...remarks: readonly string[]): string {
   mkdirSync(directory, { recursive: true });
   writeFileSync(`${file}.json`, `${JSON.stringify(report, undefined, 2)}\n`);
   writeFileSync(`${file}.md`, markdown);
-  if (options.write) writeIntoDocument(join(projectRoot, 'docs', 'performance.md'), asMarkdown(report));
+  if (options.write) {
+    writeIntoDocument(join(projectRoot, 'docs', 'performance.md'), goalTable(report));
+    writeIntoDocument(join(projectRoot, 'docs', 'benchmark-results.md'), allFigures(report));
+  }
   return markdown;
 }
 

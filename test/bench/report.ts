@@ -27,7 +27,9 @@ export interface Report {
   readonly start: readonly Figure[];
 }
 
-export function asMarkdown(report: Report): string {
+export const asMarkdown = (report: Report): string => `${goalTable(report)}\n\n${allFigures(report)}`.trimStart();
+
+export function allFigures(report: Report): string {
   const { machine } = report;
   const notes = [
     ...report.notes,
@@ -36,7 +38,6 @@ export function asMarkdown(report: Report): string {
     `${report.taken.slice(0, 10)}, ${Math.round(report.took_minutes)} minutes`,
   ];
   const tables = [
-    goalTable(report),
     throughputTable(report.rows),
     watchingTable(report.watching),
     electionTable(report.elections),
@@ -48,7 +49,7 @@ export function asMarkdown(report: Report): string {
 
 /* ---- beside the goals ------------------------------------------------------------------------------------------ */
 
-function goalTable(report: Report): string {
+export function goalTable(report: Report): string {
   const rows = goals.flatMap((goal) => {
     const [own, etcd] = [figureOf(goal, report, goal.system ?? 'Quorate'), besideOf(goal, report)];
     if (own === undefined) return [];
