@@ -41,19 +41,19 @@ export function dispatch(system: System, effect: Effect): void {
     case 'apply':
       return post(system, 'apply', { type: 'add', items: [effect] });
     case 'confirmAppended':
-    case 'refuseProposals':
+    case 'rejectProposals':
       return post(system, effect.ids[0] === CHANGE_PROPOSAL ? 'members' : 'requests', effect);
     case 'answerRead':
-    case 'voidReads':
+    case 'cancelReads':
       return post(system, 'requests', effect);
-    case 'openDoor':
-    case 'closeDoor':
+    case 'startServing':
+    case 'stopServing':
       post(system, 'leaseTicker', effect);
       post(system, 'coordination', effect);
       post(system, 'eventFeed', effect);
       post(system, 'members', effect);
       return post(system, 'requests', effect);
-    case 'announce':
+    case 'reportStatus':
       post(system, 'requests', effect);
       post(system, 'peers', effect);
       post(system, 'watchHub', effect);
@@ -62,10 +62,10 @@ export function dispatch(system: System, effect: Effect): void {
       return post(system, 'compactor', effect);
     case 'prepareSnapshot':
     case 'dropSnapshot':
-    case 'installSnapshot':
+    case 'fetchSnapshot':
     case 'abandonSnapshot':
       return post(system, 'snapshot', effect);
-    case 'retire':
+    case 'leaveCluster':
       return post(system, 'node', { type: 'retired' });
     default:
       return unreachable(effect);

@@ -116,5 +116,5 @@ export function linkChanged(
   const leaderless_ticks = state === 'heard' ? 0 : -Infinity;
   post(system, 'requests', { type: 'stateUpdated', update: { leaderless_ticks } });
   if (link !== 'bulk' && link !== 'door') return;
-  post(system, 'raft', { type: state === 'silent' ? 'link.silent' : 'link.heard', link });
+  post(system, 'raft', { type: state === 'silent' ? 'link.down' : 'link.up', link: link === 'door' ? 'client' : link });
 }

@@ -75,8 +75,8 @@ export function nodeActorsMachine(ports: NodePorts, raft: typeof raftActor, chan
         input: ({ context }) => ({
           ...context,
           awaited,
-          applied: context.raft.applied,
-          committed: context.raft.hardState.commit,
+          applied: context.raft.flushedIndex,
+          committed: context.raft.hardState.commitIndex,
         }),
       },
       { src: 'watchHub', systemId: 'watchHub', input: ({ context }) => context },

@@ -63,7 +63,7 @@ export function startNode(
     },
     actions: {
       leave: ({ system }) => {
-        post(system, 'raft', { type: 'transfer.asked', target: null });
+        post(system, 'raft', { type: 'transferLeadership', target: null });
         post(system, 'watchHub', { type: 'drain' });
         post(system, 'requests', { type: 'drain' });
       },
@@ -117,7 +117,7 @@ async function joinCluster(
   if (behind && latest.voters.length === 1 && latest.voters[0]?.id === self.member.id) {
     throw lostState(`it ends at entry ${String(applied)}`, state.stateDirectory);
   }
-  const hardState = { ...joined.hardState, commit: index(Math.max(joined.hardState.commit, applied)) };
+  const hardState = { ...joined.hardState, commitIndex: index(Math.max(joined.hardState.commitIndex, applied)) };
   return {
     ports,
     settings,
@@ -130,9 +130,9 @@ async function joinCluster(
       hardState,
       log: ports.log,
       configurations,
-      applied,
+      flushedIndex: applied,
       seed: ports.random.below(1, 0x7fffffff),
-      behind,
+      needsSnapshot: behind,
       // [safety] No campaign of an earlier boot has this number. An answer to one may still be in flight.
       campaign: bootCount(self.epoch) * 2 ** 20,
       settings,

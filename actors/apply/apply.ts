@@ -105,7 +105,7 @@ export const applyActor = (
     written: (system, _jobs, { applied, switched }) => {
       if (switched) {
         const flushed: FlushResult = { index: switched.index, revision: kv.status.revision, events: [] };
-        post(system, 'raft', { type: 'snapshot.installed', mark: switched });
+        post(system, 'raft', { type: 'snapshot.installed', lastIncluded: switched });
         post(system, 'requests', { type: 'flushed', flushed });
         post(system, 'watchHub', { type: 'switched', flushed });
       }

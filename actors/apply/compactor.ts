@@ -39,7 +39,7 @@ export const compactorActor = fromCallback<CompactorMessage, CompactorInput>(({ 
   };
 
   receive((message) => {
-    if (message.type === 'announce') {
+    if (message.type === 'reportStatus') {
       const term = message.role === 'leader' ? message.term : null;
       if (term !== leading) retention = term === null ? null : beginRetention(mode, clock.now_ms(), kv.status.revision);
       leading = term;

@@ -69,7 +69,7 @@ export const hashCheckActor = fromCallback<HashCheckMessage, HashCheckInput>(({ 
 
   receive((message) => {
     switch (message.type) {
-      case 'announce':
+      case 'reportStatus':
         voters = idsOf(message.configuration);
         leads = message.role === 'leader';
         return;

@@ -16,8 +16,8 @@ export type StateWriterMessage =
   | { readonly type: 'flushRequested' }
   | Tick;
 
-export type CompactorMessage = EffectOf<'announce'> | Tick;
+export type CompactorMessage = EffectOf<'reportStatus'> | Tick;
 
 export type HashCheckMessage =
   /** Another member's state hash. */
-  { readonly type: 'hashed'; readonly from: MemberId; readonly told: StateHash } | EffectOf<'announce'> | Tick;
+  { readonly type: 'hashed'; readonly from: MemberId; readonly told: StateHash } | EffectOf<'reportStatus'> | Tick;

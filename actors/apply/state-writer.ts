@@ -17,7 +17,7 @@ export const stateWriterActor = (kv: KvStore, barrier: FlushBarrier, vitals: Run
     actions: {
       flushed: ({ system }, { batches, outcome }) => {
         barrier.flushed(batches);
-        post(system, 'raft', { type: 'applied', index: outcome.index });
+        post(system, 'raft', { type: 'state.flushed', index: outcome.index });
         post(system, 'requests', { type: 'flushed', flushed: outcome });
         post(system, 'coordination', { type: 'flushed', flushed: outcome });
         post(system, 'watchHub', { type: 'flushed', flushed: outcome });

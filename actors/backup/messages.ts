@@ -21,5 +21,5 @@ export type BackupMessage =
 export type BackupScheduleMessage =
   | { readonly type: 'compared'; readonly corrupt: boolean }
   | { readonly type: 'reported'; readonly from: MemberId; readonly report: BackupReport }
-  | EffectOf<'announce'>
+  | EffectOf<'reportStatus'>
   | Tick;

@@ -52,7 +52,7 @@ export const backupScheduleActor = fromCallback<BackupScheduleMessage, BackupSch
         return;
       case 'tick':
         return runner.tick(role, others);
-      case 'announce': {
+      case 'reportStatus': {
         const { configuration, leader } = message;
         const votes = configuration.voters.some(({ id }) => id === self.member.id);
         others = membersOf(configuration).flatMap(({ id }) => (id === self.member.id ? [] : [id]));

@@ -31,13 +31,13 @@ export function drillsOf({ drill: faults, clock, logger }: NodePorts, system: Sy
         return 'it leaves in good order';
       case 'transfer':
         contextAs('leader', system, drill, 'leads');
-        post(system, 'raft', { type: 'transfer.asked', target: null });
+        post(system, 'raft', { type: 'transferLeadership', target: null });
         return 'it hands its leadership over';
       case 'campaign': {
         const { leader, hardState } = contextAs('follower', system, drill, 'follows a leader');
         if (leader === null) throw badRequest(`drill.campaign: no leader is heard: this member campaigns by itself`);
         // The message that the leader would send to transfer leadership to this member (thesis §3.10).
-        post(system, 'raft', { type: 'campaign.asked', from: leader, term: hardState.term });
+        post(system, 'raft', { type: 'timeoutNow', from: leader, term: hardState.currentTerm });
         return 'it campaigns, as if its leader had asked it to';
       }
       default:

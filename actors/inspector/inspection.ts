@@ -1,6 +1,7 @@
 /** One inspection of a running actor system: turns XState's inspection events into frames of bounded size. */
 import type { ActorRefLike, InspectionEvent } from 'xstate';
 import { actionName, guardName } from '../../machines/chart-labels.js';
+import { inReleasedWords } from '../../machines/common/api/feed-names.js';
 import type {
   Inspected,
   InspectionKind,
@@ -176,14 +177,12 @@ function observeMessage(
   if (!parts.request.filter.kinds.includes('letter')) return;
   for (const { way, peer, message } of peerMessagesOf(parts.self, target.systemId, event)) {
     if (!budget.take(`${way} ${peer} ${message.type}`)) continue;
-    const { type } = message;
-    const report = { ...(redact(message) as object), type };
     view.events.push({
       type: 'quorate.letter',
       createdAt: createdAt(view),
       way,
       peer: parts.nameOf(peer),
-      message: report,
+      message: inReleasedWords({ ...(redact(message) as object), type: message.type }),
     });
   }
 }

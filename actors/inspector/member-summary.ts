@@ -1,5 +1,6 @@
 /** A member's summary for the inspection feed, read from its Raft chart and its store. */
 import { hex16 } from '../../machines/common/base/bytes.js';
+import { releasedProgressStates } from '../../machines/common/api/feed-names.js';
 import type { MemberSummaryReport, ReportedMembership } from '../../machines/common/api/inspection.js';
 import { findMember, membersOf } from '../../machines/common/api/members.js';
 import type { ClusterId, MemberId } from '../../machines/common/raft-types.js';
@@ -29,15 +30,15 @@ export function memberSummaryOf(
   const raft = raftNow(system);
   if (raft === undefined) return null;
   const { context } = raft;
-  const { hardState, leader, applied, progress } = context;
+  const { hardState, leader, flushedIndex: applied, progress } = context;
   const name = (id: MemberId | null): string | null => (id === null ? null : memberName(system, id));
   const membership = membershipOf(context, cluster);
   return {
     role: roleOf(raft),
-    term: hardState.term,
+    term: hardState.currentTerm,
     leader: name(leader),
-    vote: name(hardState.vote),
-    commit: hardState.commit,
+    vote: name(hardState.votedFor),
+    commit: hardState.commitIndex,
     applied,
     last: lastIndex(context),
     revision: kv.status.revision,
@@ -45,9 +46,9 @@ export function memberSummaryOf(
     requests,
     peers: [...progress].map(([id, peer]) => ({
       name: memberName(system, id),
-      state: peer.phase,
-      match: peer.match,
-      next: peer.next,
+      state: releasedProgressStates[peer.state],
+      match: peer.matchIndex,
+      next: peer.nextIndex,
       voter: isVoter(context, id),
       id: hex16(id),
       responsive: isResponsive(context, peer),
@@ -58,7 +59,7 @@ export function memberSummaryOf(
 }
 
 function membershipOf({ configurations, hardState }: RaftContext, cluster: ClusterId): ReportedMembership | undefined {
-  const committed = configurationAt(configurations, hardState.commit);
+  const committed = configurationAt(configurations, hardState.commitIndex);
   if (committed === undefined || committed.configuration.voters.length === 0) return undefined;
   const { configuration, index } = committed;
   const members = membersOf(configuration).map((member) => {

@@ -14,8 +14,8 @@ export function peerMessagesOf(
   systemId: string | undefined,
   event: { readonly type: string },
 ): readonly ObservedMessage[] {
-  if (systemId === 'peers' && event.type === 'send' && 'letters' in event) {
-    return (event.letters as readonly Envelope[]).flatMap(({ to, message }) =>
+  if (systemId === 'peers' && event.type === 'send' && 'messages' in event) {
+    return (event.messages as readonly Envelope[]).flatMap(({ to, message }) =>
       to === 'self' ? [] : [{ way: 'sent', peer: to, message }],
     );
   }

@@ -38,10 +38,10 @@ export const leaseTickerActor = fromCallback<LeaseTickerMessage, LeaseTickerInpu
 
 function handle(state: LeaseTickerState, message: LeaseTickerMessage): void {
   switch (message.type) {
-    case 'openDoor':
+    case 'startServing':
       state.serving = message.term;
       return;
-    case 'closeDoor':
+    case 'stopServing':
       return stepDown(state);
     case 'applied':
       return applied(state, message.term, message.leases);

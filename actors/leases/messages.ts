@@ -7,7 +7,7 @@ import type { Request, Result } from '../../transport/ports/client-api.js';
 
 export type LeaseTickerMessage =
   /** The leader starts or stops serving. It times the leases from the first entry of its term on. */
-  | EffectOf<'openDoor' | 'closeDoor'>
+  | EffectOf<'startServing' | 'stopServing'>
   /** Entries were applied: the term of the last one, and their changes to leases. */
   | { readonly type: 'applied'; readonly term: Term; readonly leases: readonly LeaseChange[] }
   /** A renewal or a revocation of these leases has arrived. */

@@ -6,7 +6,7 @@ import type { FlushResult } from '../../store/ports.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 
 export type LockServiceMessage =
-  | EffectOf<'openDoor' | 'closeDoor'>
+  | EffectOf<'startServing' | 'stopServing'>
   | { readonly type: 'coordinate'; readonly pending: PendingRequest; readonly request: CoordinationRequest }
   | { readonly type: 'flushed'; readonly flushed: FlushResult }
   | Tick;

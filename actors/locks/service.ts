@@ -46,10 +46,10 @@ export const lockServiceActor = fromCallback<LockServiceMessage, LockServiceInpu
 
 function handle(context: LockContext, message: LockServiceMessage): void {
   switch (message.type) {
-    case 'openDoor':
+    case 'startServing':
       context.term = message.term;
       return;
-    case 'closeDoor':
+    case 'stopServing':
       context.term = null;
       return resumeWhere(pending(context), () => true, 'closed');
     case 'coordinate':

@@ -16,8 +16,8 @@ export const logWriterActor = (log: LogStore, vitals: RuntimeStats) =>
     },
     written: (system, jobs) => {
       // [safety] Messages that depend on the write are sent only here, after it is durable.
-      const envelopes = jobs.flatMap((job): readonly Envelope[] => (job.type === 'persist' ? job.then : []));
-      if (envelopes.length > 0) post(system, 'peers', { type: 'send', letters: envelopes });
+      const envelopes = jobs.flatMap((job): readonly Envelope[] => (job.type === 'persist' ? job.messages : []));
+      if (envelopes.length > 0) post(system, 'peers', { type: 'send', messages: envelopes });
       for (const job of jobs) {
         if (job.type !== 'install') continue;
         const { mark, stateDirectory } = job;
@@ -52,7 +52,7 @@ async function run(log: LogStore, step: Step): Promise<void> {
     if (last) await log.write({ hardState: last.hardState, entries: merged(step) });
     return;
   }
-  if (step.type === 'trimLog') return log.trim(step.mark);
+  if (step.type === 'trimLog') return log.trim(step.lastIncluded);
   return log.install(step.mark, step.stateDirectory, step.cluster);
 }
 

@@ -28,9 +28,9 @@ export function publishProgress(state: MembersState, raft: RaftContext): void {
   for (const { id, unstarted } of activeConfiguration(raft).learners) {
     const known = raft.progress.get(id);
     if (unstarted || known === undefined) continue;
-    const source = known.phase === 'snapshotting' ? 'snapshot' : 'log';
+    const source = known.state === 'snapshot' ? 'snapshot' : 'log';
     const phase = isResponsive(raft, known) ? source : 'silent';
-    const progress: CatchUp = { phase, match_index: known.match, commit_index: raft.hardState.commit };
+    const progress: CatchUp = { phase, match_index: known.matchIndex, commit_index: raft.hardState.commitIndex };
     state.ports.peers.sendMembership({ type: 'learner.progressed', cluster: state.cluster, id, progress });
     noteProgress(state, id, progress);
   }

@@ -51,7 +51,7 @@ export function driveChanges(state: MembersState, raft: RaftContext): void {
   const change = createActor(state.machine, { input });
   // sendToChange throws the error. Without an observer XState would also throw it globally.
   change.subscribe({ error: () => undefined });
-  state.current = { change: change.start(), since: { round: raft.round, commit: raft.hardState.commit } };
+  state.current = { change: change.start(), since: { round: raft.round, commit: raft.hardState.commitIndex } };
 }
 
 export function sendToChange(state: MembersState, event: ChangeEvent): void {
@@ -113,7 +113,7 @@ export function succeed(state: MembersState, callers: readonly Caller[], now: Co
   const hardState = raftNow(state.system)?.context.hardState;
   if (hardState === undefined) return fail(callers, errorOf('Stopped', true));
   const { revision } = state.ports.kv.status;
-  const header = headerOf(state.cluster, state.self.member.id, revision, hardState.term, hardState.commit);
+  const header = headerOf(state.cluster, state.self.member.id, revision, hardState.currentTerm, hardState.commitIndex);
   const gossip = { ...reportedUrls(state.reports), catch_up: state.catchUp };
   const members = listMembers(state.settings.cluster_name, now, gossip);
   const member = members.find(({ id }) => id === subject);

@@ -49,9 +49,9 @@ export const membersActor = (machine: typeof changeMachine) =>
         actions: {
           propose: (_, proposal) => {
             if (proposal === null || state.serving === null) return;
-            post(system, 'raft', { type: 'change.proposed', id: CHANGE_PROPOSAL, term: state.serving, ...proposal });
+            post(system, 'raft', { type: 'proposeConfChange', id: CHANGE_PROPOSAL, term: state.serving, ...proposal });
           },
-          handOver: () => post(system, 'raft', { type: 'transfer.asked', target: null }),
+          handOver: () => post(system, 'raft', { type: 'transferLeadership', target: null }),
         },
       }),
       nameGuard: guardName(input.ports, input.settings, input.cluster),
@@ -87,15 +87,15 @@ function handle(state: MembersState, message: MembersMessage): void {
     case 'reported':
       state.reports = message.reports;
       return;
-    case 'openDoor':
+    case 'startServing':
       state.serving = message.term;
       return;
-    case 'closeDoor':
+    case 'stopServing':
       state.serving = null;
       return abandonChanges(state);
     case 'confirmAppended':
       return sendToChange(state, { type: 'appended', index: message.first });
-    case 'refuseProposals':
+    case 'rejectProposals':
       return sendToChange(state, { type: 'interrupted' });
     case 'tick':
       return tick(state, message.now_ms);
@@ -131,7 +131,8 @@ function sendRepeated(state: MembersState, raft: RaftContext): void {
   const { peers } = state.ports;
   if (state.keyRefusalDue) peers.sendMembership({ type: 'key.refused', cluster });
   state.keyRefusalDue = false;
-  if (state.leaving.length > 0) peers.sendMembership({ type: 'leave.requested', cluster, term: raft.hardState.term });
+  if (state.leaving.length > 0)
+    peers.sendMembership({ type: 'leave.requested', cluster, term: raft.hardState.currentTerm });
   if (state.serving !== null) publishProgress(state, raft);
 }
 

@@ -13,5 +13,5 @@ export type MembersMessage =
   | { readonly type: 'wrongKey' }
   /** What each member last reported of itself. */
   | { readonly type: 'reported'; readonly reports: readonly ClientAddresses[] }
-  | EffectOf<'openDoor' | 'closeDoor' | 'confirmAppended' | 'refuseProposals'>
+  | EffectOf<'startServing' | 'stopServing' | 'confirmAppended' | 'rejectProposals'>
   | Tick;

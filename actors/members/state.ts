@@ -72,7 +72,7 @@ export interface MembersState extends MembersInput {
 
 /** [safety] Nodes are accepted and dismissed by this configuration only: a later one may still be truncated. */
 export const committedConfiguration = (raft: RaftContext): Configuration | null =>
-  configurationAt(raft.configurations, raft.hardState.commit)?.configuration ?? null;
+  configurationAt(raft.configurations, raft.hardState.commitIndex)?.configuration ?? null;
 
 /** [safety] Only the answer to a heartbeat sent after the request shows that a member is there now. */
 export const viewSince = (state: MembersState, raft: RaftContext, since: Since): View =>
@@ -80,14 +80,14 @@ export const viewSince = (state: MembersState, raft: RaftContext, since: Since):
 
 /** An estimate from recent answers, which only decides whether a change is worth starting. */
 export const recentView = (state: MembersState, raft: RaftContext): View =>
-  viewOf(state, raft, (progress) => isResponsive(raft, progress), 0.9 * raft.hardState.commit);
+  viewOf(state, raft, (progress) => isResponsive(raft, progress), 0.9 * raft.hardState.commitIndex);
 
-export const isResponsive = ({ ticks, settings }: RaftContext, { round, heard_tick }: Progress): boolean =>
-  round > 0 && ticks - heard_tick < settings.election_ticks;
+export const isResponsive = ({ ticks, settings }: RaftContext, { round, active_tick }: Progress): boolean =>
+  round > 0 && ticks - active_tick < settings.election_ticks;
 
 function viewOf(state: MembersState, raft: RaftContext, hasAnswered: (of: Progress) => boolean, needed: number): View {
   const configuration = activeConfiguration(raft);
-  const answering = [...raft.progress].filter(([, each]) => hasAnswered(each) && each.phase !== 'snapshotting');
+  const answering = [...raft.progress].filter(([, each]) => hasAnswered(each) && each.state !== 'snapshot');
   const withSelf = (others: typeof answering) => new Set([raft.self, ...others.map(([id]) => id)]);
   return {
     self: raft.self,
@@ -95,10 +95,10 @@ function viewOf(state: MembersState, raft: RaftContext, hasAnswered: (of: Progre
     learners_max: state.settings.learners_max,
     configuration,
     base: raft.configurations.at(-1)?.index ?? index(0),
-    commit: raft.hardState.commit,
+    commit: raft.hardState.commitIndex,
     removed: removedIds(configuration, state.ports.log.firstMembers),
     answered: withSelf(answering),
-    caughtUp: withSelf(answering.filter(([, { match }]) => match >= needed)),
+    caughtUp: withSelf(answering.filter(([, { matchIndex: match }]) => match >= needed)),
     advertised: reportedUrls(state.reports).peer_urls,
     capable: new Set(state.reports.filter((report) => provesFormat(state, report)).map(({ member }) => member)),
   };

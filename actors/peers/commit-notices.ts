@@ -30,8 +30,8 @@ export class WaitingReports {
     private readonly clock: Clock,
   ) {}
 
-  announced({ leader, term }: EffectOf<'announce'>): void {
-    const message = { type: 'readIndex.asked', from: this.self, term, id: WATCHING } as const;
+  announced({ leader, term }: EffectOf<'reportStatus'>): void {
+    const message = { type: 'readIndex', from: this.self, term, id: WATCHING } as const;
     this.#report = leader === null || leader === this.self ? null : { to: leader, message };
     this.#sent_ms = -Infinity;
   }
@@ -81,9 +81,9 @@ export function holdNotices(clock: Clock, send: (envelopes: readonly Outgoing[])
       const leaving: Outgoing[] = [];
       for (const envelope of envelopes) {
         const { to, message } = envelope;
-        if (message.type === 'readIndex.answered') leaving.push(...take(to));
-        if (message.type === 'append.sent') held.delete(to);
-        if (message.type === 'append.sent' && message.entries.length === 0 && !isWatching(to)) hold(envelope);
+        if (message.type === 'readIndexResponse') leaving.push(...take(to));
+        if (message.type === 'appendEntries') held.delete(to);
+        if (message.type === 'appendEntries' && message.entries.length === 0 && !isWatching(to)) hold(envelope);
         else leaving.push(envelope);
       }
       // A timer that outlived its notices would send the next ones early.

@@ -3,7 +3,7 @@ import type { EffectOf, MemberId } from '../../machines/common/raft-types.js';
 import type { Tick } from '../tick.js';
 
 export type PeersMessage =
-  | EffectOf<'send' | 'announce'>
+  | EffectOf<'send' | 'reportStatus'>
   /** All members whose removal is committed. */
   | { readonly type: 'removed'; readonly ids: readonly MemberId[] }
   /** Watchers or serializable reads here wait for the leader's commit index. */

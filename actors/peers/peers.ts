@@ -67,10 +67,10 @@ export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, inp
   receive((message) => {
     switch (message.type) {
       case 'send':
-        return send(deliverOwn(system, message.letters));
+        return send(deliverOwn(system, message.messages));
       case 'waiting':
         return send(waiting.take());
-      case 'announce':
+      case 'reportStatus':
         waiting.announced(message);
         if (message.configuration !== known.configuration) {
           known.configuration = message.configuration;
@@ -88,7 +88,7 @@ export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, inp
         clientUrls.tick(message.now_ms);
         if (ticks++ % settings.heartbeat_ticks !== 0) return;
         ports.peers.probe();
-        if (!hadLeader) post(system, 'raft', { type: 'leader.sought' });
+        if (!hadLeader) post(system, 'raft', { type: 'discoverLeader' });
     }
   });
 
@@ -113,7 +113,7 @@ function handlersOf(
     message: (message) => {
       // [safety] A removed member disturbs nobody, whatever its term.
       if (known.removed.has(message.from)) return;
-      if (message.type === 'readIndex.asked' && message.id === WATCHING) notices.noteWatching(message.from);
+      if (message.type === 'readIndex' && message.id === WATCHING) notices.noteWatching(message.from);
       else if (hasCapacity(message)) post(system, 'raft', message);
     },
     bootstrap: (from, message) => {
@@ -165,7 +165,7 @@ const requestPiece = (system: System, from: Member['id'], id: string, number: nu
 /** Logs each change of leader. */
 function logLeaderChanges({ logger }: NodePorts) {
   let leader: MemberId | null = null;
-  return ({ leader: current, term, role }: EffectOf<'announce'>, configuration: Configuration): void => {
+  return ({ leader: current, term, role }: EffectOf<'reportStatus'>, configuration: Configuration): void => {
     if (current === leader) return;
     leader = current;
     if (current === null) return logger.warn('no leader is heard', { term, role });
@@ -181,7 +181,7 @@ function logLeaderChanges({ logger }: NodePorts) {
 export function spaceInLog({ log, logger }: Pick<NodePorts, 'log' | 'logger'>): (message: PeerMessage) => boolean {
   let full = false;
   return (message) => {
-    if (message.type !== 'append.sent' || message.entries.length === 0) return true;
+    if (message.type !== 'appendEntries' || message.entries.length === 0) return true;
     const before = full;
     full = log.bytes > limits.log_bytes_max;
     if (full && !before) {

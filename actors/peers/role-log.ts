@@ -7,16 +7,16 @@ import type { NodePorts } from '../ports.js';
 const reasons: Readonly<Record<Cause['why'], (by: string) => string>> = {
   started: () => 'it started',
   electionTimeout: () => 'election timeout',
-  nobodyLeads: () => 'no member knows a leader',
-  quorumWouldVote: () => 'a quorum would vote for it',
-  quorumVoted: () => 'a quorum voted for it',
-  quorumRefused: () => 'a quorum refused its vote',
-  invited: (by) => `its leader ${by} asked it to campaign`,
+  noLeader: () => 'no member knows a leader',
+  preVoteWon: () => 'a quorum would vote for it',
+  electionWon: () => 'a quorum voted for it',
+  electionLost: () => 'a quorum refused its vote',
+  timeoutNow: (by) => `its leader ${by} asked it to campaign`,
   newerTerm: (by) => `newer term from ${by}`,
-  leaderHeard: (by) => `${by} leads this term`,
-  voteGiven: (by) => `it voted for ${by}`,
+  leaderDiscovered: (by) => `${by} leads this term`,
+  voteGranted: (by) => `it voted for ${by}`,
   quorumLost: () => 'nothing heard from a quorum for an election timeout',
-  cannotLead: () => 'it cannot write, be heard or commit',
+  stalled: () => 'it cannot write, be heard or commit',
   membershipChanged: () => 'the membership changed',
   removalCommitted: () => 'its removal from the cluster is committed',
 };
@@ -26,7 +26,7 @@ export const nameOf = (member: MemberId, { voters, learners }: Configuration): s
 
 export function logRoleChanges({ logger }: Pick<NodePorts, 'logger'>) {
   let role: Role | null = null;
-  return ({ role: to, term, cause, configuration }: EffectOf<'announce'>): void => {
+  return ({ role: to, term, cause, configuration }: EffectOf<'reportStatus'>): void => {
     const from = role;
     role = to;
     if (from === null || from === to) return;

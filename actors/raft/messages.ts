@@ -4,7 +4,7 @@ import type { Tick } from '../tick.js';
 import type { SnapshotSource } from '../../store/ports.js';
 
 export type SnapshotMessage =
-  | EffectOf<'prepareSnapshot' | 'dropSnapshot' | 'installSnapshot' | 'abandonSnapshot'>
+  | EffectOf<'prepareSnapshot' | 'dropSnapshot' | 'fetchSnapshot' | 'abandonSnapshot'>
   | {
       readonly type: 'pieceAsked';
       readonly from: MemberId;

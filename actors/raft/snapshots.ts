@@ -73,7 +73,7 @@ function handle(state: SnapshotsState, message: SnapshotMessage): void {
         failIn(state.system, 'snapshot'),
       );
       return;
-    case 'installSnapshot':
+    case 'fetchSnapshot':
       return install(state, message);
     case 'abandonSnapshot':
       return abandon(state);
@@ -151,7 +151,7 @@ async function closeStreams(
   await Promise.all(closing.map(([, { source }]) => source.close()));
 }
 
-function install(state: SnapshotsState, effect: EffectOf<'installSnapshot'>): void {
+function install(state: SnapshotsState, effect: EffectOf<'fetchSnapshot'>): void {
   const { index, size_bytes } = effect.snapshot;
   const fetching = beginFetch(index);
   state.ports.logger.info('fetching a snapshot', { from: effect.from, index, size_bytes });
@@ -191,7 +191,7 @@ function fail(state: SnapshotsState, { index }: Fetch, reason: string): void {
 }
 
 /** [safety] The log makes the snapshot current only after all of it is verified and synced. */
-async function fetch(state: SnapshotsState, effect: EffectOf<'installSnapshot'>, fetching: Fetch): Promise<void> {
+async function fetch(state: SnapshotsState, effect: EffectOf<'fetchSnapshot'>, fetching: Fetch): Promise<void> {
   if (state.fetching !== fetching) return;
   const sink = await state.ports.snapshots.receive();
   try {
@@ -214,7 +214,7 @@ async function fetch(state: SnapshotsState, effect: EffectOf<'installSnapshot'>,
 
 async function pull(
   state: SnapshotsState,
-  effect: EffectOf<'installSnapshot'>,
+  effect: EffectOf<'fetchSnapshot'>,
   number: number,
   fetching: Fetch,
 ): Promise<Uint8Array | null> {

@@ -16,7 +16,7 @@ export interface MemberState {
   /** It is on its way to becoming a voter. */
   joining: boolean;
   term: Term;
-  announcement: EffectOf<'announce'> | null;
+  announcement: EffectOf<'reportStatus'> | null;
   /** The term this member serves as leader, or null. */
   serving: Term | null;
   draining: boolean;
@@ -80,7 +80,7 @@ export const admissionStateOf = (
 export const quotaUsed = ({ kv }: Pick<NodePorts, 'kv'>): number => kv.status.db_size_in_use + kv.unflushed_bytes;
 
 /** Records the announcement. Returns true if it names a new leader. */
-export function updateLeader(memberState: MemberState, announcement: EffectOf<'announce'>): boolean {
+export function updateLeader(memberState: MemberState, announcement: EffectOf<'reportStatus'>): boolean {
   const before = memberState.announcement?.leader ?? null;
   memberState.role = announcement.role;
   memberState.term = announcement.term;

@@ -27,7 +27,13 @@ export type RequestsMessage =
   | { readonly type: 'failed'; readonly error: unknown }
   | Tick
   | EffectOf<
-      'confirmAppended' | 'refuseProposals' | 'answerRead' | 'voidReads' | 'openDoor' | 'closeDoor' | 'announce'
+      | 'confirmAppended'
+      | 'rejectProposals'
+      | 'answerRead'
+      | 'cancelReads'
+      | 'startServing'
+      | 'stopServing'
+      | 'reportStatus'
     >;
 
 /** The result of a proposal. */

@@ -23,7 +23,7 @@ import {
   serveIndexed,
   serveFlushed,
   takeReads,
-  voidReads,
+  cancelReads,
 } from './reads.js';
 import { updateLeader, missesLeader, initialState } from './member-state.js';
 import { beginTransfers, expireTransfers, noteLeader, openTransfers } from './transfers.js';
@@ -120,7 +120,7 @@ function handle(state: RequestsState, message: RequestsMessage): void {
       return flush(state, isRoundDue(writes) && roundDelay.allows(writes.gathered.length), isReadIndexDue(reads));
     case 'confirmAppended':
       return markAppended(writes, message.ids, message.first);
-    case 'refuseProposals':
+    case 'rejectProposals':
       refuseWrites(writes, message.ids, requestError(message.reason));
       return flushSoon(state);
     case 'applied':
@@ -133,19 +133,19 @@ function handle(state: RequestsState, message: RequestsMessage): void {
     case 'answerRead':
       serveIndexed(reads, message.id, message.index);
       return flushSoon(state);
-    case 'voidReads':
-      voidReads(reads, message.ids);
+    case 'cancelReads':
+      cancelReads(reads, message.ids);
       return flushSoon(state);
     case 'flushed':
       return serveFlushed(reads, message.flushed.index);
-    case 'openDoor':
+    case 'startServing':
       memberState.serving = message.term;
       beginTransfers(state.transfers);
       return state.ports.clientApi.lead(message.term);
-    case 'closeDoor':
+    case 'stopServing':
       memberState.serving = null;
       return state.ports.clientApi.retire(message.term);
-    case 'announce':
+    case 'reportStatus':
       return noteAnnouncement(state, message);
     case 'tick':
       return tick(state, message.now_ms);
@@ -162,7 +162,7 @@ function handle(state: RequestsState, message: RequestsMessage): void {
   }
 }
 
-function noteAnnouncement(state: RequestsState, announcement: EffectOf<'announce'>): void {
+function noteAnnouncement(state: RequestsState, announcement: EffectOf<'reportStatus'>): void {
   const { memberState, inbound, ports } = state;
   if (updateLeader(memberState, announcement)) ports.vitals.counts.leader_changes++;
   memberState.joining = isJoining(announcement, state.self.member.id);
@@ -200,10 +200,10 @@ function flush(state: RequestsState, roundDue: boolean, readIndexDue: boolean): 
   const now_ms = state.ports.clock.now_ms();
   if (roundDue && state.writes.gathered.length > 0) state.roundDelay.roundStarted(state.writes.gathered.length);
   for (const [term, batch] of roundDue ? takeWrites(state.writes, now_ms) : []) {
-    post(state.system, 'raft', { type: 'proposed', term, batch });
+    post(state.system, 'raft', { type: 'propose', term, batch });
   }
   const id = readIndexDue ? takeReads(state.reads, now_ms, !roundDue) : null;
-  if (id !== null) post(state.system, 'raft', { type: 'read.asked', id });
+  if (id !== null) post(state.system, 'raft', { type: 'clientRead', id });
 }
 
 function tick(state: RequestsState, now_ms: number): void {

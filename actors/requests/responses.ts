@@ -7,7 +7,7 @@ import {
   type ClusterId,
   type Index,
   type MemberId,
-  type RefusalReason,
+  type RejectionReason,
   revision,
   type Term,
 } from '../../machines/common/raft-types.js';
@@ -81,11 +81,11 @@ export function toAnswer(cluster: ClusterId, member: MemberId, entry: AppliedEnt
 }
 
 /** Why raft did not append: the attempt had no effect, and another member, or a later moment, may take it. */
-export function requestError(reason: RefusalReason): QuorateError {
+export function requestError(reason: RejectionReason): QuorateError {
   switch (reason) {
     case 'notLeader':
     case 'staleTerm':
-    case 'handingOver':
+    case 'transferringLeadership':
       return errorOf('NotLeader');
     case 'tooManyUncommitted':
       return errorOf('RequestTooManyRequests');

@@ -40,7 +40,7 @@ export function transferTo(
 }
 
 const begin = ({ system }: Transfers, { target }: Transfer): void =>
-  post(system, 'raft', { type: 'transfer.asked', target });
+  post(system, 'raft', { type: 'transferLeadership', target });
 
 /** Starts the transfers that were requested while this leader was settling in its term. */
 export function beginTransfers(transfers: Transfers): void {

@@ -52,7 +52,7 @@ export function nodeStatsOf(of: {
   return {
     status,
     member: id,
-    commit: Math.max(raftNow(of.system)?.context.hardState.commit ?? 0, of.applied),
+    commit: Math.max(raftNow(of.system)?.context.hardState.commitIndex ?? 0, of.applied),
     compact_revision: kv.status.compact_revision,
     keys: kv.status.keys,
     leases: kv.leases.size,

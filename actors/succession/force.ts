@@ -67,7 +67,7 @@ export async function forceNewCluster(input: ForceInput, old: ClusterId, signal:
   const facts = { cluster: hex16(cluster), old_cluster: hex16(old), old_revision: ports.kv.status.revision };
   const mark = {
     index: index(log.last + 1),
-    term: term(Math.max(state.hardState.term, log.start.term)),
+    term: term(Math.max(state.hardState.currentTerm, log.start.term)),
     configuration: soleMembership(input),
   };
   const lineage = successorOf(old, identity.lineage, Math.floor(clock.wall_ms()));

@@ -38,7 +38,7 @@ export async function foundSuccessor(
     await step();
   }
   return {
-    hardState: { ...hardState, commit: mark.index },
+    hardState: { ...hardState, commitIndex: mark.index },
     cluster,
     stateDirectory: directory,
     configurations: [{ index: mark.index, configuration: mark.configuration }],

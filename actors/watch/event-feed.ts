@@ -18,7 +18,7 @@ import { Backlog, type Job } from './backlog.js';
 export interface EventFeedInput {
   readonly ports: NodePorts;
   readonly settings: NodeSettings;
-  readonly raft: Pick<RaftInput, 'applied' | 'hardState'>;
+  readonly raft: Pick<RaftInput, 'flushedIndex' | 'hardState'>;
 }
 
 /** The feed's state during one term. */
@@ -38,18 +38,18 @@ export const eventFeedActor = fromCallback<EventFeedMessage, EventFeedInput>(
   ({ input: { ports, settings, raft }, receive, system }) => {
     let state: FeedState | null = null;
     let term: Term | null = null;
-    let { applied } = raft;
+    let { flushedIndex: applied } = raft;
     const later = (): void => ports.clock.soon(() => postIfOpen(system, 'eventFeed', { type: 'continue' }));
     /** [safety] Not while the state is rebuilt from the log: those events are no news. */
     const beginIfDue = (): void => {
-      if (term !== null && applied >= raft.hardState.commit) state ??= begin(ports, term, new Backlog(later));
+      if (term !== null && applied >= raft.hardState.commitIndex) state ??= begin(ports, term, new Backlog(later));
     };
     receive((message) => {
       switch (message.type) {
-        case 'openDoor':
+        case 'startServing':
           if (settings.event_feed) term = message.term;
           return beginIfDue();
-        case 'closeDoor':
+        case 'stopServing':
           state = term = null;
           return;
         case 'flushed':

@@ -46,8 +46,11 @@ export type WatchHubMessage =
   | { readonly type: 'previous'; readonly round: number; readonly writes: readonly RevisionEvents[] }
   | { readonly type: 'failed'; readonly error: unknown }
   | { readonly type: 'drain' }
-  | EffectOf<'announce'>
+  | EffectOf<'reportStatus'>
   | Tick;
 
 export type EventFeedMessage =
-  EffectOf<'openDoor' | 'closeDoor'> | { readonly type: 'flushed'; readonly flushed: FlushResult } | Continue | Tick;
+  | EffectOf<'startServing' | 'stopServing'>
+  | { readonly type: 'flushed'; readonly flushed: FlushResult }
+  | Continue
+  | Tick;

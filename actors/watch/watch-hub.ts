@@ -33,7 +33,7 @@ export interface WatchHubInput {
   readonly self: Self;
   readonly inbound: InboundHandlers;
   readonly cluster: ClusterId;
-  readonly raft: Pick<RaftInput, 'applied' | 'hardState'>;
+  readonly raft: Pick<RaftInput, 'flushedIndex' | 'hardState'>;
 }
 
 export const watchHubActor = fromCallback<WatchHubMessage, WatchHubInput>((actor) => {
@@ -57,7 +57,7 @@ export const watchHubActor = fromCallback<WatchHubMessage, WatchHubInput>((actor
 });
 
 function newHub({ ports, settings, self, cluster, raft }: WatchHubInput, system: System): Hub {
-  const { applied, hardState } = raft;
+  const { flushedIndex: applied, hardState } = raft;
   const { revision } = ports.kv.status;
   return {
     ports,
@@ -85,7 +85,7 @@ function newHub({ ports, settings, self, cluster, raft }: WatchHubInput, system:
     joining: false,
     flushed: applied,
     applied,
-    committed: hardState.commit,
+    committed: hardState.commitIndex,
     ahead: { index: applied, revision },
     draining: false,
     pace: newPace(),
@@ -130,7 +130,7 @@ function handle(hub: Hub, message: WatchHubMessage): void {
     case 'previous':
       receivePrevious(hub, message.round, message.writes);
       return startReads(hub);
-    case 'announce':
+    case 'reportStatus':
       hub.term = message.term;
       hub.leader = message.leader !== null;
       hub.learner = message.role === 'learner';

@@ -5,7 +5,7 @@ import { sessionMachine } from '../../machines/client/session.machine.js';
 import { taskMachine } from '../../machines/client/task.machine.js';
 import { watchSessionMachine } from '../../machines/client/watch-session.machine.js';
 import { lifecycleMachine } from '../../machines/node-lifecycle.machine.js';
-import { raftMachine } from '../../machines/raft/raft.machine.js';
+import { raftChart } from '../../machines/raft/raft.machine.js';
 import { writeBehindMachine } from '../../machines/write-behind.machine.js';
 import { type Chart, drawStates } from './mermaid.js';
 import { changeMachine } from '../../machines/members/change.machine.js';
@@ -21,13 +21,13 @@ const charts: readonly Drawn[] = [
   {
     source: 'machines/raft/raft.machine.ts',
     purpose: 'The protocol: a member of the cluster is in one of these states.',
-    root: raftMachine.root,
+    root: raftChart.root,
   },
   {
     source: 'machines/node-lifecycle.machine.ts',
     purpose: 'A node, from its start to its end; the child `rooms` holds a member’s actors.',
     // Only the shape is drawn, so any machine can stand in for the node's actors.
-    root: lifecycleMachine(raftMachine).root,
+    root: lifecycleMachine(raftChart).root,
   },
   {
     source: 'machines/write-behind.machine.ts',

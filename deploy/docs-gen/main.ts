@@ -1,7 +1,7 @@
 /** `npm run draw`: regenerates the charts, flags, limits and metrics between their marks in the documents. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { raftMachine } from '../../machines/raft/raft.machine.js';
+import { raftChart } from '../../machines/raft/raft.machine.js';
 import { drawCharts, mermaid } from './charts.js';
 import { clientLimits, nodeLimits } from './limits-table.js';
 import { metricTable } from './metrics-table.js';
@@ -14,7 +14,7 @@ interface Drawing {
 }
 
 const drawings: readonly Drawing[] = [
-  { mark: 'raft chart', documents: ['docs/architecture.md'], draw: () => mermaid(raftMachine.root) },
+  { mark: 'raft chart', documents: ['docs/architecture.md'], draw: () => mermaid(raftChart.root) },
   { mark: 'machines', documents: ['docs/diagrams.md'], draw: drawCharts },
   { mark: 'flags', documents: ['docs/running.md'], draw: flagTable },
   { mark: 'metrics', documents: ['docs/metrics.md'], draw: metricTable },

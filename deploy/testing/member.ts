@@ -109,7 +109,7 @@ export class Member extends Host {
     return {
       name,
       role: node === null ? 'down' : role,
-      term: raft?.context.hardState.term ?? 0,
+      term: raft?.context.hardState.currentTerm ?? 0,
       revision: this.#ports?.kv.applied_revision ?? 0,
       faults: this.faults(),
     };

@@ -35,7 +35,7 @@ export const revision = (n: number): Revision => n as Revision;
 export const memberId = (n: bigint): MemberId => n as MemberId;
 
 /** An entry's position. Two logs with the same mark hold the same entries up to it (Raft §5.3, Log Matching). */
-export interface Mark {
+export interface LogPosition {
   readonly index: Index;
   readonly term: Term;
 }
@@ -92,13 +92,13 @@ export type Entry =
 
 /** Raft's persistent state (Raft, figure 2). `commit` only saves work after a restart. */
 export interface HardState {
-  readonly term: Term;
-  readonly vote: MemberId | null;
-  readonly commit: Index;
+  readonly currentTerm: Term;
+  readonly votedFor: MemberId | null;
+  readonly commitIndex: Index;
 }
 
 /** Where a state ends and the log may begin: the state's applied index, that entry's term, the membership there. */
-export interface SnapshotMark extends Mark {
+export interface SnapshotMark extends LogPosition {
   readonly configuration: Configuration;
 }
 
@@ -130,119 +130,119 @@ interface FromPeer {
 }
 
 /** Would you vote for me in `term`? Changes nothing at either end (thesis §9.6). `term` is the sender's next term. */
-export interface PreVoteAsked extends FromPeer {
-  readonly type: 'preVote.asked';
-  readonly last: Mark;
+export interface PreVote extends FromPeer {
+  readonly type: 'preVote';
+  readonly lastLog: LogPosition;
   /** Counts the sender's campaigns since it started. An answer repeats it. */
   readonly campaign: number;
 }
 /** If granted, `term` repeats the request's. If refused, it is the sender's own. */
-export interface PreVoteAnswered extends FromPeer {
-  readonly type: 'preVote.answered';
+export interface PreVoteResponse extends FromPeer {
+  readonly type: 'preVoteResponse';
   readonly campaign: number;
-  readonly granted: boolean;
+  readonly voteGranted: boolean;
 }
 /** RequestVote (Raft §5.2). `transfer`: the leader itself asked for this campaign (thesis §3.10). */
-export interface VoteAsked extends FromPeer {
-  readonly type: 'vote.asked';
-  readonly last: Mark;
+export interface RequestVote extends FromPeer {
+  readonly type: 'requestVote';
+  readonly lastLog: LogPosition;
   readonly campaign: number;
-  readonly transfer: boolean;
+  readonly leaderTransfer: boolean;
 }
-export interface VoteAnswered extends FromPeer {
-  readonly type: 'vote.answered';
+export interface RequestVoteResponse extends FromPeer {
+  readonly type: 'requestVoteResponse';
   readonly campaign: number;
-  readonly granted: boolean;
+  readonly voteGranted: boolean;
 }
 /** AppendEntries with or without entries (Raft §5.3). */
-export interface AppendSent extends FromPeer {
-  readonly type: 'append.sent';
-  readonly previous: Mark;
+export interface AppendEntries extends FromPeer {
+  readonly type: 'appendEntries';
+  readonly prevLog: LogPosition;
   readonly entries: readonly Entry[];
-  readonly commit: Index;
+  readonly leaderCommit: Index;
 }
 /** All entries up to `upTo` match the leader's and are durable. */
-export interface AppendAccepted extends FromPeer {
-  readonly type: 'append.accepted';
-  readonly upTo: Index;
+export interface AppendEntriesResponse extends FromPeer {
+  readonly type: 'appendEntriesResponse';
+  readonly matchIndex: Index;
 }
 /**
  * The entry before the append's did not match. `hint` is the last place where the logs may agree (thesis §5.3, conflict
  * hints); `needsSnapshot`: this member's state is gone and no append can help it.
  */
-export interface AppendRefused extends FromPeer {
-  readonly type: 'append.refused';
-  readonly previous: Index;
-  readonly hint: Mark;
+export interface AppendEntriesRejection extends FromPeer {
+  readonly type: 'appendEntriesRejection';
+  readonly prevLogIndex: Index;
+  readonly hint: LogPosition;
   readonly needsSnapshot: boolean;
 }
 /** The leader's heartbeat. `commit` is at most the index that this follower has acknowledged in this term. */
-export interface HeartbeatSent extends FromPeer {
-  readonly type: 'heartbeat.sent';
-  readonly commit: Index;
+export interface Heartbeat extends FromPeer {
+  readonly type: 'heartbeat';
+  readonly leaderCommit: Index;
   readonly round: Round;
 }
-export interface HeartbeatAnswered extends FromPeer {
-  readonly type: 'heartbeat.answered';
+export interface HeartbeatResponse extends FromPeer {
+  readonly type: 'heartbeatResponse';
   readonly round: Round;
 }
-/** InstallSnapshot (Raft §7): the follower pulls the stream, installs it, and answers `append.accepted`. */
-export interface SnapshotOffered extends FromPeer {
-  readonly type: 'snapshot.offered';
+/** InstallSnapshot (Raft §7): the follower pulls the stream, installs it, and answers `appendEntriesResponse`. */
+export interface InstallSnapshot extends FromPeer {
+  readonly type: 'installSnapshot';
   readonly snapshot: SnapshotOffer;
 }
 /** The offered stream could not be fetched or was damaged; the leader probes again. */
-export interface SnapshotRefused extends FromPeer {
-  readonly type: 'snapshot.refused';
+export interface InstallSnapshotRejection extends FromPeer {
+  readonly type: 'installSnapshotRejection';
   readonly index: Index;
   readonly reason: string;
 }
 /** A follower asks for a read index (thesis §6.4). */
-export interface ReadIndexAsked extends FromPeer {
-  readonly type: 'readIndex.asked';
+export interface ReadIndex extends FromPeer {
+  readonly type: 'readIndex';
   readonly id: ReadId;
 }
 /** `index: null`: no answer can be given (not the leader, or not yet serving); ask again. */
-export interface ReadIndexAnswered extends FromPeer {
-  readonly type: 'readIndex.answered';
+export interface ReadIndexResponse extends FromPeer {
+  readonly type: 'readIndexResponse';
   readonly id: ReadId;
   readonly index: Index | null;
 }
 /** TimeoutNow (thesis §3.10): campaign at once, without pre-vote. */
-export interface CampaignAsked extends FromPeer {
-  readonly type: 'campaign.asked';
+export interface TimeoutNow extends FromPeer {
+  readonly type: 'timeoutNow';
 }
 
 export type PeerMessage =
-  | PreVoteAsked
-  | PreVoteAnswered
-  | VoteAsked
-  | VoteAnswered
-  | AppendSent
-  | AppendAccepted
-  | AppendRefused
-  | HeartbeatSent
-  | HeartbeatAnswered
-  | SnapshotOffered
-  | SnapshotRefused
-  | ReadIndexAsked
-  | ReadIndexAnswered
-  | CampaignAsked;
+  | PreVote
+  | PreVoteResponse
+  | RequestVote
+  | RequestVoteResponse
+  | AppendEntries
+  | AppendEntriesResponse
+  | AppendEntriesRejection
+  | Heartbeat
+  | HeartbeatResponse
+  | InstallSnapshot
+  | InstallSnapshotRejection
+  | ReadIndex
+  | ReadIndexResponse
+  | TimeoutNow;
 
 /**
  * The log's answer to its own raft: everything up to `end` is durable, and so is the hard state of `term`.
  * [safety] Raft ignores one made in an earlier term, or whose `end` is not what the log holds at that index now.
  */
-export interface LogKept {
-  readonly type: 'log.kept';
+export interface LogPersisted {
+  readonly type: 'log.persisted';
   readonly term: Term;
-  readonly end: Mark;
+  readonly lastLog: LogPosition;
 }
 
 /** A message for another member, or for this member itself (its own vote or acknowledgement). */
 export type Envelope =
   | { readonly to: MemberId; readonly message: PeerMessage }
-  | { readonly to: 'self'; readonly message: LogKept | VoteAnswered | PreVoteAnswered };
+  | { readonly to: 'self'; readonly message: LogPersisted | RequestVoteResponse | PreVoteResponse };
 
 /* ---- events ------------------------------------------------------------------------------------------------------ */
 
@@ -266,14 +266,14 @@ export type ConfigurationChange =
 
 export type RaftEvent =
   | PeerMessage
-  | LogKept
+  | LogPersisted
   /** One tick of the node's clock has passed; `now_ms` is the monotonic time of it (for leases). */
   | { readonly type: 'tick'; readonly now_ms: number }
   /** Commands to replicate. `term` is the term in which the client API received them, or this node made them. */
-  | { readonly type: 'proposed'; readonly term: Term; readonly batch: readonly Proposal[] }
+  | { readonly type: 'propose'; readonly term: Term; readonly batch: readonly Proposal[] }
   /** A membership change to replicate, accepted in `term`. */
   | {
-      readonly type: 'change.proposed';
+      readonly type: 'proposeConfChange';
       readonly id: ProposalId;
       readonly term: Term;
       readonly change: ConfigurationChange;
@@ -283,24 +283,24 @@ export type RaftEvent =
       readonly history?: ChangeHistory;
     }
   /** Reads that share one id. */
-  | { readonly type: 'read.asked'; readonly id: ReadId }
+  | { readonly type: 'clientRead'; readonly id: ReadId }
   /** Hand leadership to `target`, or to the most up-to-date voter. */
-  | { readonly type: 'transfer.asked'; readonly target: MemberId | null }
+  | { readonly type: 'transferLeadership'; readonly target: MemberId | null }
   /** The state database is durable up to `index`. */
-  | { readonly type: 'applied'; readonly index: Index }
+  | { readonly type: 'state.flushed'; readonly index: Index }
   /** The snapshot actor has a consistent stream ready for `to`. */
   | { readonly type: 'snapshot.prepared'; readonly to: MemberId; readonly snapshot: SnapshotOffer }
   /** The stream for `to` ended without being installed: the follower is gone, or never pulled it. */
   | { readonly type: 'snapshot.dropped'; readonly to: MemberId }
   /** The offered snapshot is installed and synced; the log now starts at `mark` (or kept what follows it). */
-  | { readonly type: 'snapshot.installed'; readonly mark: SnapshotMark }
+  | { readonly type: 'snapshot.installed'; readonly lastIncluded: SnapshotMark }
   /** Fetching or installing the offered snapshot failed. */
   | { readonly type: 'snapshot.failed'; readonly index: Index; readonly reason: string }
   /** This member has known no leader since it started. */
-  | { readonly type: 'leader.sought' }
+  | { readonly type: 'discoverLeader' }
   /** A connection of this node has been silent for an election timeout, or works again. */
-  | { readonly type: 'link.silent'; readonly link: 'door' | 'bulk' }
-  | { readonly type: 'link.heard'; readonly link: 'door' | 'bulk' };
+  | { readonly type: 'link.down'; readonly link: 'client' | 'bulk' }
+  | { readonly type: 'link.up'; readonly link: 'client' | 'bulk' };
 
 export type RaftEventType = RaftEvent['type'];
 export type EventOf<T extends RaftEventType> = Extract<RaftEvent, { readonly type: T }>;
@@ -314,22 +314,23 @@ export interface Cause {
   readonly why:
     | 'started'
     | 'electionTimeout'
-    | 'nobodyLeads'
-    | 'quorumWouldVote'
-    | 'quorumVoted'
-    | 'quorumRefused'
-    | 'invited'
+    | 'noLeader'
+    | 'preVoteWon'
+    | 'electionWon'
+    | 'electionLost'
+    | 'timeoutNow'
     | 'newerTerm'
-    | 'leaderHeard'
-    | 'voteGiven'
+    | 'leaderDiscovered'
+    | 'voteGranted'
     | 'quorumLost'
-    | 'cannotLead'
+    | 'stalled'
     | 'membershipChanged'
     | 'removalCommitted';
   readonly by: MemberId | null;
 }
 
-export type RefusalReason = 'notLeader' | 'staleTerm' | 'handingOver' | 'tooManyUncommitted' | 'changeInProgress';
+export type RejectionReason =
+  'notLeader' | 'staleTerm' | 'transferringLeadership' | 'tooManyUncommitted' | 'changeInProgress';
 
 export type Effect =
   /**
@@ -340,10 +341,10 @@ export type Effect =
       readonly type: 'persist';
       readonly hardState: HardState;
       readonly entries: readonly Entry[];
-      readonly then: readonly Envelope[];
+      readonly messages: readonly Envelope[];
     }
   /** Messages that depend on no pending write. */
-  | { readonly type: 'send'; readonly letters: readonly Envelope[] }
+  | { readonly type: 'send'; readonly messages: readonly Envelope[] }
   /** Committed entries, next in order, each durable in this node's own log. */
   | { readonly type: 'apply'; readonly entries: readonly Entry[] }
   /** The proposals are in the log from `first` on, in order. */
@@ -354,18 +355,18 @@ export type Effect =
       readonly ids: readonly ProposalId[];
     }
   /** The proposals were not appended and never will be. */
-  | { readonly type: 'refuseProposals'; readonly ids: readonly ProposalId[]; readonly reason: RefusalReason }
+  | { readonly type: 'rejectProposals'; readonly ids: readonly ProposalId[]; readonly reason: RejectionReason }
   /** A read asked under `id` may be answered from a state applied up to `index`. */
   | { readonly type: 'answerRead'; readonly id: ReadId; readonly index: Index }
   /** No read index for these: the leader is unknown, has changed, or does not serve yet. */
-  | { readonly type: 'voidReads'; readonly ids: readonly ReadId[] }
+  | { readonly type: 'cancelReads'; readonly ids: readonly ReadId[] }
   /** Start serving clients as the leader of this term. */
-  | { readonly type: 'openDoor'; readonly term: Term }
+  | { readonly type: 'startServing'; readonly term: Term }
   /** Stop serving. Proposals of this term that are not answered "may have been applied". */
-  | { readonly type: 'closeDoor'; readonly term: Term }
+  | { readonly type: 'stopServing'; readonly term: Term }
   /** The role, the term, the known leader or the membership has changed. */
   | {
-      readonly type: 'announce';
+      readonly type: 'reportStatus';
       readonly role: Role;
       readonly cause: Cause;
       readonly term: Term;
@@ -377,15 +378,15 @@ export type Effect =
   /** The stream for this follower will not be pulled any more. */
   | { readonly type: 'dropSnapshot'; readonly to: MemberId }
   /** Pull the offered stream from `from`, verify it, and install it. */
-  | { readonly type: 'installSnapshot'; readonly from: MemberId; readonly snapshot: SnapshotOffer }
+  | { readonly type: 'fetchSnapshot'; readonly from: MemberId; readonly snapshot: SnapshotOffer }
   /**
    * Its stream is closed: stop fetching, and answer `snapshot.failed`. One that is received already is installed all
    * the same.
    */
   | { readonly type: 'abandonSnapshot' }
   /** The log before and at `mark` is no longer needed: a synced state covers it. */
-  | { readonly type: 'trimLog'; readonly mark: SnapshotMark }
+  | { readonly type: 'trimLog'; readonly lastIncluded: SnapshotMark }
   /** This member is no longer part of the cluster. */
-  | { readonly type: 'retire' };
+  | { readonly type: 'leaveCluster' };
 
 export type EffectOf<T extends Effect['type']> = Extract<Effect, { readonly type: T }>;

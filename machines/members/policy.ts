@@ -13,7 +13,7 @@ import type { Intent, Plan, View } from './types.js';
 /** A retry is recognised until this many later commands have changed the membership. */
 const REQUESTS_KEPT = 32;
 
-export type ChangeProposal = Pick<EventOf<'change.proposed'>, 'change' | 'base' | 'history'>;
+export type ChangeProposal = Pick<EventOf<'proposeConfChange'>, 'change' | 'base' | 'history'>;
 
 export type Decision =
   | Exclude<Plan, { readonly type: 'change' }>

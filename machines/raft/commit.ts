@@ -9,7 +9,7 @@ import { updated } from './update.js';
 import { configurationAt, isLearner } from './membership.js';
 import type { Progress } from './progress.js';
 import { quorumMatch } from './quorum.js';
-import { lastMark, released, termAt } from './unstable-log.js';
+import { lastPosition, released, termAt } from './unstable-log.js';
 
 /**
  * The effect that writes the hard state and `entries`, and sends `then` once they are durable.
@@ -20,20 +20,23 @@ export const persist = (c: RaftContext, entries: readonly Entry[], then: readonl
   type: 'persist',
   hardState: c.hardState,
   entries,
-  then: [...then, { to: 'self', message: { type: 'log.kept', term: c.hardState.term, end: lastMark(c) } }],
+  messages: [
+    ...then,
+    { to: 'self', message: { type: 'log.persisted', term: c.hardState.currentTerm, lastLog: lastPosition(c) } },
+  ],
 });
 
 /**
  * [safety] A completed write counts only in the term in which it began, and only if the log still has the entry it
  * names. Entries that were truncated and appended again meanwhile (the ABA race) are not durable yet.
  */
-export const isWriteCurrent = (c: RaftContext, event: EventOf<'log.kept'>): boolean =>
-  event.term === c.hardState.term && termAt(c, event.end.index) === event.end.term;
+export const isWriteCurrent = (c: RaftContext, event: EventOf<'log.persisted'>): boolean =>
+  event.term === c.hardState.currentTerm && termAt(c, event.lastLog.index) === event.lastLog.term;
 
 /** Advances the durable index to the end of a completed write, and drops those entries from the unstable tail. */
-export const markDurable: Handler<EventOf<'log.kept'>> = (c, event) => {
-  if (event.end.index <= c.durable) return nothing;
-  const next = { durable: event.end.index, tail: released(c.tail, event.end.index) };
+export const advancePersistedIndex: Handler<EventOf<'log.persisted'>> = (c, event) => {
+  if (event.lastLog.index <= c.persistedIndex) return nothing;
+  const next = { persistedIndex: event.lastLog.index, unstable: released(c.unstable, event.lastLog.index) };
   return emitApply(c, next);
 };
 
@@ -41,18 +44,21 @@ export const markDurable: Handler<EventOf<'log.kept'>> = (c, event) => {
  * Commits the entries that a quorum has stored.
  * [safety] Only an entry of the current term is committed by counting replicas (Raft §5.4.2, figure 8).
  */
-export const advanceCommit = (c: RaftContext): Outcome => {
+export const advanceCommitIndex = (c: RaftContext): Outcome => {
   const held = quorumMatch(c);
-  if (held <= c.hardState.commit || termAt(c, held) !== c.hardState.term) return nothing;
+  if (held <= c.hardState.commitIndex || termAt(c, held) !== c.hardState.currentTerm) return nothing;
   return commitTo(c, held);
 };
 
 /** Advances the commit index and emits the entries that can now be applied. */
 export function commitTo(c: RaftContext, commit: Index): Outcome {
-  invariant(commit >= c.hardState.commit, 'commit never goes back', { commit, before: c.hardState.commit });
-  invariant(commit <= lastMark(c).index, 'what is committed is in the log', { commit, last: lastMark(c).index });
-  if (commit === c.hardState.commit) return nothing;
-  return emitApply(c, { hardState: { ...c.hardState, commit }, ...stillUncommitted(c, commit) });
+  invariant(commit >= c.hardState.commitIndex, 'commit never goes back', { commit, before: c.hardState.commitIndex });
+  invariant(commit <= lastPosition(c).index, 'what is committed is in the log', {
+    commit,
+    last: lastPosition(c).index,
+  });
+  if (commit === c.hardState.commitIndex) return nothing;
+  return emitApply(c, { hardState: { ...c.hardState, commitIndex: commit }, ...stillUncommitted(c, commit) });
 }
 
 function stillUncommitted(c: RaftContext, commit: Index): Partial<RaftContext> {
@@ -68,12 +74,12 @@ function stillUncommitted(c: RaftContext, commit: Index): Partial<RaftContext> {
 function emitApply(c: RaftContext, next: Partial<RaftContext>): Outcome {
   const after = updated(c, next);
   // [safety] Nothing is applied to a lost state: it lacks the earlier entries.
-  if (after.behind) return { next, out: [] };
-  const limit = Math.min(after.hardState.commit, after.durable);
+  if (after.needsSnapshot) return { next, out: [] };
+  const limit = Math.min(after.hardState.commitIndex, after.persistedIndex);
   // The log was cut at a snapshot that covers these entries, and `snapshot.installed` has not arrived yet.
-  if (after.installing !== null && after.handed < after.log.start.index) return { next, out: [] };
+  if (after.incomingSnapshot !== null && after.lastApplied < after.log.start.index) return { next, out: [] };
   const out: Effect[] = [];
-  let sentUpTo = after.handed;
+  let sentUpTo = after.lastApplied;
   while (sentUpTo < limit) {
     const entries = after.log.slice(index(sentUpTo + 1), index(limit), apply_bytes_max);
     const last = entries[entries.length - 1];
@@ -89,41 +95,41 @@ function emitApply(c: RaftContext, next: Partial<RaftContext>): Outcome {
     out.push({ type: 'apply', entries });
     sentUpTo = last.index;
   }
-  return { next: sentUpTo === after.handed ? next : { ...next, handed: sentUpTo }, out };
+  return { next: sentUpTo === after.lastApplied ? next : { ...next, lastApplied: sentUpTo }, out };
 }
 
 /** Emits the entries that were already committed when the member started or installed a snapshot. */
-export const emitApplyAtStart = (c: RaftContext): Outcome => emitApply(c, {});
+export const applyCommitted = (c: RaftContext): Outcome => emitApply(c, {});
 
 /**
  * Records that the state is durable up to `event.index`, and trims the log if it has grown too long.
  * [safety] The log is trimmed only below that index. Entries that an active follower needs are kept, up to a limit.
  */
-export const noteApplied: Handler<EventOf<'applied'>> = (c, event) => {
-  if (event.index <= c.applied) return nothing;
-  invariant(event.index <= c.hardState.commit, 'only what is committed is applied', {
+export const advanceFlushedIndex: Handler<EventOf<'state.flushed'>> = (c, event) => {
+  if (event.index <= c.flushedIndex) return nothing;
+  invariant(event.index <= c.hardState.commitIndex, 'only what is committed is applied', {
     event,
-    commit: c.hardState.commit,
+    commit: c.hardState.commitIndex,
   });
-  const next = { applied: event.index };
-  const held = event.index - Math.max(c.log.start.index, c.trimmed);
+  const next = { flushedIndex: event.index };
+  const held = event.index - Math.max(c.log.start.index, c.trimmedIndex);
   const kept = entriesToKeep(c, held);
   if (kept === null) return { next, out: [] };
   const at = index(Math.min(event.index - kept, stillNeeded(c, held)));
   const term = termAt(c, at);
   const configuration = configurationAt(c.configurations, at);
-  if (at <= c.trimmed || term === undefined || configuration === undefined) return { next, out: [] };
+  if (at <= c.trimmedIndex || term === undefined || configuration === undefined) return { next, out: [] };
   const configurations = c.configurations.filter((entry) => entry.index >= configuration.index);
   return {
-    next: { ...next, trimmed: at, configurations },
-    out: [{ type: 'trimLog', mark: { index: at, term, configuration: configuration.configuration } }],
+    next: { ...next, trimmedIndex: at, configurations },
+    out: [{ type: 'trimLog', lastIncluded: { index: at, term, configuration: configuration.configuration } }],
   };
 };
 
 /** How many applied entries a trim keeps (fewer if they are large), or null if no trim is due. */
 function entriesToKeep(c: RaftContext, held: number): number | null {
   const { log_entries_before_trim, log_entries_kept } = c.settings;
-  const trimming = c.log.start.index < c.trimmed;
+  const trimming = c.log.start.index < c.trimmedIndex;
   if (!trimming && c.log.bytes > limits.log_bytes_before_trim) {
     return Math.min(log_entries_kept, Math.floor((held * limits.log_bytes_before_trim) / (2 * c.log.bytes)));
   }
@@ -138,8 +144,8 @@ function stillNeeded(c: RaftContext, held: number): number {
   if (c.log.bytes > lagging_log_factor * limits.log_bytes_before_trim) return needed;
   const mayWait = held <= lagging_log_factor * c.settings.log_entries_before_trim;
   for (const [id, progress] of c.progress) {
-    if (progress.phase === 'snapshotting') needed = Math.min(needed, progress.offer?.index ?? c.trimmed);
-    else if (isAwaited(c, id, progress, mayWait)) needed = Math.min(needed, progress.match);
+    if (progress.state === 'snapshot') needed = Math.min(needed, progress.pendingSnapshot?.index ?? c.trimmedIndex);
+    else if (isAwaited(c, id, progress, mayWait)) needed = Math.min(needed, progress.matchIndex);
   }
   return needed;
 }
@@ -149,11 +155,11 @@ function stillNeeded(c: RaftContext, held: number): number {
  * the log's bytes limit that. A learner may also answer late while it applies them.
  */
 function isAwaited(c: RaftContext, id: MemberId, progress: Progress, mayWait: boolean): boolean {
-  const silent_timeouts = (c.ticks - progress.heard_tick) / c.settings.election_ticks;
-  if (progress.match > 0 && isLearner(c, id)) return silent_timeouts < lagging_log_factor;
-  return silent_timeouts < 1 && (mayWait || progress.installed === true);
+  const silent_timeouts = (c.ticks - progress.active_tick) / c.settings.election_ticks;
+  if (progress.matchIndex > 0 && isLearner(c, id)) return silent_timeouts < lagging_log_factor;
+  return silent_timeouts < 1 && (mayWait || progress.snapshotInstalled === true);
 }
 
 /** Whether `bytes` more would exceed the limit on uncommitted entries. A single batch is always admitted. */
-export const tooMuchUncommitted = (c: RaftContext, bytes: number): boolean =>
+export const exceedsUncommittedLimit = (c: RaftContext, bytes: number): boolean =>
   c.uncommitted_bytes > 0 && c.uncommitted_bytes + bytes > limits.uncommitted_bytes_max;

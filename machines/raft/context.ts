@@ -10,7 +10,7 @@ import type {
   HardState,
   Index,
   LogView,
-  Mark,
+  LogPosition,
   MemberId,
   ReadId,
   Round,
@@ -35,18 +35,18 @@ export interface RaftInput {
   /** The membership at the log's start first, then each configuration entry in the log. */
   readonly configurations: readonly ConfigurationAt[];
   /** The state database is durable up to here. */
-  readonly applied: Index;
+  readonly flushedIndex: Index;
   /** Seeds the randomized election timeout. */
   readonly seed: number;
   /** The log begins after applied + 1, or the state is gone: fetch a snapshot before promising anything. */
-  readonly behind: boolean;
+  readonly needsSnapshot: boolean;
   /** Campaigns are numbered from here on, so that no number is reused after a restart (default 0). */
   readonly campaign?: number;
   readonly settings: RaftSettings;
 }
 
 /** The unstable entries, not yet known to be durable. `first` is the first one's index, or the next index if empty. */
-export interface Tail {
+export interface Unstable {
   readonly first: Index;
   readonly entries: readonly Entry[];
 }
@@ -63,7 +63,7 @@ interface ReadRound {
   readonly reads: readonly PendingRead[];
 }
 /** A read that this member relayed to its leader, and the tick at which it did. */
-interface RelayedRead {
+interface ForwardedRead {
   readonly id: ReadId;
   readonly tick: number;
 }
@@ -75,20 +75,20 @@ interface UncommittedPart {
 }
 
 /** When the leader last made progress; used to detect a stalled disk or stalled replication. */
-export interface Movement {
-  readonly durable: Index;
-  readonly durable_tick: number;
+export interface StallCheck {
+  readonly persistedIndex: Index;
+  readonly persisted_tick: number;
   /** Grows as the next commit comes closer (see `towardsCommit` in leadership.ts). */
-  readonly sum: number;
-  readonly sum_tick: number;
+  readonly matchSum: number;
+  readonly match_tick: number;
 }
 
 /** A leadership transfer in progress. */
 interface Transfer {
-  readonly target: MemberId;
-  readonly due_tick: number;
-  /** `campaign.asked` (the thesis's TimeoutNow) was sent to the target. */
-  readonly asked: boolean;
+  readonly id: MemberId;
+  readonly deadline_tick: number;
+  /** `timeoutNow` (the thesis's TimeoutNow) was sent to the target. */
+  readonly timeoutNowSent: boolean;
 }
 
 export interface RaftContext {
@@ -97,67 +97,67 @@ export interface RaftContext {
   readonly log: LogView;
 
   readonly hardState: HardState;
-  readonly tail: Tail;
+  readonly unstable: Unstable;
   /** This member's own log is durable up to here. */
-  readonly durable: Index;
+  readonly persistedIndex: Index;
   /** The last index sent to the state machine in an `apply` effect. */
-  readonly handed: Index;
-  readonly applied: Index;
+  readonly lastApplied: Index;
+  readonly flushedIndex: Index;
   /** The index of the last `trimLog` effect. */
-  readonly trimmed: Index;
+  readonly trimmedIndex: Index;
   readonly configurations: readonly ConfigurationAt[];
-  readonly behind: boolean;
+  readonly needsSnapshot: boolean;
 
   /** Ticks since this member started. */
   readonly ticks: number;
   /** The tick at which the election timer was last reset: by a leader's message, a vote or a campaign. */
-  readonly heard_tick: number;
+  readonly election_reset_tick: number;
   /** The tick at which a leader, this member included, was last known to be alive. */
-  readonly leader_tick: number;
+  readonly leader_contact_tick: number;
   /** The current randomized election timeout, in ticks. */
-  readonly timeout: number;
-  readonly random: number;
+  readonly timeout_ticks: number;
+  readonly randomState: number;
   readonly leader: MemberId | null;
   /** The connections that are down: `door` carries client requests, `bulk` entries and snapshots. */
-  readonly silent: ReadonlySet<'door' | 'bulk'>;
+  readonly linksDown: ReadonlySet<'client' | 'bulk'>;
   /** The last log position of each member that requested a pre-vote since this member last knew a leader. */
-  readonly seekers: ReadonlyMap<MemberId, Mark>;
+  readonly preCandidates: ReadonlyMap<MemberId, LogPosition>;
 
   /** The number of the last campaign. */
   readonly campaign: number;
   readonly votes: ReadonlyMap<MemberId, boolean>;
   /** The coming campaign is a leadership transfer. */
-  readonly invited: boolean;
+  readonly isTransferCampaign: boolean;
 
   /** The replication progress of each other member, while this one leads. */
   readonly progress: ReadonlyMap<MemberId, Progress>;
   /** The index of the empty entry that this leader appended at the start of its term. */
-  readonly opened: Index;
+  readonly noOpIndex: Index;
   /** This leader is serving client requests. */
-  readonly doorOpen: boolean;
+  readonly isServing: boolean;
   readonly uncommitted: readonly UncommittedPart[];
   readonly uncommitted_bytes: number;
-  readonly movement: Movement;
-  readonly transfer: Transfer | null;
+  readonly stallCheck: StallCheck;
+  readonly leaderTransferee: Transfer | null;
   /** The most up-to-date active voter at the moment this member stepped down. */
   readonly successor: MemberId | null;
 
   /** The number of the last heartbeat round. */
   readonly round: Round;
-  readonly reading: ReadRound | null;
-  readonly readsWaiting: readonly PendingRead[];
-  readonly relayed: readonly RelayedRead[];
+  readonly readRound: ReadRound | null;
+  readonly queuedReads: readonly PendingRead[];
+  readonly forwardedReads: readonly ForwardedRead[];
 
   /** The id of the snapshot that is being installed. */
-  readonly installing: string | null;
-  readonly announced: Announced | null;
+  readonly incomingSnapshot: string | null;
+  readonly reportedStatus: Status | null;
   /** Why the member has its role. For logs and the inspector only: no decision depends on it. */
   readonly cause: Cause;
 }
 
 export const because = (why: Cause['why'], by: MemberId | null = null): Cause => ({ why, by });
 
-interface Announced {
+interface Status {
   readonly term: Term;
   readonly leader: MemberId | null;
   readonly configuration: Configuration;
@@ -172,54 +172,52 @@ export type Handler<E> = (context: RaftContext, event: E) => Outcome;
 
 export const nothing: Outcome = { next: {}, out: [] };
 
-export function firstContext(input: RaftInput): RaftContext {
-  const { self, settings, log, hardState, configurations, applied, behind } = input;
+export function initialContext(input: RaftInput): RaftContext {
+  const { self, settings, log, hardState, configurations, flushedIndex: applied, needsSnapshot: behind } = input;
   // An applied entry was committed, even if the hard state on disk does not record that yet.
-  const commit = index(Math.max(hardState.commit, log.start.index, behind ? 0 : applied));
+  const commit = index(Math.max(hardState.commitIndex, log.start.index, behind ? 0 : applied));
   invariant(commit <= log.last, 'what was committed is in the log', { commit, last: log.last });
   invariant(configurations.length > 0, 'the membership at the start of the log is known', { configurations });
   invariant(behind || applied >= log.start.index, 'a state that the log does not reach is fetched, not assumed', {
     applied,
     start: log.start.index,
   });
-  const draw = drawTimeout(input.seed, settings.election_ticks);
   return {
     self,
     settings,
     log,
-    hardState: { ...hardState, commit },
-    tail: { first: index(log.last + 1), entries: [] },
-    durable: log.last,
-    handed: behind ? commit : applied,
-    applied,
-    trimmed: log.start.index,
+    hardState: { ...hardState, commitIndex: commit },
+    unstable: { first: index(log.last + 1), entries: [] },
+    persistedIndex: log.last,
+    lastApplied: behind ? commit : applied,
+    flushedIndex: applied,
+    trimmedIndex: log.start.index,
     configurations,
-    behind,
+    needsSnapshot: behind,
     ticks: 0,
-    heard_tick: 0,
-    leader_tick: 0,
-    timeout: draw.timeout,
-    random: draw.random,
+    election_reset_tick: 0,
+    leader_contact_tick: 0,
+    ...drawTimeout(input.seed, settings.election_ticks),
     leader: null,
-    silent: new Set(),
-    seekers: new Map(),
+    linksDown: new Set(),
+    preCandidates: new Map(),
     campaign: input.campaign ?? 0,
     votes: new Map(),
-    invited: false,
+    isTransferCampaign: false,
     progress: new Map(),
-    opened: index(0),
-    doorOpen: false,
+    noOpIndex: index(0),
+    isServing: false,
     uncommitted: [],
     uncommitted_bytes: 0,
-    movement: { durable: index(0), durable_tick: 0, sum: 0, sum_tick: 0 },
-    transfer: null,
+    stallCheck: { persistedIndex: index(0), persisted_tick: 0, matchSum: 0, match_tick: 0 },
+    leaderTransferee: null,
     successor: null,
     round: 0 as Round,
-    reading: null,
-    readsWaiting: [],
-    relayed: [],
-    installing: null,
-    announced: null,
+    readRound: null,
+    queuedReads: [],
+    forwardedReads: [],
+    incomingSnapshot: null,
+    reportedStatus: null,
     cause: because('started'),
   };
 }

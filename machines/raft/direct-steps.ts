@@ -5,11 +5,11 @@
 import type { AnyStateNode, AnyTransitionDefinition, SnapshotFrom } from 'xstate';
 import type { Effect, RaftEvent } from '../common/raft-types.js';
 import { type Handler, nothing, type RaftContext } from './context.js';
-import type { raftMachine } from './raft.machine.js';
+import type { raftChart } from './raft.machine.js';
 import { handlerOf } from './setup.js';
 import { updated } from './update.js';
 
-type Chart = typeof raftMachine;
+type Chart = typeof raftChart;
 type Snapshot = SnapshotFrom<Chart>;
 type Guard = (args: { readonly context: RaftContext; readonly event: RaftEvent }) => boolean;
 type Ready = (args: object, params: { readonly effects: readonly Effect[] }) => void;

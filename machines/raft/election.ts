@@ -8,50 +8,51 @@ import { because, nothing } from './context.js';
 import { followedBy, updated } from './update.js';
 import { persist } from './commit.js';
 import { activeConfiguration, isVoter, hasOtherVoters } from './membership.js';
-import { isUpToDate, lastMark } from './unstable-log.js';
+import { isUpToDate, lastPosition } from './unstable-log.js';
 
 /* ---- time -------------------------------------------------------------------------------------------------------- */
 
 /** Guards run before the tick is counted, hence the + 1. */
-export const electionDue = (c: RaftContext): boolean => c.ticks + 1 - c.heard_tick >= c.timeout;
+export const electionTimeoutElapsed = (c: RaftContext): boolean =>
+  c.ticks + 1 - c.election_reset_tick >= c.timeout_ticks;
 
 /** A voter campaigns unless a connection that a leader needs is down: it would only have to step down again. */
 export const mayCampaign = (c: RaftContext): boolean =>
-  isVoter(c, c.self) && (c.silent.size === 0 || !hasOtherVoters(c));
+  isVoter(c, c.self) && (c.linksDown.size === 0 || !hasOtherVoters(c));
 
 /** The leader was in contact within an election timeout, so a vote request would only disrupt it (thesis §4.2.3). */
 export const hasLeaderContact = (c: RaftContext): boolean =>
-  c.leader !== null && c.ticks - c.heard_tick < c.settings.election_ticks;
+  c.leader !== null && c.ticks - c.election_reset_tick < c.settings.election_ticks;
 
-export const countTick = (c: RaftContext): Outcome =>
-  followedBy(c, { next: { ticks: c.ticks + 1 }, out: [] }, voidOverdueReads);
+export const tickElection = (c: RaftContext): Outcome =>
+  followedBy(c, { next: { ticks: c.ticks + 1 }, out: [] }, cancelOverdueReads);
 
 /** Cancels relayed reads that have waited for an election timeout: the request or its response was lost. */
-function voidOverdueReads(c: RaftContext): Outcome {
-  const first = c.relayed[0];
+function cancelOverdueReads(c: RaftContext): Outcome {
+  const first = c.forwardedReads[0];
   if (first === undefined || c.ticks - first.tick < c.settings.election_ticks) return nothing;
-  const late = c.relayed.filter((read) => c.ticks - read.tick >= c.settings.election_ticks);
+  const late = c.forwardedReads.filter((read) => c.ticks - read.tick >= c.settings.election_ticks);
   return {
-    next: { relayed: c.relayed.slice(late.length) },
-    out: [{ type: 'voidReads', ids: late.map((read) => read.id) }],
+    next: { forwardedReads: c.forwardedReads.slice(late.length) },
+    out: [{ type: 'cancelReads', ids: late.map((read) => read.id) }],
   };
 }
 
 /** Forgets the leader and cancels the reads that were relayed to it. */
 export const forgetLeader = (c: RaftContext): Outcome => {
-  const ids: readonly ReadId[] = c.relayed.map((read) => read.id);
-  const next: Partial<RaftContext> = { leader: null, relayed: [], seekers: new Map() };
-  return { next, out: ids.length === 0 ? [] : [{ type: 'voidReads', ids }] };
+  const ids: readonly ReadId[] = c.forwardedReads.map((read) => read.id);
+  const next: Partial<RaftContext> = { leader: null, forwardedReads: [], preCandidates: new Map() };
+  return { next, out: ids.length === 0 ? [] : [{ type: 'cancelReads', ids }] };
 };
 
 /** Restarts the election timer with a new random timeout. */
-export const restartTimeout = (c: RaftContext): Outcome => ({
-  next: { ...resetElectionTimer(c), cause: because('electionTimeout') },
+export const resetElectionTimer = (c: RaftContext): Outcome => ({
+  next: { ...newElectionTimer(c), cause: because('electionTimeout') },
   out: [],
 });
 
-function resetElectionTimer(c: RaftContext): Partial<RaftContext> {
-  return { heard_tick: c.ticks, ...drawTimeout(c.random, c.settings.election_ticks) };
+function newElectionTimer(c: RaftContext): Partial<RaftContext> {
+  return { election_reset_tick: c.ticks, ...drawTimeout(c.randomState, c.settings.election_ticks) };
 }
 
 /* ---- terms ------------------------------------------------------------------------------------------------------- */
@@ -60,86 +61,92 @@ function resetElectionTimer(c: RaftContext): Partial<RaftContext> {
 const fromPeer = (event: object): event is PeerMessage => 'from' in event;
 
 export const newerTerm = (c: RaftContext, event: object): boolean =>
-  fromPeer(event) && event.term > c.hardState.term && !isHypothetical(event);
+  fromPeer(event) && event.term > c.hardState.currentTerm && !isHypothetical(event);
 
 /** A pre-vote request or grant carries a term that has not begun, which must not be adopted. */
 const isHypothetical = (event: PeerMessage): boolean =>
-  event.type === 'preVote.asked' || (event.type === 'preVote.answered' && event.granted);
+  event.type === 'preVote' || (event.type === 'preVoteResponse' && event.voteGranted);
 
-export const olderTerm = (c: RaftContext, event: object): boolean => fromPeer(event) && event.term < c.hardState.term;
+export const olderTerm = (c: RaftContext, event: object): boolean =>
+  fromPeer(event) && event.term < c.hardState.currentTerm;
 
 /**
  * Adopts a newer term, with no vote cast, and persists it before promising anything in it.
  * A snapshot download is abandoned: the old leader closes its streams when its term ends, so the download would time
  * out and delay the next leader's offer.
  */
-export const adoptTerm = (c: RaftContext, event: object): Outcome => {
-  invariant(newerTerm(c, event), 'term never goes back', { own: c.hardState.term, event });
+export const updateTerm = (c: RaftContext, event: object): Outcome => {
+  invariant(newerTerm(c, event), 'term never goes back', { own: c.hardState.currentTerm, event });
   const { term: newer, from } = event as PeerMessage;
   const cause = because('newerTerm', from);
-  const next = { hardState: { ...c.hardState, term: newer, vote: null }, leader: null, cause };
+  const next = { hardState: { ...c.hardState, currentTerm: newer, votedFor: null }, leader: null, cause };
   const out: Effect[] = [persist(updated(c, next), [], [])];
-  if (c.installing !== null) out.push({ type: 'abandonSnapshot' });
+  if (c.incomingSnapshot !== null) out.push({ type: 'abandonSnapshot' });
   return { next, out };
 };
 
 export type PeerRequest = EventOf<
-  'preVote.asked' | 'vote.asked' | 'append.sent' | 'heartbeat.sent' | 'snapshot.offered' | 'readIndex.asked'
+  'preVote' | 'requestVote' | 'appendEntries' | 'heartbeat' | 'installSnapshot' | 'readIndex'
 >;
 
 /** Refuses a request. The response carries this member's term, so a sender in an older term steps down. */
-export const answerWithOwnTerm: Handler<PeerRequest> = (c, event) =>
-  send({ to: event.from, message: answerInOwnTerm(c, event) });
+export const rejectOlderTerm: Handler<PeerRequest> = (c, event) =>
+  send({ to: event.from, message: rejectionOf(c, event) });
 
-function answerInOwnTerm(c: RaftContext, event: PeerRequest): PeerMessage {
-  const own = { from: c.self, term: c.hardState.term };
+function rejectionOf(c: RaftContext, event: PeerRequest): PeerMessage {
+  const own = { from: c.self, term: c.hardState.currentTerm };
   switch (event.type) {
-    case 'preVote.asked':
-      return { type: 'preVote.answered', ...own, campaign: event.campaign, granted: false };
-    case 'vote.asked':
-      return { type: 'vote.answered', ...own, campaign: event.campaign, granted: false };
-    case 'append.sent':
+    case 'preVote':
+      return { type: 'preVoteResponse', ...own, campaign: event.campaign, voteGranted: false };
+    case 'requestVote':
+      return { type: 'requestVoteResponse', ...own, campaign: event.campaign, voteGranted: false };
+    case 'appendEntries':
       return {
-        type: 'append.refused',
+        type: 'appendEntriesRejection',
         ...own,
-        previous: event.previous.index,
-        hint: lastMark(c),
+        prevLogIndex: event.prevLog.index,
+        hint: lastPosition(c),
         needsSnapshot: false,
       };
-    case 'heartbeat.sent':
+    case 'heartbeat':
       // [safety] Rounds restart in each term. A re-elected sender would mistake an echoed round for a current one.
-      return { type: 'heartbeat.answered', ...own, round: 0 as Round };
-    case 'snapshot.offered':
-      return { type: 'snapshot.refused', ...own, index: event.snapshot.index, reason: 'offered in an older term' };
-    case 'readIndex.asked':
-      return { type: 'readIndex.answered', ...own, id: event.id, index: null };
+      return { type: 'heartbeatResponse', ...own, round: 0 as Round };
+    case 'installSnapshot':
+      return {
+        type: 'installSnapshotRejection',
+        ...own,
+        index: event.snapshot.index,
+        reason: 'offered in an older term',
+      };
+    case 'readIndex':
+      return { type: 'readIndexResponse', ...own, id: event.id, index: null };
   }
 }
 
 export const send = (...envelopes: readonly Envelope[]): Outcome => ({
   next: {},
-  out: [{ type: 'send', letters: envelopes }],
+  out: [{ type: 'send', messages: envelopes }],
 });
 
 /* ---- campaigns --------------------------------------------------------------------------------------------------- */
 
 /** Requests pre-votes. No member changes its term or its vote yet. */
-export const startPreCampaign = (c: RaftContext): Outcome => {
+export const becomePreCandidate = (c: RaftContext): Outcome => {
   const next: Partial<RaftContext> = {
-    ...resetElectionTimer(c),
+    ...newElectionTimer(c),
     leader: null,
-    invited: false,
+    isTransferCampaign: false,
     campaign: c.campaign + 1,
     votes: new Map([[c.self, true]]),
-    cause: because(electionDue(c) ? 'electionTimeout' : 'nobodyLeads'),
+    cause: because(electionTimeoutElapsed(c) ? 'electionTimeout' : 'noLeader'),
   };
   return { next, out: requestPreVotes(c, c.campaign + 1) };
 };
 
 export function requestPreVotes(c: RaftContext, campaign: number): readonly Effect[] {
-  const request = { type: 'preVote.asked', from: c.self, term: term(c.hardState.term + 1), campaign } as const;
-  const envelopes = otherVoters(c).map((to): Envelope => ({ to, message: { ...request, last: lastMark(c) } }));
-  return envelopes.length === 0 ? [] : [{ type: 'send', letters: envelopes }];
+  const request = { type: 'preVote', from: c.self, term: term(c.hardState.currentTerm + 1), campaign } as const;
+  const envelopes = otherVoters(c).map((to): Envelope => ({ to, message: { ...request, lastLog: lastPosition(c) } }));
+  return envelopes.length === 0 ? [] : [{ type: 'send', messages: envelopes }];
 }
 
 /**
@@ -147,22 +154,25 @@ export function requestPreVotes(c: RaftContext, campaign: number): readonly Effe
  * [safety] The requests, like its own vote, are sent after the write: they promise the term, the vote and the log's
  * end.
  */
-export const startCampaign = (c: RaftContext): Outcome => {
+export const becomeCandidate = (c: RaftContext): Outcome => {
   const campaign = c.campaign + 1;
-  const hardState = { ...c.hardState, term: term(c.hardState.term + 1), vote: c.self };
-  const cause = c.invited ? c.cause : because('quorumWouldVote');
+  const hardState = { ...c.hardState, currentTerm: term(c.hardState.currentTerm + 1), votedFor: c.self };
+  const cause = c.isTransferCampaign ? c.cause : because('preVoteWon');
   const next: Partial<RaftContext> = {
-    ...resetElectionTimer(c),
+    ...newElectionTimer(c),
     leader: null,
     hardState,
     campaign,
     votes: new Map(),
     cause,
   };
-  const own = { from: c.self, term: hardState.term, campaign };
-  const envelopes: Envelope[] = [{ to: 'self', message: { type: 'vote.answered', ...own, granted: true } }];
+  const own = { from: c.self, term: hardState.currentTerm, campaign };
+  const envelopes: Envelope[] = [{ to: 'self', message: { type: 'requestVoteResponse', ...own, voteGranted: true } }];
   for (const to of otherVoters(c)) {
-    envelopes.push({ to, message: { type: 'vote.asked', ...own, last: lastMark(c), transfer: c.invited } });
+    envelopes.push({
+      to,
+      message: { type: 'requestVote', ...own, lastLog: lastPosition(c), leaderTransfer: c.isTransferCampaign },
+    });
   }
   return { next, out: [persist(updated(c, next), [], envelopes)] };
 };
@@ -173,56 +183,59 @@ export const otherVoters = (c: RaftContext): readonly MemberId[] =>
     .filter((id) => id !== c.self);
 
 /** A leadership transfer: the campaign skips the pre-vote, and voters disregard the live leader (thesis §3.10). */
-export const acceptInvitation: Handler<EventOf<'campaign.asked'>> = (_c, event) => ({
-  next: { invited: true, cause: because('invited', event.from) },
+export const handleTimeoutNow: Handler<EventOf<'timeoutNow'>> = (_c, event) => ({
+  next: { isTransferCampaign: true, cause: because('timeoutNow', event.from) },
   out: [],
 });
 
 /** Records that another member leads this term. The follower state then handles the message. */
-export const heedLeader: Handler<{ readonly from: MemberId }> = (_c, event) => ({
-  next: { cause: because('leaderHeard', event.from) },
+export const recognizeLeader: Handler<{ readonly from: MemberId }> = (_c, event) => ({
+  next: { cause: because('leaderDiscovered', event.from) },
   out: [],
 });
 
 /** Counts each voter once. [safety] Responses to an earlier campaign, of any term or before a restart, are ignored. */
-export const countVote: Handler<EventOf<'vote.answered'> | EventOf<'preVote.answered'>> = (c, event) => {
+export const countVote: Handler<EventOf<'requestVoteResponse'> | EventOf<'preVoteResponse'>> = (c, event) => {
   if (event.campaign !== c.campaign || !isVoter(c, event.from)) return nothing;
-  const cause = event.granted ? c.cause : because('quorumRefused');
-  return { next: { votes: new Map(c.votes).set(event.from, event.granted), cause }, out: [] };
+  const cause = event.voteGranted ? c.cause : because('electionLost');
+  return { next: { votes: new Map(c.votes).set(event.from, event.voteGranted), cause }, out: [] };
 };
 
 /* ---- votes ------------------------------------------------------------------------------------------------------- */
 
 /** [safety] One vote per term. The same candidate may be granted it again. */
-export const voteFree = (c: RaftContext, event: EventOf<'vote.asked'>): boolean =>
-  event.term === c.hardState.term && (c.hardState.vote === null || c.hardState.vote === event.from);
+export const hasVoteFor = (c: RaftContext, event: EventOf<'requestVote'>): boolean =>
+  event.term === c.hardState.currentTerm && (c.hardState.votedFor === null || c.hardState.votedFor === event.from);
 
 /** [safety] The election restriction: no vote for a log that may lack a committed entry (Raft §5.4.1). */
-export const candidateUpToDate = (c: RaftContext, event: EventOf<'vote.asked'> | EventOf<'preVote.asked'>): boolean =>
-  isUpToDate(c, event.last);
+export const candidateUpToDate = (c: RaftContext, event: EventOf<'requestVote'> | EventOf<'preVote'>): boolean =>
+  isUpToDate(c, event.lastLog);
 
-export const mayVote = (c: RaftContext, event: EventOf<'vote.asked'>): boolean =>
-  voteFree(c, event) && candidateUpToDate(c, event);
+export const mayVote = (c: RaftContext, event: EventOf<'requestVote'>): boolean =>
+  hasVoteFor(c, event) && candidateUpToDate(c, event);
 
-export const mayPreVote = (c: RaftContext, event: EventOf<'preVote.asked'>): boolean =>
-  event.term > c.hardState.term && candidateUpToDate(c, event);
+export const mayPreVote = (c: RaftContext, event: EventOf<'preVote'>): boolean =>
+  event.term > c.hardState.currentTerm && candidateUpToDate(c, event);
 
 /** The vote is sent once it is on disk. */
-export const grantVote: Handler<EventOf<'vote.asked'>> = (c, event) => {
-  const cause = because('voteGiven', event.from);
-  const next = { hardState: { ...c.hardState, vote: event.from }, heard_tick: c.ticks, cause };
-  const message = { type: 'vote.answered', from: c.self, term: event.term, campaign: event.campaign } as const;
-  return { next, out: [persist(updated(c, next), [], [{ to: event.from, message: { ...message, granted: true } }])] };
+export const grantVote: Handler<EventOf<'requestVote'>> = (c, event) => {
+  const cause = because('voteGranted', event.from);
+  const next = { hardState: { ...c.hardState, votedFor: event.from }, election_reset_tick: c.ticks, cause };
+  const message = { type: 'requestVoteResponse', from: c.self, term: event.term, campaign: event.campaign } as const;
+  return {
+    next,
+    out: [persist(updated(c, next), [], [{ to: event.from, message: { ...message, voteGranted: true } }])],
+  };
 };
 
-export const grantPreVote: Handler<EventOf<'preVote.asked'>> = (c, event) =>
+export const grantPreVote: Handler<EventOf<'preVote'>> = (c, event) =>
   send({
     to: event.from,
     message: {
-      type: 'preVote.answered',
+      type: 'preVoteResponse',
       from: c.self,
       term: event.term,
       campaign: event.campaign,
-      granted: true,
+      voteGranted: true,
     },
   });

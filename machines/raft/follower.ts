@@ -1,61 +1,61 @@
 /** The follower: replicates the leader's log, and campaigns when the election timer runs out (Raft §5.2). */
 import {
-  answerGate,
+  checkResponseTerm,
   lateForCandidate,
   lateForLeader,
   newerTerm,
   notInstalling,
   notLeading,
   offers,
-  onlyItsTerm,
-  preVoteAsked,
-  termGate,
+  updateTermOnly,
+  onPreVote,
+  checkTerm,
   whileInstalling,
 } from './shared-transitions.js';
 import { raft } from './setup.js';
 
 const automaticTransitions = [
   { guard: 'ownRemovalCommitted', target: '#raft.removed' },
-  { guard: 'isLearner', target: '#raft.learner', actions: 'noteMembership' },
-  { guard: 'isBehind', target: '#raft.follower.installing' },
+  { guard: 'isLearner', target: '#raft.learner', actions: 'recordConfChange' },
+  { guard: 'needsSnapshot', target: '#raft.follower.installingSnapshot' },
 ] as const;
 
 export const follower = raft.createStateConfig({
   description: 'Accepts entries from the leader of its term; campaigns after an election timeout without contact.',
   initial: 'leaderless',
-  entry: 'beNews',
-  always: { guard: 'hasNews', actions: 'announceFollower' },
+  entry: 'markStatusChanged',
+  always: { guard: 'statusChanged', actions: 'reportFollower' },
   on: {
     ...notLeading,
     ...lateForLeader,
     ...lateForCandidate,
     ...notInstalling,
-    'preVote.asked': preVoteAsked,
+    preVote: onPreVote,
   },
   states: {
     leaderless: {
       description: 'Knows no leader of its term; may give its vote.',
       entry: 'forgetLeader',
-      always: [...automaticTransitions, { guard: 'isFirstOfAll', target: '#raft.preCandidate' }],
+      always: [...automaticTransitions, { guard: 'isBestPreCandidate', target: '#raft.preCandidate' }],
       on: {
         tick: [
-          { guard: 'campaignDue', target: '#raft.preCandidate', actions: 'countTick' },
-          { guard: 'electionDue', actions: ['restartTimeout', 'countTick'] },
-          { actions: 'countTick' },
+          { guard: 'shouldCampaign', target: '#raft.preCandidate', actions: 'tickElection' },
+          { guard: 'electionTimeoutElapsed', actions: ['resetElectionTimer', 'tickElection'] },
+          { actions: 'tickElection' },
         ],
-        'leader.sought': { actions: 'probeForLeader' },
-        'preVote.asked': [
-          { guard: 'mayPreVote', actions: ['noteSeeker', 'grantPreVote'] },
-          { actions: ['noteSeeker', 'refuseVote'] },
+        discoverLeader: { actions: 'probeForLeader' },
+        preVote: [
+          { guard: 'mayPreVote', actions: ['recordPreCandidate', 'grantPreVote'] },
+          { actions: ['recordPreCandidate', 'rejectVote'] },
         ],
-        'vote.asked': [newerTerm, { guard: 'mayVote', actions: 'grantVote' }, { actions: 'refuseVote' }],
-        'append.sent': [...termGate, { target: 'following', actions: ['followLeader', 'hearAgain'] }],
-        'heartbeat.sent': [...termGate, { target: 'following', actions: ['followLeader', 'hearAgain'] }],
-        'snapshot.offered': [...termGate, { target: 'following', actions: ['followLeader', 'hearAgain'] }],
-        'campaign.asked': onlyItsTerm,
-        'readIndex.asked': [newerTerm, { actions: 'refuseRelayedRead' }],
-        'readIndex.answered': onlyItsTerm,
-        'read.asked': { actions: 'voidRead' },
+        requestVote: [newerTerm, { guard: 'mayVote', actions: 'grantVote' }, { actions: 'rejectVote' }],
+        appendEntries: [...checkTerm, { target: 'following', actions: ['followLeader', 'reprocessEvent'] }],
+        heartbeat: [...checkTerm, { target: 'following', actions: ['followLeader', 'reprocessEvent'] }],
+        installSnapshot: [...checkTerm, { target: 'following', actions: ['followLeader', 'reprocessEvent'] }],
+        timeoutNow: updateTermOnly,
+        readIndex: [newerTerm, { actions: 'rejectReadIndex' }],
+        readIndexResponse: updateTermOnly,
+        clientRead: { actions: 'cancelRead' },
       },
     },
     following: {
@@ -63,42 +63,45 @@ export const follower = raft.createStateConfig({
       always: automaticTransitions,
       on: {
         tick: [
-          { guard: 'campaignDue', target: '#raft.preCandidate', actions: ['forgetLeader', 'countTick'] },
-          { guard: 'electionDue', target: 'leaderless', actions: ['restartTimeout', 'countTick'] },
-          { actions: 'countTick' },
+          { guard: 'shouldCampaign', target: '#raft.preCandidate', actions: ['forgetLeader', 'tickElection'] },
+          { guard: 'electionTimeoutElapsed', target: 'leaderless', actions: ['resetElectionTimer', 'tickElection'] },
+          { actions: 'tickElection' },
         ],
-        'vote.asked': [{ guard: 'leaderHeardAndNoTransfer', actions: 'ignored' }, newerTerm, { actions: 'refuseVote' }],
-        'append.sent': [...termGate, { guard: 'continuesLog', actions: 'acceptAppend' }, { actions: 'refuseAppend' }],
-        'heartbeat.sent': [...termGate, { actions: 'hearHeartbeat' }],
-        'snapshot.offered': [
-          ...termGate,
-          { guard: 'offerIsAhead', target: 'installing', actions: 'takeOffer' },
-          { actions: 'acknowledgeOffer' },
+        requestVote: [{ guard: 'isDisruptive', actions: 'ignored' }, newerTerm, { actions: 'rejectVote' }],
+        appendEntries: [...checkTerm, { guard: 'logMatches', actions: 'acceptEntries' }, { actions: 'rejectEntries' }],
+        heartbeat: [...checkTerm, { actions: 'handleHeartbeat' }],
+        installSnapshot: [
+          ...checkTerm,
+          { guard: 'snapshotIsNewer', target: 'installingSnapshot', actions: 'fetchSnapshot' },
+          { actions: 'skipSnapshot' },
         ],
-        'campaign.asked': [
-          ...answerGate,
-          { guard: 'invitedByLeader', target: '#raft.candidate', actions: ['forgetLeader', 'acceptInvitation'] },
+        timeoutNow: [
+          ...checkResponseTerm,
+          { guard: 'isTransferee', target: '#raft.candidate', actions: ['forgetLeader', 'handleTimeoutNow'] },
           { actions: 'ignored' },
         ],
-        'readIndex.asked': [newerTerm, { actions: 'refuseRelayedRead' }],
-        'readIndex.answered': [...answerGate, { actions: 'hearReadIndex' }],
-        'read.asked': { actions: 'relayRead' },
+        readIndex: [newerTerm, { actions: 'rejectReadIndex' }],
+        readIndexResponse: [...checkResponseTerm, { actions: 'handleReadIndexResponse' }],
+        clientRead: { actions: 'forwardRead' },
       },
     },
-    installing: {
+    installingSnapshot: {
       description:
         'Fetches a snapshot or waits for one: acknowledges nothing, but votes. Leads without a state if no other can.',
       on: {
         ...whileInstalling,
         ...offers,
-        tick: [{ guard: 'isLastResort', target: '#raft.preCandidate', actions: 'countTick' }, ...whileInstalling.tick],
+        tick: [
+          { guard: 'mustCampaignWithoutState', target: '#raft.preCandidate', actions: 'tickElection' },
+          ...whileInstalling.tick,
+        ],
         'snapshot.installed': [
-          { guard: 'leaderKnown', target: 'following', actions: 'adoptSnapshot' },
-          { target: 'leaderless', actions: 'adoptSnapshot' },
+          { guard: 'leaderKnown', target: 'following', actions: 'restoreSnapshot' },
+          { target: 'leaderless', actions: 'restoreSnapshot' },
         ],
         'snapshot.failed': [
-          { guard: 'leaderKnown', target: 'following', actions: 'reportFailure' },
-          { target: 'leaderless', actions: 'reportFailure' },
+          { guard: 'leaderKnown', target: 'following', actions: 'reportSnapshotFailure' },
+          { target: 'leaderless', actions: 'reportSnapshotFailure' },
         ],
       },
     },

@@ -3,113 +3,122 @@
  * transfers leadership on request, and steps down when it cannot make progress.
  */
 import {
-  answerGate,
+  checkResponseTerm,
   anyRole,
   lateForCandidate,
   newerTerm,
   notInstalling,
-  onlyItsTerm,
-  termGate,
+  updateTermOnly,
+  checkTerm,
 } from './shared-transitions.js';
 import { raft } from './setup.js';
 
-const confirms = { guard: 'roundConfirmed', actions: 'answerReads' } as const;
+const confirms = { guard: 'leadershipConfirmed', actions: 'answerReads' } as const;
 
 export const leader = raft.createStateConfig({
   description: 'Orders the entries of its term: takes proposals, replicates them, commits what a quorum holds.',
-  initial: 'settling',
-  entry: 'takeOffice',
-  exit: 'leaveOffice',
+  initial: 'committingNoOp',
+  entry: 'becomeLeader',
+  exit: 'stepDown',
   always: [
-    { guard: 'ownRemovalCommitted', target: 'removed', actions: 'resign' },
-    { guard: 'hasNews', actions: 'announceLeader' },
+    { guard: 'ownRemovalCommitted', target: 'removed', actions: 'transferToSuccessor' },
+    { guard: 'statusChanged', actions: 'reportLeader' },
   ],
   on: {
     ...anyRole,
     ...notInstalling,
     ...lateForCandidate,
     tick: [
-      { guard: 'quorumLost', target: 'follower', actions: 'countTick' },
-      { guard: 'cannotLead', target: 'follower', actions: ['resign', 'countTick'] },
-      { guard: 'heartbeatDue', actions: 'sendHeartbeats' },
-      { actions: 'countLeaderTick' },
+      { guard: 'quorumLost', target: 'follower', actions: 'tickElection' },
+      { guard: 'isStalled', target: 'follower', actions: ['transferToSuccessor', 'tickElection'] },
+      { guard: 'heartbeatTimeoutElapsed', actions: 'sendHeartbeats' },
+      { actions: 'tickHeartbeat' },
     ],
-    'log.kept': [
-      { guard: 'keptStillHolds', actions: ['keepLog', 'advanceCommit', 'sendAppends'] },
+    'log.persisted': [
+      { guard: 'isWriteCurrent', actions: ['advancePersistedIndex', 'advanceCommitIndex', 'sendAppendEntries'] },
       { actions: 'ignored' },
     ],
-    proposed: [
-      { guard: 'otherTerm', actions: 'refuseStaleTerm' },
-      { guard: 'tooMuchUncommitted', actions: 'refuseTooMany' },
-      { actions: 'appendBatch' },
+    propose: [
+      { guard: 'proposedInOtherTerm', actions: 'rejectStaleTerm' },
+      { guard: 'exceedsUncommittedLimit', actions: 'rejectOverLimit' },
+      { actions: 'appendProposals' },
     ],
-    'change.proposed': [{ guard: 'otherTerm', actions: 'refuseStaleTerm' }, { actions: 'refuseChange' }],
-    'append.accepted': [...answerGate, { actions: ['countAck', 'advanceCommit', 'sendAppends'] }],
-    'append.refused': [...answerGate, { actions: 'stepBack' }],
-    'heartbeat.answered': [...answerGate, { actions: 'hearAnswer' }],
-    'snapshot.refused': [...answerGate, { actions: 'hearOfferRefused' }],
-    'snapshot.prepared': { actions: 'offerSnapshot' },
-    'snapshot.dropped': { actions: 'endOffer' },
-    'preVote.asked': { actions: 'ignored' },
-    'vote.asked': [{ guard: 'noTransfer', actions: 'ignored' }, newerTerm, { actions: 'refuseVote' }],
-    'append.sent': [...termGate, { actions: 'twoLeaders' }],
-    'heartbeat.sent': [...termGate, { actions: 'twoLeaders' }],
-    'snapshot.offered': [...termGate, { actions: 'twoLeaders' }],
-    'campaign.asked': [...answerGate, { actions: 'twoLeaders' }],
-    'readIndex.asked': [newerTerm, { actions: 'refuseRelayedRead' }],
-    'readIndex.answered': onlyItsTerm,
-    'read.asked': { actions: 'voidRead' },
-    'transfer.asked': { actions: 'ignored' },
+    proposeConfChange: [{ guard: 'proposedInOtherTerm', actions: 'rejectStaleTerm' }, { actions: 'rejectConfChange' }],
+    appendEntriesResponse: [
+      ...checkResponseTerm,
+      { actions: ['advanceMatchIndex', 'advanceCommitIndex', 'sendAppendEntries'] },
+    ],
+    appendEntriesRejection: [...checkResponseTerm, { actions: 'decrementNextIndex' }],
+    heartbeatResponse: [...checkResponseTerm, { actions: 'handleHeartbeatResponse' }],
+    installSnapshotRejection: [...checkResponseTerm, { actions: 'handleSnapshotRejection' }],
+    'snapshot.prepared': { actions: 'sendInstallSnapshot' },
+    'snapshot.dropped': { actions: 'abortSnapshot' },
+    preVote: { actions: 'ignored' },
+    requestVote: [{ guard: 'isNotTransfer', actions: 'ignored' }, newerTerm, { actions: 'rejectVote' }],
+    appendEntries: [...checkTerm, { actions: 'failOnSecondLeader' }],
+    heartbeat: [...checkTerm, { actions: 'failOnSecondLeader' }],
+    installSnapshot: [...checkTerm, { actions: 'failOnSecondLeader' }],
+    timeoutNow: [...checkResponseTerm, { actions: 'failOnSecondLeader' }],
+    readIndex: [newerTerm, { actions: 'rejectReadIndex' }],
+    readIndexResponse: updateTermOnly,
+    clientRead: { actions: 'cancelRead' },
+    transferLeadership: { actions: 'ignored' },
   },
   states: {
-    settling: {
+    committingNoOp: {
       description: 'Its first entry is not committed: it cannot serve reads or change the membership yet.',
       always: [
-        { guard: 'isBehind', target: 'caretaking' },
-        { guard: 'ownEntryCommitted', target: 'serving', actions: 'openDoor' },
+        { guard: 'needsSnapshot', target: 'replicatingOnly' },
+        { guard: 'noOpCommitted', target: 'serving', actions: 'startServing' },
       ],
     },
-    caretaking: {
+    replicatingOnly: {
       description:
         'Has lost its state: serves nothing, replicates its log, and yields to the first intact member that has it.',
       always: [
-        { guard: 'wholeMemberHasLog', target: '#raft.follower', actions: 'resign' },
-        { guard: 'logReachesTooLittle', target: '#raft.follower' },
+        { guard: 'intactVoterCaughtUp', target: '#raft.follower', actions: 'transferToSuccessor' },
+        { guard: 'voterNeedsTrimmedEntries', target: '#raft.follower' },
       ],
       on: {
-        proposed: [{ guard: 'otherTerm', actions: 'refuseStaleTerm' }, { actions: 'refuseHandingOver' }],
-        'change.proposed': [{ guard: 'otherTerm', actions: 'refuseStaleTerm' }, { actions: 'refuseHandingOver' }],
+        propose: [{ guard: 'proposedInOtherTerm', actions: 'rejectStaleTerm' }, { actions: 'rejectDuringTransfer' }],
+        proposeConfChange: [
+          { guard: 'proposedInOtherTerm', actions: 'rejectStaleTerm' },
+          { actions: 'rejectDuringTransfer' },
+        ],
       },
     },
     serving: {
       description: 'Serves proposals, reads and membership changes.',
       always: confirms,
       on: {
-        'read.asked': { actions: 'gatherOwnRead' },
-        'readIndex.asked': [...termGate, { actions: 'gatherRelayedRead' }],
-        'change.proposed': [
-          { guard: 'otherTerm', actions: 'refuseStaleTerm' },
-          { guard: 'changeRefused', actions: 'refuseChange' },
-          { actions: 'appendChange' },
+        clientRead: { actions: 'queueClientRead' },
+        readIndex: [...checkTerm, { actions: 'queueForwardedRead' }],
+        proposeConfChange: [
+          { guard: 'proposedInOtherTerm', actions: 'rejectStaleTerm' },
+          { guard: 'confChangeNotAllowed', actions: 'rejectConfChange' },
+          { actions: 'appendConfChange' },
         ],
-        'transfer.asked': [
-          { guard: 'canHandOver', target: 'handingOver', actions: 'startTransfer' },
+        transferLeadership: [
+          { guard: 'canTransfer', target: 'transferringLeadership', actions: 'startTransfer' },
           { actions: 'ignored' },
         ],
       },
     },
-    handingOver: {
+    transferringLeadership: {
       description: 'Refuses new proposals; asks its successor to campaign once that holds the whole log.',
       always: [
-        { guard: 'transferOverdue', target: 'serving', actions: 'giveUpTransfer' },
-        { guard: 'targetCaughtUp', actions: 'inviteTarget' },
+        { guard: 'transferTimedOut', target: 'serving', actions: 'abortTransfer' },
+        { guard: 'transfereeCaughtUp', actions: 'sendTimeoutNow' },
         confirms,
       ],
       on: {
-        proposed: [{ guard: 'otherTerm', actions: 'refuseStaleTerm' }, { actions: 'refuseHandingOver' }],
-        'change.proposed': [{ guard: 'otherTerm', actions: 'refuseStaleTerm' }, { actions: 'refuseHandingOver' }],
-        'read.asked': { actions: 'gatherOwnRead' },
-        'readIndex.asked': [...termGate, { actions: 'gatherRelayedRead' }],
+        propose: [{ guard: 'proposedInOtherTerm', actions: 'rejectStaleTerm' }, { actions: 'rejectDuringTransfer' }],
+        proposeConfChange: [
+          { guard: 'proposedInOtherTerm', actions: 'rejectStaleTerm' },
+          { actions: 'rejectDuringTransfer' },
+        ],
+        clientRead: { actions: 'queueClientRead' },
+        readIndex: [...checkTerm, { actions: 'queueForwardedRead' }],
       },
     },
   },

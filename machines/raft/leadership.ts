@@ -2,13 +2,13 @@
 import { limits } from '../common/limits.js';
 import type { Effect, Entry, EventOf, Envelope, MemberId, Round } from '../common/raft-types.js';
 import { index } from '../common/raft-types.js';
-import type { Handler, Movement, Outcome, RaftContext } from './context.js';
+import type { Handler, StallCheck, Outcome, RaftContext } from './context.js';
 import { because, entryBytes, nothing } from './context.js';
 import { followedBy, updated } from './update.js';
 import { isVoter, hasOtherVoters, activeConfiguration } from './membership.js';
 import { isRecentlyActive, isQuorum, isQuorumActive } from './quorum.js';
-import { acknowledgedCommit, sendRound, voidLeaderReads } from './read-index.js';
-import { appendOwn, progressOfMembers } from './replication.js';
+import { acknowledgedCommit, sendRound, cancelLeaderReads } from './read-index.js';
+import { appendAsLeader, progressOfMembers } from './replication.js';
 import { lastIndex } from './unstable-log.js';
 
 /** Begins the term with an empty entry: committing it commits all earlier entries (Raft §8). */
@@ -16,88 +16,92 @@ export const becomeLeader = (c: RaftContext): Outcome => {
   const opened = index(lastIndex(c) + 1);
   const next: Partial<RaftContext> = {
     leader: c.self,
-    heard_tick: c.ticks,
-    opened,
-    doorOpen: false,
+    election_reset_tick: c.ticks,
+    noOpIndex: opened,
+    isServing: false,
     uncommitted: [],
     uncommitted_bytes: 0,
     round: 0 as Round,
-    reading: null,
-    readsWaiting: [],
-    transfer: null,
+    readRound: null,
+    queuedReads: [],
+    leaderTransferee: null,
     progress: new Map(),
-    cause: because('quorumVoted'),
+    cause: because('electionWon'),
   };
   const after = updated(c, next);
   const progress = progressOfMembers(after);
-  const entry: Entry = { index: opened, term: c.hardState.term, kind: 'empty' };
-  const movement: Movement = { durable: c.durable, durable_tick: c.ticks, sum: -1, sum_tick: c.ticks };
-  return followedBy(c, { next: { ...next, progress, movement }, out: [] }, (then) =>
-    appendOwn(then, [entry], entryBytes(entry), []),
+  const entry: Entry = { index: opened, term: c.hardState.currentTerm, kind: 'empty' };
+  const movement: StallCheck = {
+    persistedIndex: c.persistedIndex,
+    persisted_tick: c.ticks,
+    matchSum: -1,
+    match_tick: c.ticks,
+  };
+  return followedBy(c, { next: { ...next, progress, stallCheck: movement }, out: [] }, (then) =>
+    appendAsLeader(then, [entry], entryBytes(entry), []),
   );
 };
 
 /** The first entry of this term is committed: from now on read indexes are valid and the membership may change. */
-export const ownEntryCommitted = (c: RaftContext): boolean => c.hardState.commit >= c.opened;
+export const noOpCommitted = (c: RaftContext): boolean => c.hardState.commitIndex >= c.noOpIndex;
 
 export const startServing = (c: RaftContext): Outcome => ({
-  next: { doorOpen: true },
-  out: [{ type: 'openDoor', term: c.hardState.term }],
+  next: { isServing: true },
+  out: [{ type: 'startServing', term: c.hardState.currentTerm }],
 });
 
 /** Ends all leader work: stops serving clients, cancels pending reads and closes snapshot streams. */
 export const stepDown = (c: RaftContext): Outcome => {
   const out: Effect[] = [];
-  if (c.doorOpen) out.push({ type: 'closeDoor', term: c.hardState.term });
-  out.push(...voidLeaderReads(c));
-  for (const [to, progress] of c.progress)
-    if (progress.phase === 'snapshotting') out.push({ type: 'dropSnapshot', to });
+  if (c.isServing) out.push({ type: 'stopServing', term: c.hardState.currentTerm });
+  out.push(...cancelLeaderReads(c));
+  for (const [to, progress] of c.progress) if (progress.state === 'snapshot') out.push({ type: 'dropSnapshot', to });
   const next: Partial<RaftContext> = {
     leader: null,
-    heard_tick: c.ticks,
-    leader_tick: c.ticks,
-    doorOpen: false,
-    reading: null,
-    readsWaiting: [],
-    transfer: null,
+    election_reset_tick: c.ticks,
+    leader_contact_tick: c.ticks,
+    isServing: false,
+    readRound: null,
+    queuedReads: [],
+    leaderTransferee: null,
     successor: bestSuccessor(c) ?? null,
     progress: new Map(),
     uncommitted: [],
     uncommitted_bytes: 0,
     // If the cause is a newer term or removal, the next action overwrites this.
-    cause: because(quorumLost(c) ? 'quorumLost' : 'cannotLead'),
+    cause: because(quorumLost(c) ? 'quorumLost' : 'stalled'),
   };
   return { next, out };
 };
 
 /* ---- ticks ------------------------------------------------------------------------------------------------------- */
 
-export const heartbeatDue = (c: RaftContext): boolean =>
-  (c.ticks + 1 - c.heard_tick) % c.settings.heartbeat_ticks === 0;
+export const heartbeatTimeoutElapsed = (c: RaftContext): boolean =>
+  (c.ticks + 1 - c.election_reset_tick) % c.settings.heartbeat_ticks === 0;
 
-export const countLeaderTick = (c: RaftContext): Outcome => {
+export const tickHeartbeat = (c: RaftContext): Outcome => {
   const ticks = c.ticks + 1;
-  return { next: { ticks, movement: trackMovement(updated(c, { ticks })) }, out: [] };
+  return { next: { ticks, stallCheck: nextStallCheck(updated(c, { ticks })) }, out: [] };
 };
 
 /** Each heartbeat starts a new round, so it also retries a read round whose messages were lost. */
 export const sendHeartbeatsWith =
   (commitFor: typeof acknowledgedCommit) =>
   (c: RaftContext): Outcome =>
-    followedBy(c, countLeaderTick(c), (then) => sendRound(then, commitFor));
+    followedBy(c, tickHeartbeat(c), (then) => sendRound(then, commitFor));
 export const sendHeartbeats = sendHeartbeatsWith(acknowledgedCommit);
 
 /** Updates the ticks at which the disk and replication last made progress. Having nothing to do counts as progress. */
-function trackMovement(c: RaftContext): Movement {
-  const before = c.movement;
-  const writing = c.tail.entries.length > 0 && c.durable === before.durable;
+function nextStallCheck(c: RaftContext): StallCheck {
+  const before = c.stallCheck;
+  const writing = c.unstable.entries.length > 0 && c.persistedIndex === before.persistedIndex;
   const sum = towardsCommit(c);
-  const waiting = lastIndex(c) > c.hardState.commit && sum === before.sum && quorumCouldMove(c);
+  const waiting = lastIndex(c) > c.hardState.commitIndex && sum === before.matchSum && quorumCouldMove(c);
   return {
-    durable: c.durable,
-    durable_tick: writing ? before.durable_tick : c.ticks,
-    sum,
-    sum_tick: waiting ? before.sum_tick : c.ticks,
+    persistedIndex: c.persistedIndex,
+    persisted_tick: writing ? before.persisted_tick : c.ticks,
+    matchSum: sum,
+    match_tick: waiting ? before.match_tick : c.ticks,
   };
 }
 
@@ -106,10 +110,10 @@ function trackMovement(c: RaftContext): Movement {
  * be committed, because a minority that stores later entries brings no commit.
  */
 function towardsCommit(c: RaftContext): number {
-  const next = Math.max(c.hardState.commit + 1, c.opened);
+  const next = Math.max(c.hardState.commitIndex + 1, c.noOpIndex);
   let sum = next;
   for (const { id } of activeConfiguration(c).voters) {
-    const held = id === c.self ? c.durable : (c.progress.get(id)?.match ?? 0);
+    const held = id === c.self ? c.persistedIndex : (c.progress.get(id)?.matchIndex ?? 0);
     sum += Math.min(held, next);
   }
   return sum;
@@ -119,7 +123,7 @@ function towardsCommit(c: RaftContext): number {
 const quorumCouldMove = (c: RaftContext): boolean =>
   isQuorum(
     activeConfiguration(c),
-    (id) => isRecentlyActive(c, id, c.ticks) && (id === c.self || c.progress.get(id)?.phase !== 'snapshotting'),
+    (id) => isRecentlyActive(c, id, c.ticks) && (id === c.self || c.progress.get(id)?.state !== 'snapshot'),
   );
 
 export const quorumLost = (c: RaftContext): boolean => !isQuorumActive(c, c.ticks + 1);
@@ -130,24 +134,26 @@ export const quorumLost = (c: RaftContext): boolean => !isQuorumActive(c, c.tick
  * - entries wait that long to be committed although a quorum is active, or
  * - its client or bulk connection is down.
  */
-export const cannotLead = (c: RaftContext): boolean => {
+export const isStalled = (c: RaftContext): boolean => {
   if (!hasOtherVoters(c)) return false;
   const { election_ticks } = c.settings;
   const now = c.ticks + 1;
   return (
-    c.silent.size > 0 || now - c.movement.durable_tick > election_ticks || now - c.movement.sum_tick > election_ticks
+    c.linksDown.size > 0 ||
+    now - c.stallCheck.persisted_tick > election_ticks ||
+    now - c.stallCheck.match_tick > election_ticks
   );
 };
 
 /** After stepping down, asks the best successor to campaign at once. */
-export const resign = (c: RaftContext): Outcome => {
+export const transferToSuccessor = (c: RaftContext): Outcome => {
   if (c.successor === null) return nothing;
-  return { next: {}, out: [{ type: 'send', letters: [invitation(c, c.successor)] }] };
+  return { next: {}, out: [{ type: 'send', messages: [invitation(c, c.successor)] }] };
 };
 
 const invitation = (c: RaftContext, to: MemberId): Envelope => ({
   to,
-  message: { type: 'campaign.asked', from: c.self, term: c.hardState.term },
+  message: { type: 'timeoutNow', from: c.self, term: c.hardState.currentTerm },
 });
 
 /** The recently active voter with the highest match index. */
@@ -155,41 +161,47 @@ function bestSuccessor(c: RaftContext): MemberId | undefined {
   let best: MemberId | undefined;
   let match = -1;
   for (const [id, progress] of c.progress) {
-    if (!isVoter(c, id) || !isRecentlyActive(c, id, c.ticks) || progress.phase === 'snapshotting') continue;
-    if (progress.match > match) [best, match] = [id, progress.match];
+    if (!isVoter(c, id) || !isRecentlyActive(c, id, c.ticks) || progress.state === 'snapshot') continue;
+    if (progress.matchIndex > match) [best, match] = [id, progress.matchIndex];
   }
   return best;
 }
 
 /* ---- transfer (thesis §3.10) ------------------------------------------------------------------------------------- */
 
-const targetOf = (c: RaftContext, event: EventOf<'transfer.asked'>): MemberId | undefined =>
+const targetOf = (c: RaftContext, event: EventOf<'transferLeadership'>): MemberId | undefined =>
   event.target === null ? bestSuccessor(c) : event.target;
 
-export const canHandOver = (c: RaftContext, event: EventOf<'transfer.asked'>): boolean => {
+export const canTransfer = (c: RaftContext, event: EventOf<'transferLeadership'>): boolean => {
   const target = targetOf(c, event);
   return target !== undefined && target !== c.self && isVoter(c, target);
 };
 
-export const startTransfer: Handler<EventOf<'transfer.asked'>> = (c, event) => {
+export const startTransfer: Handler<EventOf<'transferLeadership'>> = (c, event) => {
   const target = targetOf(c, event);
   if (target === undefined) return nothing;
   const timeout_ticks = Math.min(c.settings.election_ticks, limits.transfer_ticks_max);
-  return { next: { transfer: { target, due_tick: c.ticks + timeout_ticks, asked: false } }, out: [] };
-};
-
-/** The target has the entire log and has not been invited to campaign yet. */
-export const targetCaughtUp = (c: RaftContext): boolean =>
-  c.transfer !== null && !c.transfer.asked && c.progress.get(c.transfer.target)?.match === lastIndex(c);
-
-export const inviteTarget = (c: RaftContext): Outcome => {
-  if (c.transfer === null) return nothing;
   return {
-    next: { transfer: { ...c.transfer, asked: true } },
-    out: [{ type: 'send', letters: [invitation(c, c.transfer.target)] }],
+    next: { leaderTransferee: { id: target, deadline_tick: c.ticks + timeout_ticks, timeoutNowSent: false } },
+    out: [],
   };
 };
 
-export const transferOverdue = (c: RaftContext): boolean => c.transfer === null || c.ticks >= c.transfer.due_tick;
+/** The target has the entire log and has not been invited to campaign yet. */
+export const transfereeCaughtUp = (c: RaftContext): boolean =>
+  c.leaderTransferee !== null &&
+  !c.leaderTransferee.timeoutNowSent &&
+  c.progress.get(c.leaderTransferee.id)?.matchIndex === lastIndex(c);
 
-export const giveUpTransfer = (_c: RaftContext): Outcome => ({ next: { transfer: null }, out: [] });
+export const sendTimeoutNow = (c: RaftContext): Outcome => {
+  if (c.leaderTransferee === null) return nothing;
+  return {
+    next: { leaderTransferee: { ...c.leaderTransferee, timeoutNowSent: true } },
+    out: [{ type: 'send', messages: [invitation(c, c.leaderTransferee.id)] }],
+  };
+};
+
+export const transferTimedOut = (c: RaftContext): boolean =>
+  c.leaderTransferee === null || c.ticks >= c.leaderTransferee.deadline_tick;
+
+export const abortTransfer = (_c: RaftContext): Outcome => ({ next: { leaderTransferee: null }, out: [] });

@@ -1,65 +1,65 @@
 /** The learner: replicates the leader's log, counts in no quorum and never campaigns (thesis §4.2.1). */
 import {
-  answerGateInPlace,
+  checkResponseTermInPlace,
   lateInPlace,
   newerTermInPlace,
   notInstalling,
   notLeading,
   offers,
-  preVoteAsked,
-  termGateInPlace,
-  voteAskedInPlace,
+  onPreVote,
+  checkTermInPlace,
+  onRequestVoteInPlace,
   whileInstalling,
 } from './shared-transitions.js';
 import { raft } from './setup.js';
 
 export const learner = raft.createStateConfig({
   description: 'Takes entries like a follower, but is not counted in any quorum and does not campaign.',
-  initial: 'learning',
-  always: { guard: 'hasNews', actions: 'announceLearner' },
-  on: { ...notLeading, 'preVote.asked': preVoteAsked },
+  initial: 'replicating',
+  always: { guard: 'statusChanged', actions: 'reportLearner' },
+  on: { ...notLeading, preVote: onPreVote },
   states: {
-    learning: {
+    replicating: {
       description:
         'Follows the current leader. Answers vote requests, since it may have been promoted without knowing.',
       always: [
         { guard: 'ownRemovalCommitted', target: '#raft.removed' },
-        { guard: 'isBehind', target: 'installing' },
-        { guard: 'isVoterWithLeader', target: '#raft.follower.following', actions: 'noteMembership' },
-        { guard: 'isVoter', target: '#raft.follower', actions: 'noteMembership' },
+        { guard: 'needsSnapshot', target: 'installingSnapshot' },
+        { guard: 'isVoterWithLeader', target: '#raft.follower.following', actions: 'recordConfChange' },
+        { guard: 'isVoter', target: '#raft.follower', actions: 'recordConfChange' },
       ],
       on: {
         ...lateInPlace,
         ...notInstalling,
         tick: [
-          { guard: 'electionDue', actions: ['forgetLeader', 'restartTimeout', 'countTick'] },
-          { actions: 'countTick' },
+          { guard: 'electionTimeoutElapsed', actions: ['forgetLeader', 'resetElectionTimer', 'tickElection'] },
+          { actions: 'tickElection' },
         ],
-        'vote.asked': voteAskedInPlace,
-        'append.sent': [
-          ...termGateInPlace,
-          { guard: 'continuesLog', actions: 'acceptAppend' },
-          { actions: 'refuseAppend' },
+        requestVote: onRequestVoteInPlace,
+        appendEntries: [
+          ...checkTermInPlace,
+          { guard: 'logMatches', actions: 'acceptEntries' },
+          { actions: 'rejectEntries' },
         ],
-        'heartbeat.sent': [...termGateInPlace, { actions: 'hearHeartbeat' }],
-        'snapshot.offered': [
-          ...termGateInPlace,
-          { guard: 'offerIsAhead', target: 'installing', actions: 'takeOffer' },
-          { actions: 'acknowledgeOffer' },
+        heartbeat: [...checkTermInPlace, { actions: 'handleHeartbeat' }],
+        installSnapshot: [
+          ...checkTermInPlace,
+          { guard: 'snapshotIsNewer', target: 'installingSnapshot', actions: 'fetchSnapshot' },
+          { actions: 'skipSnapshot' },
         ],
-        'readIndex.asked': [newerTermInPlace, { actions: 'refuseRelayedRead' }],
-        'readIndex.answered': [...answerGateInPlace, { actions: 'hearReadIndex' }],
-        'read.asked': [{ guard: 'leaderKnown', actions: 'relayRead' }, { actions: 'voidRead' }],
+        readIndex: [newerTermInPlace, { actions: 'rejectReadIndex' }],
+        readIndexResponse: [...checkResponseTermInPlace, { actions: 'handleReadIndexResponse' }],
+        clientRead: [{ guard: 'leaderKnown', actions: 'forwardRead' }, { actions: 'cancelRead' }],
       },
     },
-    installing: {
+    installingSnapshot: {
       description:
         'Fetches and installs a snapshot, or waits for an offer; acknowledges no entry meanwhile, but votes.',
       on: {
         ...whileInstalling,
         ...offers,
-        'snapshot.installed': { target: 'learning', actions: 'adoptSnapshot' },
-        'snapshot.failed': { target: 'learning', actions: 'reportFailure' },
+        'snapshot.installed': { target: 'replicating', actions: 'restoreSnapshot' },
+        'snapshot.failed': { target: 'replicating', actions: 'reportSnapshotFailure' },
       },
     },
   },

@@ -35,15 +35,15 @@ export const hasOtherVoters = (c: RaftContext): boolean =>
 
 /** A membership change is in the log and not committed. */
 export const changePending = (c: RaftContext): boolean =>
-  (c.configurations[c.configurations.length - 1]?.index ?? 0) > c.hardState.commit;
+  (c.configurations[c.configurations.length - 1]?.index ?? 0) > c.hardState.commitIndex;
 
 /** [safety] The checks that allowed a change hold only for the configuration on which they were made. */
-export const decidedOnAnother = (c: RaftContext, { base }: EventOf<'change.proposed'>): boolean =>
+export const decidedOnOtherConfiguration = (c: RaftContext, { base }: EventOf<'proposeConfChange'>): boolean =>
   base !== undefined && base !== c.configurations.at(-1)?.index;
 
 /** The member was in the cluster, and the entry that removed it is committed. */
 export function ownRemovalCommitted(c: RaftContext): boolean {
-  const at = c.configurations.findLastIndex((entry) => entry.index <= c.hardState.commit);
+  const at = c.configurations.findLastIndex((entry) => entry.index <= c.hardState.commitIndex);
   const committed = c.configurations[at];
   if (committed === undefined || isMember(committed.configuration, c.self)) return false;
   return c.configurations.slice(0, at).some((entry) => isMember(entry.configuration, c.self));

@@ -17,7 +17,9 @@ export function isQuorum(configuration: Configuration, agrees: (id: MemberId) =>
 export function quorumMatch(c: RaftContext): Index {
   const voters = activeConfiguration(c).voters;
   if (voters.length === 0) return index(0);
-  const matches = voters.map((voter) => (voter.id === c.self ? c.durable : (c.progress.get(voter.id)?.match ?? 0)));
+  const matches = voters.map((voter) =>
+    voter.id === c.self ? c.persistedIndex : (c.progress.get(voter.id)?.matchIndex ?? 0),
+  );
   matches.sort((a, b) => b - a);
   return index(matches[quorumSize(voters.length) - 1] as number);
 }
@@ -27,7 +29,7 @@ export const quorumGranted = (c: RaftContext): boolean =>
   isQuorum(activeConfiguration(c), (id) => c.votes.get(id) === true);
 
 /** So many have refused that no quorum can grant any more. */
-export function quorumRefused(c: RaftContext): boolean {
+export function electionLost(c: RaftContext): boolean {
   const { voters } = activeConfiguration(c);
   let open = 0;
   for (const voter of voters) if (c.votes.get(voter.id) !== false) open++;
@@ -38,7 +40,7 @@ export function quorumRefused(c: RaftContext): boolean {
 export const isRecentlyActive = (c: RaftContext, id: MemberId, tick: number): boolean => {
   if (id === c.self) return true;
   const progress = c.progress.get(id);
-  return progress !== undefined && tick - progress.heard_tick < c.settings.election_ticks;
+  return progress !== undefined && tick - progress.active_tick < c.settings.election_ticks;
 };
 
 /** Check quorum: whether a quorum responded within an election timeout. */

@@ -7,7 +7,7 @@
 import type { SnapshotFrom } from 'xstate';
 import type { Role } from '../common/raft-types.js';
 import { candidate, preCandidate } from './candidate.js';
-import { firstContext } from './context.js';
+import { initialContext } from './context.js';
 import { follower } from './follower.js';
 import { leader } from './leader.js';
 import { learner } from './learner.js';
@@ -15,13 +15,13 @@ import { raft } from './setup.js';
 
 export type { RaftContext, RaftInput, RaftSettings } from './context.js';
 
-export const raftMachine = raft.createMachine({
+export const raftChart = raft.createMachine({
   id: 'raft',
   description: 'Agrees with the other members on one log of entries (Ongaro and Ousterhout, 2014).',
   // An endless loop of transitions stops the node with an error instead of hanging it.
   options: { maxIterations: 1000 },
-  context: ({ input }) => firstContext(input),
-  entry: 'handOnAtStart',
+  context: ({ input }) => initialContext(input),
+  entry: 'applyCommitted',
   initial: 'follower',
   states: {
     follower,
@@ -31,22 +31,22 @@ export const raftMachine = raft.createMachine({
     leader,
     removed: {
       description: 'Its removal from the cluster is committed: ignores all other members.',
-      entry: ['beNews', 'retire'],
-      always: { guard: 'hasNews', actions: 'announceRemoved' },
+      entry: ['markStatusChanged', 'leaveCluster'],
+      always: { guard: 'statusChanged', actions: 'reportRemoved' },
       on: {
-        applied: { actions: 'noteApplied' },
-        proposed: { actions: 'refuseNotLeader' },
-        'change.proposed': { actions: 'refuseNotLeader' },
-        'read.asked': { actions: 'voidRead' },
-        'snapshot.prepared': { actions: 'dropPrepared' },
-        'log.kept': [{ guard: 'keptStillHolds', actions: 'keepLog' }, { actions: 'ignored' }],
+        'state.flushed': { actions: 'advanceFlushedIndex' },
+        propose: { actions: 'rejectNotLeader' },
+        proposeConfChange: { actions: 'rejectNotLeader' },
+        clientRead: { actions: 'cancelRead' },
+        'snapshot.prepared': { actions: 'discardSnapshot' },
+        'log.persisted': [{ guard: 'isWriteCurrent', actions: 'advancePersistedIndex' }, { actions: 'ignored' }],
         '*': { actions: 'ignored' },
       },
     },
   },
 });
 
-type RaftSnapshot = SnapshotFrom<typeof raftMachine>;
+type RaftSnapshot = SnapshotFrom<typeof raftChart>;
 
 /** The role is the name of the top-level state. */
 export function roleOf(snapshot: RaftSnapshot): Role {

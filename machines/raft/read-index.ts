@@ -12,32 +12,32 @@ import { index } from '../common/raft-types.js';
 
 /* ---- at the leader ----------------------------------------------------------------------------------------------- */
 
-export const gatherOwnRead: Handler<EventOf<'read.asked'>> = (c, event) => gather(c, { id: event.id, from: c.self });
+export const queueClientRead: Handler<EventOf<'clientRead'>> = (c, event) => gather(c, { id: event.id, from: c.self });
 
 /**
  * [safety] A request in this term proves that its sender still followed this leader after the reads began. If the two
  * form a quorum, no other leader had been elected by then, so no heartbeat round is needed.
  */
-export const gatherRelayedRead: Handler<EventOf<'readIndex.asked'>> = (c, event) => {
+export const queueForwardedRead: Handler<EventOf<'readIndex'>> = (c, event) => {
   const { id, from } = event;
   if (isQuorum(activeConfiguration(c), (member) => member === c.self || member === from)) {
-    return send(answerTo(c, from, id, c.hardState.commit));
+    return send(answerTo(c, from, id, c.hardState.commitIndex));
   }
   return gather(c, { id, from });
 };
 
 /** One round is in flight at most; reads that come meanwhile gather for the next. */
 function gather(c: RaftContext, read: PendingRead): Outcome {
-  const readsWaiting = [...c.readsWaiting, read];
-  if (c.reading !== null) return { next: { readsWaiting }, out: [] };
-  return startRound(updated(c, { readsWaiting }));
+  const readsWaiting = [...c.queuedReads, read];
+  if (c.readRound !== null) return { next: { queuedReads: readsWaiting }, out: [] };
+  return startRound(updated(c, { queuedReads: readsWaiting }));
 }
 
 /** [safety] A round confirms only reads that arrived before it was sent. They get the commit index of that moment. */
 function startRound(c: RaftContext): Outcome {
   const round = (c.round + 1) as Round;
-  const reading = { round, index: c.hardState.commit, reads: c.readsWaiting };
-  const next: Partial<RaftContext> = { reading, readsWaiting: [] };
+  const reading = { round, index: c.hardState.commitIndex, reads: c.queuedReads };
+  const next: Partial<RaftContext> = { readRound: reading, queuedReads: [] };
   return followedBy(c, { next, out: [] }, (then) => sendRound(then, acknowledgedCommit));
 }
 
@@ -50,26 +50,29 @@ export function sendRound(c: RaftContext, commitFor: typeof acknowledgedCommit):
   const envelopes: Envelope[] = [];
   for (const [to, progress] of c.progress) {
     const commit = commitFor(c, progress);
-    envelopes.push({ to, message: { type: 'heartbeat.sent', from: c.self, term: c.hardState.term, commit, round } });
+    envelopes.push({
+      to,
+      message: { type: 'heartbeat', from: c.self, term: c.hardState.currentTerm, leaderCommit: commit, round },
+    });
   }
-  return { next: { round }, out: envelopes.length === 0 ? [] : [{ type: 'send', letters: envelopes }] };
+  return { next: { round }, out: envelopes.length === 0 ? [] : [{ type: 'send', messages: envelopes }] };
 }
 
 export const acknowledgedCommit = (c: RaftContext, progress: Progress): Index =>
-  index(Math.min(c.hardState.commit, progress.match));
+  index(Math.min(c.hardState.commitIndex, progress.matchIndex));
 
 /**
  * A quorum of the current voters has answered this round or a later one of this term. Each member counts once, even if
  * its responses are duplicated or reordered.
  */
-export function roundConfirmed(c: RaftContext): boolean {
-  const { reading } = c;
+export function leadershipConfirmed(c: RaftContext): boolean {
+  const { readRound: reading } = c;
   if (reading === null) return false;
   return isQuorum(activeConfiguration(c), (id) => id === c.self || (c.progress.get(id)?.round ?? 0) >= reading.round);
 }
 
 export const answerReads = (c: RaftContext): Outcome => {
-  const { reading } = c;
+  const { readRound: reading } = c;
   if (reading === null) return nothing;
   const out: Effect[] = [];
   const envelopes: Envelope[] = [];
@@ -77,53 +80,53 @@ export const answerReads = (c: RaftContext): Outcome => {
     if (from === c.self) out.push({ type: 'answerRead', id, index: reading.index });
     else envelopes.push(answerTo(c, from, id, reading.index));
   }
-  if (envelopes.length > 0) out.push({ type: 'send', letters: envelopes });
-  const answered: Outcome = { next: { reading: null }, out };
-  if (c.readsWaiting.length === 0) return answered;
+  if (envelopes.length > 0) out.push({ type: 'send', messages: envelopes });
+  const answered: Outcome = { next: { readRound: null }, out };
+  if (c.queuedReads.length === 0) return answered;
   return followedBy(c, answered, startRound);
 };
 
 const answerTo = (c: RaftContext, to: MemberId, id: ReadId, at: Index | null): Envelope => ({
   to,
-  message: { type: 'readIndex.answered', from: c.self, term: c.hardState.term, id, index: at },
+  message: { type: 'readIndexResponse', from: c.self, term: c.hardState.currentTerm, id, index: at },
 });
 
 /** This member has no read index to give: it is not the leader, or is not serving yet. */
-export const refuseRelayedRead: Handler<EventOf<'readIndex.asked'>> = (c, event) =>
+export const rejectReadIndex: Handler<EventOf<'readIndex'>> = (c, event) =>
   send(answerTo(c, event.from, event.id, null));
 
 /** Cancels the pending reads of a leader that steps down. */
-export function voidLeaderReads(c: RaftContext): readonly Effect[] {
-  const pending = [...(c.reading?.reads ?? []), ...c.readsWaiting];
+export function cancelLeaderReads(c: RaftContext): readonly Effect[] {
+  const pending = [...(c.readRound?.reads ?? []), ...c.queuedReads];
   const ids = pending.filter((read) => read.from === c.self).map((read) => read.id);
   const envelopes = pending.filter((read) => read.from !== c.self).map((read) => answerTo(c, read.from, read.id, null));
   const out: Effect[] = [];
-  if (ids.length > 0) out.push({ type: 'voidReads', ids });
-  if (envelopes.length > 0) out.push({ type: 'send', letters: envelopes });
+  if (ids.length > 0) out.push({ type: 'cancelReads', ids });
+  if (envelopes.length > 0) out.push({ type: 'send', messages: envelopes });
   return out;
 }
 
 /* ---- at the other members ---------------------------------------------------------------------------------------- */
 
-export const voidRead: Handler<EventOf<'read.asked'>> = (_c, event) => ({
+export const cancelRead: Handler<EventOf<'clientRead'>> = (_c, event) => ({
   next: {},
-  out: [{ type: 'voidReads', ids: [event.id] }],
+  out: [{ type: 'cancelReads', ids: [event.id] }],
 });
 
 /** Relays a read to the leader. Read ids are never reused, so a late response cannot match another read. */
-export const relayRead: Handler<EventOf<'read.asked'>> = (c, event) => {
+export const forwardRead: Handler<EventOf<'clientRead'>> = (c, event) => {
   invariant(c.leader !== null, 'a read is relayed to a leader that is known', { event });
-  const message = { type: 'readIndex.asked', from: c.self, term: c.hardState.term, id: event.id } as const;
+  const message = { type: 'readIndex', from: c.self, term: c.hardState.currentTerm, id: event.id } as const;
   return {
-    next: { relayed: [...c.relayed, { id: event.id, tick: c.ticks }] },
-    out: [{ type: 'send', letters: [{ to: c.leader, message }] }],
+    next: { forwardedReads: [...c.forwardedReads, { id: event.id, tick: c.ticks }] },
+    out: [{ type: 'send', messages: [{ to: c.leader, message }] }],
   };
 };
 
 /** [safety] A response counts only while its read is pending: a change of leader cancels the read. */
-export const receiveReadIndex: Handler<EventOf<'readIndex.answered'>> = (c, event) => {
-  if (event.from !== c.leader || !c.relayed.some((read) => read.id === event.id)) return nothing;
-  const next = { relayed: c.relayed.filter((read) => read.id !== event.id) };
-  if (event.index === null) return { next, out: [{ type: 'voidReads', ids: [event.id] }] };
+export const handleReadIndexResponse: Handler<EventOf<'readIndexResponse'>> = (c, event) => {
+  if (event.from !== c.leader || !c.forwardedReads.some((read) => read.id === event.id)) return nothing;
+  const next = { forwardedReads: c.forwardedReads.filter((read) => read.id !== event.id) };
+  if (event.index === null) return { next, out: [{ type: 'cancelReads', ids: [event.id] }] };
   return { next, out: [{ type: 'answerRead', id: event.id, index: event.index }] };
 };

@@ -8,8 +8,8 @@ import { followedBy, updated } from './update.js';
 import { persist } from './commit.js';
 import { applyChange, configurationsAfter, activeConfiguration } from './membership.js';
 import type { Progress } from './progress.js';
-import { accepted, firstProgress, hasCapacity, markActive, overdue, probe, sent, snapshotting } from './progress.js';
-import { appended, lastAgreement, lastIndex, sliceForAppend, termAt } from './unstable-log.js';
+import { accepted, initialProgress, hasCapacity, markActive, overdue, probe, sent, snapshotting } from './progress.js';
+import { appended, findConflictByTerm, lastIndex, sliceForAppend, termAt } from './unstable-log.js';
 
 /* ---- proposals --------------------------------------------------------------------------------------------------- */
 
@@ -17,29 +17,29 @@ export const batchBytes = (batch: readonly Proposal[]): number =>
   batch.reduce((sum, proposal) => sum + proposal.data.length + 32, 0);
 
 /** Appends a batch. The leader writes it to its own log while it sends it to the others (thesis §10.2.1). */
-export const appendBatch: Handler<EventOf<'proposed'>> = (c, event) => {
+export const appendProposals: Handler<EventOf<'propose'>> = (c, event) => {
   const first = index(lastIndex(c) + 1);
-  const { term } = c.hardState;
+  const { currentTerm: term } = c.hardState;
   const entries = event.batch.map(({ data }, i): Entry => ({ index: index(first + i), term, kind: 'command', data }));
   if (entries.length === 0) return nothing;
   const ids = event.batch.map(({ id }) => id);
   const confirmed: Effect = { type: 'confirmAppended', term, first, ids };
-  return appendOwn(c, entries, batchBytes(event.batch), [confirmed]);
+  return appendAsLeader(c, entries, batchBytes(event.batch), [confirmed]);
 };
 
 /** Appends a membership change, which takes effect at once. */
-export const appendChange: Handler<EventOf<'change.proposed'>> = (c, event) => {
+export const appendConfChange: Handler<EventOf<'proposeConfChange'>> = (c, event) => {
   const changed = applyChange(activeConfiguration(c), event.change);
   invariant(changed !== undefined, 'a change that means nothing is refused before', event.change);
   const configuration = event.history === undefined ? changed : { ...changed, history: event.history };
   const at = index(lastIndex(c) + 1);
-  const { term } = c.hardState;
+  const { currentTerm: term } = c.hardState;
   const entry: Entry = { index: at, term, kind: 'configuration', configuration };
-  return appendOwn(c, [entry], entryBytes(entry), [{ type: 'confirmAppended', term, first: at, ids: [event.id] }]);
+  return appendAsLeader(c, [entry], entryBytes(entry), [{ type: 'confirmAppended', term, first: at, ids: [event.id] }]);
 };
 
 /** Appends entries of the current term. A leader never truncates its log (Raft §5.3, Leader Append-Only). */
-export function appendOwn(
+export function appendAsLeader(
   c: RaftContext,
   entries: readonly Entry[],
   bytes: number,
@@ -52,14 +52,14 @@ export function appendOwn(
   });
   const configurations = configurationsAfter(c.configurations, entries);
   const next: Partial<RaftContext> = {
-    tail: appended(c, entries),
+    unstable: appended(c, entries),
     uncommitted: [...c.uncommitted, { last: last.index, bytes }],
     uncommitted_bytes: c.uncommitted_bytes + bytes,
     ...(configurations === c.configurations
       ? {}
       : { configurations, progress: progressOfMembers(updated(c, { configurations })) }),
   };
-  const outcome = followedBy(c, { next, out: before }, sendAppends);
+  const outcome = followedBy(c, { next, out: before }, sendAppendEntries);
   return { next: outcome.next, out: [...outcome.out, persist(updated(c, next), entries, [])] };
 }
 
@@ -69,22 +69,22 @@ export function progressOfMembers(c: RaftContext): ReadonlyMap<MemberId, Progres
   const changed = new Map<MemberId, Progress>();
   for (const { id } of [...voters, ...learners]) {
     if (id === c.self) continue;
-    changed.set(id, c.progress.get(id) ?? firstProgress(index(lastIndex(c) + 1), c.ticks));
+    changed.set(id, c.progress.get(id) ?? initialProgress(index(lastIndex(c) + 1), c.ticks));
   }
   return changed;
 }
 
-export const refuseAs =
-  (reason: 'notLeader' | 'staleTerm' | 'handingOver' | 'tooManyUncommitted' | 'changeInProgress') =>
-  (_c: RaftContext, event: EventOf<'proposed'> | EventOf<'change.proposed'>): Outcome => {
-    const ids = event.type === 'proposed' ? event.batch.map(({ id }) => id) : [event.id];
-    return ids.length === 0 ? nothing : { next: {}, out: [{ type: 'refuseProposals', ids, reason }] };
+export const rejectAs =
+  (reason: 'notLeader' | 'staleTerm' | 'transferringLeadership' | 'tooManyUncommitted' | 'changeInProgress') =>
+  (_c: RaftContext, event: EventOf<'propose'> | EventOf<'proposeConfChange'>): Outcome => {
+    const ids = event.type === 'propose' ? event.batch.map(({ id }) => id) : [event.id];
+    return ids.length === 0 ? nothing : { next: {}, out: [{ type: 'rejectProposals', ids, reason }] };
   };
 
 /* ---- appends ----------------------------------------------------------------------------------------------------- */
 
 /** Sends each member the entries that its window allows, or just the commit index if it has them all. */
-export function sendAppends(c: RaftContext): Outcome {
+export function sendAppendEntries(c: RaftContext): Outcome {
   const envelopes: Envelope[] = [];
   const out: Effect[] = [];
   let changed: Map<MemberId, Progress> | undefined;
@@ -96,7 +96,7 @@ export function sendAppends(c: RaftContext): Outcome {
     changed.set(id, after);
   }
   if (changed === undefined) return nothing;
-  if (envelopes.length > 0) out.push({ type: 'send', letters: envelopes });
+  if (envelopes.length > 0) out.push({ type: 'send', messages: envelopes });
   return { next: { progress: changed }, out };
 }
 
@@ -111,38 +111,38 @@ function fillWindow(
 ): Progress {
   let progress = before;
   while (hasCapacity(progress)) {
-    const previous = index(progress.next - 1);
+    const previous = index(progress.nextIndex - 1);
     const previousTerm = termAt(c, previous);
     if (previousTerm === undefined) {
       // Without a state there is nothing to make a snapshot of.
-      if (c.behind) return progress;
+      if (c.needsSnapshot) return progress;
       out.push({ type: 'prepareSnapshot', to: id });
       return snapshotting(progress, c.ticks);
     }
-    const entries = slices.get(progress.next) ?? sliceForAppend(c, progress.next);
-    slices.set(progress.next, entries);
-    if (entries.length === 0 && progress.phase === 'streaming' && !needsCommitIndex(c, progress)) return progress;
+    const entries = slices.get(progress.nextIndex) ?? sliceForAppend(c, progress.nextIndex);
+    slices.set(progress.nextIndex, entries);
+    if (entries.length === 0 && progress.state === 'replicate' && !needsCommitIndex(c, progress)) return progress;
     envelopes.push({
       to: id,
       message: {
-        type: 'append.sent',
+        type: 'appendEntries',
         from: c.self,
-        term: c.hardState.term,
-        previous: { index: previous, term: previousTerm },
+        term: c.hardState.currentTerm,
+        prevLog: { index: previous, term: previousTerm },
         entries,
-        commit: c.hardState.commit,
+        leaderCommit: c.hardState.commitIndex,
       },
     });
     let bytes = 0;
     for (const entry of entries) bytes += entryBytes(entry);
-    progress = sent(progress, index(previous + entries.length), bytes, c.hardState.commit, c.ticks);
+    progress = sent(progress, index(previous + entries.length), bytes, c.hardState.commitIndex, c.ticks);
   }
   return progress;
 }
 
 /** A member that is caught up and has nothing in flight learns of a commit at once, not at the next heartbeat. */
 const needsCommitIndex = (c: RaftContext, progress: Progress): boolean =>
-  progress.flights.length === 0 && progress.told < Math.min(c.hardState.commit, progress.match);
+  progress.inflights.length === 0 && progress.sentCommit < Math.min(c.hardState.commitIndex, progress.matchIndex);
 
 /* ---- responses --------------------------------------------------------------------------------------------------- */
 
@@ -151,67 +151,74 @@ export function withProgress(c: RaftContext, id: MemberId, progress: Progress): 
 }
 
 /** Records that the member's log is durable up to `upTo`. */
-export const countAck: Handler<EventOf<'append.accepted'>> = (c, event) => {
+export const advanceMatchIndex: Handler<EventOf<'appendEntriesResponse'>> = (c, event) => {
   const progress = c.progress.get(event.from);
   if (progress === undefined) return nothing;
-  invariant(event.upTo <= lastIndex(c), 'nobody acknowledges what its leader does not hold', {
+  invariant(event.matchIndex <= lastIndex(c), 'nobody acknowledges what its leader does not hold', {
     event,
     last: lastIndex(c),
   });
   const active = markActive(progress, c.ticks);
-  if (progress.phase !== 'snapshotting')
-    return { next: withProgress(c, event.from, accepted(active, event.upTo, c.ticks)), out: [] };
-  if (event.upTo < c.log.start.index) return { next: withProgress(c, event.from, active), out: [] };
+  if (progress.state !== 'snapshot')
+    return { next: withProgress(c, event.from, accepted(active, event.matchIndex, c.ticks)), out: [] };
+  if (event.matchIndex < c.log.start.index) return { next: withProgress(c, event.from, active), out: [] };
   return {
-    next: withProgress(c, event.from, { ...accepted(active, event.upTo, c.ticks), installed: true }),
+    next: withProgress(c, event.from, { ...accepted(active, event.matchIndex, c.ticks), snapshotInstalled: true }),
     out: [{ type: 'dropSnapshot', to: event.from }],
   };
 };
 
 /** The consistency check failed: moves the next index back to where the logs may match (conflict hints, Raft §5.3). */
-export const stepBack: Handler<EventOf<'append.refused'>> = (c, event) => {
+export const decrementNextIndex: Handler<EventOf<'appendEntriesRejection'>> = (c, event) => {
   const progress = c.progress.get(event.from);
   if (progress === undefined) return nothing;
   const active = markActive(progress, c.ticks);
-  if (progress.phase === 'snapshotting') return { next: withProgress(c, event.from, active), out: [] };
+  if (progress.state === 'snapshot') return { next: withProgress(c, event.from, active), out: [] };
   if (event.needsSnapshot) {
     return {
       next: withProgress(c, event.from, snapshotting(active, c.ticks)),
-      out: c.behind ? [] : [{ type: 'prepareSnapshot', to: event.from }],
+      out: c.needsSnapshot ? [] : [{ type: 'prepareSnapshot', to: event.from }],
     };
   }
-  const late = progress.phase === 'probing' ? event.previous !== progress.next - 1 : event.previous <= progress.match;
+  const late =
+    progress.state === 'probe'
+      ? event.prevLogIndex !== progress.nextIndex - 1
+      : event.prevLogIndex <= progress.matchIndex;
   if (late) return { next: withProgress(c, event.from, active), out: [] };
   const { hint } = event;
   const beyondLog = hint.index < c.log.start.index; // Only a snapshot reaches that far back.
-  const agreed = beyondLog ? hint.index : lastAgreement(c, hint.index, hint.term).index;
-  const next = index(Math.min(agreed + 1, event.previous));
-  return followedBy(c, { next: withProgress(c, event.from, probe(active, next, c.ticks)), out: [] }, sendAppends);
+  const agreed = beyondLog ? hint.index : findConflictByTerm(c, hint.index, hint.term).index;
+  const next = index(Math.min(agreed + 1, event.prevLogIndex));
+  return followedBy(c, { next: withProgress(c, event.from, probe(active, next, c.ticks)), out: [] }, sendAppendEntries);
 };
 
 /** Marks the member as active, and resends an append or snapshot offer that is overdue. */
-export const receiveHeartbeatResponse: Handler<EventOf<'heartbeat.answered'>> = (c, event) => {
+export const handleHeartbeatResponse: Handler<EventOf<'heartbeatResponse'>> = (c, event) => {
   const progress = c.progress.get(event.from);
   if (progress === undefined) return nothing;
   // [safety] Members of earlier versions answer a late heartbeat in the new term with its old round.
   const isOwn = event.round <= c.round;
   const round = isOwn && event.round > progress.round ? event.round : progress.round;
-  const active = { ...progress, heard_tick: c.ticks, round };
+  const active = { ...progress, active_tick: c.ticks, round };
   const late = overdue(progress, c.ticks, c.settings.heartbeat_ticks);
-  if (late && (progress.phase === 'probing' || progress.flights.length > 0)) {
-    const again = probe(active, index(progress.phase === 'probing' ? progress.next : progress.match + 1), c.ticks);
-    return followedBy(c, { next: withProgress(c, event.from, again), out: [] }, sendAppends);
+  if (late && (progress.state === 'probe' || progress.inflights.length > 0)) {
+    const again = probe(
+      active,
+      index(progress.state === 'probe' ? progress.nextIndex : progress.matchIndex + 1),
+      c.ticks,
+    );
+    return followedBy(c, { next: withProgress(c, event.from, again), out: [] }, sendAppendEntries);
   }
-  if (late && progress.phase === 'snapshotting' && progress.offer !== null) {
+  if (late && progress.state === 'snapshot' && progress.pendingSnapshot !== null) {
     const message = {
-      type: 'snapshot.offered',
+      type: 'installSnapshot',
       from: c.self,
-      term: c.hardState.term,
-      snapshot: progress.offer,
+      term: c.hardState.currentTerm,
+      snapshot: progress.pendingSnapshot,
     } as const;
     return {
-      next: withProgress(c, event.from, { ...active, moved_tick: c.ticks }),
-      out: [{ type: 'send', letters: [{ to: event.from, message }] }],
+      next: withProgress(c, event.from, { ...active, advanced_tick: c.ticks }),
+      out: [{ type: 'send', messages: [{ to: event.from, message }] }],
     };
   }
   return { next: withProgress(c, event.from, active), out: [] };

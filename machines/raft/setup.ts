@@ -7,7 +7,7 @@ import { invariant } from '../common/base/invariant.js';
 import type { Effect, EventOf, RaftEvent, RaftEventType, Role } from '../common/raft-types.js';
 import type { Handler, Outcome, RaftContext, RaftInput } from './context.js';
 import { because, nothing } from './context.js';
-import * as announce from './announce.js';
+import * as status from './status.js';
 import * as election from './election.js';
 import * as firstLeader from './first-leader.js';
 import * as appendEntries from './append-entries.js';
@@ -21,7 +21,7 @@ import * as replication from './replication.js';
 import * as snapshots from './snapshots.js';
 
 function notProvided(name: string): never {
-  throw new Error(`raft's action '${name}' is not provided: hand it in with raftMachine.provide({ actions })`);
+  throw new Error(`raft's action '${name}' is not provided: hand it in with raftChart.provide({ actions })`);
 }
 
 const base = setup({
@@ -42,15 +42,18 @@ const base = setup({
 function checkStep(before: RaftContext, next: Partial<RaftContext>): void {
   const { hardState } = next;
   if (hardState === undefined) return;
-  invariant(hardState.term >= before.hardState.term, 'term never goes back', { hardState, before: before.hardState });
-  invariant(hardState.commit >= before.hardState.commit, 'commit never goes back', {
+  invariant(hardState.currentTerm >= before.hardState.currentTerm, 'term never goes back', {
+    hardState,
+    before: before.hardState,
+  });
+  invariant(hardState.commitIndex >= before.hardState.commitIndex, 'commit never goes back', {
     hardState,
     before: before.hardState,
   });
   invariant(
-    hardState.term > before.hardState.term ||
-      before.hardState.vote === null ||
-      hardState.vote === before.hardState.vote,
+    hardState.currentTerm > before.hardState.currentTerm ||
+      before.hardState.votedFor === null ||
+      hardState.votedFor === before.hardState.votedFor,
     'a vote is given once a term',
     { hardState, before: before.hardState },
   );
@@ -77,21 +80,21 @@ export function step<T extends RaftEventType>(handler: Handler<EventOf<T>>) {
   return action;
 }
 
-const announceAs = (role: Role) => step((c) => announce.announceAs(c, role));
+const reportAs = (role: Role) => step((c) => status.reportAs(c, role));
 
-const retire = (): Outcome => ({ next: { cause: because('removalCommitted') }, out: [{ type: 'retire' }] });
-const noteMembership = (): Outcome => ({ next: { cause: because('membershipChanged') }, out: [] });
-const markLinkDown: Handler<EventOf<'link.silent'>> = (c, event) => ({
-  next: { silent: new Set(c.silent).add(event.link) },
+const leaveCluster = (): Outcome => ({ next: { cause: because('removalCommitted') }, out: [{ type: 'leaveCluster' }] });
+const recordConfChange = (): Outcome => ({ next: { cause: because('membershipChanged') }, out: [] });
+const markLinkDown: Handler<EventOf<'link.down'>> = (c, event) => ({
+  next: { linksDown: new Set(c.linksDown).add(event.link) },
   out: [],
 });
-const markLinkUp: Handler<EventOf<'link.heard'>> = (c, event) => {
-  const silent = new Set(c.silent);
+const markLinkUp: Handler<EventOf<'link.up'>> = (c, event) => {
+  const silent = new Set(c.linksDown);
   silent.delete(event.link);
-  return { next: { silent }, out: [] };
+  return { next: { linksDown: silent }, out: [] };
 };
-const twoLeaders: Handler<RaftEvent> = (c, event) => {
-  invariant(false, 'a term has one leader', { term: c.hardState.term, event });
+const failOnSecondLeader: Handler<RaftEvent> = (c, event) => {
+  invariant(false, 'a term has one leader', { term: c.hardState.currentTerm, event });
 };
 
 /** Narrows a guard to one event type. The chart must use it only on transitions of that event. */
@@ -107,140 +110,140 @@ export const raft = base.extend({
       /* A named no-op, so that the chart and the inspector show which events a role ignores. */
     },
     /** Raises the current event again, so that it is handled in the new state or term. */
-    hearAgain: base.raise(({ event }) => event),
-    announceFollower: announceAs('follower'),
-    announceLearner: announceAs('learner'),
-    announcePreCandidate: announceAs('preCandidate'),
-    announceCandidate: announceAs('candidate'),
-    announceLeader: announceAs('leader'),
-    announceRemoved: announceAs('removed'),
-    beNews: step(announce.markChanged),
-    countTick: step(election.countTick),
-    adoptTerm: step(election.adoptTerm),
-    answerWithOwnTerm: step<election.PeerRequest['type']>(election.answerWithOwnTerm),
-    keepLog: step<'log.kept'>(commit.markDurable),
-    noteApplied: step<'applied'>(commit.noteApplied),
-    handOnAtStart: step(commit.emitApplyAtStart),
-    noteSilence: step<'link.silent'>(markLinkDown),
+    reprocessEvent: base.raise(({ event }) => event),
+    reportFollower: reportAs('follower'),
+    reportLearner: reportAs('learner'),
+    reportPreCandidate: reportAs('preCandidate'),
+    reportCandidate: reportAs('candidate'),
+    reportLeader: reportAs('leader'),
+    reportRemoved: reportAs('removed'),
+    markStatusChanged: step(status.markStatusChanged),
+    tickElection: step(election.tickElection),
+    updateTerm: step(election.updateTerm),
+    rejectOlderTerm: step<election.PeerRequest['type']>(election.rejectOlderTerm),
+    advancePersistedIndex: step<'log.persisted'>(commit.advancePersistedIndex),
+    advanceFlushedIndex: step<'state.flushed'>(commit.advanceFlushedIndex),
+    applyCommitted: step(commit.applyCommitted),
+    markLinkDown: step<'link.down'>(markLinkDown),
     /** A connection that was down works again. */
-    noteSound: step<'link.heard'>(markLinkUp),
-    dropPrepared: step<'snapshot.prepared'>(snapshots.dropPrepared),
-    retire: step(retire),
-    noteMembership: step(noteMembership),
+    markLinkUp: step<'link.up'>(markLinkUp),
+    discardSnapshot: step<'snapshot.prepared'>(snapshots.discardSnapshot),
+    leaveCluster: step(leaveCluster),
+    recordConfChange: step(recordConfChange),
     /* elections */
     forgetLeader: step(election.forgetLeader),
-    restartTimeout: step(election.restartTimeout),
+    resetElectionTimer: step(election.resetElectionTimer),
     probeForLeader: step(firstLeader.probeForLeader),
-    noteSeeker: step<'preVote.asked'>(firstLeader.noteSeeker),
-    startPreCampaign: step(election.startPreCampaign),
-    startCampaign: step(election.startCampaign),
-    acceptInvitation: step<'campaign.asked'>(election.acceptInvitation),
-    heedLeader: step<'append.sent' | 'heartbeat.sent' | 'snapshot.offered'>(election.heedLeader),
-    countVote: step<'vote.answered' | 'preVote.answered'>(election.countVote),
-    grantVote: step<'vote.asked'>(election.grantVote),
-    refuseVote: step<'vote.asked' | 'preVote.asked'>(election.answerWithOwnTerm),
-    grantPreVote: step<'preVote.asked'>(election.grantPreVote),
+    recordPreCandidate: step<'preVote'>(firstLeader.recordPreCandidate),
+    becomePreCandidate: step(election.becomePreCandidate),
+    becomeCandidate: step(election.becomeCandidate),
+    handleTimeoutNow: step<'timeoutNow'>(election.handleTimeoutNow),
+    recognizeLeader: step<'appendEntries' | 'heartbeat' | 'installSnapshot'>(election.recognizeLeader),
+    countVote: step<'requestVoteResponse' | 'preVoteResponse'>(election.countVote),
+    grantVote: step<'requestVote'>(election.grantVote),
+    rejectVote: step<'requestVote' | 'preVote'>(election.rejectOlderTerm),
+    grantPreVote: step<'preVote'>(election.grantPreVote),
     /* following */
-    followLeader: step<'append.sent' | 'heartbeat.sent' | 'snapshot.offered'>(appendEntries.followLeader),
-    acceptAppend: step<'append.sent'>(appendEntries.acceptAppend),
-    refuseAppend: step<'append.sent'>(appendEntries.refuseAppend),
-    askForSnapshot: step<'append.sent'>(appendEntries.requestSnapshot),
-    hearHeartbeat: step<'heartbeat.sent'>(appendEntries.receiveHeartbeat),
-    hearHeartbeatOnly: step<'heartbeat.sent'>(appendEntries.receiveHeartbeatOnly),
-    takeOffer: step<'snapshot.offered'>(snapshots.takeOffer),
-    acknowledgeOffer: step<'snapshot.offered'>(snapshots.acknowledgeOffer),
-    refuseOffer: step<'snapshot.offered'>(snapshots.refuseOffer),
-    adoptSnapshot: step<'snapshot.installed'>(snapshots.adoptSnapshot),
-    reportFailure: step<'snapshot.failed'>(snapshots.reportFailure),
+    followLeader: step<'appendEntries' | 'heartbeat' | 'installSnapshot'>(appendEntries.followLeader),
+    acceptEntries: step<'appendEntries'>(appendEntries.acceptEntries),
+    rejectEntries: step<'appendEntries'>(appendEntries.rejectEntries),
+    requestSnapshot: step<'appendEntries'>(appendEntries.requestSnapshot),
+    handleHeartbeat: step<'heartbeat'>(appendEntries.handleHeartbeat),
+    handleHeartbeatWithoutCommit: step<'heartbeat'>(appendEntries.handleHeartbeatWithoutCommit),
+    fetchSnapshot: step<'installSnapshot'>(snapshots.fetchSnapshot),
+    skipSnapshot: step<'installSnapshot'>(snapshots.skipSnapshot),
+    rejectSnapshot: step<'installSnapshot'>(snapshots.rejectSnapshot),
+    restoreSnapshot: step<'snapshot.installed'>(snapshots.restoreSnapshot),
+    reportSnapshotFailure: step<'snapshot.failed'>(snapshots.reportSnapshotFailure),
     /* leading */
     /** Throws: another member claims to lead this leader's term. */
-    twoLeaders: step(twoLeaders),
-    takeOffice: step(leadership.becomeLeader),
-    leaveOffice: step(leadership.stepDown),
-    openDoor: step(leadership.startServing),
-    countLeaderTick: step(leadership.countLeaderTick),
+    failOnSecondLeader: step(failOnSecondLeader),
+    becomeLeader: step(leadership.becomeLeader),
+    stepDown: step(leadership.stepDown),
+    startServing: step(leadership.startServing),
+    tickHeartbeat: step(leadership.tickHeartbeat),
     sendHeartbeats: step(leadership.sendHeartbeats),
-    resign: step(leadership.resign),
-    appendBatch: step<'proposed'>(replication.appendBatch),
-    appendChange: step<'change.proposed'>(replication.appendChange),
-    sendAppends: step(replication.sendAppends),
-    countAck: step<'append.accepted'>(replication.countAck),
-    advanceCommit: step(commit.advanceCommit),
-    stepBack: step<'append.refused'>(replication.stepBack),
-    hearAnswer: step<'heartbeat.answered'>(replication.receiveHeartbeatResponse),
-    offerSnapshot: step<'snapshot.prepared'>(snapshots.offerSnapshot),
-    endOffer: step<'snapshot.dropped'>(snapshots.endOffer),
-    hearOfferRefused: step<'snapshot.refused'>(snapshots.receiveOfferRefusal),
-    startTransfer: step<'transfer.asked'>(leadership.startTransfer),
-    inviteTarget: step(leadership.inviteTarget),
-    giveUpTransfer: step(leadership.giveUpTransfer),
+    transferToSuccessor: step(leadership.transferToSuccessor),
+    appendProposals: step<'propose'>(replication.appendProposals),
+    appendConfChange: step<'proposeConfChange'>(replication.appendConfChange),
+    sendAppendEntries: step(replication.sendAppendEntries),
+    advanceMatchIndex: step<'appendEntriesResponse'>(replication.advanceMatchIndex),
+    advanceCommitIndex: step(commit.advanceCommitIndex),
+    decrementNextIndex: step<'appendEntriesRejection'>(replication.decrementNextIndex),
+    handleHeartbeatResponse: step<'heartbeatResponse'>(replication.handleHeartbeatResponse),
+    sendInstallSnapshot: step<'snapshot.prepared'>(snapshots.sendInstallSnapshot),
+    abortSnapshot: step<'snapshot.dropped'>(snapshots.abortSnapshot),
+    handleSnapshotRejection: step<'installSnapshotRejection'>(snapshots.handleSnapshotRejection),
+    startTransfer: step<'transferLeadership'>(leadership.startTransfer),
+    sendTimeoutNow: step(leadership.sendTimeoutNow),
+    abortTransfer: step(leadership.abortTransfer),
     /* reads */
-    gatherOwnRead: step<'read.asked'>(readIndex.gatherOwnRead),
-    gatherRelayedRead: step<'readIndex.asked'>(readIndex.gatherRelayedRead),
-    refuseRelayedRead: step<'readIndex.asked'>(readIndex.refuseRelayedRead),
+    queueClientRead: step<'clientRead'>(readIndex.queueClientRead),
+    queueForwardedRead: step<'readIndex'>(readIndex.queueForwardedRead),
+    rejectReadIndex: step<'readIndex'>(readIndex.rejectReadIndex),
     answerReads: step(readIndex.answerReads),
-    relayRead: step<'read.asked'>(readIndex.relayRead),
-    voidRead: step<'read.asked'>(readIndex.voidRead),
-    hearReadIndex: step<'readIndex.answered'>(readIndex.receiveReadIndex),
+    forwardRead: step<'clientRead'>(readIndex.forwardRead),
+    cancelRead: step<'clientRead'>(readIndex.cancelRead),
+    handleReadIndexResponse: step<'readIndexResponse'>(readIndex.handleReadIndexResponse),
     /* refusals */
-    refuseNotLeader: step<'proposed' | 'change.proposed'>(replication.refuseAs('notLeader')),
-    refuseStaleTerm: step<'proposed' | 'change.proposed'>(replication.refuseAs('staleTerm')),
-    refuseHandingOver: step<'proposed' | 'change.proposed'>(replication.refuseAs('handingOver')),
-    refuseTooMany: step<'proposed'>(replication.refuseAs('tooManyUncommitted')),
-    refuseChange: step<'change.proposed'>(replication.refuseAs('changeInProgress')),
+    rejectNotLeader: step<'propose' | 'proposeConfChange'>(replication.rejectAs('notLeader')),
+    rejectStaleTerm: step<'propose' | 'proposeConfChange'>(replication.rejectAs('staleTerm')),
+    rejectDuringTransfer: step<'propose' | 'proposeConfChange'>(replication.rejectAs('transferringLeadership')),
+    rejectOverLimit: step<'propose'>(replication.rejectAs('tooManyUncommitted')),
+    rejectConfChange: step<'proposeConfChange'>(replication.rejectAs('changeInProgress')),
   },
   guards: {
     newerTerm: ({ context, event }) => election.newerTerm(context, event),
     olderTerm: ({ context, event }) => election.olderTerm(context, event),
-    hasNews: ({ context }) => announce.hasChanges(context),
+    statusChanged: ({ context }) => status.statusChanged(context),
     isVoter: ({ context }) => membership.isVoter(context, context.self),
     isVoterWithLeader: ({ context }) => membership.isVoter(context, context.self) && context.leader !== null,
     isLearner: ({ context }) => membership.isLearner(context, context.self),
     ownRemovalCommitted: ({ context }) => membership.ownRemovalCommitted(context),
-    keptStillHolds: guardOn<'log.kept'>(commit.isWriteCurrent),
+    isWriteCurrent: guardOn<'log.persisted'>(commit.isWriteCurrent),
     /* elections */
-    electionDue: ({ context }) => election.electionDue(context),
-    campaignDue: ({ context }) => election.electionDue(context) && election.mayCampaign(context),
-    isFirstOfAll: ({ context }) => firstLeader.isFirstOfAll(context),
-    isLastResort: ({ context }) => lastResort.isLastResort(context),
-    invitedByLeader: guardOn<'campaign.asked'>((c, event) => event.from === c.leader && election.mayCampaign(c)),
-    leaderHeard: ({ context }) => election.hasLeaderContact(context),
-    leaderHeardAndNoTransfer: guardOn<'vote.asked'>((c, event) => election.hasLeaderContact(c) && !event.transfer),
-    noTransfer: guardOn<'vote.asked'>((_c, event) => !event.transfer),
-    mayVote: guardOn<'vote.asked'>(election.mayVote),
-    mayPreVote: guardOn<'preVote.asked'>(election.mayPreVote),
-    quorumWouldVote: ({ context }) => quorum.quorumGranted(context),
-    quorumVoted: ({ context }) => quorum.quorumGranted(context),
-    quorumRefused: ({ context }) => quorum.quorumRefused(context),
+    electionTimeoutElapsed: ({ context }) => election.electionTimeoutElapsed(context),
+    shouldCampaign: ({ context }) => election.electionTimeoutElapsed(context) && election.mayCampaign(context),
+    isBestPreCandidate: ({ context }) => firstLeader.isBestPreCandidate(context),
+    mustCampaignWithoutState: ({ context }) => lastResort.mustCampaignWithoutState(context),
+    isTransferee: guardOn<'timeoutNow'>((c, event) => event.from === c.leader && election.mayCampaign(c)),
+    hasLeaderContact: ({ context }) => election.hasLeaderContact(context),
+    isDisruptive: guardOn<'requestVote'>((c, event) => election.hasLeaderContact(c) && !event.leaderTransfer),
+    isNotTransfer: guardOn<'requestVote'>((_c, event) => !event.leaderTransfer),
+    mayVote: guardOn<'requestVote'>(election.mayVote),
+    mayPreVote: guardOn<'preVote'>(election.mayPreVote),
+    preVoteWon: ({ context }) => quorum.quorumGranted(context),
+    electionWon: ({ context }) => quorum.quorumGranted(context),
+    electionLost: ({ context }) => quorum.electionLost(context),
     /* following */
     leaderKnown: ({ context }) => context.leader !== null,
-    continuesLog: guardOn<'append.sent'>(appendEntries.continuesLog),
-    isBehind: ({ context }) => snapshots.isBehind(context),
-    offerIsAhead: guardOn<'snapshot.offered'>(snapshots.offerIsAhead),
-    offerIsWelcome: guardOn<'snapshot.offered'>(
-      (c, event) => snapshots.nothingInstalling(c) && snapshots.offerIsAhead(c, event),
+    logMatches: guardOn<'appendEntries'>(appendEntries.logMatches),
+    needsSnapshot: ({ context }) => snapshots.needsSnapshot(context),
+    snapshotIsNewer: guardOn<'installSnapshot'>(snapshots.snapshotIsNewer),
+    canInstallSnapshot: guardOn<'installSnapshot'>(
+      (c, event) => snapshots.noIncomingSnapshot(c) && snapshots.snapshotIsNewer(c, event),
     ),
-    nothingInstalling: ({ context }) => snapshots.nothingInstalling(context),
+    noIncomingSnapshot: ({ context }) => snapshots.noIncomingSnapshot(context),
     /* leading */
     quorumLost: ({ context }) => leadership.quorumLost(context),
-    cannotLead: ({ context }) => leadership.cannotLead(context),
-    wholeMemberHasLog: ({ context }) => lastResort.wholeMemberHasLog(context),
-    logReachesTooLittle: ({ context }) => lastResort.logReachesTooLittle(context),
-    heartbeatDue: ({ context }) => leadership.heartbeatDue(context),
-    ownEntryCommitted: ({ context }) => leadership.ownEntryCommitted(context),
-    otherTerm: guardOn<'proposed' | 'change.proposed'>((c, event) => event.term !== c.hardState.term),
-    tooMuchUncommitted: guardOn<'proposed'>((c, event) =>
-      commit.tooMuchUncommitted(c, replication.batchBytes(event.batch)),
+    isStalled: ({ context }) => leadership.isStalled(context),
+    intactVoterCaughtUp: ({ context }) => lastResort.intactVoterCaughtUp(context),
+    voterNeedsTrimmedEntries: ({ context }) => lastResort.voterNeedsTrimmedEntries(context),
+    heartbeatTimeoutElapsed: ({ context }) => leadership.heartbeatTimeoutElapsed(context),
+    noOpCommitted: ({ context }) => leadership.noOpCommitted(context),
+    proposedInOtherTerm: guardOn<'propose' | 'proposeConfChange'>((c, event) => event.term !== c.hardState.currentTerm),
+    exceedsUncommittedLimit: guardOn<'propose'>((c, event) =>
+      commit.exceedsUncommittedLimit(c, replication.batchBytes(event.batch)),
     ),
-    changeRefused: guardOn<'change.proposed'>(
+    confChangeNotAllowed: guardOn<'proposeConfChange'>(
       (c, event) =>
         membership.changePending(c) ||
-        membership.decidedOnAnother(c, event) ||
+        membership.decidedOnOtherConfiguration(c, event) ||
         membership.applyChange(membership.activeConfiguration(c), event.change) === undefined,
     ),
-    roundConfirmed: ({ context }) => readIndex.roundConfirmed(context),
-    canHandOver: guardOn<'transfer.asked'>(leadership.canHandOver),
-    targetCaughtUp: ({ context }) => leadership.targetCaughtUp(context),
-    transferOverdue: ({ context }) => leadership.transferOverdue(context),
+    leadershipConfirmed: ({ context }) => readIndex.leadershipConfirmed(context),
+    canTransfer: guardOn<'transferLeadership'>(leadership.canTransfer),
+    transfereeCaughtUp: ({ context }) => leadership.transfereeCaughtUp(context),
+    transferTimedOut: ({ context }) => leadership.transferTimedOut(context),
   },
 });

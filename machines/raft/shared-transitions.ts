@@ -8,70 +8,73 @@ export const newerTerm = {
   guard: 'newerTerm',
   target: '#raft.follower',
   reenter: true,
-  actions: ['adoptTerm', 'hearAgain'],
+  actions: ['updateTerm', 'reprocessEvent'],
 } as const;
-const olderTerm = { guard: 'olderTerm', actions: 'answerWithOwnTerm' } as const;
-export const termGate = [newerTerm, olderTerm] as const;
+const olderTerm = { guard: 'olderTerm', actions: 'rejectOlderTerm' } as const;
+export const checkTerm = [newerTerm, olderTerm] as const;
 
 /** A response from a newer term matches no request of this member, so only its term is adopted. */
-const newerAnswer = { guard: 'newerTerm', target: '#raft.follower', reenter: true, actions: 'adoptTerm' } as const;
-const olderAnswer = { guard: 'olderTerm', actions: 'ignored' } as const;
+const newerResponse = { guard: 'newerTerm', target: '#raft.follower', reenter: true, actions: 'updateTerm' } as const;
+const olderResponse = { guard: 'olderTerm', actions: 'ignored' } as const;
 
 /** The term check for messages that get no response. */
-export const answerGate = [newerAnswer, olderAnswer] as const;
+export const checkResponseTerm = [newerResponse, olderResponse] as const;
 
 /** For a message that the state does not expect: a newer term is adopted, the rest is ignored. */
-export const onlyItsTerm = [newerAnswer, { actions: 'ignored' }] as const;
+export const updateTermOnly = [newerResponse, { actions: 'ignored' }] as const;
 
 /** The `…InPlace` variants adopt a newer term without leaving the state (learning, installing). */
-export const newerTermInPlace = { guard: 'newerTerm', actions: ['forgetLeader', 'adoptTerm', 'hearAgain'] } as const;
-export const termGateInPlace = [newerTermInPlace, olderTerm] as const;
-const newerAnswerInPlace = { guard: 'newerTerm', actions: ['forgetLeader', 'adoptTerm'] } as const;
-export const answerGateInPlace = [newerAnswerInPlace, olderAnswer] as const;
-const onlyItsTermInPlace = [newerAnswerInPlace, { actions: 'ignored' }] as const;
+export const newerTermInPlace = {
+  guard: 'newerTerm',
+  actions: ['forgetLeader', 'updateTerm', 'reprocessEvent'],
+} as const;
+export const checkTermInPlace = [newerTermInPlace, olderTerm] as const;
+const newerResponseInPlace = { guard: 'newerTerm', actions: ['forgetLeader', 'updateTerm'] } as const;
+export const checkResponseTermInPlace = [newerResponseInPlace, olderResponse] as const;
+const updateTermOnlyInPlace = [newerResponseInPlace, { actions: 'ignored' }] as const;
 
 /** Events that every role handles in the same way. */
 export const anyRole = {
-  applied: { actions: 'noteApplied' },
-  'link.silent': { actions: 'noteSilence' },
-  'link.heard': { actions: 'noteSound' },
-  'leader.sought': { actions: 'ignored' },
+  'state.flushed': { actions: 'advanceFlushedIndex' },
+  'link.down': { actions: 'markLinkDown' },
+  'link.up': { actions: 'markLinkUp' },
+  discoverLeader: { actions: 'ignored' },
 } as const;
 
 /** A member that does not lead refuses proposals and drops late events meant for a leader. */
 export const notLeading = {
   ...anyRole,
-  'log.kept': [{ guard: 'keptStillHolds', actions: 'keepLog' }, { actions: 'ignored' }],
-  proposed: { actions: 'refuseNotLeader' },
-  'change.proposed': { actions: 'refuseNotLeader' },
-  'snapshot.prepared': { actions: 'dropPrepared' },
-  'transfer.asked': { actions: 'ignored' },
+  'log.persisted': [{ guard: 'isWriteCurrent', actions: 'advancePersistedIndex' }, { actions: 'ignored' }],
+  propose: { actions: 'rejectNotLeader' },
+  proposeConfChange: { actions: 'rejectNotLeader' },
+  'snapshot.prepared': { actions: 'discardSnapshot' },
+  transferLeadership: { actions: 'ignored' },
   'snapshot.dropped': { actions: 'ignored' },
 } as const;
 
 /** Responses that arrive after this member has stepped down. */
 export const lateForLeader = {
-  'append.accepted': onlyItsTerm,
-  'append.refused': onlyItsTerm,
-  'heartbeat.answered': onlyItsTerm,
-  'snapshot.refused': onlyItsTerm,
+  appendEntriesResponse: updateTermOnly,
+  appendEntriesRejection: updateTermOnly,
+  heartbeatResponse: updateTermOnly,
+  installSnapshotRejection: updateTermOnly,
 } as const;
 
 /** Responses that arrive after the campaign has ended. */
 export const lateForCandidate = {
-  'vote.answered': onlyItsTerm,
-  'preVote.answered': onlyItsTerm,
+  requestVoteResponse: updateTermOnly,
+  preVoteResponse: updateTermOnly,
 } as const;
 
 /** Both kinds of late response, and an invitation to campaign, in states that outlast a term. */
 export const lateInPlace = {
-  'append.accepted': onlyItsTermInPlace,
-  'append.refused': onlyItsTermInPlace,
-  'heartbeat.answered': onlyItsTermInPlace,
-  'snapshot.refused': onlyItsTermInPlace,
-  'vote.answered': onlyItsTermInPlace,
-  'preVote.answered': onlyItsTermInPlace,
-  'campaign.asked': onlyItsTermInPlace,
+  appendEntriesResponse: updateTermOnlyInPlace,
+  appendEntriesRejection: updateTermOnlyInPlace,
+  heartbeatResponse: updateTermOnlyInPlace,
+  installSnapshotRejection: updateTermOnlyInPlace,
+  requestVoteResponse: updateTermOnlyInPlace,
+  preVoteResponse: updateTermOnlyInPlace,
+  timeoutNow: updateTermOnlyInPlace,
 } as const;
 
 /** Reports of an installation that this member did not begin, or gave up. */
@@ -82,28 +85,28 @@ export const notInstalling = {
 
 /** Accepts a useful snapshot offer unless one is being installed. Either way it counts as contact with the leader. */
 export const offers = {
-  'snapshot.offered': [
-    ...termGateInPlace,
-    { guard: 'offerIsWelcome', actions: 'takeOffer' },
-    { guard: 'nothingInstalling', actions: 'refuseOffer' },
+  installSnapshot: [
+    ...checkTermInPlace,
+    { guard: 'canInstallSnapshot', actions: 'fetchSnapshot' },
+    { guard: 'noIncomingSnapshot', actions: 'rejectSnapshot' },
     { actions: 'followLeader' },
   ],
 } as const;
 
 /** A pre-vote request changes no state, and is ignored while the leader is in contact. */
-export const preVoteAsked = [
-  { guard: 'leaderHeard', actions: 'ignored' },
+export const onPreVote = [
+  { guard: 'hasLeaderContact', actions: 'ignored' },
   { guard: 'mayPreVote', actions: 'grantPreVote' },
-  { actions: 'refuseVote' },
+  { actions: 'rejectVote' },
 ] as const;
 
 /** A vote request in a state that outlasts a term. Ignored while the leader is in contact, unless it is a transfer. */
-export const voteAskedInPlace = [
-  { guard: 'leaderHeardAndNoTransfer', actions: 'ignored' },
+export const onRequestVoteInPlace = [
+  { guard: 'isDisruptive', actions: 'ignored' },
   newerTermInPlace,
-  { guard: 'leaderKnown', actions: 'refuseVote' },
+  { guard: 'leaderKnown', actions: 'rejectVote' },
   { guard: 'mayVote', actions: 'grantVote' },
-  { actions: 'refuseVote' },
+  { actions: 'rejectVote' },
 ] as const;
 
 /**
@@ -120,11 +123,18 @@ export const voteAskedInPlace = [
  */
 export const whileInstalling = {
   ...lateInPlace,
-  'append.sent': [...termGateInPlace, { guard: 'isBehind', actions: 'askForSnapshot' }, { actions: 'followLeader' }],
-  'heartbeat.sent': [...termGateInPlace, { actions: 'hearHeartbeatOnly' }],
-  'readIndex.asked': [newerTermInPlace, { actions: 'refuseRelayedRead' }],
-  'readIndex.answered': [...answerGateInPlace, { actions: 'hearReadIndex' }],
-  'vote.asked': voteAskedInPlace,
-  'read.asked': [{ guard: 'leaderKnown', actions: 'relayRead' }, { actions: 'voidRead' }],
-  tick: [{ guard: 'electionDue', actions: ['forgetLeader', 'restartTimeout', 'countTick'] }, { actions: 'countTick' }],
+  appendEntries: [
+    ...checkTermInPlace,
+    { guard: 'needsSnapshot', actions: 'requestSnapshot' },
+    { actions: 'followLeader' },
+  ],
+  heartbeat: [...checkTermInPlace, { actions: 'handleHeartbeatWithoutCommit' }],
+  readIndex: [newerTermInPlace, { actions: 'rejectReadIndex' }],
+  readIndexResponse: [...checkResponseTermInPlace, { actions: 'handleReadIndexResponse' }],
+  requestVote: onRequestVoteInPlace,
+  clientRead: [{ guard: 'leaderKnown', actions: 'forwardRead' }, { actions: 'cancelRead' }],
+  tick: [
+    { guard: 'electionTimeoutElapsed', actions: ['forgetLeader', 'resetElectionTimer', 'tickElection'] },
+    { actions: 'tickElection' },
+  ],
 } as const;

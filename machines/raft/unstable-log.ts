@@ -6,18 +6,18 @@
  */
 import { invariant } from '../common/base/invariant.js';
 import { limits } from '../common/limits.js';
-import type { Entry, Index, Mark, Term } from '../common/raft-types.js';
+import type { Entry, Index, LogPosition, Term } from '../common/raft-types.js';
 import { index, term } from '../common/raft-types.js';
-import type { RaftContext, Tail } from './context.js';
+import type { RaftContext, Unstable } from './context.js';
 import { entryBytes } from './context.js';
 
-type Log = Pick<RaftContext, 'log' | 'tail'>;
+type Log = Pick<RaftContext, 'log' | 'unstable'>;
 
-export const lastIndex = (c: Log): Index => index(c.tail.first + c.tail.entries.length - 1);
+export const lastIndex = (c: Log): Index => index(c.unstable.first + c.unstable.entries.length - 1);
 
 /** The term of the entry at `at`, also at the log's start; undefined outside. */
 export function termAt(c: Log, at: Index): Term | undefined {
-  if (at >= c.tail.first) return c.tail.entries[at - c.tail.first]?.term;
+  if (at >= c.unstable.first) return c.unstable.entries[at - c.unstable.first]?.term;
   return c.log.termAt(at);
 }
 
@@ -25,15 +25,15 @@ export function termAt(c: Log, at: Index): Term | undefined {
  * The index and term of the last entry. Installing a snapshot cuts the stored log before `snapshot.installed` arrives;
  * if that removed the last entry, the end of the stored log is used.
  */
-export function lastMark(c: Pick<RaftContext, 'log' | 'tail' | 'installing'>): Mark {
+export function lastPosition(c: Pick<RaftContext, 'log' | 'unstable' | 'incomingSnapshot'>): LogPosition {
   const last = lastIndex(c);
   const found = termAt(c, last);
-  if (found === undefined && c.installing !== null)
+  if (found === undefined && c.incomingSnapshot !== null)
     return { index: c.log.last, term: c.log.termAt(c.log.last) ?? c.log.start.term };
-  return markAt(c, last);
+  return positionAt(c, last);
 }
 
-function markAt(c: Log, at: Index): Mark {
+function positionAt(c: Log, at: Index): LogPosition {
   const found = termAt(c, at);
   invariant(found !== undefined, 'a mark lies within the log', { at, start: c.log.start.index, last: lastIndex(c) });
   return { index: at, term: found };
@@ -44,45 +44,45 @@ export function sliceForAppend(c: Log, from: Index): readonly Entry[] {
   const last = lastIndex(c);
   if (from > last) return [];
   const to = index(Math.min(last, from + limits.entries_per_append_max - 1));
-  if (from < c.tail.first) {
-    return c.log.slice(from, index(Math.min(to, c.tail.first - 1)), limits.bytes_per_append_max);
+  if (from < c.unstable.first) {
+    return c.log.slice(from, index(Math.min(to, c.unstable.first - 1)), limits.bytes_per_append_max);
   }
-  const begin = from - c.tail.first;
+  const begin = from - c.unstable.first;
   let bytes = 0;
   let end = begin;
-  for (const stop = to - c.tail.first + 1; end < stop && bytes < limits.bytes_per_append_max; end++) {
-    bytes += entryBytes(c.tail.entries[end] as Entry);
+  for (const stop = to - c.unstable.first + 1; end < stop && bytes < limits.bytes_per_append_max; end++) {
+    bytes += entryBytes(c.unstable.entries[end] as Entry);
   }
-  if (begin === 0 && end === c.tail.entries.length) return c.tail.entries;
-  return c.tail.entries.slice(begin, end);
+  if (begin === 0 && end === c.unstable.entries.length) return c.unstable.entries;
+  return c.unstable.entries.slice(begin, end);
 }
 
 /** The tail after appending `entries`, which replace it from their first index on. */
-export function appended(c: Log, entries: readonly Entry[]): Tail {
+export function appended(c: Log, entries: readonly Entry[]): Unstable {
   const from = entries[0]?.index;
-  if (from === undefined) return c.tail;
+  if (from === undefined) return c.unstable;
   invariant(from <= lastIndex(c) + 1, 'the log has no holes', { from, last: lastIndex(c) });
-  if (from <= c.tail.first) return { first: from, entries };
-  const kept = from - c.tail.first;
-  const before = kept === c.tail.entries.length ? c.tail.entries : c.tail.entries.slice(0, kept);
-  return { first: c.tail.first, entries: before.concat(entries) };
+  if (from <= c.unstable.first) return { first: from, entries };
+  const kept = from - c.unstable.first;
+  const before = kept === c.unstable.entries.length ? c.unstable.entries : c.unstable.entries.slice(0, kept);
+  return { first: c.unstable.first, entries: before.concat(entries) };
 }
 
 /** The tail without the entries up to `upTo`, which are durable now. */
-export function released(tail: Tail, upTo: Index): Tail {
+export function released(tail: Unstable, upTo: Index): Unstable {
   if (upTo < tail.first) return tail;
   const kept = upTo + 1 - tail.first;
   return { first: index(upTo + 1), entries: kept >= tail.entries.length ? [] : tail.entries.slice(kept) };
 }
 
 /** Whether a log that ends at `theirs` is at least as up-to-date as this one (Raft §5.4.1). */
-export function isUpToDate(c: Parameters<typeof lastMark>[0], theirs: Mark): boolean {
-  const own = lastMark(c);
+export function isUpToDate(c: Parameters<typeof lastPosition>[0], theirs: LogPosition): boolean {
+  const own = lastPosition(c);
   return theirs.term > own.term || (theirs.term === own.term && theirs.index >= own.index);
 }
 
 /** The last mark at or before `at` whose term is at most `most`: where two logs may still agree (Raft §5.3). */
-export function lastAgreement(c: Log, at: Index, most: Term): Mark {
+export function findConflictByTerm(c: Log, at: Index, most: Term): LogPosition {
   let candidate = index(Math.min(at, lastIndex(c)));
   for (; candidate > c.log.start.index; candidate = index(candidate - 1)) {
     const found = termAt(c, candidate);

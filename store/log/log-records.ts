@@ -115,14 +115,18 @@ function recordFrom(kind: number, body: Uint8Array): LogRecord {
   }
 }
 
-export const hardStateToRow = (hardState: HardState): Tuple => [hardState.term, hardState.vote, hardState.commit];
+export const hardStateToRow = (hardState: HardState): Tuple => [
+  hardState.currentTerm,
+  hardState.votedFor,
+  hardState.commitIndex,
+];
 
 export function hardStateFromRow(value: unknown): HardState {
   const [term, vote, commit] = tuple(value, 3, 'hard state');
   return {
-    term: termOf(term, 'hard state.term'),
-    vote: vote === null ? null : (id64(vote, 'hard state.vote') as MemberId),
-    commit: indexOf(commit, 'hard state.commit'),
+    currentTerm: termOf(term, 'hard state.term'),
+    votedFor: vote === null ? null : (id64(vote, 'hard state.vote') as MemberId),
+    commitIndex: indexOf(commit, 'hard state.commit'),
   };
 }
 

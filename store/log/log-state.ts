@@ -35,7 +35,7 @@ export interface LogContent {
 
 export const emptyContent = (): LogContent => ({
   start: { index: index(0), term: term(0), configuration: { voters: [], learners: [] } },
-  hardState: { term: term(0), vote: null, commit: index(0) },
+  hardState: { currentTerm: term(0), votedFor: null, commitIndex: index(0) },
   cluster: null,
   firstMembers: null,
   stateDirectory: 'store/0',
@@ -130,7 +130,7 @@ export function logStateOf(content: LogContent): LogState {
   const { hardState, cluster, stateDirectory, start, entries } = content;
   return {
     // Installed or trimmed entries are committed, even if the last hard state is older.
-    hardState: { ...hardState, commit: index(Math.max(hardState.commit, start.index)) },
+    hardState: { ...hardState, commitIndex: index(Math.max(hardState.commitIndex, start.index)) },
     cluster,
     stateDirectory,
     configurations: [

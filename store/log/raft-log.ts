@@ -77,7 +77,7 @@ export class RaftLog implements LogStore {
         cluster,
       });
       await this.#append([
-        { type: 'hardState', hardState: { ...hardState, term: term(Math.max(1, hardState.term)) } },
+        { type: 'hardState', hardState: { ...hardState, currentTerm: term(Math.max(1, hardState.currentTerm)) } },
         { type: 'bootstrap', cluster: clusterIdOf(bootstrap) },
         { type: 'entry', entry: firstEntryOf(bootstrap) },
       ]);

@@ -53,8 +53,8 @@ function forgeries(key: Uint8Array | null): readonly Captured[] {
     setMembership(gate, clusterId, { voters: members, learners: [] });
     const ahead = { from: from.id, term: term(1_000) };
     const messages: readonly PeerMessage[] = [
-      { type: 'heartbeat.sent', ...ahead, commit: index(1_000_000), round: 1 as never },
-      { type: 'campaign.asked', ...ahead },
+      { type: 'heartbeat', ...ahead, leaderCommit: index(1_000_000), round: 1 as never },
+      { type: 'timeoutNow', ...ahead },
     ];
     const pack = createFramePacker(from.id, 1_000_000 as Epoch, key);
     return members.flatMap((to) => {

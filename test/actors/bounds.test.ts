@@ -15,7 +15,7 @@ import { defaultPut } from '../../machines/common/api/default-requests.js';
 import {
   type ClusterId,
   index,
-  type Mark,
+  type LogPosition,
   type Member,
   memberId,
   type Term,
@@ -107,7 +107,7 @@ test('a put that just fits is not too large because there is no space for it', (
   } as unknown as NodePorts;
   const actor = startRequests(ports, { request_bytes_max, quota_bytes: 1 });
   const term = 1 as Term;
-  actor.send({ type: 'openDoor', term });
+  actor.send({ type: 'startServing', term });
   const answers: Answer[] = [];
   const submit: PendingRequest = {
     request,
@@ -127,12 +127,19 @@ test('a log that its state does not keep up with takes no more entries, says so 
   const log = { bytes: limits.log_bytes_max };
   const logger = { warn: (what: string) => void warned.push(what) };
   const hasCapacity = spaceInLog({ log, logger } as unknown as NodePorts);
-  const previous: Mark = { index: index(1), term: 1 as Term };
+  const previous: LogPosition = { index: index(1), term: 1 as Term };
   const append = (count: number): boolean => {
     const entry = (n: number) => ({ index: index(2 + n), term: 1 as Term, kind: 'empty' }) as const;
     const entries = Array.from({ length: count }, (_, n) => entry(n));
     const from = memberId(2n);
-    return hasCapacity({ type: 'append.sent', from, term: 1 as Term, previous, entries, commit: index(1) });
+    return hasCapacity({
+      type: 'appendEntries',
+      from,
+      term: 1 as Term,
+      prevLog: previous,
+      entries,
+      leaderCommit: index(1),
+    });
   };
   assert.ok(append(1), 'at the bound it still takes them');
   log.bytes = limits.log_bytes_max + 1;

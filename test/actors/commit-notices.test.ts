@@ -3,16 +3,16 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { holdNotices, type Outgoing, WaitingReports, WATCHING_INTERVAL_MS } from '../../actors/peers/commit-notices.js';
 import type { Clock } from '../../machines/common/base/clock.js';
-import { type AppendSent, index, memberId, type ReadId, term } from '../../machines/common/raft-types.js';
+import { type AppendEntries, index, memberId, type ReadId, term } from '../../machines/common/raft-types.js';
 
 const append = (to: bigint, commit: number, entries: number): Outgoing => {
-  const message: AppendSent = {
-    type: 'append.sent',
+  const message: AppendEntries = {
+    type: 'appendEntries',
     from: memberId(1n),
     term: term(1),
-    previous: { index: index(7), term: term(1) },
+    prevLog: { index: index(7), term: term(1) },
     entries: Array.from({ length: entries }, (_, i) => ({ index: index(8 + i), term: term(1), kind: 'empty' })),
-    commit: index(commit),
+    leaderCommit: index(commit),
   };
   return { to: memberId(to), message };
 };
@@ -47,7 +47,7 @@ test('everything else leaves at once, in its order', () => {
   const { notices } = openNotices();
   const accepted: Outgoing = {
     to: memberId(2n),
-    message: { type: 'append.accepted', from: memberId(1n), term: term(1), upTo: index(8) },
+    message: { type: 'appendEntriesResponse', from: memberId(1n), term: term(1), matchIndex: index(8) },
   };
   const messages = [accepted, append(2n, 5, 1), accepted];
   assert.deepEqual(notices.sift(messages), messages);
@@ -58,7 +58,7 @@ test('a read index takes along the notice that its read would wait for', () => {
   notices.sift([append(2n, 5, 0), append(3n, 5, 0)]);
   const answer: Outgoing = {
     to: memberId(2n),
-    message: { type: 'readIndex.answered', from: memberId(1n), term: term(1), id: 1 as ReadId, index: index(5) },
+    message: { type: 'readIndexResponse', from: memberId(1n), term: term(1), id: 1 as ReadId, index: index(5) },
   };
   assert.deepEqual(notices.sift([answer]), [append(2n, 5, 0), answer]);
   fire();

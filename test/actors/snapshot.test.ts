@@ -38,7 +38,7 @@ function installWith(
     const actor = createActor(actors);
     actor.subscribe({ error: (ended) => resolve({ ended }) });
     actor.start();
-    post(actor.system as System, 'snapshot', { type: 'installSnapshot', from: 2n as MemberId, snapshot });
+    post(actor.system as System, 'snapshot', { type: 'fetchSnapshot', from: 2n as MemberId, snapshot });
   });
 }
 

@@ -74,9 +74,9 @@ test('writes ordered for the old state are over before an installed snapshot tak
   let applied = (): void => undefined;
   const system = startActors(kv, (message) => {
     if ('entries' in message) applied();
-    if (message.type === 'applied' && 'index' in message) reported.push(`applied ${message.index}`);
+    if (message.type === 'state.flushed') reported.push(`applied ${message.index}`);
     if (message.type !== 'snapshot.installed') return;
-    reported.push(`installed ${message.mark.index}`);
+    reported.push(`installed ${message.lastIncluded.index}`);
     done();
   });
   const apply = async (index: number): Promise<void> => {

@@ -27,7 +27,14 @@ function leading() {
   const memberState = initialState();
   const announce = (role: Role, leader: MemberId | null): void => {
     memberState.role = role;
-    memberState.announcement = { type: 'announce', role, cause: null, term: term(2), leader, configuration } as never;
+    memberState.announcement = {
+      type: 'reportStatus',
+      role,
+      cause: null,
+      term: term(2),
+      leader,
+      configuration,
+    } as never;
   };
   announce('leader', own);
   memberState.serving = term(2);
@@ -55,7 +62,7 @@ const tooLong = 'etcdserver: request timed out, leader transfer took too long';
 test('it is answered when the target leads, and not when its campaign has begun', () => {
   const { posted, answers, pending: submit, hear: receive } = leading();
   submit(other);
-  assert.deepEqual(posted, [{ type: 'transfer.asked', target: other }]);
+  assert.deepEqual(posted, [{ type: 'transferLeadership', target: other }]);
   receive('leader', own);
   receive('follower', null);
   assert.deepEqual(answers, []);
@@ -101,5 +108,5 @@ test('what is asked of a leader that settles begins when it serves', () => {
   assert.deepEqual(posted, []);
   memberState.serving = term(2);
   beginTransfers(transfers);
-  assert.deepEqual(posted, [{ type: 'transfer.asked', target: other }]);
+  assert.deepEqual(posted, [{ type: 'transferLeadership', target: other }]);
 });

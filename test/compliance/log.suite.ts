@@ -35,7 +35,7 @@ export function describeLog(name: string, makeDisk: () => Promise<{ disk: Disk; 
       run(async (disk) => {
         for (let round = 0; round < 2; round++) {
           const { log, state } = await openLog(disk);
-          assert.deepEqual(state.hardState, { term: 0, vote: null, commit: 0 });
+          assert.deepEqual(state.hardState, { currentTerm: 0, votedFor: null, commitIndex: 0 });
           assert.equal(state.cluster, null);
           assert.equal(state.stateDirectory, 'store/0');
           assert.equal(log.last, 0);
@@ -49,7 +49,7 @@ export function describeLog(name: string, makeDisk: () => Promise<{ disk: Disk; 
         const { log } = await openLog(disk);
         const bootstrapped = await log.bootstrap(bootstrap);
         assert.equal(bootstrapped.cluster, clusterIdOf({ ...bootstrap, members: [...members].reverse() }));
-        assert.equal(bootstrapped.hardState.term, 1);
+        assert.equal(bootstrapped.hardState.currentTerm, 1);
         assert.equal(held(log), '1@1');
         await assert.rejects(log.bootstrap(bootstrap), InvariantError);
         await log.close();
@@ -148,7 +148,7 @@ export function describeLog(name: string, makeDisk: () => Promise<{ disk: Disk; 
         assert.deepEqual(again.start, mark(50, 1));
         assert.equal(again.last, 61);
         assert.equal(again.bytes, log.bytes);
-        assert.ok(state.hardState.commit >= 50, 'what was trimmed is committed');
+        assert.ok(state.hardState.commitIndex >= 50, 'what was trimmed is committed');
         assert.deepEqual(state.configurations, [{ index: 50, configuration }]);
         await again.trim(mark(61, 1));
         await again.write({ hardState: hardState(1), entries: [entry(62, 1)] });

@@ -3,7 +3,7 @@ import type { BackupReport, StateHash } from '../../machines/common/api/status.j
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, test } from 'node:test';
 import {
-  type AppendSent,
+  type AppendEntries,
   type ClusterId,
   type Configuration,
   type Epoch,
@@ -33,24 +33,24 @@ const bob: Member = { id: memberId(0xb0bn), name: 'bob' };
 const both: Configuration = { voters: [alice, bob], learners: [] };
 
 const heartbeat = (from: Member, round = 1): PeerMessage => ({
-  type: 'heartbeat.sent',
+  type: 'heartbeat',
   from: from.id,
   term: term(3),
-  commit: index(7),
+  leaderCommit: index(7),
   round: round as never,
 });
 const accepted = (from: Member): PeerMessage => ({
-  type: 'append.accepted',
+  type: 'appendEntriesResponse',
   from: from.id,
   term: term(3),
-  upTo: index(7),
+  matchIndex: index(7),
 });
-const append = (from: Member, bytes: number): AppendSent => ({
-  type: 'append.sent',
+const append = (from: Member, bytes: number): AppendEntries => ({
+  type: 'appendEntries',
   from: from.id,
   term: term(3),
-  previous: { index: index(4), term: term(2) },
-  commit: index(4),
+  prevLog: { index: index(4), term: term(2) },
+  leaderCommit: index(4),
   entries: [{ index: index(5), term: term(3), kind: 'command', data: new Uint8Array(bytes).map((_, i) => i * 31) }],
 });
 
@@ -131,16 +131,14 @@ export function transportSuite(name: string, begin: () => Promise<TransportWorld
       await meet(b, alice, answers, bob);
       const messages = [heartbeat(alice, 1_000), append(alice, 300), append(alice, 0)];
       a.send(messages.map((message) => ({ to: bob.id, message })));
-      await received.until(() => received.messages.filter((each) => each.type === 'append.sent').length === 2);
-      await received.until(() =>
-        received.messages.some((each) => each.type === 'heartbeat.sent' && each.round === 1_000),
-      );
+      await received.until(() => received.messages.filter((each) => each.type === 'appendEntries').length === 2);
+      await received.until(() => received.messages.some((each) => each.type === 'heartbeat' && each.round === 1_000));
       assert.deepEqual(
-        received.messages.filter((each) => each.type === 'append.sent'),
+        received.messages.filter((each) => each.type === 'appendEntries'),
         messages.slice(1),
       );
       b.send([{ to: alice.id, message: accepted(bob) }]);
-      await answers.until(() => answers.messages.some((each) => each.type === 'append.accepted'));
+      await answers.until(() => answers.messages.some((each) => each.type === 'appendEntriesResponse'));
       assert.deepEqual([...received.dropped, ...answers.dropped], []);
     });
 
@@ -151,9 +149,9 @@ export function transportSuite(name: string, begin: () => Promise<TransportWorld
       for (const extra of [-300, -200, -150, -100, -50, -1, 0, 1, world.max_payload, 2 * world.max_payload + 17]) {
         const message = append(alice, world.max_payload + extra);
         a.send([{ to: bob.id, message }]);
-        await received.until(() => received.messages.some((each) => each.type === 'append.sent'));
+        await received.until(() => received.messages.some((each) => each.type === 'appendEntries'));
         assert.deepEqual(
-          received.messages.filter((each) => each.type === 'append.sent'),
+          received.messages.filter((each) => each.type === 'appendEntries'),
           [message],
           `extra ${extra}`,
         );
@@ -214,13 +212,13 @@ export function transportSuite(name: string, begin: () => Promise<TransportWorld
       b.send([{ to: alice.id, message: accepted(bob) }]);
       await answers.until(() => answers.dropped.includes('answer to an earlier life'));
       now.send([{ to: bob.id, message: heartbeat(alice, 77) }]);
-      await received.until(() => received.messages.some((each) => each.type === 'heartbeat.sent' && each.round === 77));
+      await received.until(() => received.messages.some((each) => each.type === 'heartbeat' && each.round === 77));
       before.send([{ to: bob.id, message: heartbeat(alice, 78) }]);
       await received.until(() => received.dropped.includes('epoch'));
       b.send([{ to: alice.id, message: accepted(bob) }]);
-      await answers.until(() => answers.messages.some((each) => each.type === 'append.accepted'));
+      await answers.until(() => answers.messages.some((each) => each.type === 'appendEntriesResponse'));
       assert.equal(
-        received.messages.some((each) => each.type === 'heartbeat.sent' && each.round === 78),
+        received.messages.some((each) => each.type === 'heartbeat' && each.round === 78),
         false,
       );
     });

@@ -110,19 +110,19 @@ export function messagesOf(c: Chance): PeerMessage[] {
   const [at, granted] = [c.number() as Index, c.coin()];
   const snapshot = { ...markOf(c), configuration: configurationOf(c), id: 'a1', size_bytes: c.number() };
   return [
-    { type: 'preVote.asked', ...sender, last: markOf(c), campaign },
-    { type: 'preVote.answered', ...sender, campaign, granted },
-    { type: 'vote.asked', ...sender, last: markOf(c), campaign, transfer: c.coin() },
-    { type: 'vote.answered', ...sender, campaign, granted },
-    { type: 'append.sent', ...sender, previous: markOf(c), commit: at, entries: many(c, () => entryOf(c)) },
-    { type: 'append.accepted', ...sender, upTo: at },
-    { type: 'append.refused', ...sender, previous: at, hint: markOf(c), needsSnapshot: c.coin() },
-    { type: 'heartbeat.sent', ...sender, commit: at, round: c.number() as Round },
-    { type: 'heartbeat.answered', ...sender, round: c.number() as Round },
-    { type: 'snapshot.offered', ...sender, snapshot },
-    { type: 'snapshot.refused', ...sender, index: at, reason: 'no space' },
-    { type: 'readIndex.asked', ...sender, id: c.number() as ReadId },
-    { type: 'readIndex.answered', ...sender, id: c.number() as ReadId, index: c.coin() ? at : null },
-    { type: 'campaign.asked', ...sender },
+    { type: 'preVote', ...sender, lastLog: markOf(c), campaign },
+    { type: 'preVoteResponse', ...sender, campaign, voteGranted: granted },
+    { type: 'requestVote', ...sender, lastLog: markOf(c), campaign, leaderTransfer: c.coin() },
+    { type: 'requestVoteResponse', ...sender, campaign, voteGranted: granted },
+    { type: 'appendEntries', ...sender, prevLog: markOf(c), leaderCommit: at, entries: many(c, () => entryOf(c)) },
+    { type: 'appendEntriesResponse', ...sender, matchIndex: at },
+    { type: 'appendEntriesRejection', ...sender, prevLogIndex: at, hint: markOf(c), needsSnapshot: c.coin() },
+    { type: 'heartbeat', ...sender, leaderCommit: at, round: c.number() as Round },
+    { type: 'heartbeatResponse', ...sender, round: c.number() as Round },
+    { type: 'installSnapshot', ...sender, snapshot },
+    { type: 'installSnapshotRejection', ...sender, index: at, reason: 'no space' },
+    { type: 'readIndex', ...sender, id: c.number() as ReadId },
+    { type: 'readIndexResponse', ...sender, id: c.number() as ReadId, index: c.coin() ? at : null },
+    { type: 'timeoutNow', ...sender },
   ];
 }

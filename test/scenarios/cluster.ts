@@ -6,7 +6,7 @@ import type {
   EffectOf,
   Entry,
   HardState,
-  LogKept,
+  LogPersisted,
   MemberId,
   PeerMessage,
   RaftEvent,
@@ -88,9 +88,9 @@ export class Cluster {
       hardState: node.log.hardState,
       log: node.log,
       configurations: node.log.configurations,
-      applied: node.state.index,
+      flushedIndex: node.state.index,
       seed: Number(id) * 7,
-      behind: node.log.start.index > node.state.index,
+      needsSnapshot: node.log.start.index > node.state.index,
       settings: { ...settings, log_entries_before_trim: this.trim.before, log_entries_kept: this.trim.kept },
     };
     const failed = (error: Error): void => void (this.broken = error);
@@ -127,9 +127,9 @@ export class Cluster {
   propose(id: MemberId, texts: readonly string[], inTerm?: number): void {
     const { actor } = this.node(id);
     const batch = texts.map((text) => ({ id: ++this.lastProposal as never, data: new TextEncoder().encode(text) }));
-    const accepted = inTerm === undefined ? actor?.getSnapshot().context.hardState.term : term(inTerm);
+    const accepted = inTerm === undefined ? actor?.getSnapshot().context.hardState.currentTerm : term(inTerm);
     if (accepted === undefined) return;
-    this.send(id, { type: 'proposed', term: accepted, batch }, `is proposed ${texts.join(' ')}`);
+    this.send(id, { type: 'propose', term: accepted, batch }, `is proposed ${texts.join(' ')}`);
   }
 
   change(id: MemberId, type: 'addLearner' | 'addVoter' | 'promote' | 'remove', who: MemberId): void {
@@ -137,9 +137,9 @@ export class Cluster {
     if (actor === null) return;
     const change =
       type === 'promote' || type === 'remove' ? { type, member: who } : { type, member: { id: who, name: `n${who}` } };
-    const inTerm = actor.getSnapshot().context.hardState.term;
+    const inTerm = actor.getSnapshot().context.hardState.currentTerm;
     const proposal = ++this.lastProposal as never;
-    this.send(id, { type: 'change.proposed', id: proposal, term: inTerm, change }, `is asked to ${type} ${who}`);
+    this.send(id, { type: 'proposeConfChange', id: proposal, term: inTerm, change }, `is asked to ${type} ${who}`);
   }
 
   /** Writes all pending entries of the node at once, and sends the messages that waited for the write. */
@@ -147,13 +147,13 @@ export class Cluster {
     const node = this.node(id);
     if (node.jobs.length === 0) return false;
     const jobs = node.jobs.splice(0, count);
-    const own: { message: LogKept | PeerMessage }[] = [];
+    const own: { message: LogPersisted | PeerMessage }[] = [];
     for (const job of jobs) {
-      if (job.type === 'trimLog') node.log.trim(job.mark);
+      if (job.type === 'trimLog') node.log.trim(job.lastIncluded);
       else if (job.type === 'install') this.install(node, job.mark);
       else {
         node.log.write(job);
-        for (const { to, message } of job.then) {
+        for (const { to, message } of job.messages) {
           if (to === 'self') own.push({ message });
           else this.post({ from: id, to, message });
         }
@@ -166,7 +166,7 @@ export class Cluster {
   private install(node: Node, at: SnapshotMark): void {
     node.log.install(at);
     node.state = at;
-    node.reports.push({ type: 'snapshot.installed', mark: at });
+    node.reports.push({ type: 'snapshot.installed', lastIncluded: at });
   }
 
   /** The node's other actors report their finished work. */
@@ -174,9 +174,10 @@ export class Cluster {
     const { reports } = this.node(id);
     const report = reports.shift();
     if (report === undefined) return false;
-    if (report.type === 'snapshot.installed') this.send(id, report, `has installed a snapshot at ${mark(report.mark)}`);
+    if (report.type === 'snapshot.installed')
+      this.send(id, report, `has installed a snapshot at ${mark(report.lastIncluded)}`);
     else if (report.type === 'snapshot.prepared') this.send(id, report, `has a snapshot for ${report.to}`);
-    else if (report.type === 'applied') this.send(id, report, `has applied ${report.index}`);
+    else if (report.type === 'state.flushed') this.send(id, report, `has flushed ${report.index}`);
     else this.send(id, report, report.type);
     return true;
   }
@@ -222,10 +223,10 @@ export class Cluster {
   private handle(node: Node, effect: Effect): void {
     for (const line of effectWords(effect)) this.print(`  ${line}`);
     if (effect.type === 'persist' || effect.type === 'trimLog') node.jobs.push(effect);
-    if (effect.type === 'installSnapshot') node.jobs.push({ type: 'install', mark: effect.snapshot });
+    if (effect.type === 'fetchSnapshot') node.jobs.push({ type: 'install', mark: effect.snapshot });
     if (effect.type === 'abandonSnapshot') this.abandon(node);
     if (effect.type === 'send') {
-      for (const { to, message } of effect.letters) {
+      for (const { to, message } of effect.messages) {
         if (to !== 'self') this.post({ from: node.id, to, message });
       }
     }
@@ -234,7 +235,7 @@ export class Cluster {
         const { configuration } = entry.kind === 'configuration' ? entry : node.state;
         node.state = { index: entry.index, term: entry.term, configuration };
       }
-      if (this.trim.before < 1000) node.reports.push({ type: 'applied', index: node.state.index });
+      if (this.trim.before < 1000) node.reports.push({ type: 'state.flushed', index: node.state.index });
     }
     if (effect.type === 'prepareSnapshot') {
       const snapshot = { ...node.state, id: `s${++this.lastSnapshot}`, size_bytes: 1000 };

@@ -5,12 +5,12 @@ import type {
   Entry,
   HardState,
   Envelope,
-  LogKept,
-  Mark,
+  LogPersisted,
+  LogPosition,
   PeerMessage,
 } from '../../machines/common/raft-types.js';
 
-export const mark = ({ index, term }: Mark): string => `${index}/t${term}`;
+export const mark = ({ index, term }: LogPosition): string => `${index}/t${term}`;
 
 export function entryWords(entry: Entry): string {
   if (entry.kind === 'empty') return `${mark(entry)} empty`;
@@ -22,39 +22,39 @@ export function entryWords(entry: Entry): string {
 
 const entries = (list: readonly Entry[]): string => `[${list.map(entryWords).join(', ')}]`;
 
-export function messageWords(message: PeerMessage | LogKept): string {
+export function messageWords(message: PeerMessage | LogPersisted): string {
   const head = `${message.type} t${message.term}`;
   switch (message.type) {
-    case 'log.kept':
-      return `${head} up to ${mark(message.end)}`;
-    case 'preVote.asked':
-      return `${head} last ${mark(message.last)}`;
-    case 'vote.asked':
-      return `${head} last ${mark(message.last)}${message.transfer ? ' by transfer' : ''}`;
-    case 'preVote.answered':
-    case 'vote.answered':
-      return `${head} ${message.granted ? 'granted' : 'refused'}`;
-    case 'append.sent':
-      return `${head} after ${mark(message.previous)} ${entries(message.entries)} commit ${message.commit}`;
-    case 'append.accepted':
-      return `${head} up to ${message.upTo}`;
-    case 'append.refused': {
+    case 'log.persisted':
+      return `${head} up to ${mark(message.lastLog)}`;
+    case 'preVote':
+      return `${head} last ${mark(message.lastLog)}`;
+    case 'requestVote':
+      return `${head} last ${mark(message.lastLog)}${message.leaderTransfer ? ' by transfer' : ''}`;
+    case 'preVoteResponse':
+    case 'requestVoteResponse':
+      return `${head} ${message.voteGranted ? 'granted' : 'refused'}`;
+    case 'appendEntries':
+      return `${head} after ${mark(message.prevLog)} ${entries(message.entries)} commit ${message.leaderCommit}`;
+    case 'appendEntriesResponse':
+      return `${head} up to ${message.matchIndex}`;
+    case 'appendEntriesRejection': {
       const snapshot = message.needsSnapshot ? ', needs a snapshot' : '';
-      return `${head} after ${message.previous}, hint ${mark(message.hint)}${snapshot}`;
+      return `${head} after ${message.prevLogIndex}, hint ${mark(message.hint)}${snapshot}`;
     }
-    case 'heartbeat.sent':
-      return `${head} commit ${message.commit} round ${message.round}`;
-    case 'heartbeat.answered':
+    case 'heartbeat':
+      return `${head} commit ${message.leaderCommit} round ${message.round}`;
+    case 'heartbeatResponse':
       return `${head} round ${message.round}`;
-    case 'snapshot.offered':
+    case 'installSnapshot':
       return `${head} at ${mark(message.snapshot)}`;
-    case 'snapshot.refused':
+    case 'installSnapshotRejection':
       return `${head} at ${message.index}: ${message.reason}`;
-    case 'readIndex.asked':
+    case 'readIndex':
       return `${head} read ${message.id}`;
-    case 'readIndex.answered':
+    case 'readIndexResponse':
       return `${head} read ${message.id} ${message.index === null ? 'no index' : `index ${message.index}`}`;
-    case 'campaign.asked':
+    case 'timeoutNow':
       return head;
     default:
       return unreachable(message);
@@ -63,7 +63,8 @@ export function messageWords(message: PeerMessage | LogKept): string {
 
 const envelopeWords = ({ to, message }: Envelope): string => `->${to} ${messageWords(message)}`;
 
-const hardStateWords = (state: HardState): string => `t${state.term} vote ${state.vote ?? '-'} commit ${state.commit}`;
+const hardStateWords = (state: HardState): string =>
+  `t${state.currentTerm} vote ${state.votedFor ?? '-'} commit ${state.commitIndex}`;
 
 /** One line for an effect; its messages on lines of their own. */
 export function effectWords(effect: Effect): readonly string[] {
@@ -72,37 +73,37 @@ export function effectWords(effect: Effect): readonly string[] {
       const what = effect.entries.length === 0 ? '' : ` ${entries(effect.entries)}`;
       return [
         `persist ${hardStateWords(effect.hardState)}${what} then`,
-        ...effect.then.map((l) => `  ${envelopeWords(l)}`),
+        ...effect.messages.map((l) => `  ${envelopeWords(l)}`),
       ];
     }
     case 'send':
-      return effect.letters.map(envelopeWords);
+      return effect.messages.map(envelopeWords);
     case 'apply':
       return [`apply ${entries(effect.entries)}`];
     case 'confirmAppended':
       return [`confirm proposals ${effect.ids.join(' ')} from ${effect.first}/t${effect.term}`];
-    case 'refuseProposals':
-      return [`refuse proposals ${effect.ids.join(' ')}: ${effect.reason}`];
+    case 'rejectProposals':
+      return [`reject proposals ${effect.ids.join(' ')}: ${effect.reason}`];
     case 'answerRead':
       return [`answer read ${effect.id} at ${effect.index}`];
-    case 'voidReads':
-      return [`void reads ${effect.ids.join(' ')}`];
-    case 'openDoor':
-    case 'closeDoor':
+    case 'cancelReads':
+      return [`cancel reads ${effect.ids.join(' ')}`];
+    case 'startServing':
+    case 'stopServing':
       return [`${effect.type} t${effect.term}`];
-    case 'announce':
-      return [`announce ${effect.role} t${effect.term}, leader ${effect.leader ?? '-'}`];
+    case 'reportStatus':
+      return [`report ${effect.role} t${effect.term}, leader ${effect.leader ?? '-'}`];
     case 'prepareSnapshot':
     case 'dropSnapshot':
       return [`${effect.type} for ${effect.to}`];
-    case 'installSnapshot':
-      return [`installSnapshot of ${effect.from} at ${mark(effect.snapshot)}`];
+    case 'fetchSnapshot':
+      return [`fetchSnapshot of ${effect.from} at ${mark(effect.snapshot)}`];
     case 'abandonSnapshot':
       return ['abandonSnapshot'];
     case 'trimLog':
-      return [`trimLog up to ${mark(effect.mark)}`];
-    case 'retire':
-      return ['retire'];
+      return [`trimLog up to ${mark(effect.lastIncluded)}`];
+    case 'leaveCluster':
+      return ['leaveCluster'];
     default:
       return unreachable(effect);
   }

@@ -4,7 +4,7 @@
  */
 import type { Configuration, Entry, MemberId } from '../../machines/common/raft-types.js';
 import { index, memberId, term } from '../../machines/common/raft-types.js';
-import { raftMachine } from '../../machines/raft/raft.machine.js';
+import { raftChart } from '../../machines/raft/raft.machine.js';
 import type { RaftMachine } from '../machines/raft/player.js';
 import { asId, Cluster, settings, type Waiting } from './cluster.js';
 import { logWords, statusWords } from './status.js';
@@ -52,7 +52,7 @@ export interface Played {
 /** Plays on `machine`; `onOutput` receives each block's output, and may stop the run by throwing. */
 export function play(
   blocks: readonly Block[],
-  machine: RaftMachine = raftMachine,
+  machine: RaftMachine = raftChart,
   onOutput: (block: Block, output: string) => void = () => undefined,
 ): Played {
   const scene: Scene = { machine, cluster: new Cluster(machine) };
@@ -116,7 +116,7 @@ function addNodes(scene: Scene, { plain, named }: Words): void {
     const log = logOf(named.get(`log${id}`) ?? named.get('log') ?? '1', configuration);
     const last = log[log.length - 1]?.term ?? 1;
     const current = term(Number(named.get(`term${id}`) ?? last));
-    scene.cluster.add(id, configuration, log, { term: current, vote: null, commit: index(1) });
+    scene.cluster.add(id, configuration, log, { currentTerm: current, votedFor: null, commitIndex: index(1) });
   }
   scene.cluster.takeLines();
 }
@@ -239,20 +239,24 @@ const verbs: Readonly<Record<string, (scene: Scene, words: Words) => void>> = {
     );
   },
   read({ cluster }, { plain: [node = '', id = ''] }) {
-    cluster.send(asId(node), { type: 'read.asked', id: Number(id) as never }, `is asked read ${id}`);
+    cluster.send(asId(node), { type: 'clientRead', id: Number(id) as never }, `is asked read ${id}`);
   },
   transfer({ cluster }, { plain: [node = '', target] }) {
     const to = target === undefined ? null : asId(target);
-    cluster.send(asId(node), { type: 'transfer.asked', target: to }, `is asked to hand over to ${target ?? 'anyone'}`);
+    cluster.send(
+      asId(node),
+      { type: 'transferLeadership', target: to },
+      `is asked to hand over to ${target ?? 'anyone'}`,
+    );
   },
   change({ cluster }, { plain: [node = '', type = '', who = ''] }) {
     cluster.change(asId(node), type as 'addLearner', asId(who));
   },
   /** The nodes have known no leader since they started. */
   seek({ cluster }, { plain }) {
-    for (const id of idsOf(cluster, plain)) cluster.send(id, { type: 'leader.sought' }, 'seeks a leader');
+    for (const id of idsOf(cluster, plain)) cluster.send(id, { type: 'discoverLeader' }, 'seeks a leader');
   },
   silent({ cluster }, { plain: [node = '', link = ''] }) {
-    cluster.send(asId(node), { type: 'link.silent', link: link as 'door' }, `finds its ${link} link silent`);
+    cluster.send(asId(node), { type: 'link.down', link: link as 'client' }, `finds its ${link} link silent`);
   },
 };

@@ -6,10 +6,12 @@ import { entryWords, mark, stateName } from './format.js';
 export function statusWords({ id, actor }: Node): string {
   if (actor === null) return `${id} is down`;
   const { value, context } = actor.getSnapshot();
-  const { hardState, leader, handed, durable } = context;
-  const ends = `last ${lastIndex(context)} durable ${durable} commit ${hardState.commit} handed ${handed}`;
-  const rows = [...context.progress].map(([to, row]) => `\n  ${to} ${row.phase} match ${row.match} next ${row.next}`);
-  return `${id} ${stateName(value)} t${hardState.term} leader ${leader ?? '-'} ${ends}${rows.join('')}`;
+  const { hardState, leader, lastApplied: handed, persistedIndex: durable } = context;
+  const ends = `last ${lastIndex(context)} persisted ${durable} commit ${hardState.commitIndex} applied ${handed}`;
+  const rows = [...context.progress].map(
+    ([to, row]) => `\n  ${to} ${row.state} match ${row.matchIndex} next ${row.nextIndex}`,
+  );
+  return `${id} ${stateName(value)} t${hardState.currentTerm} leader ${leader ?? '-'} ${ends}${rows.join('')}`;
 }
 
 export function logWords({ id, log }: Node): string {

@@ -117,7 +117,7 @@ play('a write that has seen more than the log holds is expired, but only by a co
     const { log, hardState } = raftOf(s.first) ?? assert.fail('it does not run');
     const id = { client: new Uint8Array(16), number: beyond, since: log.last + beyond };
     const request = { op: 'kv.put', body: defaultPut(Uint8Array.of(1)) } as const;
-    const pending = { request, principal: ANONYMOUS, id, timeout_ms: 5_000, term: hardState.term };
+    const pending = { request, principal: ANONYMOUS, id, timeout_ms: 5_000, term: hardState.currentTerm };
     const given = await s.done(new Promise<Answer>((answer) => s.first.node?.request([{ ...pending, answer }])));
     return given.ok ? 'applied' : given.error.message;
   };

@@ -27,10 +27,10 @@ const packerOf = (stream: bigint, key: Uint8Array | null = null, epoch = 1) =>
   createFramePacker(memberId(stream), epoch as Epoch, key);
 
 const message: PeerMessage = {
-  type: 'heartbeat.sent',
+  type: 'heartbeat',
   from: alice.id,
   term: term(2),
-  commit: index(1),
+  leaderCommit: index(1),
   round: 1 as never,
 };
 
@@ -55,7 +55,7 @@ test('[safety] one changed, missing or added byte keeps a signed frame out and l
 test('without a key, damage is found or gives a whole message, and never an exception', () => {
   const frame = sealMessages(gateOf(alice, null), bob.id, [
     message,
-    { type: 'campaign.asked', from: alice.id, term: term(2) },
+    { type: 'timeoutNow', from: alice.id, term: term(2) },
   ]);
   for (let at = 0; at < frame.length; at++) {
     for (let flip = 1; flip < 256; flip += 5) {
@@ -95,7 +95,7 @@ test('[safety] of two processes with one identity only the later epoch is accept
   const [receiver, earlier, later] = [gateOf(alice, key), gateOf(bob, key, 7), gateOf(bob, key, 8)];
   const members = { voters: [alice, bob], learners: [] };
   for (const gate of [receiver, earlier, later]) setMembership(gate, 5n as ClusterId, members);
-  const asked: PeerMessage = { type: 'campaign.asked', from: bob.id, term: term(2) };
+  const asked: PeerMessage = { type: 'timeoutNow', from: bob.id, term: term(2) };
   const send = (gate: typeof earlier) => openFrame(receiver, sealMessages(gate, alice.id, [asked]));
   assert.equal(send(earlier).kind, 'messages');
   assert.equal(send(later).kind, 'messages');

@@ -122,11 +122,11 @@ test('after a server restart, peers, client API and client find each other again
   assert.equal(link.max_payload, MiB / 2);
   for (const bytes of [1, MiB / 2 - 1_000, MiB / 2 - 200, MiB / 2 - 1, MiB / 2, MiB / 2 + 1, MiB - 1, MiB, 2 * MiB]) {
     const entry = { index: index(1), term: term(1), kind: 'command' as const, data: new Uint8Array(bytes).fill(bytes) };
-    const sent = { from: alice.id, term: term(1), previous: { index: index(0), term: term(0) }, commit: index(0) };
+    const sent = { from: alice.id, term: term(1), prevLog: { index: index(0), term: term(0) }, leaderCommit: index(0) };
     await eventually(async () => {
-      a.send([{ to: bob.id, message: { type: 'append.sent', ...sent, entries: [entry] } }]);
+      a.send([{ to: bob.id, message: { type: 'appendEntries', ...sent, entries: [entry] } }]);
       await Promise.race([inbox.until(() => inbox.messages.length > 0), pause(500)]);
-      assert.deepEqual(inbox.messages[0], { type: 'append.sent', ...sent, entries: [entry] });
+      assert.deepEqual(inbox.messages[0], { type: 'appendEntries', ...sent, entries: [entry] });
     });
     inbox.messages.length = 0;
   }
@@ -158,10 +158,10 @@ test('while the server is gone requests say so at once, and nothing stale arrive
   const heartbeat = (round: number) => ({
     to: bob.id,
     message: {
-      type: 'heartbeat.sent' as const,
+      type: 'heartbeat' as const,
       from: alice.id,
       term: term(1),
-      commit: index(0),
+      leaderCommit: index(0),
       round: round as never,
     },
   });
@@ -222,11 +222,11 @@ test('arbitrary bytes on a peer subject change nothing', async () => {
   await stranger.flush();
   await stranger.close();
   const a = await enter(alice);
-  a.send([{ to: bob.id, message: { type: 'campaign.asked', from: alice.id, term: term(1) } }]);
+  a.send([{ to: bob.id, message: { type: 'timeoutNow', from: alice.id, term: term(1) } }]);
   await inbox.until(() => inbox.messages.length > 0);
   assert.deepEqual(
     inbox.messages.map((message) => message.type),
-    ['campaign.asked'],
+    ['timeoutNow'],
   );
   assert.ok(inbox.dropped.length > 400);
   assert.deepEqual(

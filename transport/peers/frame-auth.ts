@@ -192,13 +192,13 @@ function wrongBootstrap(auth: FrameAuth, head: Head): DropReason | undefined {
 
 /** [safety] An answer counts only in the epoch of its request: its frame names the epoch it answers. */
 const ANSWERS: ReadonlySet<PeerMessage['type']> = new Set<PeerMessage['type']>([
-  'preVote.answered',
-  'vote.answered',
-  'append.accepted',
-  'append.refused',
-  'heartbeat.answered',
-  'readIndex.answered',
-  'snapshot.refused',
+  'preVoteResponse',
+  'requestVoteResponse',
+  'appendEntriesResponse',
+  'appendEntriesRejection',
+  'heartbeatResponse',
+  'readIndexResponse',
+  'installSnapshotRejection',
 ]);
 
 function openBody(auth: FrameAuth, head: Head, body: Uint8Array): Opened {

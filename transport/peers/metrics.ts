@@ -25,7 +25,7 @@ export function createPeerCounter(clock: Clock): PeerCounter {
     meters,
     sent: (to, bytes, messages, left) => {
       if (left) trafficOf(to).sent_bytes += bytes;
-      else meters.heartbeats_unsent += messages.filter(({ type }) => type === 'heartbeat.sent').length;
+      else meters.heartbeats_unsent += messages.filter(({ type }) => type === 'heartbeat').length;
     },
     received: (opened, bytes) => {
       const from = senderOf(opened);

@@ -82,7 +82,7 @@ export interface PeerProtocol extends Pick<
 }
 
 /** Entries go by the bulk connection; everything else is small, and a heartbeat must not wait behind entries. */
-const channelFor = (message: PeerMessage): Channel => (message.type === 'append.sent' ? 'bulk' : 'control');
+const channelFor = (message: PeerMessage): Channel => (message.type === 'appendEntries' ? 'bulk' : 'control');
 
 const joinRouteOf = ({ type }: MembershipMessage): JoinRoute =>
   type === 'join.requested' || type === 'leave.requested' ? 'join.request' : 'join.answer';

@@ -15,7 +15,7 @@ export const findMember = (configuration: Configuration, id: MemberId | undefine
 export const hasVoter = ({ voters }: Configuration, id: MemberId): boolean => voters.some((voter) => voter.id === id);
 
 /** The node is on its way to becoming a voter, or its log has not reached the entry that added it. */
-export function isJoining({ configuration, role }: EffectOf<'announce'>, self: MemberId): boolean {
+export function isJoining({ configuration, role }: EffectOf<'reportStatus'>, self: MemberId): boolean {
   const member = findMember(configuration, self);
   return member === undefined ? role !== 'removed' : member.auto_promote === true;
 }

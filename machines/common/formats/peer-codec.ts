@@ -1,25 +1,35 @@
 /** Peer messages as tuples: [kind, from, term, …]. Entries are sent in the same bytes that the log holds. */
 import { unreachable } from '../base/invariant.js';
 import { bytes, count, flag, id64, list, refuse, type Tuple, tuple, text } from './decode-checks.js';
-import type { Entry, Index, Mark, MemberId, PeerMessage, ReadId, Round, SnapshotOffer, Term } from '../raft-types.js';
+import type {
+  Entry,
+  Index,
+  LogPosition,
+  MemberId,
+  PeerMessage,
+  ReadId,
+  Round,
+  SnapshotOffer,
+  Term,
+} from '../raft-types.js';
 import { configurationFromTuple, configurationToTuple } from './configuration-codec.js';
 
 /** Numbers on the wire: only ever added to. */
 const kinds = {
-  'preVote.asked': 1,
-  'preVote.answered': 2,
-  'vote.asked': 3,
-  'vote.answered': 4,
-  'append.sent': 5,
-  'append.accepted': 6,
-  'append.refused': 7,
-  'heartbeat.sent': 8,
-  'heartbeat.answered': 9,
-  'snapshot.offered': 10,
-  'snapshot.refused': 11,
-  'readIndex.asked': 12,
-  'readIndex.answered': 13,
-  'campaign.asked': 14,
+  preVote: 1,
+  preVoteResponse: 2,
+  requestVote: 3,
+  requestVoteResponse: 4,
+  appendEntries: 5,
+  appendEntriesResponse: 6,
+  appendEntriesRejection: 7,
+  heartbeat: 8,
+  heartbeatResponse: 9,
+  installSnapshot: 10,
+  installSnapshotRejection: 11,
+  readIndex: 12,
+  readIndexResponse: 13,
+  timeoutNow: 14,
 } as const satisfies Record<PeerMessage['type'], number>;
 const types = new Map<unknown, PeerMessage['type']>(
   Object.entries(kinds).map(([type, number]) => [number, type as PeerMessage['type']]),
@@ -27,9 +37,9 @@ const types = new Map<unknown, PeerMessage['type']>(
 
 export const indexOf = (value: unknown, what: string): Index => count(value, what) as Index;
 export const termOf = (value: unknown, what: string): Term => count(value, what) as Term;
-const markToTuple = (mark: Mark): Tuple => [mark.index, mark.term];
+const markToTuple = (mark: LogPosition): Tuple => [mark.index, mark.term];
 
-function markFromTuple(value: unknown, what: string): Mark {
+function markFromTuple(value: unknown, what: string): LogPosition {
   const [at, of] = tuple(value, 2, what);
   return { index: indexOf(at, what), term: termOf(of, what) };
 }
@@ -59,32 +69,32 @@ export function messageToTuple(message: PeerMessage, encodeEntry: (entry: Entry)
 
 function bodyOf(message: PeerMessage, encodeEntry: (entry: Entry) => Uint8Array): Tuple {
   switch (message.type) {
-    case 'preVote.asked':
-      return [markToTuple(message.last), message.campaign];
-    case 'vote.asked':
-      return [markToTuple(message.last), message.campaign, message.transfer];
-    case 'preVote.answered':
-    case 'vote.answered':
-      return [message.campaign, message.granted];
-    case 'append.sent':
-      return [markToTuple(message.previous), message.commit, message.entries.map(encodeEntry)];
-    case 'append.accepted':
-      return [message.upTo];
-    case 'append.refused':
-      return [message.previous, markToTuple(message.hint), message.needsSnapshot];
-    case 'heartbeat.sent':
-      return [message.commit, message.round];
-    case 'heartbeat.answered':
+    case 'preVote':
+      return [markToTuple(message.lastLog), message.campaign];
+    case 'requestVote':
+      return [markToTuple(message.lastLog), message.campaign, message.leaderTransfer];
+    case 'preVoteResponse':
+    case 'requestVoteResponse':
+      return [message.campaign, message.voteGranted];
+    case 'appendEntries':
+      return [markToTuple(message.prevLog), message.leaderCommit, message.entries.map(encodeEntry)];
+    case 'appendEntriesResponse':
+      return [message.matchIndex];
+    case 'appendEntriesRejection':
+      return [message.prevLogIndex, markToTuple(message.hint), message.needsSnapshot];
+    case 'heartbeat':
+      return [message.leaderCommit, message.round];
+    case 'heartbeatResponse':
       return [message.round];
-    case 'snapshot.offered':
+    case 'installSnapshot':
       return [offerToTuple(message.snapshot)];
-    case 'snapshot.refused':
+    case 'installSnapshotRejection':
       return [message.index, message.reason];
-    case 'readIndex.asked':
+    case 'readIndex':
       return [message.id];
-    case 'readIndex.answered':
+    case 'readIndexResponse':
       return [message.id, message.index];
-    case 'campaign.asked':
+    case 'timeoutNow':
       return [];
     default:
       return unreachable(message);
@@ -101,53 +111,66 @@ export function messageFromTuple(value: unknown, decodeEntry: (bytes: Uint8Array
   const [, , , a, b, c] = values;
   const body = (length: number): Tuple => tuple(values, length + 3, type);
   switch (type) {
-    case 'preVote.asked':
+    case 'preVote':
       body(2);
-      return { type, from, term, last: markFromTuple(a, `${type}.last`), campaign: count(b, `${type}.campaign`) };
-    case 'vote.asked': {
+      return { type, from, term, lastLog: markFromTuple(a, `${type}.last`), campaign: count(b, `${type}.campaign`) };
+    case 'requestVote': {
       body(3);
       const last = markFromTuple(a, `${type}.last`);
-      return { type, from, term, last, campaign: count(b, `${type}.campaign`), transfer: flag(c, `${type}.transfer`) };
+      return {
+        type,
+        from,
+        term,
+        lastLog: last,
+        campaign: count(b, `${type}.campaign`),
+        leaderTransfer: flag(c, `${type}.transfer`),
+      };
     }
-    case 'preVote.answered':
-    case 'vote.answered':
+    case 'preVoteResponse':
+    case 'requestVoteResponse':
       body(2);
-      return { type, from, term, campaign: count(a, `${type}.campaign`), granted: flag(b, `${type}.granted`) };
-    case 'append.sent': {
+      return { type, from, term, campaign: count(a, `${type}.campaign`), voteGranted: flag(b, `${type}.granted`) };
+    case 'appendEntries': {
       body(3);
       const previous = markFromTuple(a, `${type}.previous`);
       const entries = list(c, `${type}.entries`).map((entry) => decodeEntry(bytes(entry, `${type}.entry`)));
-      return { type, from, term, previous, commit: indexOf(b, `${type}.commit`), entries };
+      return { type, from, term, prevLog: previous, leaderCommit: indexOf(b, `${type}.commit`), entries };
     }
-    case 'append.accepted':
+    case 'appendEntriesResponse':
       body(1);
-      return { type, from, term, upTo: indexOf(a, `${type}.upTo`) };
-    case 'append.refused': {
+      return { type, from, term, matchIndex: indexOf(a, `${type}.upTo`) };
+    case 'appendEntriesRejection': {
       body(3);
       const [previous, hint] = [indexOf(a, `${type}.previous`), markFromTuple(b, `${type}.hint`)];
-      return { type, from, term, previous, hint, needsSnapshot: flag(c, `${type}.needsSnapshot`) };
+      return { type, from, term, prevLogIndex: previous, hint, needsSnapshot: flag(c, `${type}.needsSnapshot`) };
     }
-    case 'heartbeat.sent':
+    case 'heartbeat':
       body(2);
-      return { type, from, term, commit: indexOf(a, `${type}.commit`), round: count(b, `${type}.round`) as Round };
-    case 'heartbeat.answered':
+      return {
+        type,
+        from,
+        term,
+        leaderCommit: indexOf(a, `${type}.commit`),
+        round: count(b, `${type}.round`) as Round,
+      };
+    case 'heartbeatResponse':
       body(1);
       return { type, from, term, round: count(a, `${type}.round`) as Round };
-    case 'snapshot.offered':
+    case 'installSnapshot':
       body(1);
       return { type, from, term, snapshot: offerFromTuple(a) };
-    case 'snapshot.refused':
+    case 'installSnapshotRejection':
       body(2);
       return { type, from, term, index: indexOf(a, `${type}.index`), reason: text(b, `${type}.reason`) };
-    case 'readIndex.asked':
+    case 'readIndex':
       body(1);
       return { type, from, term, id: count(a, `${type}.id`) as ReadId };
-    case 'readIndex.answered': {
+    case 'readIndexResponse': {
       body(2);
       const id = count(a, `${type}.id`) as ReadId;
       return { type, from, term, id, index: b === null ? null : indexOf(b, `${type}.index`) };
     }
-    case 'campaign.asked':
+    case 'timeoutNow':
       body(0);
       return { type, from, term };
     default:

@@ -35,7 +35,7 @@ function startActor(event_feed = true, commit = 0) {
     clock: { now_ms: () => 0, soon: (work: () => void) => turns.push(work) },
     kv,
   } as unknown as NodePorts;
-  const raft = { applied: 0, hardState: { commit } } as EventFeedInput['raft'];
+  const raft = { flushedIndex: 0, hardState: { commitIndex: commit } } as EventFeedInput['raft'];
   const actor = createActor(eventFeedActor, {
     systemId: 'eventFeed',
     input: { ports, raft, settings: { event_feed } as NodeSettings },
@@ -45,8 +45,8 @@ function startActor(event_feed = true, commit = 0) {
   return {
     clientApi,
     turns,
-    open: (term: number) => send({ type: 'openDoor', term: term as Term }),
-    close: (term: number) => send({ type: 'closeDoor', term: term as Term }),
+    open: (term: number) => send({ type: 'startServing', term: term as Term }),
+    close: (term: number) => send({ type: 'stopServing', term: term as Term }),
     tick: (now_ms: number) => send({ type: 'tick', now_ms }),
     /** One revision with puts to these keys. */
     write: (at: number, ...keys: string[]) => {

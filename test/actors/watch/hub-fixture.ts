@@ -47,7 +47,7 @@ export async function openHub(commit = 0) {
     self,
     inbound,
     cluster: 1n as ClusterId,
-    raft: { applied: 0, hardState: { commit } },
+    raft: { flushedIndex: 0, hardState: { commitIndex: commit } },
   };
   let flushRequested = 0;
   const state = fromCallback(({ receive }) => receive(() => void flushRequested++));
@@ -55,7 +55,7 @@ export async function openHub(commit = 0) {
   const requests = fromCallback<{ type: string; index: number }>(({ receive }) =>
     receive(({ index }) => shown.push(index)),
   );
-  const raftContext = { behind: false, installing: null as string | null };
+  const raftContext = { needsSnapshot: false, incomingSnapshot: null as string | null };
   const raft = fromTransition((context) => context, raftContext);
   const actors = setup({ actors: { watchHub: watchHubActor, state, requests, raft } }).createMachine({
     invoke: [

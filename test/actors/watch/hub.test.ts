@@ -111,7 +111,7 @@ test('[safety] a member that applies its log again sends nothing until it is whe
 test('[safety] a member that fetches a snapshot refuses streams, and watchers on open ones wait for it', async () => {
   const hub = await openHub();
   const watch = hub.open(create({ filters: ['noput'] }));
-  hub.raft.installing = 'a snapshot';
+  hub.raft.incomingSnapshot = 'a snapshot';
   assert.equal(hub.open(create()).refused, errors.CatchingUp.message);
   watch.pending({ type: 'create', create: create() });
   const { flushed } = await hub.write(put('a', '1'), put('a', '2'));
@@ -306,7 +306,7 @@ test('B-40 a learner takes no watcher, on a new stream or on one of before', asy
   const hub = await openHub();
   const watch = hub.open(create());
   const configuration = { voters: [], learners: [{ id: 1n, name: 'n1' }] };
-  const announcement = { type: 'announce', term: 1, role: 'learner', leader: null, configuration };
+  const announcement = { type: 'reportStatus', term: 1, role: 'learner', leader: null, configuration };
   hub.deliver(announcement as unknown as WatchHubMessage);
   watch.pending({ type: 'create', create: { ...create(), watch_id: 7 } });
   const [refusal] = watch.said.at(-1)?.responses ?? [];

@@ -1,7 +1,7 @@
 /** A chart read from a machine's configuration, as the page draws it. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { raftMachine } from '../../../machines/raft/raft.machine.js';
+import { raftChart } from '../../../machines/raft/raft.machine.js';
 import { activeStates, labelText, readChart, valueText, edgeOf } from '../../../deploy/inspector/page/model/chart.js';
 import { drawingOf, type ElkBox, layoutInput } from '../../../deploy/inspector/page/model/layout.js';
 
@@ -10,7 +10,7 @@ const chartOf = (config: unknown) => {
   assert.ok(chart !== null);
   return chart;
 };
-const raft = chartOf(raftMachine.config);
+const raft = chartOf(raftChart.config);
 const edgeTexts = (chart: ReturnType<typeof chartOf>): readonly string[] =>
   chart.edges.map(({ from, to, labels }) => `${from} → ${to}: ${labels.map(labelText).join(' | ')}`);
 
@@ -20,10 +20,10 @@ describe('reading a chart', () => {
     assert.ok(raft.edges.length < 30, `${raft.edges.length} ways`);
     const campaign = raft.edges.find(({ from, to }) => from === 'raft.follower' && to === 'raft.preCandidate');
     assert.deepEqual(campaign?.labels.map(labelText), [
-      'leaderless: if isFirstOfAll',
-      'leaderless: tick, if campaignDue',
-      'following: tick, if campaignDue',
-      'installing: tick, if isLastResort',
+      'leaderless: if isBestPreCandidate',
+      'leaderless: tick, if shouldCampaign',
+      'following: tick, if shouldCampaign',
+      'installingSnapshot: tick, if mustCampaignWithoutState',
     ]);
     for (const { from, to, inside } of raft.edges) {
       assert.equal(raft.parents.get(from), inside);
@@ -64,7 +64,7 @@ describe('reading a chart', () => {
       edgeOf('raft.follower.following', 'raft.preCandidate', raft.parents)?.id,
       'raft.follower raft.preCandidate',
     );
-    assert.equal(edgeOf('raft.leader.settling', 'raft.leader.serving', raft.parents)?.inside, 'raft.leader');
+    assert.equal(edgeOf('raft.leader.committingNoOp', 'raft.leader.serving', raft.parents)?.inside, 'raft.leader');
     assert.equal(edgeOf('raft.follower.leaderless', 'raft.follower', raft.parents), undefined);
   });
 });
@@ -79,7 +79,7 @@ test('active states are those of the value, in all its parts', () => {
 describe('the layout', () => {
   // Would be red if the order depended on how the definition's text is sorted: the first state must stand on top.
   test('orders states as the protocol goes through them, however they are named', () => {
-    const sorted = chartOf(sortKeys(raftMachine.config));
+    const sorted = chartOf(sortKeys(raftChart.config));
     const order = (layoutInput(sorted).children ?? []).map(({ id }) => id.replace('raft.', ''));
     assert.equal(order[0], 'follower');
     for (const [a, b] of [

@@ -139,19 +139,19 @@ describe('messages', () => {
 
   // Would be red if a message were drawn twice, for its sender and for its receiver.
   test('between members are shown once, in order of time', () => {
-    assert.deepEqual(texts({}), ['n1 append.sent n2', 'n2 append.accepted n1']);
-    assert.deepEqual(texts({ withTicks: true, words: 'HEART' }), ['n2 heartbeat.answered n1']);
+    assert.deepEqual(texts({}), ['n1 appendEntries n2', 'n2 appendEntriesResponse n1']);
+    assert.deepEqual(texts({ withTicks: true, words: 'HEART' }), ['n2 heartbeatResponse n1']);
   });
 
   test('inside a member are shown with their sender; with all, those between members go from actor to actor', () => {
     assert.deepEqual(texts({ scope: { kind: 'inside', member: 'n1' } }), [
-      'n1/requests proposed n1/raft',
+      'n1/requests propose n1/raft',
       'n1/raft decided n1/requests',
     ]);
     assert.deepEqual(texts({ scope: { kind: 'all' } }), [
-      'n1/requests proposed n1/raft',
-      'n1/peers append.sent n2/raft',
-      'n2/peers append.accepted n1/raft',
+      'n1/requests propose n1/raft',
+      'n1/peers appendEntries n2/raft',
+      'n2/peers appendEntriesResponse n1/raft',
       'n1/raft decided n1/requests',
     ]);
     assert.deepEqual(columnsOf(select({ scope: { kind: 'all' } }).messages), [

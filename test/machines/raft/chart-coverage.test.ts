@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { RaftEventType } from '../../../machines/common/raft-types.js';
-import { raftMachine } from '../../../machines/raft/raft.machine.js';
+import { raftChart } from '../../../machines/raft/raft.machine.js';
 import { readScenario, scenarioNames } from '../../scenarios/files.js';
 import { play } from '../../scenarios/scenario.js';
 import { chart, everyEvent, leaks, leavesOf, list } from './chart.js';
@@ -51,7 +51,7 @@ test('every arrow does something that has a name', () => {
 });
 
 test('no guard or action stands inline, and each name is one that setup knows', () => {
-  const { actions, guards } = raftMachine.implementations;
+  const { actions, guards } = raftChart.implementations;
   for (const state of everyState(chart)) {
     for (const action of actionsOf(state)) {
       assert.equal(typeof action, 'string', `an inline action in '${state.description}'`);
@@ -66,7 +66,7 @@ test('no guard or action stands inline, and each name is one that setup knows', 
 });
 
 test('every word that setup knows stands in a chart', () => {
-  const { actions, guards } = raftMachine.implementations;
+  const { actions, guards } = raftChart.implementations;
   const used = new Set(everyState(chart).flatMap(actionsOf));
   const asked = new Set(everyState(chart).flatMap((state) => arrowsOf(state).map((arrow) => arrow.guard)));
   // Handlers use `ready` and `updateContext`; no arrow names them.
@@ -87,22 +87,34 @@ test('every state is described', () => {
 /** What a state never listens to beyond a newer term: named here, so that the negative space is meant. */
 const ignoredIn: Readonly<Record<string, readonly RaftEventType[]>> = {
   follower: [
-    'preVote.answered',
-    'vote.answered',
-    'append.accepted',
-    'append.refused',
-    'heartbeat.answered',
-    'snapshot.refused',
-    'transfer.asked',
+    'preVoteResponse',
+    'requestVoteResponse',
+    'appendEntriesResponse',
+    'appendEntriesRejection',
+    'heartbeatResponse',
+    'installSnapshotRejection',
+    'transferLeadership',
     'snapshot.dropped',
   ],
-  preCandidate: ['vote.answered', 'append.accepted', 'append.refused', 'heartbeat.answered', 'snapshot.refused'],
-  candidate: ['preVote.answered', 'append.accepted', 'append.refused', 'heartbeat.answered', 'snapshot.refused'],
+  preCandidate: [
+    'requestVoteResponse',
+    'appendEntriesResponse',
+    'appendEntriesRejection',
+    'heartbeatResponse',
+    'installSnapshotRejection',
+  ],
+  candidate: [
+    'preVoteResponse',
+    'appendEntriesResponse',
+    'appendEntriesRejection',
+    'heartbeatResponse',
+    'installSnapshotRejection',
+  ],
   leader: [
-    'preVote.asked',
-    'preVote.answered',
-    'vote.answered',
-    'readIndex.answered',
+    'preVote',
+    'preVoteResponse',
+    'requestVoteResponse',
+    'readIndexResponse',
     'snapshot.installed',
     'snapshot.failed',
   ],
@@ -119,7 +131,15 @@ test('each role ignores exactly the events listed here', () => {
   }
   for (const { name, path } of states) {
     if (name === 'removed') continue;
-    for (const event of ['append.sent', 'heartbeat.sent', 'proposed', 'read.asked', 'tick', 'log.kept', 'applied']) {
+    for (const event of [
+      'appendEntries',
+      'heartbeat',
+      'propose',
+      'clientRead',
+      'tick',
+      'log.persisted',
+      'state.flushed',
+    ]) {
       const first = arrowsFor({ name, path }, event)[0];
       assert.notDeepEqual(list(first?.actions), ['ignored'], `${name} ignores ${event}`);
     }
@@ -128,7 +148,7 @@ test('each role ignores exactly the events listed here', () => {
 
 test('a newer term is the first thing every message is checked for, but for votes and pre-votes', () => {
   const messages = Object.keys(everyEvent).filter((event) =>
-    /^(append|heartbeat|readIndex|campaign|snapshot\.(offered|refused))/.test(event),
+    /^(appendEntries|heartbeat|readIndex|timeoutNow|installSnapshot)/.test(event),
   );
   for (const leaf of states.filter(({ name }) => name !== 'removed')) {
     for (const message of messages) {

@@ -1,6 +1,6 @@
 /** The raft chart read as a table: its states, its arrows, and the same chart with one thing in it changed. */
 import type { RaftEventType } from '../../../machines/common/raft-types.js';
-import { raftMachine } from '../../../machines/raft/raft.machine.js';
+import { raftChart } from '../../../machines/raft/raft.machine.js';
 import { raft } from '../../../machines/raft/setup.js';
 import type { RaftMachine } from './player.js';
 
@@ -23,7 +23,7 @@ export interface Leaf {
   readonly path: readonly State[];
 }
 
-export const chart = raftMachine.config as unknown as State;
+export const chart = raftChart.config as unknown as State;
 
 export const list = <T>(one: T | readonly T[] | undefined): readonly T[] =>
   one === undefined ? [] : Array.isArray(one) ? (one as readonly T[]) : [one as T];
@@ -92,34 +92,34 @@ export function arrowWords({ guard, actions, target }: Arrow): string {
 
 /** The events that the chart accepts. */
 export const everyEvent: Readonly<Record<RaftEventType, true>> = {
-  'preVote.asked': true,
-  'preVote.answered': true,
-  'vote.asked': true,
-  'vote.answered': true,
-  'append.sent': true,
-  'append.accepted': true,
-  'append.refused': true,
-  'heartbeat.sent': true,
-  'heartbeat.answered': true,
-  'snapshot.offered': true,
-  'snapshot.refused': true,
-  'readIndex.asked': true,
-  'readIndex.answered': true,
-  'campaign.asked': true,
-  'log.kept': true,
+  preVote: true,
+  preVoteResponse: true,
+  requestVote: true,
+  requestVoteResponse: true,
+  appendEntries: true,
+  appendEntriesResponse: true,
+  appendEntriesRejection: true,
+  heartbeat: true,
+  heartbeatResponse: true,
+  installSnapshot: true,
+  installSnapshotRejection: true,
+  readIndex: true,
+  readIndexResponse: true,
+  timeoutNow: true,
+  'log.persisted': true,
   tick: true,
-  proposed: true,
-  'change.proposed': true,
-  'read.asked': true,
-  'transfer.asked': true,
-  applied: true,
+  propose: true,
+  proposeConfChange: true,
+  clientRead: true,
+  transferLeadership: true,
+  'state.flushed': true,
   'snapshot.prepared': true,
   'snapshot.dropped': true,
   'snapshot.installed': true,
   'snapshot.failed': true,
-  'link.silent': true,
-  'link.heard': true,
-  'leader.sought': true,
+  'link.down': true,
+  'link.up': true,
+  discoverLeader: true,
 };
 
 /** What no state may do: let an event fall, or let it fall through its own arrows to those of a state around it. */

@@ -11,19 +11,19 @@ export { stories as cornersStories };
 
 const mark = (i: number, t: number) => ({ index: index(i), term: term(t) });
 const heartbeat = (inTerm: number) =>
-  ({ type: 'heartbeat.sent', from: n2, term: term(inTerm), commit: index(0), round: 3 as Round }) as const;
-const preAsked = { type: 'preVote.asked', from: n3, term: term(9), last: mark(99, 9), campaign: 7 } as const;
-const asked = { ...preAsked, type: 'vote.asked', transfer: false } as const;
+  ({ type: 'heartbeat', from: n2, term: term(inTerm), leaderCommit: index(0), round: 3 as Round }) as const;
+const preAsked = { type: 'preVote', from: n3, term: term(9), lastLog: mark(99, 9), campaign: 7 } as const;
+const asked = { ...preAsked, type: 'requestVote', leaderTransfer: false } as const;
 const accepted = (from: typeof n1, upTo: number, inTerm = 2) =>
-  ({ type: 'append.accepted', from, term: term(inTerm), upTo: index(upTo) }) as const;
+  ({ type: 'appendEntriesResponse', from, term: term(inTerm), matchIndex: index(upTo) }) as const;
 const proposed = (id: number, bytes = 1) =>
-  ({ type: 'proposed', term: term(2), batch: [{ id: id as ProposalId, data: new Uint8Array(bytes) }] }) as const;
+  ({ type: 'propose', term: term(2), batch: [{ id: id as ProposalId, data: new Uint8Array(bytes) }] }) as const;
 
 /* ---- elections --------------------------------------------------------------------------------------------------- */
 
 story('the only voter campaigns also with a silent connection: nobody else could lead', ({ raftOn }) => {
   const raft = raftOn({ configuration: members([n1]) });
-  raft.send({ type: 'link.silent', link: 'bulk' });
+  raft.send({ type: 'link.down', link: 'bulk' });
   raft.campaign();
   assert.equal(raft.role, 'candidate');
 });
@@ -57,7 +57,7 @@ story('an answer to an earlier campaign is no vote in this one', ({ raftOn }) =>
   const raft = raftOn({ configuration: members([n1, n2, n3, n4, n5]) });
   raft.campaign();
   const { campaign } = raft.context;
-  const grant = { type: 'preVote.answered', term: term(2), granted: true } as const;
+  const grant = { type: 'preVoteResponse', term: term(2), voteGranted: true } as const;
   raft.send({ ...grant, from: n2, campaign: campaign - 1 });
   raft.send({ ...grant, from: n3, campaign });
   assert.equal(raft.role, 'preCandidate');
@@ -68,23 +68,23 @@ story('a late question is answered with all that its sender needs to make sense 
   const late = { from: n2, term: term(2) } as const;
   const own = { from: n1, term: 4 };
   const snapshot = { ...mark(9, 2), configuration: members([n1, n2, n3]), id: 's1', size_bytes: 10 };
-  const append = { ...late, previous: mark(1, 1), entries: [], commit: index(1) } as const;
+  const append = { ...late, prevLog: mark(1, 1), entries: [], leaderCommit: index(1) } as const;
   assert.deepEqual(
     [
       ...sent(raft.send({ ...preAsked, ...late })),
       ...sent(raft.send({ ...asked, ...late })),
-      ...sent(raft.send({ type: 'append.sent', ...append })),
+      ...sent(raft.send({ type: 'appendEntries', ...append })),
       ...sent(raft.send({ ...heartbeat(2), ...late })),
-      ...sent(raft.send({ type: 'snapshot.offered', ...late, snapshot })),
-      ...sent(raft.send({ type: 'readIndex.asked', ...late, id: 8 as ReadId })),
+      ...sent(raft.send({ type: 'installSnapshot', ...late, snapshot })),
+      ...sent(raft.send({ type: 'readIndex', ...late, id: 8 as ReadId })),
     ],
     [
-      { type: 'preVote.answered', ...own, campaign: 7, granted: false },
-      { type: 'vote.answered', ...own, campaign: 7, granted: false },
-      { type: 'append.refused', ...own, previous: 1, hint: mark(3, 3), needsSnapshot: false },
-      { type: 'heartbeat.answered', ...own, round: 0 },
-      { type: 'snapshot.refused', ...own, index: 9, reason: 'offered in an older term' },
-      { type: 'readIndex.answered', ...own, id: 8, index: null },
+      { type: 'preVoteResponse', ...own, campaign: 7, voteGranted: false },
+      { type: 'requestVoteResponse', ...own, campaign: 7, voteGranted: false },
+      { type: 'appendEntriesRejection', ...own, prevLogIndex: 1, hint: mark(3, 3), needsSnapshot: false },
+      { type: 'heartbeatResponse', ...own, round: 0 },
+      { type: 'installSnapshotRejection', ...own, index: 9, reason: 'offered in an older term' },
+      { type: 'readIndexResponse', ...own, id: 8, index: null },
     ],
   );
 });
@@ -98,45 +98,45 @@ story('a read that was just relayed is not void, however long its leader has led
     raft.send(heartbeat(1));
   };
   for (let i = 0; i < 4; i++) beat();
-  raft.send({ type: 'read.asked', id: 5 as ReadId });
-  assert.deepEqual(effectsOf(raft.tick(1), 'voidReads'), []);
+  raft.send({ type: 'clientRead', id: 5 as ReadId });
+  assert.deepEqual(effectsOf(raft.tick(1), 'cancelReads'), []);
 });
 
 story('an append that begins before the own log is taken from where it brings something new', ({ followerOn }) => {
   const raft = followerOn({ terms: Array.from({ length: 12 }, () => 1), commit: 8 });
   raft.log.trim({ ...mark(5, 1), configuration: members([n1, n2, n3]) });
   const entries = Array.from({ length: 10 }, (_, i) => command(4 + i, 1));
-  const append = { from: n2, term: term(1), previous: mark(3, 1), entries, commit: index(8) } as const;
-  const effects = raft.send({ type: 'append.sent', ...append });
+  const append = { from: n2, term: term(1), prevLog: mark(3, 1), entries, leaderCommit: index(8) } as const;
+  const effects = raft.send({ type: 'appendEntries', ...append });
   assert.deepEqual(
     effectsOf(effects, 'persist').map((effect) => effect.entries.map((entry) => entry.index)),
     [[13]],
   );
-  assert.deepEqual(promised(effects), [{ type: 'append.accepted', from: n1, term: 1, upTo: 13 }]);
+  assert.deepEqual(promised(effects), [{ type: 'appendEntriesResponse', from: n1, term: 1, matchIndex: 13 }]);
 });
 
 story('a late message of the own log takes back nothing of what is durable', ({ followerOn }) => {
   const raft = followerOn({ terms: [1, 1, 1] });
-  raft.send({ type: 'log.kept', term: term(1), end: mark(2, 1) });
-  assert.equal(raft.context.durable, 3);
+  raft.send({ type: 'log.persisted', term: term(1), lastLog: mark(2, 1) });
+  assert.equal(raft.context.persistedIndex, 3);
 });
 
 story('a late report of the state takes back nothing of what is applied', ({ followerOn }) => {
   const raft = followerOn({ terms: [1, 1, 1], commit: 3 });
-  raft.send({ type: 'applied', index: index(3) });
-  raft.send({ type: 'applied', index: index(2) });
-  assert.equal(raft.context.applied, 3);
+  raft.send({ type: 'state.flushed', index: index(3) });
+  raft.send({ type: 'state.flushed', index: index(2) });
+  assert.equal(raft.context.flushedIndex, 3);
 });
 
 story('who installs a snapshot still answers heartbeats: its leader counts on it', ({ raftOn }) => {
   const raft = raftOn({ behind: true });
-  assert.deepEqual(sent(raft.send(heartbeat(1)))[0], { type: 'heartbeat.answered', from: n1, term: 1, round: 3 });
+  assert.deepEqual(sent(raft.send(heartbeat(1)))[0], { type: 'heartbeatResponse', from: n1, term: 1, round: 3 });
 });
 
 /* ---- leading ----------------------------------------------------------------------------------------------------- */
 
 const change = (id: number, what: ConfigurationChange) =>
-  ({ type: 'change.proposed', id: id as ProposalId, term: term(2), change: what }) as const;
+  ({ type: 'proposeConfChange', id: id as ProposalId, term: term(2), change: what }) as const;
 
 story('a new voter that holds nothing yet does not take back what was committed', ({ leaderOn }) => {
   const raft = leaderOn();
@@ -144,11 +144,11 @@ story('a new voter that holds nothing yet does not take back what was committed'
   raft.send(proposed(2));
   raft.write();
   raft.send(accepted(n2, 4));
-  assert.equal(raft.context.hardState.commit, 4);
+  assert.equal(raft.context.hardState.commitIndex, 4);
   raft.send(change(3, { type: 'addVoter', member: { id: n4, name: 'n4' } }));
   raft.send(accepted(n2, 5));
   assert.equal(raft.error, null);
-  assert.equal(raft.context.hardState.commit, 4, 'a quorum of four is three');
+  assert.equal(raft.context.hardState.commitIndex, 4, 'a quorum of four is three');
 });
 
 story('changes of the membership that mean nothing are refused', ({ leaderOn }) => {
@@ -162,14 +162,14 @@ story('changes of the membership that mean nothing are refused', ({ leaderOn }) 
   ];
   for (const what of meaningless) {
     const effects = leaderOn({ configuration: members([n1, n2, n3], [n4]) }).send(change(1, what));
-    assert.equal(effectsOf(effects, 'refuseProposals').length, 1, `${what.type}`);
+    assert.equal(effectsOf(effects, 'rejectProposals').length, 1, `${what.type}`);
   }
 });
 
 story('a change touches one member, and leaves the others where they are', ({ leaderOn }) => {
   const after = (what: ConfigurationChange): unknown => {
     const effects = leaderOn({ configuration: members([n1, n2, n3], [n4]) }).send(change(1, what));
-    const { configuration } = effectsOf(effects, 'announce').at(-1) ?? { configuration: members([]) };
+    const { configuration } = effectsOf(effects, 'reportStatus').at(-1) ?? { configuration: members([]) };
     return [configuration.voters.map(({ id }) => id), configuration.learners.map(({ id }) => id)];
   };
   assert.deepEqual(after({ type: 'addLearner', member: { id: n5, name: 'n5' } }), [
@@ -185,11 +185,11 @@ story('a change touches one member, and leaves the others where they are', ({ le
 story('what is committed frees capacity for more, and no more than that', ({ leaderOn }) => {
   const raft = leaderOn();
   const third = Math.floor(limits.uncommitted_bytes_max / 3);
-  const refused = (id: number): number => effectsOf(raft.send(proposed(id, third)), 'refuseProposals').length;
+  const refused = (id: number): number => effectsOf(raft.send(proposed(id, third)), 'rejectProposals').length;
   assert.deepEqual([refused(1), refused(2), refused(3)], [0, 0, 1]);
   raft.write();
   raft.send(accepted(n2, 3));
-  assert.equal(raft.context.hardState.commit, 3);
+  assert.equal(raft.context.hardState.commitIndex, 3);
   assert.deepEqual([refused(4), refused(5)], [0, 1]);
 });
 
@@ -199,17 +199,17 @@ story('what is committed frees capacity for more, and no more than that', ({ lea
 function elected({ raftOn }: Stages, options: StageOptions = {}): Stage {
   const raft = raftOn(options);
   raft.campaign();
-  raft.send({ type: 'preVote.answered', from: n2, term: term(2), campaign: 1, granted: true });
+  raft.send({ type: 'preVoteResponse', from: n2, term: term(2), campaign: 1, voteGranted: true });
   raft.write();
-  raft.send({ type: 'vote.answered', from: n2, term: term(2), campaign: 2, granted: true });
-  assert.equal(raft.state, 'leader.settling');
+  raft.send({ type: 'requestVoteResponse', from: n2, term: term(2), campaign: 2, voteGranted: true });
+  assert.equal(raft.state, 'leader.committingNoOp');
   return raft;
 }
 /** Ticks while `active` answer every heartbeat, for a while or until it steps down. */
 function leadOn(raft: Stage, active: readonly (typeof n1)[], ticks: number): void {
   for (let i = 0; i < ticks && raft.role === 'leader'; i++) {
     for (const from of active) {
-      raft.send({ type: 'heartbeat.answered', from, term: term(2), round: raft.context.round });
+      raft.send({ type: 'heartbeatResponse', from, term: term(2), round: raft.context.round });
     }
     raft.tick(1);
   }
@@ -248,7 +248,7 @@ story('a leader that commits nothing steps down, however much its own log takes'
 
 story('a leader steps down where one follower takes everything and the quorum is three', ({ leaderOn }) => {
   const raft = leaderOn({ configuration: members([n1, n2, n3, n4, n5]) });
-  writeOn(raft, [n2, n3, n4, n5], 12, () => raft.send(accepted(n2, raft.context.durable)));
+  writeOn(raft, [n2, n3, n4, n5], 12, () => raft.send(accepted(n2, raft.context.persistedIndex)));
   assert.equal(raft.role, 'follower');
 });
 
@@ -259,7 +259,7 @@ story('a leader whose quorum is catching up leads on, though nothing is committe
     leadOn(raft, [n2], 8);
     raft.send(accepted(n2, held));
   }
-  assert.equal(raft.state, 'leader.settling');
+  assert.equal(raft.state, 'leader.committingNoOp');
 });
 
 story('a leader whose every write takes most of an election timeout leads on', ({ leaderOn }) => {
@@ -268,15 +268,15 @@ story('a leader whose every write takes most of an election timeout leads on', (
     raft.send(proposed(i));
     leadOn(raft, [n2], 8);
     raft.write();
-    raft.send(accepted(n2, raft.context.durable));
+    raft.send(accepted(n2, raft.context.persistedIndex));
   }
   assert.equal(raft.role, 'leader');
 });
 
 story('a leader waits for the snapshot that its quorum is installing', ({ leaderOn }) => {
   const raft = leaderOn();
-  const needs = { previous: index(2), hint: mark(1, 1), needsSnapshot: true };
-  raft.send({ type: 'append.refused', from: n2, term: term(2), ...needs });
+  const needs = { prevLogIndex: index(2), hint: mark(1, 1), needsSnapshot: true };
+  raft.send({ type: 'appendEntriesRejection', from: n2, term: term(2), ...needs });
   raft.send(proposed(1));
   raft.write();
   leadOn(raft, [n2], 40);
@@ -288,15 +288,15 @@ story('the only voter leads on with a silent connection: nobody else could', ({ 
   raft.campaign();
   raft.write();
   raft.write();
-  raft.send({ type: 'link.silent', link: 'door' });
+  raft.send({ type: 'link.down', link: 'client' });
   raft.tick(40);
   assert.equal(raft.state, 'leader.serving');
 });
 
 story('leadership goes to the voter that is in contact and holds most', ({ leaderOn }) => {
   const successor = (raft: Stage): unknown => {
-    raft.send({ type: 'transfer.asked', target: null });
-    return raft.context.transfer?.target;
+    raft.send({ type: 'transferLeadership', target: null });
+    return raft.context.leaderTransferee?.id;
   };
   const configuration = members([n1, n2, n3], [n4]);
   const furthest = leaderOn({ configuration });
@@ -311,9 +311,9 @@ story('leadership goes to the voter that is in contact and holds most', ({ leade
   leadOn(active, [n2], 12);
   assert.equal(successor(active), n2, 'n3 is not in contact any more');
   const able = leaderOn({ configuration });
-  const needs = { previous: index(2), hint: mark(1, 1), needsSnapshot: true };
-  able.send({ type: 'append.refused', from: n2, term: term(2), ...needs });
-  able.send({ type: 'append.refused', from: n3, term: term(2), ...needs });
+  const needs = { prevLogIndex: index(2), hint: mark(1, 1), needsSnapshot: true };
+  able.send({ type: 'appendEntriesRejection', from: n2, term: term(2), ...needs });
+  able.send({ type: 'appendEntriesRejection', from: n3, term: term(2), ...needs });
   assert.equal(successor(able), undefined, 'nobody could lead: both install a snapshot');
 });
 
@@ -323,16 +323,16 @@ story('leadership goes to the voter that is in contact and holds most', ({ leade
 function longLog({ raftOn }: Stages, options: StageOptions = {}): Stage {
   const raft = raftOn({ terms: Array.from({ length: 3000 }, () => 1), commit: 3000, applied: 3000, ...options });
   raft.campaign();
-  raft.send({ type: 'preVote.answered', from: n2, term: term(2), campaign: 1, granted: true });
+  raft.send({ type: 'preVoteResponse', from: n2, term: term(2), campaign: 1, voteGranted: true });
   raft.write();
-  raft.send({ type: 'vote.answered', from: n2, term: term(2), campaign: 2, granted: true });
+  raft.send({ type: 'requestVoteResponse', from: n2, term: term(2), campaign: 2, voteGranted: true });
   raft.write();
   raft.send(accepted(n2, 3001));
   assert.equal(raft.state, 'leader.serving');
   return raft;
 }
-const applied = { type: 'applied', index: index(3001) } as const;
-const trims = (stage: Stage) => effectsOf(stage.send(applied), 'trimLog').map((effect) => effect.mark.index);
+const applied = { type: 'state.flushed', index: index(3001) } as const;
+const trims = (stage: Stage) => effectsOf(stage.send(applied), 'trimLog').map((effect) => effect.lastIncluded.index);
 
 story('what a member that is in contact still needs is not trimmed, and asked to be trimmed once', (stages) => {
   const raft = longLog(stages);
@@ -341,27 +341,27 @@ story('what a member that is in contact still needs is not trimmed, and asked to
   raft.send(proposed(1));
   raft.write();
   raft.send(accepted(n2, 3002));
-  assert.deepEqual(effectsOf(raft.send({ type: 'applied', index: index(3002) }), 'trimLog'), []);
+  assert.deepEqual(effectsOf(raft.send({ type: 'state.flushed', index: index(3002) }), 'trimLog'), []);
 });
 
 story('trimming does not wait for a member that is not in contact', (stages) => {
   const raft = longLog(stages);
   raft.send(accepted(n3, 2000));
   for (let i = 0; i < 20; i++) {
-    raft.send({ type: 'heartbeat.answered', from: n2, term: term(2), round: raft.context.round });
+    raft.send({ type: 'heartbeatResponse', from: n2, term: term(2), round: raft.context.round });
     raft.tick(1);
   }
   assert.deepEqual(trims(raft), [2501]);
 });
 
 story('what follows a snapshot on its way to a member is not trimmed', (stages) => {
-  const needs = { previous: index(3000), hint: mark(1, 1), needsSnapshot: true };
+  const needs = { prevLogIndex: index(3000), hint: mark(1, 1), needsSnapshot: true };
   const raft = longLog(stages);
-  raft.send({ type: 'append.refused', from: n3, term: term(2), ...needs });
+  raft.send({ type: 'appendEntriesRejection', from: n3, term: term(2), ...needs });
   const snapshot = { ...mark(1500, 1), configuration: members([n1, n2, n3]), id: 's1', size_bytes: 10 };
   raft.send({ type: 'snapshot.prepared', to: n3, snapshot });
   assert.deepEqual(trims(raft), [1500]);
   const preparing = longLog(stages);
-  preparing.send({ type: 'append.refused', from: n3, term: term(2), ...needs });
+  preparing.send({ type: 'appendEntriesRejection', from: n3, term: term(2), ...needs });
   assert.deepEqual(trims(preparing), [], 'nobody knows yet where it will begin');
 });

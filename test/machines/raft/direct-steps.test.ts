@@ -4,7 +4,7 @@ import test from 'node:test';
 import type { AnyStateNode } from 'xstate';
 import type { Effect } from '../../../machines/common/raft-types.js';
 import { withDirectSteps } from '../../../machines/raft/direct-steps.js';
-import { raftMachine } from '../../../machines/raft/raft.machine.js';
+import { raftChart } from '../../../machines/raft/raft.machine.js';
 import type { RaftMachine } from './player.js';
 import { stagesOf } from './stage.js';
 import { allStories } from './stories.js';
@@ -18,7 +18,7 @@ function play(isInspected: boolean) {
       steps.push(...params.effects);
       actions.ready(args, params);
     };
-    const chart = raftMachine.provide({ actions: { ready } });
+    const chart = raftChart.provide({ actions: { ready } });
     const interpret = chart.transition.bind(chart);
     let interpreted = 0;
     chart.transition = (...args) => {
@@ -35,7 +35,7 @@ function play(isInspected: boolean) {
     };
     return Object.create(shortcut, { transition: { value: transition } }) as RaftMachine;
   };
-  const stages = stagesOf(Object.create(raftMachine, { provide: { value: provide } }) as RaftMachine);
+  const stages = stagesOf(Object.create(raftChart, { provide: { value: provide } }) as RaftMachine);
   for (const story of allStories.values()) story(stages);
   return { steps, direct };
 }
@@ -43,7 +43,14 @@ function play(isInspected: boolean) {
 test('direct steps equal those of XState, which takes them all during an inspection', () => {
   const [inspected, plain] = [play(true), play(false)];
   assert.deepEqual([...inspected.direct], []);
-  for (const type of ['proposed', 'append.sent', 'append.accepted', 'log.kept', 'heartbeat.answered', 'tick']) {
+  for (const type of [
+    'propose',
+    'appendEntries',
+    'appendEntriesResponse',
+    'log.persisted',
+    'heartbeatResponse',
+    'tick',
+  ]) {
     assert.ok(plain.direct.has(type), `${type} is handled directly`);
   }
   assert.equal(plain.steps.length, inspected.steps.length);
@@ -57,5 +64,5 @@ test('the chart has no parallel states, children or partial wildcards, which dir
     for (const type of node.transitions.keys()) assert.doesNotMatch(type, /.\*/);
     Object.values(node.states).forEach(check);
   };
-  check(raftMachine.root);
+  check(raftChart.root);
 });

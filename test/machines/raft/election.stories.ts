@@ -8,9 +8,16 @@ export { stories as electionStories };
 
 const mark = (i: number, t: number) => ({ index: index(i), term: term(t) });
 const asked = (inTerm: number, last = mark(1, 1), transfer = false) =>
-  ({ type: 'vote.asked', from: n3, term: term(inTerm), last, campaign: 1, transfer }) as const;
+  ({
+    type: 'requestVote',
+    from: n3,
+    term: term(inTerm),
+    lastLog: last,
+    campaign: 1,
+    leaderTransfer: transfer,
+  }) as const;
 const preAsked = (inTerm: number, last = mark(1, 1)) =>
-  ({ type: 'preVote.asked', from: n3, term: term(inTerm), last, campaign: 1 }) as const;
+  ({ type: 'preVote', from: n3, term: term(inTerm), lastLog: last, campaign: 1 }) as const;
 
 story(
   'an election is due between one and two election timeouts, and raises no term before a quorum would vote',
@@ -20,7 +27,7 @@ story(
     assert.equal(raft.role, 'follower');
     raft.tick(11);
     assert.equal(raft.role, 'preCandidate');
-    assert.equal(raft.context.hardState.term, 1);
+    assert.equal(raft.context.hardState.currentTerm, 1);
   },
 );
 
@@ -28,10 +35,10 @@ story('a vote is granted once a term, on disk first, and again to the same candi
   const raft = raftOn();
   const effects = raft.send(asked(2));
   assert.deepEqual(sent(effects), []);
-  assert.equal(promised(effects)[0]?.type, 'vote.answered');
-  assert.equal(effectsOf(effects, 'persist').at(-1)?.hardState.vote, n3);
+  assert.equal(promised(effects)[0]?.type, 'requestVoteResponse');
+  assert.equal(effectsOf(effects, 'persist').at(-1)?.hardState.votedFor, n3);
   const rival = raft.send({ ...asked(2), from: n2 });
-  assert.deepEqual(sent(rival), [{ type: 'vote.answered', from: n1, term: 2, campaign: 1, granted: false }]);
+  assert.deepEqual(sent(rival), [{ type: 'requestVoteResponse', from: n1, term: 2, campaign: 1, voteGranted: false }]);
   assert.equal(promised(raft.send(asked(2))).length, 1, 'the same candidate gets it again');
 });
 
@@ -39,8 +46,8 @@ story('nobody votes for a log that ends in an older term, or earlier in the same
   for (const last of [mark(9, 1), mark(2, 2)]) {
     const raft = raftOn({ terms: [1, 2, 2], term: 2 });
     const answer = sent(raft.send(asked(3, last)))[0];
-    assert.ok(answer?.type === 'vote.answered' && !answer.granted);
-    assert.equal(raft.context.hardState.term, 3, 'the term is adopted all the same');
+    assert.ok(answer?.type === 'requestVoteResponse' && !answer.voteGranted);
+    assert.equal(raft.context.hardState.currentTerm, 3, 'the term is adopted all the same');
   }
 });
 
@@ -50,7 +57,7 @@ story(
     const raft = followerOn();
     assert.deepEqual(raft.send(asked(5)), []);
     assert.deepEqual(raft.send(preAsked(5)), []);
-    assert.equal(raft.context.hardState.term, 1);
+    assert.equal(raft.context.hardState.currentTerm, 1);
     assert.equal(promised(raft.send(asked(5, mark(1, 1), true))).length, 1);
   },
 );
@@ -59,28 +66,28 @@ story('a pre-vote changes nothing at the one that grants it', ({ raftOn }) => {
   const raft = raftOn();
   const before = raft.context;
   const [answer] = sent(raft.send(preAsked(2)));
-  assert.deepEqual(answer, { type: 'preVote.answered', from: n1, term: 2, campaign: 1, granted: true });
+  assert.deepEqual(answer, { type: 'preVoteResponse', from: n1, term: 2, campaign: 1, voteGranted: true });
   assert.deepEqual(raft.context.hardState, before.hardState);
-  assert.equal(raft.context.heard_tick, before.heard_tick);
+  assert.equal(raft.context.election_reset_tick, before.election_reset_tick);
 });
 
 story('requests for votes wait for the write of the own vote', ({ raftOn }) => {
   const raft = raftOn();
   raft.campaign();
-  const effects = raft.send({ type: 'preVote.answered', from: n2, term: term(2), campaign: 1, granted: true });
+  const effects = raft.send({ type: 'preVoteResponse', from: n2, term: term(2), campaign: 1, voteGranted: true });
   assert.equal(raft.role, 'candidate');
   assert.deepEqual(sent(effects), []);
   assert.deepEqual(
     promised(effects).map((message) => message.type),
-    ['vote.asked', 'vote.asked'],
+    ['requestVote', 'requestVote'],
   );
-  assert.deepEqual(effectsOf(effects, 'persist')[0]?.hardState, { term: 2, vote: n1, commit: 1 });
+  assert.deepEqual(effectsOf(effects, 'persist')[0]?.hardState, { currentTerm: 2, votedFor: n1, commitIndex: 1 });
 });
 
 story('answers to another campaign, repeated answers and strangers make no quorum', ({ raftOn }) => {
   const raft = raftOn({ configuration: members([n1, n2, n3, n4, 5n as never]) });
   raft.campaign();
-  const grant = { type: 'preVote.answered', term: term(2), granted: true } as const;
+  const grant = { type: 'preVoteResponse', term: term(2), voteGranted: true } as const;
   raft.send({ ...grant, from: n3, campaign: 0 });
   raft.send({ ...grant, from: n2, campaign: 1 });
   raft.send({ ...grant, from: n2, campaign: 1 });
@@ -93,7 +100,7 @@ story('answers to another campaign, repeated answers and strangers make no quoru
 story('a campaign that a quorum refuses ends', ({ raftOn }) => {
   const raft = raftOn();
   raft.campaign();
-  const refusal = { type: 'preVote.answered', term: term(1), campaign: 1, granted: false } as const;
+  const refusal = { type: 'preVoteResponse', term: term(1), campaign: 1, voteGranted: false } as const;
   raft.send({ ...refusal, from: n2 });
   assert.equal(raft.role, 'preCandidate');
   raft.send({ ...refusal, from: n3 });
@@ -104,10 +111,10 @@ story(
   'a newer term in any message makes a follower of every role, and is persisted before anything is sent in it',
   ({ leaderOn }) => {
     const raft = leaderOn();
-    const effects = raft.send({ type: 'heartbeat.answered', from: n2, term: term(7), round: 0 as never });
+    const effects = raft.send({ type: 'heartbeatResponse', from: n2, term: term(7), round: 0 as never });
     assert.equal(raft.state, 'follower.leaderless');
-    assert.deepEqual(effectsOf(effects, 'persist')[0]?.hardState, { term: 7, vote: null, commit: 2 });
-    assert.equal(effectsOf(effects, 'closeDoor')[0]?.term, 2);
+    assert.deepEqual(effectsOf(effects, 'persist')[0]?.hardState, { currentTerm: 7, votedFor: null, commitIndex: 2 });
+    assert.equal(effectsOf(effects, 'stopServing')[0]?.term, 2);
   },
 );
 
@@ -117,29 +124,29 @@ story(
     const raft = raftOn({ term: 4 });
     const late = { from: n2, term: term(3) };
     const [refused] = sent(
-      raft.send({ type: 'append.sent', ...late, previous: mark(1, 1), entries: [], commit: index(1) }),
+      raft.send({ type: 'appendEntries', ...late, prevLog: mark(1, 1), entries: [], leaderCommit: index(1) }),
     );
-    assert.equal(refused?.type, 'append.refused');
+    assert.equal(refused?.type, 'appendEntriesRejection');
     assert.equal(refused?.term, 4);
-    const [answered] = sent(raft.send({ type: 'heartbeat.sent', ...late, commit: index(1), round: 1 as never }));
+    const [answered] = sent(raft.send({ type: 'heartbeat', ...late, leaderCommit: index(1), round: 1 as never }));
     assert.equal(answered?.term, 4);
-    assert.deepEqual(raft.send({ type: 'append.accepted', ...late, upTo: index(1) }), []);
+    assert.deepEqual(raft.send({ type: 'appendEntriesResponse', ...late, matchIndex: index(1) }), []);
   },
 );
 
 story('two leaders of one term are a broken invariant, not a choice', ({ leaderOn }) => {
   const raft = leaderOn();
-  raft.send({ type: 'heartbeat.sent', from: n2, term: term(2), commit: index(1), round: 1 as never });
+  raft.send({ type: 'heartbeat', from: n2, term: term(2), leaderCommit: index(1), round: 1 as never });
   assert.match(String(raft.error), /a term has one leader/);
 });
 
 story('an invitation to campaign counts from the leader of the term only, and needs no pre-vote', ({ followerOn }) => {
   const raft = followerOn();
-  assert.deepEqual(raft.send({ type: 'campaign.asked', from: n3, term: term(1) }), []);
-  const effects = raft.send({ type: 'campaign.asked', from: n2, term: term(1) });
+  assert.deepEqual(raft.send({ type: 'timeoutNow', from: n3, term: term(1) }), []);
+  const effects = raft.send({ type: 'timeoutNow', from: n2, term: term(1) });
   assert.equal(raft.role, 'candidate');
   const [question] = promised(effects);
-  assert.ok(question?.type === 'vote.asked' && question.transfer);
+  assert.ok(question?.type === 'requestVote' && question.leaderTransfer);
 });
 
 story('a learner does not campaign; asked for its vote it answers like any other', ({ raftOn }) => {
@@ -147,15 +154,15 @@ story('a learner does not campaign; asked for its vote it answers like any other
   raft.tick(60);
   assert.equal(raft.role, 'learner');
   const answer = promised(raft.send(asked(2)))[0];
-  assert.ok(answer?.type === 'vote.answered' && answer.granted);
+  assert.ok(answer?.type === 'requestVoteResponse' && answer.voteGranted);
 });
 
 story('a member whose connection is silent does not campaign until it works again', ({ raftOn }) => {
   const raft = raftOn();
-  raft.send({ type: 'link.silent', link: 'bulk' });
+  raft.send({ type: 'link.down', link: 'bulk' });
   raft.tick(60);
   assert.equal(raft.role, 'follower');
-  raft.send({ type: 'link.heard', link: 'bulk' });
+  raft.send({ type: 'link.up', link: 'bulk' });
   raft.tick(20);
   assert.equal(raft.role, 'preCandidate');
 });

@@ -10,16 +10,16 @@ import { messages, pending, snapshot, stagesByState, type Kind } from './states.
 const { story, stories } = storybook();
 export { stories as everywhereStories };
 
-const questions = ['append.sent', 'heartbeat.sent', 'snapshot.offered', 'readIndex.asked', 'vote.asked'] as const;
+const questions = ['appendEntries', 'heartbeat', 'installSnapshot', 'readIndex', 'requestVote'] as const;
 const answers = [
-  'vote.answered',
-  'preVote.answered',
-  'append.accepted',
-  'append.refused',
-  'heartbeat.answered',
-  'snapshot.refused',
-  'readIndex.answered',
-  'campaign.asked',
+  'requestVoteResponse',
+  'preVoteResponse',
+  'appendEntriesResponse',
+  'appendEntriesRejection',
+  'heartbeatResponse',
+  'installSnapshotRejection',
+  'readIndexResponse',
+  'timeoutNow',
 ] as const;
 
 /** A story in every state whose name fits, on a stage of its own. */
@@ -51,7 +51,7 @@ function everyStage(sentence: string, fits: RegExp, check: (stageOf: () => Stage
 
 /** What a candidate's rival and a leader's follower say comes from n3, what a leader says from n2. */
 const messageOf = (stage: Stage, kind: Kind, inTerm: number) =>
-  messages[kind](stage, /^(append|readIndex\.answered|campaign)/.test(kind) ? n2 : n3, inTerm);
+  messages[kind](stage, /^(appendEntries|readIndexResponse|timeoutNow)/.test(kind) ? n2 : n3, inTerm);
 
 const notLeading = /^(follower|learner|preC|c)/;
 const leaderKnown = (stage: Stage): boolean => stage.context.leader !== null;
@@ -64,11 +64,15 @@ everyMessage(
   (stage, kind) => {
     const before = stage.state;
     const effects = stage.send(messageOf(stage, kind, 9));
-    assert.deepEqual(effectsOf(effects, 'persist')[0]?.hardState, { ...stage.context.hardState, term: 9, vote: null });
+    assert.deepEqual(effectsOf(effects, 'persist')[0]?.hardState, {
+      ...stage.context.hardState,
+      currentTerm: 9,
+      votedFor: null,
+    });
     const kept = effects.findIndex((effect) => effect.type === 'persist');
-    const outgoing = effects.findIndex((effect) => effect.type === 'send' && effect.letters[0]?.message.term === 9);
+    const outgoing = effects.findIndex((effect) => effect.type === 'send' && effect.messages[0]?.message.term === 9);
     assert.ok(outgoing < 0 || kept < outgoing, kind);
-    const terms = effectsOf(effects, 'announce').map((announced) => announced.term);
+    const terms = effectsOf(effects, 'reportStatus').map((announced) => announced.term);
     assert.deepEqual([...new Set(terms)], [9], `${kind}: nothing is announced of the old term`);
     const inPlace = /learner|installing/.test(before) ? before.split('.')[0] : 'follower';
     assert.equal(stage.role, inPlace, kind);
@@ -76,10 +80,10 @@ everyMessage(
 );
 
 everyMessage('a newer term voids what was asked of the leader', [...questions, ...answers], (stage, kind) => {
-  const { relayed, reading } = stage.context;
+  const { forwardedReads: relayed, readRound: reading } = stage.context;
   const effects = stage.send(messageOf(stage, kind, 9));
   const open = relayed.length > 0 || reading !== null;
-  const voided = effectsOf(effects, 'voidReads').flatMap(({ ids }) => ids);
+  const voided = effectsOf(effects, 'cancelReads').flatMap(({ ids }) => ids);
   assert.deepEqual(voided, open ? [pending] : [], kind);
 });
 
@@ -90,12 +94,12 @@ everyMessage(
     const asked = messageOf(stage, kind, 9);
     const effects = stage.send(asked);
     const { leader, hardState } = stage.context;
-    if (kind === 'vote.asked') {
-      assert.equal(promised(effects).find((message) => message.type === 'vote.answered')?.term, 9);
-      assert.equal(hardState.vote, n3);
-    } else if (kind === 'readIndex.asked') {
-      const answer = sent(effects).find((message) => message.type === 'readIndex.answered' && message.term === 9);
-      assert.deepEqual(answer, { type: 'readIndex.answered', from: n1, term: 9, id: 8, index: null });
+    if (kind === 'requestVote') {
+      assert.equal(promised(effects).find((message) => message.type === 'requestVoteResponse')?.term, 9);
+      assert.equal(hardState.votedFor, n3);
+    } else if (kind === 'readIndex') {
+      const answer = sent(effects).find((message) => message.type === 'readIndexResponse' && message.term === 9);
+      assert.deepEqual(answer, { type: 'readIndexResponse', from: n1, term: 9, id: 8, index: null });
     } else {
       assert.equal(leader, (questions as readonly Kind[]).includes(kind) ? asked.from : null, kind);
     }
@@ -103,11 +107,11 @@ everyMessage(
 );
 
 const answeredBy: Partial<Record<Kind, Kind>> = {
-  'append.sent': 'append.refused',
-  'heartbeat.sent': 'heartbeat.answered',
-  'snapshot.offered': 'snapshot.refused',
-  'readIndex.asked': 'readIndex.answered',
-  'vote.asked': 'vote.answered',
+  appendEntries: 'appendEntriesRejection',
+  heartbeat: 'heartbeatResponse',
+  installSnapshot: 'installSnapshotRejection',
+  readIndex: 'readIndexResponse',
+  requestVote: 'requestVoteResponse',
 };
 everyMessage(
   'a question in an older term is answered with the own one, and changes nothing',
@@ -120,13 +124,13 @@ everyMessage(
     const outgoing = sent(effects).map((message) => [message.type, message.term]);
     assert.deepEqual([effects.length, outgoing], [1, [[answeredBy[kind], 4]]]);
     const [answer] = sent(effects);
-    if (answer?.type === 'vote.answered') assert.equal(answer.granted, false);
-    if (answer?.type === 'readIndex.answered') assert.equal(answer.index, null);
+    if (answer?.type === 'requestVoteResponse') assert.equal(answer.voteGranted, false);
+    if (answer?.type === 'readIndexResponse') assert.equal(answer.index, null);
   },
 );
 
 everyMessage('an answer in an older term is ignored', answers, (stage, kind) => {
-  if (stage.role === 'preCandidate' && kind === 'preVote.answered') return; // A refusal is in the answerer's term.
+  if (stage.role === 'preCandidate' && kind === 'preVoteResponse') return; // A refusal is in the answerer's term.
   stage.tick(1);
   const before = stage.context;
   for (const from of [n2, n3]) assert.deepEqual(stage.send(messages[kind](stage, from, 3)), [], kind);
@@ -135,7 +139,12 @@ everyMessage('an answer in an older term is ignored', answers, (stage, kind) => 
 
 /* ---- what comes too late ----------------------------------------------------------------------------------------- */
 
-const late: readonly Kind[] = ['append.accepted', 'append.refused', 'heartbeat.answered', 'snapshot.refused'];
+const late: readonly Kind[] = [
+  'appendEntriesResponse',
+  'appendEntriesRejection',
+  'heartbeatResponse',
+  'installSnapshotRejection',
+];
 everywhere('what was meant for a leader says nothing to who does not lead', notLeading, (stage) => {
   const before = stage.context;
   for (const kind of late) assert.deepEqual(stage.send(messages[kind](stage, n3, 4)), [], kind);
@@ -144,7 +153,7 @@ everywhere('what was meant for a leader says nothing to who does not lead', notL
 
 everywhere('an answer to a campaign says nothing to who does not campaign', /^(follower|learner|leader)/, (stage) => {
   const before = stage.context;
-  for (const kind of ['vote.answered', 'preVote.answered'] as const) {
+  for (const kind of ['requestVoteResponse', 'preVoteResponse'] as const) {
     assert.deepEqual(stage.send(messages[kind](stage, n3, 4)), [], kind);
   }
   assert.deepEqual(stage.context, before);
@@ -156,28 +165,28 @@ everywhere('who does not lead refuses proposals, and drops a snapshot made for s
   const change = { type: 'remove', member: n3 } as const;
   const id = 1 as ProposalId;
   const inTerm = term(4);
-  const refused = [{ type: 'refuseProposals', ids: [1], reason: 'notLeader' }];
+  const refused = [{ type: 'rejectProposals', ids: [1], reason: 'notLeader' }];
   const batch = [{ id, data: Uint8Array.of(1) }];
-  assert.deepEqual(stage.send({ type: 'proposed', term: inTerm, batch }), refused);
-  assert.deepEqual(stage.send({ type: 'change.proposed', id, term: inTerm, change }), refused);
+  assert.deepEqual(stage.send({ type: 'propose', term: inTerm, batch }), refused);
+  assert.deepEqual(stage.send({ type: 'proposeConfChange', id, term: inTerm, change }), refused);
   assert.deepEqual(stage.send({ type: 'snapshot.prepared', to: n3, snapshot }), [{ type: 'dropSnapshot', to: n3 }]);
 });
 
 everywhere('who does not lead gives no read index; it asks its leader, or voids the read', notLeading, (stage) => {
-  const [answer] = sent(stage.send(messages['readIndex.asked'](stage, n3, 4)));
-  assert.deepEqual(answer, { type: 'readIndex.answered', from: n1, term: 4, id: 8, index: null });
-  const effects = stage.send({ type: 'read.asked', id: 6 as ReadId });
-  if (!leaderKnown(stage)) return assert.deepEqual(effects, [{ type: 'voidReads', ids: [6] }]);
-  assert.deepEqual(sent(effects), [{ type: 'readIndex.asked', from: n1, term: 4, id: 6 }]);
+  const [answer] = sent(stage.send(messages['readIndex'](stage, n3, 4)));
+  assert.deepEqual(answer, { type: 'readIndexResponse', from: n1, term: 4, id: 8, index: null });
+  const effects = stage.send({ type: 'clientRead', id: 6 as ReadId });
+  if (!leaderKnown(stage)) return assert.deepEqual(effects, [{ type: 'cancelReads', ids: [6] }]);
+  assert.deepEqual(sent(effects), [{ type: 'readIndex', from: n1, term: 4, id: 6 }]);
   const response = { from: n2, term: term(4), id: 6 as ReadId, index: index(3) };
-  assert.deepEqual(stage.send({ type: 'readIndex.answered', ...response }), [{ type: 'answerRead', id: 6, index: 3 }]);
+  assert.deepEqual(stage.send({ type: 'readIndexResponse', ...response }), [{ type: 'answerRead', id: 6, index: 3 }]);
 });
 
 everywhere('a read that the leader does not answer for an election timeout is void', /ing$/, (stage) => {
   if (!/follower|learner/.test(stage.role)) return;
-  const beat = () => stage.send(messages['heartbeat.sent'](stage, n2, 4));
+  const beat = () => stage.send(messages['heartbeat'](stage, n2, 4));
   const effects = Array.from({ length: 12 }, () => [...beat(), ...stage.tick(1)]).flat();
-  assert.deepEqual(effectsOf(effects, 'voidReads'), [{ type: 'voidReads', ids: [pending] }]);
+  assert.deepEqual(effectsOf(effects, 'cancelReads'), [{ type: 'cancelReads', ids: [pending] }]);
   assert.equal(stage.context.leader, n2);
 });
 
@@ -187,16 +196,20 @@ everyStage(
   'a leader of the own term that shows itself is followed, and its message handled',
   /follower.leaderless|andidate/,
   (stageOf) => {
-    for (const kind of ['append.sent', 'heartbeat.sent', 'snapshot.offered'] as const) {
+    for (const kind of ['appendEntries', 'heartbeat', 'installSnapshot'] as const) {
       const stage = stageOf();
       const effects = stage.send(messages[kind](stage, n2, 4));
       assert.equal(stage.context.leader, n2, kind);
-      const first = effects.findIndex((effect) => effect.type !== 'announce');
-      assert.equal(effectsOf(effects, 'announce').at(-1), effects[first - 1], 'it is announced before it is answered');
+      const first = effects.findIndex((effect) => effect.type !== 'reportStatus');
+      assert.equal(
+        effectsOf(effects, 'reportStatus').at(-1),
+        effects[first - 1],
+        'it is announced before it is answered',
+      );
       const outgoing = [...sent(effects), ...promised(effects)].map((message) => message.type);
-      if (kind === 'append.sent') assert.deepEqual(outgoing, ['append.accepted']);
-      else if (kind === 'heartbeat.sent') assert.deepEqual(outgoing, ['heartbeat.answered']);
-      else assert.equal(stage.state, 'follower.installing');
+      if (kind === 'appendEntries') assert.deepEqual(outgoing, ['appendEntriesResponse']);
+      else if (kind === 'heartbeat') assert.deepEqual(outgoing, ['heartbeatResponse']);
+      else assert.equal(stage.state, 'follower.installingSnapshot');
     }
   },
 );
@@ -205,17 +218,17 @@ everywhere(
   'when its election is due a member that may not campaign waits anew, without a leader',
   notLeading,
   (stage) => {
-    stage.send({ type: 'link.silent', link: 'door' });
+    stage.send({ type: 'link.down', link: 'client' });
     for (let due = 0; due < 3; due++) {
-      const { random } = stage.context;
-      for (let i = 0; stage.context.random === random && i < 20; i++) {
-        const { ticks, heard_tick, timeout } = stage.context;
+      const { randomState: random } = stage.context;
+      for (let i = 0; stage.context.randomState === random && i < 20; i++) {
+        const { ticks, election_reset_tick: heard_tick, timeout_ticks: timeout } = stage.context;
         const overdue = ticks + 1 - heard_tick >= timeout;
         stage.tick(1);
         assert.equal(stage.context.ticks, ticks + 1);
-        assert.equal(stage.context.random !== random, overdue, 'a new wait is drawn when the old one is over');
+        assert.equal(stage.context.randomState !== random, overdue, 'a new wait is drawn when the old one is over');
       }
-      assert.ok(stage.context.ticks - stage.context.heard_tick <= 1);
+      assert.ok(stage.context.ticks - stage.context.election_reset_tick <= 1);
       assert.equal(stage.context.leader, null);
       assert.match(stage.role, /follower|learner/);
     }
@@ -225,7 +238,7 @@ everywhere(
 everywhere('a heartbeat puts the election off', /^(follower|learner)/, (stage) => {
   const before = stage.state;
   for (let i = 0; i < 10; i++) {
-    stage.send(messages['heartbeat.sent'](stage, n2, 4));
+    stage.send(messages['heartbeat'](stage, n2, 4));
     const { state } = stage;
     stage.tick(9);
     assert.equal(stage.state, state);
@@ -237,25 +250,25 @@ everywhere('a heartbeat puts the election off', /^(follower|learner)/, (stage) =
 /* ---- everybody --------------------------------------------------------------------------------------------------- */
 
 everywhere('what is written counts, reported in its own term', /./, (stage) => {
-  const { durable } = stage.context;
+  const { persistedIndex: durable } = stage.context;
   const last = lastIndex(stage.context);
   const end = { index: last, term: term(last > 3 && stage.role !== 'candidate' ? 4 : 3) };
-  stage.send({ type: 'log.kept', term: term(3), end });
-  assert.equal(stage.context.durable, durable, 'reported in an older term');
+  stage.send({ type: 'log.persisted', term: term(3), lastLog: end });
+  assert.equal(stage.context.persistedIndex, durable, 'reported in an older term');
   stage.write();
-  assert.equal(stage.context.durable, last);
+  assert.equal(stage.context.persistedIndex, last);
 });
 
 everywhere('a silent connection is noted, until it works again', /./, (stage) => {
-  stage.send({ type: 'link.silent', link: 'door' });
-  assert.deepEqual([...stage.context.silent], ['door']);
-  stage.send({ type: 'link.heard', link: 'door' });
-  assert.deepEqual([...stage.context.silent], []);
+  stage.send({ type: 'link.down', link: 'client' });
+  assert.deepEqual([...stage.context.linksDown], ['client']);
+  stage.send({ type: 'link.up', link: 'client' });
+  assert.deepEqual([...stage.context.linksDown], []);
 });
 
 everywhere('what is applied is noted', /./, (stage) => {
-  stage.send({ type: 'applied', index: index(1) });
-  assert.equal(stage.context.applied, 1);
+  stage.send({ type: 'state.flushed', index: index(1) });
+  assert.equal(stage.context.flushedIndex, 1);
 });
 
 everywhere('every tick is counted, whatever comes of it', /./, (stage) => {

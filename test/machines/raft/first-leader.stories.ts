@@ -12,17 +12,17 @@ const mark = (i: number, t: number) => ({ index: index(i), term: term(t) });
 
 /** Another member asks who would vote for it, with a log that ends there. */
 const seeks = (raft: Stage, from: MemberId, last = mark(1, 1)) =>
-  raft.send({ type: 'preVote.asked', from, term: term(9), last, campaign: 1 });
+  raft.send({ type: 'preVote', from, term: term(9), lastLog: last, campaign: 1 });
 
 story('who seeks a leader asks all others, and no answer counts in the campaign that may follow', ({ raftOn }) => {
   const raft = raftOn();
-  const asked = sent(raft.send({ type: 'leader.sought' }));
-  const question = { type: 'preVote.asked', from: n1, term: 2, last: mark(1, 1), campaign: 0 };
+  const asked = sent(raft.send({ type: 'discoverLeader' }));
+  const question = { type: 'preVote', from: n1, term: 2, lastLog: mark(1, 1), campaign: 0 };
   assert.deepEqual(asked, [question, question]);
   assert.equal(raft.role, 'follower');
   raft.campaign();
   for (const from of [n2, n3]) {
-    raft.send({ type: 'preVote.answered', from, term: term(2), campaign: 0, granted: true });
+    raft.send({ type: 'preVoteResponse', from, term: term(2), campaign: 0, voteGranted: true });
   }
   assert.equal(raft.role, 'preCandidate');
 });
@@ -30,21 +30,21 @@ story('who seeks a leader asks all others, and no answer counts in the campaign 
 story('a campaign begins once all others have asked, and asks for pre-votes like any other', ({ raftOn }) => {
   const raft = raftOn();
   const [answer] = sent(seeks(raft, n2));
-  assert.ok(answer?.type === 'preVote.answered' && answer.granted);
+  assert.ok(answer?.type === 'preVoteResponse' && answer.voteGranted);
   seeks(raft, n2);
   assert.equal(raft.role, 'follower', 'one of them may lead the others');
   const effects = sent(seeks(raft, n3));
   assert.equal(raft.role, 'preCandidate');
-  assert.deepEqual(raft.context.cause, { why: 'nobodyLeads', by: null });
+  assert.deepEqual(raft.context.cause, { why: 'noLeader', by: null });
   assert.deepEqual(
     effects.map((message) => [message.type, 'campaign' in message && message.campaign]),
     [
-      ['preVote.answered', 1],
-      ['preVote.asked', 1],
-      ['preVote.asked', 1],
+      ['preVoteResponse', 1],
+      ['preVote', 1],
+      ['preVote', 1],
     ],
   );
-  assert.equal(raft.context.hardState.term, 1);
+  assert.equal(raft.context.hardState.currentTerm, 1);
 });
 
 story('the longest log goes first, of equal ones that of the smallest id', ({ raftOn }) => {
@@ -70,9 +70,9 @@ story('of equal logs that of a greater id waits for the other', ({ raftOn }) => 
 story('what was asked before a leader was known says nothing once it is lost', ({ raftOn }) => {
   const raft = raftOn();
   seeks(raft, n2);
-  raft.send({ type: 'heartbeat.sent', from: n2, term: term(1), commit: index(0), round: 1 as never });
-  assert.deepEqual(raft.send({ type: 'leader.sought' }), [], 'it has found one');
-  raft.send({ type: 'heartbeat.answered', from: n2, term: term(2), round: 0 as never });
+  raft.send({ type: 'heartbeat', from: n2, term: term(1), leaderCommit: index(0), round: 1 as never });
+  assert.deepEqual(raft.send({ type: 'discoverLeader' }), [], 'it has found one');
+  raft.send({ type: 'heartbeatResponse', from: n2, term: term(2), round: 0 as never });
   assert.equal(raft.state, 'follower.leaderless');
   seeks(raft, n3);
   assert.equal(raft.role, 'follower');
@@ -82,7 +82,7 @@ story('what was asked before a leader was known says nothing once it is lost', (
 
 story('who could not lead lets the timeout pass', ({ raftOn }) => {
   const raft = raftOn();
-  raft.send({ type: 'link.silent', link: 'bulk' });
+  raft.send({ type: 'link.down', link: 'bulk' });
   for (const id of [n2, n3]) seeks(raft, id);
   assert.equal(raft.role, 'follower');
 });

@@ -12,19 +12,19 @@ export { stories as lastResortStories };
 const mark = (i: number, t: number) => ({ index: index(i), term: term(t) });
 const five = members([n1, n2, n3, n4, n5]);
 const accepted = (from: MemberId, upTo: number) =>
-  ({ type: 'append.accepted', from, term: term(2), upTo: index(upTo) }) as const;
+  ({ type: 'appendEntriesResponse', from, term: term(2), matchIndex: index(upTo) }) as const;
 const refused = (from: MemberId, previous: number, hint: number, needsSnapshot: boolean) =>
   ({
-    type: 'append.refused',
+    type: 'appendEntriesRejection',
     from,
     term: term(2),
-    previous: index(previous),
+    prevLogIndex: index(previous),
     hint: mark(hint, 1),
     needsSnapshot,
   }) as const;
 const invited = (effects: readonly Effect[]): readonly MemberId[] =>
-  effectsOf(effects, 'send').flatMap(({ letters: all }) =>
-    all.flatMap(({ to, message }) => (message.type === 'campaign.asked' && to !== 'self' ? [to] : [])),
+  effectsOf(effects, 'send').flatMap(({ messages: all }) =>
+    all.flatMap(({ to, message }) => (message.type === 'timeoutNow' && to !== 'self' ? [to] : [])),
   );
 
 function waitForCampaign(stage: Stage): number {
@@ -44,14 +44,14 @@ function caretaker({ raftOn }: Stages, options: StageOptions = {}): Stage {
   const voters = configuration.voters.filter(({ id }) => id !== n1);
   const { campaign } = stage.context;
   for (const { id: from } of voters) {
-    stage.send({ type: 'preVote.answered', from, term: term(2), campaign, granted: true });
+    stage.send({ type: 'preVoteResponse', from, term: term(2), campaign, voteGranted: true });
   }
   stage.write();
   for (const { id: from } of voters) {
-    stage.send({ type: 'vote.answered', from, term: term(2), campaign: campaign + 1, granted: true });
+    stage.send({ type: 'requestVoteResponse', from, term: term(2), campaign: campaign + 1, voteGranted: true });
   }
   stage.write();
-  assert.deepEqual([stage.state, stage.context.durable], ['leader.caretaking', 7]);
+  assert.deepEqual([stage.state, stage.context.persistedIndex], ['leader.replicatingOnly', 7]);
   stage.take();
   return stage;
 }
@@ -61,16 +61,16 @@ story('without a state a member campaigns once it has had no leader for three el
   assert.ok(waited >= 30 && waited < 45, `${waited} ticks`);
   const following = stages.raftOn({ behind: true });
   following.tick(25);
-  following.send(messages['heartbeat.sent'](following, n2, 1));
+  following.send(messages['heartbeat'](following, n2, 1));
   assert.ok(waitForCampaign(following) >= 30, 'counted from the last leader on');
 });
 
 story('without a state a member does not campaign while it fetches one, nor as a learner', (stages) => {
   const fetching = stages.raftOn({ behind: true });
-  fetching.send({ type: 'snapshot.offered', from: n2, term: term(1), snapshot: { ...snapshot, ...mark(9, 1) } });
+  fetching.send({ type: 'installSnapshot', from: n2, term: term(1), snapshot: { ...snapshot, ...mark(9, 1) } });
   const learner = stages.raftOn({ behind: true, configuration: members([n2, n3], [n1]) });
   const whole = stages.raftOn();
-  whole.send({ type: 'snapshot.offered', from: n2, term: term(1), snapshot: { ...snapshot, ...mark(9, 1) } });
+  whole.send({ type: 'installSnapshot', from: n2, term: term(1), snapshot: { ...snapshot, ...mark(9, 1) } });
   for (const stage of [fetching, learner, whole]) {
     assert.equal(waitForCampaign(stage), Infinity);
     assert.match(stage.state, /installing/);
@@ -83,21 +83,21 @@ story(
     const stage = caretaker(stages, { configuration: members([n1, n2], [n3]) });
     const batch = [{ id: 1 as ProposalId, data: Uint8Array.of(1) }];
     const change = { type: 'remove', member: n3 } as const;
-    const reasons = (effects: readonly Effect[]) => effectsOf(effects, 'refuseProposals').map(({ reason }) => reason);
+    const reasons = (effects: readonly Effect[]) => effectsOf(effects, 'rejectProposals').map(({ reason }) => reason);
     for (const [inTerm, reason] of [
       [1, 'staleTerm'],
-      [2, 'handingOver'],
+      [2, 'transferringLeadership'],
     ] as const) {
-      assert.deepEqual(reasons(stage.send({ type: 'proposed', term: term(inTerm), batch })), [reason]);
-      const proposal = { type: 'change.proposed', id: 2 as ProposalId, term: term(inTerm), change } as const;
+      assert.deepEqual(reasons(stage.send({ type: 'propose', term: term(inTerm), batch })), [reason]);
+      const proposal = { type: 'proposeConfChange', id: 2 as ProposalId, term: term(inTerm), change } as const;
       assert.deepEqual(reasons(stage.send(proposal)), [reason]);
     }
-    assert.deepEqual(stage.send({ type: 'read.asked', id: 1 as ReadId }), [{ type: 'voidReads', ids: [1] }]);
-    const [answer] = sent(stage.send(messages['readIndex.asked'](stage, n2, 2)));
-    assert.ok(answer?.type === 'readIndex.answered' && answer.index === null);
+    assert.deepEqual(stage.send({ type: 'clientRead', id: 1 as ReadId }), [{ type: 'cancelReads', ids: [1] }]);
+    const [answer] = sent(stage.send(messages['readIndex'](stage, n2, 2)));
+    assert.ok(answer?.type === 'readIndexResponse' && answer.index === null);
     const effects = stage.send(accepted(n2, 7));
-    assert.deepEqual([stage.context.hardState.commit, stage.context.handed], [7, 4]);
-    assert.deepEqual([...effectsOf(effects, 'apply'), ...effectsOf(effects, 'openDoor')], []);
+    assert.deepEqual([stage.context.hardState.commitIndex, stage.context.lastApplied], [7, 4]);
+    assert.deepEqual([...effectsOf(effects, 'apply'), ...effectsOf(effects, 'startServing')], []);
   },
 );
 
@@ -105,8 +105,8 @@ story('a leader without a state offers nobody a snapshot', (stages) => {
   const stage = caretaker(stages);
   assert.deepEqual(stage.send(refused(n2, 6, 6, true)), []);
   stage.tick(4);
-  assert.deepEqual(stage.send(messages['heartbeat.answered'](stage, n2, 2)), []);
-  assert.equal(stage.state, 'leader.caretaking');
+  assert.deepEqual(stage.send(messages['heartbeatResponse'](stage, n2, 2)), []);
+  assert.equal(stage.state, 'leader.replicatingOnly');
 });
 
 story('a leader without a state leaves to the first whole voter that has its log, committed or not', (stages) => {
@@ -114,37 +114,37 @@ story('a leader without a state leaves to the first whole voter that has its log
   for (const damaged of [n2, n3, n4]) stage.send(refused(damaged, 6, 6, true));
   stage.send(accepted(6n as MemberId, 7));
   stage.send(accepted(n5, 6));
-  assert.equal(stage.state, 'leader.caretaking', 'a learner has it, and a voter a part of it');
+  assert.equal(stage.state, 'leader.replicatingOnly', 'a learner has it, and a voter a part of it');
   const effects = stage.send(accepted(n5, 7));
   assert.deepEqual(invited(effects), [n5]);
-  assert.deepEqual([stage.state, stage.context.hardState.commit], ['follower.installing', 4]);
+  assert.deepEqual([stage.state, stage.context.hardState.commitIndex], ['follower.installingSnapshot', 4]);
   assert.ok(waitForCampaign(stage) >= 30, 'the one it asked has its chance');
 });
 
 story('a leader whose log begins too late for a whole voter leaves to a damaged one with more of it', (stages) => {
   const stage = caretaker(stages, { configuration: { ...members([n1, n2, n3]), learners: [{ id: n4, name: 'n4' }] } });
   assert.deepEqual(effectsOf(stage.send(refused(n4, 6, 1, false)), 'prepareSnapshot'), []);
-  assert.equal(stage.state, 'leader.caretaking', 'a learner cannot lead');
+  assert.equal(stage.state, 'leader.replicatingOnly', 'a learner cannot lead');
   const effects = stage.send(refused(n3, 6, 1, false));
-  assert.equal(stage.state, 'follower.installing');
+  assert.equal(stage.state, 'follower.installingSnapshot');
   assert.deepEqual([...invited(effects), ...effectsOf(effects, 'prepareSnapshot')], []);
 });
 
 story('once the state has come, what was committed after it is applied, each entry once', (stages) => {
   const stage = caretaker(stages);
   stage.send(accepted(n3, 7));
-  assert.equal(stage.context.hardState.commit, 7);
-  stage.send(messages['heartbeat.sent'](stage, n3, 3));
+  assert.equal(stage.context.hardState.commitIndex, 7);
+  stage.send(messages['heartbeat'](stage, n3, 3));
   const at = { ...mark(5, 1), configuration: members([n1, n2, n3]) };
-  stage.send({ type: 'snapshot.offered', from: n3, term: term(3), snapshot: { ...snapshot, ...at } });
+  stage.send({ type: 'installSnapshot', from: n3, term: term(3), snapshot: { ...snapshot, ...at } });
   stage.log.install(at);
-  const effects = stage.send({ type: 'snapshot.installed', mark: at });
+  const effects = stage.send({ type: 'snapshot.installed', lastIncluded: at });
   const applied = effectsOf(effects, 'apply').flatMap(({ entries }) => entries.map((entry) => entry.index));
   assert.deepEqual([stage.state, applied], ['follower.following', [6, 7]]);
 });
 
 story('a leader without a state checks its quorum like any other', (stages) => {
-  const stage = stagesByState['leader.caretaking']?.(stages);
+  const stage = stagesByState['leader.replicatingOnly']?.(stages);
   stage?.tick(11);
-  assert.equal(stage?.state, 'follower.installing', 'it reaches no quorum');
+  assert.equal(stage?.state, 'follower.installingSnapshot', 'it reaches no quorum');
 });

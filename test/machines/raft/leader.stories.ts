@@ -9,9 +9,9 @@ const { story, stories } = storybook();
 export { stories as leaderStories };
 
 const mark = (i: number, t: number) => ({ index: index(i), term: term(t) });
-const read = (id: number) => ({ type: 'read.asked', id: id as ReadId }) as const;
+const read = (id: number) => ({ type: 'clientRead', id: id as ReadId }) as const;
 const answer = (from: typeof n1, round: number, inTerm = 2) =>
-  ({ type: 'heartbeat.answered', from, term: term(inTerm), round: round as Round }) as const;
+  ({ type: 'heartbeatResponse', from, term: term(inTerm), round: round as Round }) as const;
 const answered = (effects: Parameters<typeof effectsOf>[0]) =>
   effectsOf(effects, 'answerRead').map(({ id, index: at }) => [id, at]);
 
@@ -23,9 +23,9 @@ story('a chart that nobody gave a way out says so', ({ machine, raftOn }) => {
       hardState: raft.context.hardState,
       log: raft.log,
       configurations: raft.log.configurations,
-      applied: index(0),
+      flushedIndex: index(0),
       seed: 1,
-      behind: false,
+      needsSnapshot: false,
       settings: raft.context.settings,
     },
   });
@@ -38,19 +38,19 @@ story('a chart that nobody gave a way out says so', ({ machine, raftOn }) => {
 story('until its first entry is committed a leader gives no read index', ({ raftOn }) => {
   const raft = raftOn();
   raft.campaign();
-  raft.send({ type: 'preVote.answered', from: n2, term: term(2), campaign: 1, granted: true });
+  raft.send({ type: 'preVoteResponse', from: n2, term: term(2), campaign: 1, voteGranted: true });
   raft.write();
-  raft.send({ type: 'vote.answered', from: n2, term: term(2), campaign: 2, granted: true });
-  assert.equal(raft.state, 'leader.settling');
-  assert.deepEqual(effectsOf(raft.send(read(1)), 'voidReads')[0]?.ids, [1]);
-  const [relayed] = sent(raft.send({ type: 'readIndex.asked', from: n3, term: term(2), id: 4 as ReadId }));
-  assert.ok(relayed?.type === 'readIndex.answered' && relayed.index === null);
+  raft.send({ type: 'requestVoteResponse', from: n2, term: term(2), campaign: 2, voteGranted: true });
+  assert.equal(raft.state, 'leader.committingNoOp');
+  assert.deepEqual(effectsOf(raft.send(read(1)), 'cancelReads')[0]?.ids, [1]);
+  const [relayed] = sent(raft.send({ type: 'readIndex', from: n3, term: term(2), id: 4 as ReadId }));
+  assert.ok(relayed?.type === 'readIndexResponse' && relayed.index === null);
 });
 
 story('reads share a round, later ones wait for the next; an old answer confirms nothing', ({ leaderOn }) => {
   const raft = leaderOn();
   const [beat] = sent(raft.send(read(1)));
-  assert.ok(beat?.type === 'heartbeat.sent');
+  assert.ok(beat?.type === 'heartbeat');
   assert.deepEqual(raft.send(read(2)), []);
   assert.deepEqual(answered(raft.send(answer(n2, beat.round - 1))), []);
   assert.deepEqual(answered(raft.send(answer(n2, beat.round))), [[1, 2]]);
@@ -59,16 +59,16 @@ story('reads share a round, later ones wait for the next; an old answer confirms
 });
 
 story('who asks for a read index confirms the leader: of three nobody else is asked, of five one more', (stages) => {
-  const question = { type: 'readIndex.asked', from: n3, term: term(2), id: 4 as ReadId } as const;
-  const given = { type: 'readIndex.answered', from: n1, term: 2, id: 4, index: 2 };
+  const question = { type: 'readIndex', from: n3, term: term(2), id: 4 as ReadId } as const;
+  const given = { type: 'readIndexResponse', from: n1, term: 2, id: 4, index: 2 };
   assert.deepEqual(sent(stages.leaderOn().send(question)), [given]);
   assert.deepEqual(
     sent(stages.leaderOn({ configuration: members([n1, n2], [n3]) }).send(question)).map(({ type }) => type),
-    ['heartbeat.sent', 'heartbeat.sent'],
+    ['heartbeat', 'heartbeat'],
     'a learner confirms nobody',
   );
   const raft = stages.leaderOn({ configuration: members([n1, n2, n3, n4, 5n as never]) });
-  assert.ok(sent(raft.send(question)).every(({ type }) => type === 'heartbeat.sent'));
+  assert.ok(sent(raft.send(question)).every(({ type }) => type === 'heartbeat'));
   raft.send(answer(n2, raft.context.round));
   assert.deepEqual(sent(raft.send(answer(n4, raft.context.round))), [given]);
 });
@@ -95,20 +95,20 @@ story('stepping down cancels reads and stops serving clients', ({ leaderOn }) =>
   const raft = leaderOn();
   raft.send(read(1));
   const effects = raft.send(answer(n2, 1, 9));
-  assert.deepEqual(effectsOf(effects, 'voidReads')[0]?.ids, [1]);
-  assert.deepEqual(effectsOf(effects, 'closeDoor'), [{ type: 'closeDoor', term: 2 }]);
+  assert.deepEqual(effectsOf(effects, 'cancelReads')[0]?.ids, [1]);
+  assert.deepEqual(effectsOf(effects, 'stopServing'), [{ type: 'stopServing', term: 2 }]);
 });
 
 story('a follower relays a read under its own id, and a change of leader voids it', ({ followerOn }) => {
   const raft = followerOn();
-  assert.deepEqual(sent(raft.send(read(5))), [{ type: 'readIndex.asked', from: n1, term: 1, id: 5 }]);
-  const late = { type: 'readIndex.answered', term: term(1), id: 5 as ReadId, index: index(1) } as const;
+  assert.deepEqual(sent(raft.send(read(5))), [{ type: 'readIndex', from: n1, term: 1, id: 5 }]);
+  const late = { type: 'readIndexResponse', term: term(1), id: 5 as ReadId, index: index(1) } as const;
   assert.deepEqual(raft.send({ ...late, from: n3 }), [], 'not the leader');
   raft.send(read(6));
   assert.deepEqual(answered(raft.send({ ...late, from: n2 })), [[5, 1]]);
-  const effects = raft.send({ type: 'heartbeat.sent', from: n3, term: term(2), commit: index(0), round: 1 as Round });
-  assert.deepEqual(effectsOf(effects, 'voidReads')[0]?.ids, [6]);
-  assert.deepEqual(effectsOf(raft.tick(11), 'voidReads'), [], 'a read is voided once');
+  const effects = raft.send({ type: 'heartbeat', from: n3, term: term(2), leaderCommit: index(0), round: 1 as Round });
+  assert.deepEqual(effectsOf(effects, 'cancelReads')[0]?.ids, [6]);
+  assert.deepEqual(effectsOf(raft.tick(11), 'cancelReads'), [], 'a read is voided once');
 });
 
 story(
@@ -126,10 +126,10 @@ story(
 story('a slow log that moves deposes nobody', ({ leaderOn }) => {
   const raft = leaderOn();
   for (let i = 0; i < 6; i++) {
-    raft.send({ type: 'proposed', term: term(2), batch: [{ id: i as ProposalId, data: Uint8Array.of(i) }] });
+    raft.send({ type: 'propose', term: term(2), batch: [{ id: i as ProposalId, data: Uint8Array.of(i) }] });
     raft.tick(8);
     raft.write();
-    raft.send({ type: 'append.accepted', from: n2, term: term(2), upTo: index(3 + i) });
+    raft.send({ type: 'appendEntriesResponse', from: n2, term: term(2), matchIndex: index(3 + i) });
     raft.send(answer(n3, raft.context.round));
     assert.equal(raft.role, 'leader');
   }
@@ -139,57 +139,64 @@ story('membership changes one at a time, in force when appended', ({ leaderOn })
   const raft = leaderOn();
   const add = (id: number) =>
     ({
-      type: 'change.proposed',
+      type: 'proposeConfChange',
       id: id as ProposalId,
       term: term(2),
       change: { type: 'addLearner', member: { id: n4, name: 'n4' } },
     }) as const;
   const effects = raft.send(add(1));
-  assert.equal(effectsOf(effects, 'announce')[0]?.configuration.learners.length, 1);
+  assert.equal(effectsOf(effects, 'reportStatus')[0]?.configuration.learners.length, 1);
   assert.ok(raft.context.progress.has(n4));
-  assert.equal(effectsOf(raft.send(add(2)), 'refuseProposals')[0]?.reason, 'changeInProgress');
+  assert.equal(effectsOf(raft.send(add(2)), 'rejectProposals')[0]?.reason, 'changeInProgress');
 });
 
 story('a member whose state is gone votes, and acknowledges nothing before a snapshot is installed', ({ raftOn }) => {
   const raft = raftOn({ behind: true });
-  assert.equal(raft.state, 'follower.installing');
+  assert.equal(raft.state, 'follower.installingSnapshot');
   raft.tick(29);
-  assert.equal(raft.state, 'follower.installing', 'it leaves campaigning to others');
-  const question = { from: n3, term: term(1), last: mark(9, 1), campaign: 1 };
-  const [vote] = promised(raft.send({ type: 'vote.asked', ...question, transfer: true }));
-  assert.ok(vote?.type === 'vote.answered' && vote.granted);
-  const append = { from: n2, term: term(1), previous: mark(1, 1), entries: [], commit: index(1) };
-  const [refusal] = sent(raft.send({ type: 'append.sent', ...append }));
-  assert.ok(refusal?.type === 'append.refused' && refusal.needsSnapshot);
+  assert.equal(raft.state, 'follower.installingSnapshot', 'it leaves campaigning to others');
+  const question = { from: n3, term: term(1), lastLog: mark(9, 1), campaign: 1 };
+  const [vote] = promised(raft.send({ type: 'requestVote', ...question, leaderTransfer: true }));
+  assert.ok(vote?.type === 'requestVoteResponse' && vote.voteGranted);
+  const append = { from: n2, term: term(1), prevLog: mark(1, 1), entries: [], leaderCommit: index(1) };
+  const [refusal] = sent(raft.send({ type: 'appendEntries', ...append }));
+  assert.ok(refusal?.type === 'appendEntriesRejection' && refusal.needsSnapshot);
   const snapshot = { ...mark(7, 1), configuration: members([n1, n2, n3]), id: 's1', size_bytes: 10 };
-  const offer = { type: 'snapshot.offered', from: n2, term: term(1), snapshot } as const;
-  assert.equal(effectsOf(raft.send(offer), 'installSnapshot').length, 1);
+  const offer = { type: 'installSnapshot', from: n2, term: term(1), snapshot } as const;
+  assert.equal(effectsOf(raft.send(offer), 'fetchSnapshot').length, 1);
   assert.deepEqual(raft.send(offer), [], 'a repeated offer begins nothing anew');
   raft.log.install(snapshot);
-  const effects = raft.send({ type: 'snapshot.installed', mark: snapshot });
+  const effects = raft.send({ type: 'snapshot.installed', lastIncluded: snapshot });
   assert.equal(raft.state, 'follower.following');
-  assert.deepEqual(promised(effects), [{ type: 'append.accepted', from: n1, term: 1, upTo: 7 }]);
-  assert.equal(raft.context.hardState.commit, 7);
-  assert.equal(raft.context.handed, 7);
+  assert.deepEqual(promised(effects), [{ type: 'appendEntriesResponse', from: n1, term: 1, matchIndex: 7 }]);
+  assert.equal(raft.context.hardState.commitIndex, 7);
+  assert.equal(raft.context.lastApplied, 7);
 });
 
 story('the log may be cut at the snapshot before raft learns that it is installed', ({ followerOn }) => {
   const raft = followerOn({ terms: [1, 1, 1] });
   const previous = mark(3, 1);
-  raft.send({ type: 'append.sent', from: n2, term: term(1), previous, entries: [command(4, 1)], commit: index(4) });
+  raft.send({
+    type: 'appendEntries',
+    from: n2,
+    term: term(1),
+    prevLog: previous,
+    entries: [command(4, 1)],
+    leaderCommit: index(4),
+  });
   const snapshot = { ...mark(9, 1), configuration: members([n1, n2, n3]), id: 's1', size_bytes: 10 };
-  raft.send({ type: 'snapshot.offered', from: n2, term: term(1), snapshot });
-  assert.equal(raft.state, 'follower.installing');
+  raft.send({ type: 'installSnapshot', from: n2, term: term(1), snapshot });
+  assert.equal(raft.state, 'follower.installingSnapshot');
   // Entry 4 was written together with the installation: its message comes when the log no longer holds it.
   raft.log.install(snapshot);
-  assert.deepEqual(effectsOf(raft.send({ type: 'log.kept', term: term(1), end: mark(4, 1) }), 'apply'), []);
-  const heartbeat = { type: 'heartbeat.sent', from: n3, term: term(2), commit: index(0), round: 1 as Round } as const;
-  const own = effectsOf(raft.send(heartbeat), 'persist')[0]?.then[0]?.message;
-  assert.deepEqual(own, { type: 'log.kept', term: 2, end: mark(9, 1) });
-  assert.deepEqual(effectsOf(raft.send({ type: 'snapshot.installed', mark: snapshot }), 'apply'), []);
+  assert.deepEqual(effectsOf(raft.send({ type: 'log.persisted', term: term(1), lastLog: mark(4, 1) }), 'apply'), []);
+  const heartbeat = { type: 'heartbeat', from: n3, term: term(2), leaderCommit: index(0), round: 1 as Round } as const;
+  const own = effectsOf(raft.send(heartbeat), 'persist')[0]?.messages[0]?.message;
+  assert.deepEqual(own, { type: 'log.persisted', term: 2, lastLog: mark(9, 1) });
+  assert.deepEqual(effectsOf(raft.send({ type: 'snapshot.installed', lastIncluded: snapshot }), 'apply'), []);
   assert.equal(raft.error, null);
-  assert.equal(raft.context.handed, 9);
-  assert.equal(raft.context.durable, 9);
+  assert.equal(raft.context.lastApplied, 9);
+  assert.equal(raft.context.persistedIndex, 9);
 });
 
 story(
@@ -197,22 +204,22 @@ story(
   ({ followerOn, leaderOn }) => {
     const raft = followerOn();
     const snapshot = { ...mark(7, 1), configuration: members([n1, n2, n3]), id: 's1', size_bytes: 10 };
-    raft.send({ type: 'snapshot.offered', from: n2, term: term(1), snapshot });
+    raft.send({ type: 'installSnapshot', from: n2, term: term(1), snapshot });
     const [refusal] = sent(raft.send({ type: 'snapshot.failed', index: index(7), reason: 'a piece is damaged' }));
-    assert.ok(refusal?.type === 'snapshot.refused' && refusal.reason === 'a piece is damaged');
+    assert.ok(refusal?.type === 'installSnapshotRejection' && refusal.reason === 'a piece is damaged');
     assert.equal(raft.state, 'follower.following');
     const leader = leaderOn();
     leader.send({
-      type: 'append.refused',
+      type: 'appendEntriesRejection',
       from: n3,
       term: term(2),
-      previous: index(2),
+      prevLogIndex: index(2),
       hint: mark(1, 1),
       needsSnapshot: true,
     });
     leader.send({ type: 'snapshot.prepared', to: n3, snapshot });
     const effects = leader.send({ ...refusal, from: n3, term: term(2) });
     assert.deepEqual(effectsOf(effects, 'dropSnapshot')[0]?.to, n3);
-    assert.equal(leader.context.progress.get(n3)?.phase, 'probing');
+    assert.equal(leader.context.progress.get(n3)?.state, 'probe');
   },
 );

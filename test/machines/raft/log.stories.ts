@@ -11,15 +11,22 @@ export { stories as logStories };
 
 const mark = (i: number, t: number) => ({ index: index(i), term: term(t) });
 const append = (inTerm: number, previous: ReturnType<typeof mark>, entries: readonly Entry[], commit = 1) =>
-  ({ type: 'append.sent', from: n2, term: term(inTerm), previous, entries, commit: index(commit) }) as const;
+  ({
+    type: 'appendEntries',
+    from: n2,
+    term: term(inTerm),
+    prevLog: previous,
+    entries,
+    leaderCommit: index(commit),
+  }) as const;
 const proposed = (inTerm: number, ...ids: number[]) =>
   ({
-    type: 'proposed',
+    type: 'propose',
     term: term(inTerm),
     batch: ids.map((id) => ({ id: id as ProposalId, data: Uint8Array.of(id) })),
   }) as const;
 const accepted = (from: typeof n1, inTerm: number, upTo: number) =>
-  ({ type: 'append.accepted', from, term: term(inTerm), upTo: index(upTo) }) as const;
+  ({ type: 'appendEntriesResponse', from, term: term(inTerm), matchIndex: index(upTo) }) as const;
 
 story(
   'an acknowledgement waits for the write; a repeated append is acknowledged at once only when it is on disk',
@@ -28,12 +35,12 @@ story(
     const message = append(1, mark(1, 1), [command(2, 1)]);
     const first = raft.send(message);
     assert.deepEqual(sent(first), []);
-    assert.deepEqual(promised(first), [{ type: 'append.accepted', from: n1, term: 1, upTo: 2 }]);
+    assert.deepEqual(promised(first), [{ type: 'appendEntriesResponse', from: n1, term: 1, matchIndex: 2 }]);
     const again = raft.send(message);
     assert.deepEqual(sent(again), [], 'it is not durable yet');
     assert.equal(promised(again).length, 1);
     raft.write();
-    assert.deepEqual(sent(raft.send(message)), [{ type: 'append.accepted', from: n1, term: 1, upTo: 2 }]);
+    assert.deepEqual(sent(raft.send(message)), [{ type: 'appendEntriesResponse', from: n1, term: 1, matchIndex: 2 }]);
   },
 );
 
@@ -51,29 +58,29 @@ story('from the first conflict on the log is replaced, and own durability with i
     [3],
   );
   assert.equal(lastIndex(raft.context), 3);
-  assert.equal(raft.context.durable, 2);
+  assert.equal(raft.context.persistedIndex, 2);
 });
 
 story('an append after a gap or a conflict is refused with the place where the logs may agree', ({ followerOn }) => {
   const raft = followerOn({ terms: [1, 2, 2, 2], term: 5 });
   const [gap] = sent(raft.send(append(5, mark(9, 5), [])));
-  assert.ok(gap?.type === 'append.refused');
+  assert.ok(gap?.type === 'appendEntriesRejection');
   assert.deepEqual(gap.hint, mark(4, 2));
   const [conflict] = sent(raft.send(append(5, mark(4, 1), [])));
-  assert.ok(conflict?.type === 'append.refused');
+  assert.ok(conflict?.type === 'appendEntriesRejection');
   assert.deepEqual(conflict.hint, mark(1, 1), 'all of term 2 is skipped at once');
 });
 
 story('commit moves only as far as the append showed that the logs agree', ({ followerOn }) => {
   const raft = followerOn({ terms: [1, 1, 1, 1], term: 1 });
   raft.send(append(1, mark(1, 1), [command(2, 1)], 4));
-  assert.equal(raft.context.hardState.commit, 2);
+  assert.equal(raft.context.hardState.commitIndex, 2);
 });
 
 story('the state is handed nothing that the own log does not hold durably', ({ followerOn }) => {
   const raft = followerOn();
   const effects = raft.send(append(1, mark(1, 1), [command(2, 1)], 2));
-  assert.equal(raft.context.hardState.commit, 2);
+  assert.equal(raft.context.hardState.commitIndex, 2);
   assert.deepEqual(effectsOf(effects, 'apply'), []);
   raft.write();
   assert.deepEqual(
@@ -87,13 +94,13 @@ story(
   ({ followerOn }) => {
     const raft = followerOn();
     raft.send(append(1, mark(1, 1), [command(2, 1)]));
-    assert.deepEqual(raft.send({ type: 'log.kept', term: term(1), end: mark(2, 9) }), []);
-    assert.equal(raft.context.durable, 1);
-    raft.send({ type: 'heartbeat.sent', from: n2, term: term(2), commit: index(0), round: 1 as never });
-    raft.send({ type: 'log.kept', term: term(1), end: mark(2, 1) });
-    assert.equal(raft.context.durable, 1, 'reported in an older term');
+    assert.deepEqual(raft.send({ type: 'log.persisted', term: term(1), lastLog: mark(2, 9) }), []);
+    assert.equal(raft.context.persistedIndex, 1);
+    raft.send({ type: 'heartbeat', from: n2, term: term(2), leaderCommit: index(0), round: 1 as never });
+    raft.send({ type: 'log.persisted', term: term(1), lastLog: mark(2, 1) });
+    assert.equal(raft.context.persistedIndex, 1, 'reported in an older term');
     raft.write();
-    assert.equal(raft.context.durable, 2, 'the write of the new term reported it again');
+    assert.equal(raft.context.persistedIndex, 2, 'the write of the new term reported it again');
   },
 );
 
@@ -112,41 +119,41 @@ story('a batch is one write and one append for each follower; ids are confirmed 
 story('commit needs a quorum of distinct voters, each counted for what is durable there', ({ leaderOn }) => {
   const raft = leaderOn({ configuration: members([n1, n2, n3, n4, 5n as never]) });
   raft.send(proposed(2, 1));
-  const before = raft.context.hardState.commit;
+  const before = raft.context.hardState.commitIndex;
   raft.send(accepted(n2, 2, 3));
   raft.send(accepted(n2, 2, 3));
   raft.send(accepted(n2, 2, 3));
-  assert.equal(raft.context.hardState.commit, before, 'a repeated acknowledgement counts once');
+  assert.equal(raft.context.hardState.commitIndex, before, 'a repeated acknowledgement counts once');
   raft.send(accepted(n3, 2, 3));
-  assert.equal(raft.context.hardState.commit, before, 'the own log is not written yet');
+  assert.equal(raft.context.hardState.commitIndex, before, 'the own log is not written yet');
   raft.write();
-  assert.equal(raft.context.hardState.commit, 3);
+  assert.equal(raft.context.hardState.commitIndex, 3);
 });
 
 story('an entry of an older term is not committed by counting (figure 8)', ({ raftOn }) => {
   const raft = raftOn({ terms: [1, 2, 2], term: 2 });
   raft.campaign();
-  raft.send({ type: 'preVote.answered', from: n2, term: term(3), campaign: 1, granted: true });
+  raft.send({ type: 'preVoteResponse', from: n2, term: term(3), campaign: 1, voteGranted: true });
   raft.write();
-  raft.send({ type: 'vote.answered', from: n2, term: term(3), campaign: 2, granted: true });
-  assert.equal(raft.context.opened, 4);
+  raft.send({ type: 'requestVoteResponse', from: n2, term: term(3), campaign: 2, voteGranted: true });
+  assert.equal(raft.context.noOpIndex, 4);
   raft.send(accepted(n2, 3, 3));
   raft.send(accepted(n3, 3, 3));
-  assert.equal(raft.context.hardState.commit, 1, 'entry 3 is on all members, and of term 2');
+  assert.equal(raft.context.hardState.commitIndex, 1, 'entry 3 is on all members, and of term 2');
   raft.write();
   raft.send(accepted(n2, 3, 4));
-  assert.equal(raft.context.hardState.commit, 4);
+  assert.equal(raft.context.hardState.commitIndex, 4);
 });
 
 story(
   'proposals of another term, at a follower, or beyond the bound are refused by name',
   ({ followerOn, leaderOn }) => {
     const raft = leaderOn();
-    assert.equal(effectsOf(raft.send(proposed(1, 7)), 'refuseProposals')[0]?.reason, 'staleTerm');
+    assert.equal(effectsOf(raft.send(proposed(1, 7)), 'rejectProposals')[0]?.reason, 'staleTerm');
     const big = { id: 8 as ProposalId, data: new Uint8Array(limits.uncommitted_bytes_max) };
-    assert.equal(effectsOf(raft.send({ type: 'proposed', term: term(2), batch: [big] }), 'confirmAppended').length, 1);
-    assert.equal(effectsOf(raft.send(proposed(2, 9)), 'refuseProposals')[0]?.reason, 'tooManyUncommitted');
-    assert.equal(effectsOf(followerOn().send(proposed(1, 7)), 'refuseProposals')[0]?.reason, 'notLeader');
+    assert.equal(effectsOf(raft.send({ type: 'propose', term: term(2), batch: [big] }), 'confirmAppended').length, 1);
+    assert.equal(effectsOf(raft.send(proposed(2, 9)), 'rejectProposals')[0]?.reason, 'tooManyUncommitted');
+    assert.equal(effectsOf(followerOn().send(proposed(1, 7)), 'rejectProposals')[0]?.reason, 'notLeader');
   },
 );
 
@@ -154,19 +161,23 @@ story('a slow follower gets no more than its window', ({ leaderOn }) => {
   const raft = leaderOn();
   for (let i = 0; i < limits.appends_in_flight_max + 50; i++) raft.send(proposed(2, i));
   const row = raft.context.progress.get(n2);
-  assert.equal(row?.flights.length, limits.appends_in_flight_max);
+  assert.equal(row?.inflights.length, limits.appends_in_flight_max);
   const effects = raft.send(accepted(n2, 2, 10));
   assert.ok(sent(effects).length > 0, 'an acknowledgement lets the next appends go');
 });
 
 story('a refusal brings the leader back to where the logs agree; a late one is ignored', ({ leaderOn }) => {
   const raft = leaderOn({ terms: [1, 1, 1, 1], term: 1 });
-  const refusal = { type: 'append.refused', from: n3, term: term(2), needsSnapshot: false } as const;
+  const refusal = { type: 'appendEntriesRejection', from: n3, term: term(2), needsSnapshot: false } as const;
   raft.send(proposed(2, 1));
-  assert.deepEqual(sent(raft.send({ ...refusal, previous: index(4), hint: mark(2, 1) })), [], 'acknowledged before');
-  const [again] = sent(raft.send({ ...refusal, previous: index(6), hint: mark(5, 2) }));
-  assert.ok(again?.type === 'append.sent');
-  assert.deepEqual(again.previous, mark(5, 2));
+  assert.deepEqual(
+    sent(raft.send({ ...refusal, prevLogIndex: index(4), hint: mark(2, 1) })),
+    [],
+    'acknowledged before',
+  );
+  const [again] = sent(raft.send({ ...refusal, prevLogIndex: index(6), hint: mark(5, 2) }));
+  assert.ok(again?.type === 'appendEntries');
+  assert.deepEqual(again.prevLog, mark(5, 2));
 });
 
 story('a heartbeat carries no more of the commit index than the follower acknowledged in this term', ({ leaderOn }) => {
@@ -174,8 +185,8 @@ story('a heartbeat carries no more of the commit index than the follower acknowl
   raft.send(proposed(2, 1));
   raft.write();
   raft.send(accepted(n2, 2, 3));
-  assert.equal(raft.context.hardState.commit, 3);
-  const beats = sent(raft.tick(2)).flatMap((m) => (m.type === 'heartbeat.sent' ? [m.commit] : []));
+  assert.equal(raft.context.hardState.commitIndex, 3);
+  const beats = sent(raft.tick(2)).flatMap((m) => (m.type === 'heartbeat' ? [m.leaderCommit] : []));
   assert.deepEqual(beats, [3, 2]);
 });
 
@@ -187,33 +198,40 @@ story('an acknowledgement of what the leader does not hold is a broken invariant
 
 story('a state beyond what is committed is a broken invariant', ({ followerOn }) => {
   const raft = followerOn({ terms: [1, 1, 1], commit: 2 });
-  raft.send({ type: 'applied', index: index(3) });
+  raft.send({ type: 'state.flushed', index: index(3) });
   assert.match(String(raft.error), /only what is committed is applied/);
 });
 
 story('a log of large entries is trimmed by its bytes, long before it has many of them', ({ raftOn }) => {
   const raft = raftOn({ terms: Array.from({ length: 100 }, () => 1), commit: 100, text: 'x'.repeat(1024 * 1024) });
-  const [trim] = effectsOf(raft.send({ type: 'applied', index: index(90) }), 'trimLog');
+  const [trim] = effectsOf(raft.send({ type: 'state.flushed', index: index(90) }), 'trimLog');
   assert.ok(trim, 'a hundred MiB are more than a log may hold');
-  const kept_bytes = (90 - trim.mark.index) * 1024 * 1024;
+  const kept_bytes = (90 - trim.lastIncluded.index) * 1024 * 1024;
   assert.ok(kept_bytes <= limits.log_bytes_before_trim / 2, `${kept_bytes} bytes stay`);
   assert.ok(kept_bytes > 0, 'a follower close behind is still served');
 });
 
 story('the log is trimmed below what is applied, with the membership in force there, once', ({ followerOn }) => {
   const raft = followerOn({ terms: Array.from({ length: 1200 }, () => 1), commit: 1200 });
-  const [trim] = effectsOf(raft.send({ type: 'applied', index: index(1200) }), 'trimLog');
-  assert.deepEqual([trim?.mark.index, trim?.mark.term], [700, 1]);
-  assert.equal(trim?.mark.configuration.voters.length, 3);
-  assert.deepEqual(raft.send({ type: 'applied', index: index(1200) }), []);
+  const [trim] = effectsOf(raft.send({ type: 'state.flushed', index: index(1200) }), 'trimLog');
+  assert.deepEqual([trim?.lastIncluded.index, trim?.lastIncluded.term], [700, 1]);
+  assert.equal(trim?.lastIncluded.configuration.voters.length, 3);
+  assert.deepEqual(raft.send({ type: 'state.flushed', index: index(1200) }), []);
 });
 
 story('a trimmed log begins with the membership at its mark, not with a later one', ({ followerOn }) => {
   const raft = followerOn({ terms: Array.from({ length: 1200 }, () => 1), commit: 1200 });
   const later = { index: index(1201), term: term(1), kind: 'configuration', configuration: members([n1, n2]) } as const;
   const previous = { index: index(1200), term: term(1) };
-  raft.send({ type: 'append.sent', from: n2, term: term(1), previous, entries: [later], commit: index(1200) });
+  raft.send({
+    type: 'appendEntries',
+    from: n2,
+    term: term(1),
+    prevLog: previous,
+    entries: [later],
+    leaderCommit: index(1200),
+  });
   assert.equal(raft.context.configurations.at(-1)?.index, 1201);
-  const [trim] = effectsOf(raft.send({ type: 'applied', index: index(1200) }), 'trimLog');
-  assert.deepEqual([trim?.mark.index, trim?.mark.configuration.voters.length], [700, 3]);
+  const [trim] = effectsOf(raft.send({ type: 'state.flushed', index: index(1200) }), 'trimLog');
+  assert.deepEqual([trim?.lastIncluded.index, trim?.lastIncluded.configuration.voters.length], [700, 3]);
 });

@@ -1,9 +1,9 @@
 /** Runs raft charts for tests and passes on their effects. Each chart is provided once, since that is slow. */
 import { createActor, type Actor } from 'xstate';
 import type { Effect } from '../../../machines/common/raft-types.js';
-import type { raftMachine, RaftInput } from '../../../machines/raft/raft.machine.js';
+import type { raftChart, RaftInput } from '../../../machines/raft/raft.machine.js';
 
-export type RaftMachine = typeof raftMachine;
+export type RaftMachine = typeof raftChart;
 
 const listeners = new WeakMap<object, (effect: Effect) => void>();
 const ready = ({ self }: { self: object }, { effects }: { readonly effects: readonly Effect[] }): void => {

@@ -1,7 +1,7 @@
 /** Runs the stories against the unmodified raft chart. */
 import test from 'node:test';
-import { raftMachine } from '../../../machines/raft/raft.machine.js';
+import { raftChart } from '../../../machines/raft/raft.machine.js';
 import { stagesOf } from './stage.js';
 import { allStories } from './stories.js';
 
-for (const [name, story] of allStories) test(name, () => story(stagesOf(raftMachine)));
+for (const [name, story] of allStories) test(name, () => story(stagesOf(raftChart)));

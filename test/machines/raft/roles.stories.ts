@@ -15,118 +15,124 @@ const on = (stages: Stages, name: string): Stage => {
   if (setUp === undefined) throw new Error(`no state is called ${name}`);
   return setUp(stages);
 };
-const asked = (transfer: boolean, inTerm = 4, last = mark(9, 4)): EventOf<'vote.asked'> => ({
-  type: 'vote.asked',
+const asked = (transfer: boolean, inTerm = 4, last = mark(9, 4)): EventOf<'requestVote'> => ({
+  type: 'requestVote',
   from: n3,
   term: term(inTerm),
-  last,
+  lastLog: last,
   campaign: 7,
-  transfer,
+  leaderTransfer: transfer,
 });
-const preAsked = (inTerm: number, last = mark(9, 4)): EventOf<'preVote.asked'> => ({
-  type: 'preVote.asked',
+const preAsked = (inTerm: number, last = mark(9, 4)): EventOf<'preVote'> => ({
+  type: 'preVote',
   from: n3,
   term: term(inTerm),
-  last,
+  lastLog: last,
   campaign: 7,
 });
-const refusal = [{ granted: false, term: 4 }];
+const refusal = [{ voteGranted: false, term: 4 }];
 const votes = (outgoing: readonly object[]) =>
-  outgoing.flatMap((message) => ('granted' in message && 'term' in message ? [message] : []));
+  outgoing.flatMap((message) => ('voteGranted' in message && 'term' in message ? [message] : []));
 const granted = (outgoing: readonly object[]) =>
-  votes(outgoing).map(({ granted: yes, term: t }) => ({ granted: yes, term: t }));
-const offer = (at: number): EventOf<'snapshot.offered'> => ({
-  type: 'snapshot.offered',
+  votes(outgoing).map(({ voteGranted: yes, term: t }) => ({ voteGranted: yes, term: t }));
+const offer = (at: number): EventOf<'installSnapshot'> => ({
+  type: 'installSnapshot',
   from: n2,
   term: term(4),
   snapshot: { ...snapshot, index: index(at) },
 });
-const heartbeat = (stage: Stage) => messages['heartbeat.sent'](stage, n2, 4);
+const heartbeat = (stage: Stage) => messages['heartbeat'](stage, n2, 4);
 
 /* ---- a snapshot is installed ------------------------------------------------------------------------------------- */
 
 for (const role of ['follower', 'learner']) {
   story(`${role}: who installs a snapshot votes, and judges by its log`, (stages) => {
-    for (const name of [`${role}.installing`, `${role}.installing, behind`]) {
+    for (const name of [`${role}.installingSnapshot`, `${role}.installingSnapshot, behind`]) {
       const stage = on(stages, name);
       stage.tick(21);
-      assert.deepEqual(granted(sent(stage.send(preAsked(5)))), [{ granted: true, term: 5 }], name);
-      assert.deepEqual(granted(promised(stage.send(asked(false)))), [{ granted: true, term: 4 }], name);
-      assert.equal(stage.context.hardState.vote, n3);
+      assert.deepEqual(granted(sent(stage.send(preAsked(5)))), [{ voteGranted: true, term: 5 }], name);
+      assert.deepEqual(granted(promised(stage.send(asked(false)))), [{ voteGranted: true, term: 4 }], name);
+      assert.equal(stage.context.hardState.votedFor, n3);
       assert.deepEqual(granted(sent(stage.send(preAsked(5, mark(1, 1))))), refusal, `${name}: a shorter log`);
-      assert.equal(stage.state, `${role}.installing`);
+      assert.equal(stage.state, `${role}.installingSnapshot`);
     }
   });
 
   story(`${role}: a member that installs a snapshot defends a live leader`, (stages) => {
-    const stage = on(stages, `${role}.installing`);
+    const stage = on(stages, `${role}.installingSnapshot`);
     for (const message of [asked(false), preAsked(5)]) assert.deepEqual(stage.send(message), []);
     assert.deepEqual(granted(sent(stage.send(asked(true)))), refusal, 'it follows the leader of this term');
   });
 
   story(`${role}: a newer term gives up the snapshot that is being fetched, and nothing else`, (stages) => {
     const given = (stage: Stage): number => {
-      const effects = stage.send(messages['heartbeat.sent'](stage, n3, 9));
+      const effects = stage.send(messages['heartbeat'](stage, n3, 9));
       return effectsOf(effects, 'abandonSnapshot').length;
     };
-    assert.equal(given(on(stages, `${role}.installing`)), 1);
-    assert.equal(given(on(stages, `${role}.installing, behind`)), 0, 'it waits for an offer');
-    assert.equal(given(on(stages, role === 'follower' ? 'follower.following' : 'learner.learning')), 0);
+    assert.equal(given(on(stages, `${role}.installingSnapshot`)), 1);
+    assert.equal(given(on(stages, `${role}.installingSnapshot, behind`)), 0, 'it waits for an offer');
+    assert.equal(given(on(stages, role === 'follower' ? 'follower.following' : 'learner.replicating')), 0);
   });
 
   story(`${role}: an append during a snapshot install counts as contact, but is not accepted`, (stages) => {
-    const busy = on(stages, `${role}.installing`);
+    const busy = on(stages, `${role}.installingSnapshot`);
     busy.tick(3);
-    assert.deepEqual(busy.send(messages['append.sent'](busy, n2, 4)), []);
-    assert.equal(busy.context.heard_tick, busy.context.ticks);
-    const behind = on(stages, `${role}.installing, behind`);
-    const [answer] = sent(behind.send(messages['append.sent'](behind, n2, 4)));
-    assert.ok(answer?.type === 'append.refused' && answer.needsSnapshot, 'its state is gone: it asks for a snapshot');
+    assert.deepEqual(busy.send(messages['appendEntries'](busy, n2, 4)), []);
+    assert.equal(busy.context.election_reset_tick, busy.context.ticks);
+    const behind = on(stages, `${role}.installingSnapshot, behind`);
+    const [answer] = sent(behind.send(messages['appendEntries'](behind, n2, 4)));
+    assert.ok(
+      answer?.type === 'appendEntriesRejection' && answer.needsSnapshot,
+      'its state is gone: it asks for a snapshot',
+    );
     assert.equal(behind.context.leader, n2);
   });
 
   story(`${role}: whose state is gone asks for a snapshot with every heartbeat, until one is offered`, (stages) => {
-    const behind = on(stages, `${role}.installing, behind`);
-    const kinds = () => sent(behind.send(messages['heartbeat.sent'](behind, n2, 4))).map(({ type }) => type);
-    assert.deepEqual(kinds(), ['heartbeat.answered', 'append.refused'], 'where nobody writes no append comes');
+    const behind = on(stages, `${role}.installingSnapshot, behind`);
+    const kinds = () => sent(behind.send(messages['heartbeat'](behind, n2, 4))).map(({ type }) => type);
+    assert.deepEqual(kinds(), ['heartbeatResponse', 'appendEntriesRejection'], 'where nobody writes no append comes');
     behind.send(offer(9));
-    assert.deepEqual(kinds(), ['heartbeat.answered'], 'it fetches one');
-    const whole = on(stages, `${role}.installing`);
-    assert.equal(sent(whole.send(messages['heartbeat.sent'](whole, n2, 4))).length, 1);
+    assert.deepEqual(kinds(), ['heartbeatResponse'], 'it fetches one');
+    const whole = on(stages, `${role}.installingSnapshot`);
+    assert.equal(sent(whole.send(messages['heartbeat'](whole, n2, 4))).length, 1);
   });
 
   story(`${role}: an offer is taken when it helps, refused when it does not, and taken once`, (stages) => {
-    const behind = on(stages, `${role}.installing, behind`);
-    assert.equal(effectsOf(behind.send(offer(9)), 'installSnapshot').length, 1);
+    const behind = on(stages, `${role}.installingSnapshot, behind`);
+    assert.equal(effectsOf(behind.send(offer(9)), 'fetchSnapshot').length, 1);
     behind.tick(3);
     assert.deepEqual(behind.send(offer(12)), [], 'one is being installed');
-    assert.equal(behind.context.heard_tick, behind.context.ticks, 'its leader is in contact all the same');
+    assert.equal(behind.context.election_reset_tick, behind.context.ticks, 'its leader is in contact all the same');
     const configuration = role === 'learner' ? members([n2, n3], [n1]) : members([n1, n2, n3]);
     const cut = stages.raftOn({ configuration, terms: [1, 3, 3], term: 4, commit: 3, behind: true });
     cut.log.trim({ ...mark(3, 3), configuration });
     const [answer] = sent(cut.send(offer(2)));
-    assert.ok(answer?.type === 'snapshot.refused' && answer.index === 2, 'it does not reach the log that is here');
-    assert.equal(cut.state, `${role}.installing`);
+    assert.ok(
+      answer?.type === 'installSnapshotRejection' && answer.index === 2,
+      'it does not reach the log that is here',
+    );
+    assert.equal(cut.state, `${role}.installingSnapshot`);
   });
 
   story(`${role}: an installation that failed is reported; without a state it waits for the next offer`, (stages) => {
     const failed = { type: 'snapshot.failed', index: index(9), reason: 'a piece is damaged' } as const;
-    const busy = on(stages, `${role}.installing`);
+    const busy = on(stages, `${role}.installingSnapshot`);
     const [outgoing] = sent(busy.send(failed));
-    assert.ok(outgoing?.type === 'snapshot.refused' && outgoing.reason === failed.reason);
-    assert.match(busy.state, /following|learning/);
-    assert.equal(busy.context.installing, null);
-    const behind = on(stages, `${role}.installing, behind`);
+    assert.ok(outgoing?.type === 'installSnapshotRejection' && outgoing.reason === failed.reason);
+    assert.match(busy.state, /following|replicating/);
+    assert.equal(busy.context.incomingSnapshot, null);
+    const behind = on(stages, `${role}.installingSnapshot, behind`);
     behind.send(offer(9));
     behind.send(failed);
-    assert.equal(behind.state, `${role}.installing`);
-    assert.equal(effectsOf(behind.send(offer(9)), 'installSnapshot').length, 1);
+    assert.equal(behind.state, `${role}.installingSnapshot`);
+    assert.equal(effectsOf(behind.send(offer(9)), 'fetchSnapshot').length, 1);
   });
 
   story(`${role}: an offer of what is committed here is acknowledged, not taken`, (stages) => {
-    const stage = on(stages, role === 'follower' ? 'follower.following' : 'learner.learning');
+    const stage = on(stages, role === 'follower' ? 'follower.following' : 'learner.replicating');
     const effects = stage.send(offer(1));
-    assert.deepEqual(sent(effects), [{ type: 'append.accepted', from: n1, term: 4, upTo: 2 }]);
+    assert.deepEqual(sent(effects), [{ type: 'appendEntriesResponse', from: n1, term: 4, matchIndex: 2 }]);
   });
 }
 
@@ -138,28 +144,31 @@ function forgotten(stage: Stage): Stage {
 }
 
 story('follower: a snapshot installed after its leader was forgotten is adopted all the same', (stages) => {
-  const stage = forgotten(on(stages, 'follower.installing'));
+  const stage = forgotten(on(stages, 'follower.installingSnapshot'));
   stage.log.install(snapshot);
-  const effects = stage.send({ type: 'snapshot.installed', mark: snapshot });
-  assert.deepEqual([stage.state, stage.context.handed, stage.context.installing], ['follower.leaderless', 9, null]);
+  const effects = stage.send({ type: 'snapshot.installed', lastIncluded: snapshot });
+  assert.deepEqual(
+    [stage.state, stage.context.lastApplied, stage.context.incomingSnapshot],
+    ['follower.leaderless', 9, null],
+  );
   assert.deepEqual(promised(effects), [], 'there is no leader to acknowledge to');
-  const failing = forgotten(on(stages, 'follower.installing'));
+  const failing = forgotten(on(stages, 'follower.installingSnapshot'));
   const failed = { type: 'snapshot.failed', index: index(9), reason: 'nobody answers' } as const;
   assert.deepEqual(sent(failing.send(failed)), []);
-  assert.deepEqual([failing.state, failing.context.installing], ['follower.leaderless', null]);
+  assert.deepEqual([failing.state, failing.context.incomingSnapshot], ['follower.leaderless', null]);
 });
 
 story('a learner that the snapshot promoted is a follower, also when its leader was forgotten', (stages) => {
-  const stage = forgotten(on(stages, 'learner.installing'));
+  const stage = forgotten(on(stages, 'learner.installingSnapshot'));
   stage.log.install(snapshot);
-  stage.send({ type: 'snapshot.installed', mark: snapshot });
+  stage.send({ type: 'snapshot.installed', lastIncluded: snapshot });
   assert.equal(stage.state, 'follower.leaderless');
 });
 
 /* ---- learners ---------------------------------------------------------------------------------------------------- */
 
 story('a learner answers for its vote like any other', (stages) => {
-  const stage = on(stages, 'learner.learning');
+  const stage = on(stages, 'learner.replicating');
   assert.deepEqual(stage.send(asked(false)), [], 'its leader is in contact');
   assert.deepEqual(stage.send(preAsked(5)), []);
   assert.deepEqual(granted(sent(stage.send(asked(true)))), refusal, 'it follows the leader of this term');
@@ -168,25 +177,25 @@ story('a learner answers for its vote like any other', (stages) => {
   quiet.tick(10);
   assert.equal(quiet.context.leader, n2, 'silent for an election timeout, and not forgotten yet');
   assert.deepEqual(granted(sent(quiet.send(asked(false)))), refusal, 'it follows the leader of this term');
-  const free = on(stages, 'learner.learning, leaderless');
+  const free = on(stages, 'learner.replicating, leaderless');
   assert.deepEqual(granted(sent(free.send(preAsked(5, mark(1, 1))))), refusal, 'its log is further');
-  assert.deepEqual(granted(sent(free.send(preAsked(5)))), [{ granted: true, term: 5 }]);
+  assert.deepEqual(granted(sent(free.send(preAsked(5)))), [{ voteGranted: true, term: 5 }]);
   assert.deepEqual(granted(sent(free.send(asked(false, 4, mark(1, 1))))), refusal, 'its log is further');
-  assert.deepEqual(granted(promised(free.send(asked(false)))), [{ granted: true, term: 4 }]);
+  assert.deepEqual(granted(promised(free.send(asked(false)))), [{ voteGranted: true, term: 4 }]);
 });
 
 story('a learner refuses an append after a gap', (stages) => {
-  const stage = on(stages, 'learner.learning');
-  const gap = { ...messages['append.sent'](stage, n2, 4), previous: mark(7, 4) };
+  const stage = on(stages, 'learner.replicating');
+  const gap = { ...messages['appendEntries'](stage, n2, 4), prevLog: mark(7, 4) };
   const [answer] = sent(stage.send(gap));
-  assert.ok(answer?.type === 'append.refused' && answer.hint.index === 4);
+  assert.ok(answer?.type === 'appendEntriesRejection' && answer.hint.index === 4);
 });
 
 /* ---- candidates -------------------------------------------------------------------------------------------------- */
 
 story('a candidate that a quorum refuses is a follower', (stages) => {
   const stage = on(stages, 'candidate');
-  const refused = { ...messages['vote.answered'](stage, n2, 4), granted: false };
+  const refused = { ...messages['requestVoteResponse'](stage, n2, 4), voteGranted: false };
   stage.send(refused);
   stage.send({ ...refused, from: n3 });
   assert.equal(stage.state, 'follower.leaderless');
@@ -195,12 +204,12 @@ story('a candidate that a quorum refuses is a follower', (stages) => {
 story('an election without an outcome begins anew with the question who would vote', (stages) => {
   const stage = on(stages, 'candidate');
   for (let i = 0; stage.role === 'candidate' && i < 20; i++) stage.tick(1);
-  assert.deepEqual([stage.role, stage.context.hardState.term], ['preCandidate', 4]);
+  assert.deepEqual([stage.role, stage.context.hardState.currentTerm], ['preCandidate', 4]);
 });
 
 story('a candidate grants and refuses pre-votes like any other', (stages) => {
   const stage = on(stages, 'candidate');
-  assert.deepEqual(granted(sent(stage.send(preAsked(5)))), [{ granted: true, term: 5 }]);
+  assert.deepEqual(granted(sent(stage.send(preAsked(5)))), [{ voteGranted: true, term: 5 }]);
   assert.deepEqual(granted(sent(stage.send(preAsked(5, mark(1, 1))))), refusal);
 });
 
@@ -208,49 +217,50 @@ story('who only asks whether others would vote gives its own vote, and ends aski
   const stage = on(stages, 'preCandidate');
   assert.deepEqual(granted(sent(stage.send(asked(false, 4, mark(1, 1))))), refusal);
   assert.equal(stage.role, 'preCandidate');
-  assert.deepEqual(granted(promised(stage.send(asked(false)))), [{ granted: true, term: 4 }]);
-  assert.deepEqual([stage.role, stage.context.hardState.vote], ['follower', n3]);
+  assert.deepEqual(granted(promised(stage.send(asked(false)))), [{ voteGranted: true, term: 4 }]);
+  assert.deepEqual([stage.role, stage.context.hardState.votedFor], ['follower', n3]);
 });
 
 story('a campaign voids what was asked of the leader', (stages) => {
   const due = on(stages, 'follower.following');
-  for (let i = 0; due.context.ticks + 1 - due.context.heard_tick < due.context.timeout && i < 20; i++) due.tick(1);
-  due.send({ type: 'read.asked', id: 6 as ReadId });
-  assert.deepEqual(effectsOf(due.tick(1), 'voidReads').at(-1)?.ids, [pending, 6]);
+  for (let i = 0; due.context.ticks + 1 - due.context.election_reset_tick < due.context.timeout_ticks && i < 20; i++)
+    due.tick(1);
+  due.send({ type: 'clientRead', id: 6 as ReadId });
+  assert.deepEqual(effectsOf(due.tick(1), 'cancelReads').at(-1)?.ids, [pending, 6]);
   assert.equal(due.role, 'preCandidate');
   const invited = on(stages, 'follower.following');
-  const effects = invited.send({ type: 'campaign.asked', from: n2, term: term(4) });
-  assert.deepEqual(effectsOf(effects, 'voidReads')[0]?.ids, [pending]);
+  const effects = invited.send({ type: 'timeoutNow', from: n2, term: term(4) });
+  assert.deepEqual(effectsOf(effects, 'cancelReads')[0]?.ids, [pending]);
   assert.equal(invited.role, 'candidate');
 });
 
 /* ---- leaders ----------------------------------------------------------------------------------------------------- */
 
-const change = (inTerm: number): EventOf<'change.proposed'> => ({
-  type: 'change.proposed',
+const change = (inTerm: number): EventOf<'proposeConfChange'> => ({
+  type: 'proposeConfChange',
   id: 3 as ProposalId,
   term: term(inTerm),
   change: { type: 'remove', member: n3 },
 });
 const batch = [{ id: 3 as ProposalId, data: Uint8Array.of(3) }];
-const reason = (effects: Parameters<typeof effectsOf>[0]) => effectsOf(effects, 'refuseProposals')[0]?.reason;
+const reason = (effects: Parameters<typeof effectsOf>[0]) => effectsOf(effects, 'rejectProposals')[0]?.reason;
 
 story(
   'membership changes are refused by name: of another term, before the own first entry, while handing over',
   (stages) => {
-    for (const name of ['leader.settling', 'leader.serving', 'leader.handingOver']) {
+    for (const name of ['leader.committingNoOp', 'leader.serving', 'leader.transferringLeadership']) {
       assert.equal(reason(on(stages, name).send(change(3))), 'staleTerm', name);
-      assert.equal(reason(on(stages, name).send({ type: 'proposed', term: term(3), batch })), 'staleTerm', name);
+      assert.equal(reason(on(stages, name).send({ type: 'propose', term: term(3), batch })), 'staleTerm', name);
     }
-    assert.equal(reason(on(stages, 'leader.settling').send(change(4))), 'changeInProgress');
-    const leaving = on(stages, 'leader.handingOver');
-    assert.equal(reason(leaving.send(change(4))), 'handingOver');
-    assert.equal(reason(leaving.send({ type: 'proposed', term: term(4), batch })), 'handingOver');
+    assert.equal(reason(on(stages, 'leader.committingNoOp').send(change(4))), 'changeInProgress');
+    const leaving = on(stages, 'leader.transferringLeadership');
+    assert.equal(reason(leaving.send(change(4))), 'transferringLeadership');
+    assert.equal(reason(leaving.send({ type: 'propose', term: term(4), batch })), 'transferringLeadership');
   },
 );
 
 story('whatever only a leader says breaks an invariant at another leader of its term', (stages) => {
-  for (const kind of ['append.sent', 'heartbeat.sent', 'snapshot.offered', 'campaign.asked'] as const) {
+  for (const kind of ['appendEntries', 'heartbeat', 'installSnapshot', 'timeoutNow'] as const) {
     const stage = on(stages, 'leader.serving');
     stage.send(messages[kind](stage, n2, 4));
     assert.match(String(stage.error), /a term has one leader/, kind);
@@ -260,71 +270,71 @@ story('whatever only a leader says breaks an invariant at another leader of its 
 story('a leader that reaches a quorum is not disturbed by a candidate of a newer term', (stages) => {
   const stage = on(stages, 'leader.serving');
   assert.deepEqual(stage.send(asked(false, 9)), []);
-  assert.deepEqual([stage.role, stage.context.hardState.term], ['leader', 4]);
+  assert.deepEqual([stage.role, stage.context.hardState.currentTerm], ['leader', 4]);
 });
 
 story('a member whose offered snapshot was dropped is probed again when it next answers', (stages) => {
   const stage = on(stages, 'leader.serving');
   stage.send({ type: 'snapshot.dropped', to: n3 });
-  assert.equal(stage.context.progress.get(n3)?.phase, 'probing');
+  assert.equal(stage.context.progress.get(n3)?.state, 'probe');
   stage.tick(4);
-  const again = sent(stage.send({ ...messages['heartbeat.answered'](stage, n3, 4), round: 0 as Round }));
-  assert.equal(again[0]?.type, 'append.sent');
+  const again = sent(stage.send({ ...messages['heartbeatResponse'](stage, n3, 4), round: 0 as Round }));
+  assert.equal(again[0]?.type, 'appendEntries');
 });
 
 story('the own write may be what makes a quorum: the others learn of it at once', (stages) => {
-  const stage = on(stages, 'leader.settling');
-  stage.send({ type: 'append.accepted', from: n2, term: term(4), upTo: index(5) });
-  assert.equal(stage.context.hardState.commit, 2, 'the own log is not written yet');
+  const stage = on(stages, 'leader.committingNoOp');
+  stage.send({ type: 'appendEntriesResponse', from: n2, term: term(4), matchIndex: index(5) });
+  assert.equal(stage.context.hardState.commitIndex, 2, 'the own log is not written yet');
   stage.write();
-  const outgoing = sent(stage.take()).filter(({ type }) => type === 'append.sent');
-  assert.equal(stage.context.hardState.commit, 5);
+  const outgoing = sent(stage.take()).filter(({ type }) => type === 'appendEntries');
+  assert.equal(stage.context.hardState.commitIndex, 5);
   assert.deepEqual(
-    outgoing.map((message) => message.type === 'append.sent' && message.commit),
+    outgoing.map((message) => message.type === 'appendEntries' && message.leaderCommit),
     [5],
   );
 });
 
 story('a leader with a silent connection resigns in favour of who holds most', (stages) => {
   const stage = on(stages, 'leader.serving');
-  stage.send({ type: 'link.silent', link: 'bulk' });
+  stage.send({ type: 'link.down', link: 'bulk' });
   const { ticks } = stage.context;
   const effects = stage.tick(1);
   assert.deepEqual([stage.role, stage.context.ticks], ['follower', ticks + 1]);
-  assert.equal(sent(effects).find((message) => message.type === 'campaign.asked')?.term, 4);
+  assert.equal(sent(effects).find((message) => message.type === 'timeoutNow')?.term, 4);
 });
 
 story('while it hands over a leader still gives read indexes, once a round confirms it', (stages) => {
-  const stage = on(stages, 'leader.handingOver');
+  const stage = on(stages, 'leader.transferringLeadership');
   const answers = (effects: Parameters<typeof effectsOf>[0]) => [
     ...effectsOf(effects, 'answerRead').map(({ id }) => id),
     ...sent(effects).flatMap((message) =>
-      message.type === 'readIndex.answered' && message.index !== null ? [message.id] : [],
+      message.type === 'readIndexResponse' && message.index !== null ? [message.id] : [],
     ),
   ];
-  assert.deepEqual(answers(stage.send({ type: 'read.asked', id: 6 as ReadId })), [], 'the round is on its way');
-  assert.deepEqual(answers(stage.send(messages['readIndex.asked'](stage, n3, 4))), [8], 'who asks confirms it');
+  assert.deepEqual(answers(stage.send({ type: 'clientRead', id: 6 as ReadId })), [], 'the round is on its way');
+  assert.deepEqual(answers(stage.send(messages['readIndex'](stage, n3, 4))), [8], 'who asks confirms it');
   const round = stage.context.round;
-  assert.deepEqual(answers(stage.send({ ...messages['heartbeat.answered'](stage, n2, 4), round })), [pending]);
+  assert.deepEqual(answers(stage.send({ ...messages['heartbeatResponse'](stage, n2, 4), round })), [pending]);
   const next = stage.context.round;
   assert.ok(next > round, 'the next round is for the reads that came meanwhile');
-  assert.deepEqual(answers(stage.send({ ...messages['heartbeat.answered'](stage, n2, 4), round: next })), [6]);
+  assert.deepEqual(answers(stage.send({ ...messages['heartbeatResponse'](stage, n2, 4), round: next })), [6]);
 });
 
 story('a successor that does not catch up in time is given up, and the leader serves again', (stages) => {
-  const stage = on(stages, 'leader.handingOver');
+  const stage = on(stages, 'leader.transferringLeadership');
   for (let i = 0; i < 10; i++) {
-    stage.send(messages['heartbeat.answered'](stage, n2, 4));
+    stage.send(messages['heartbeatResponse'](stage, n2, 4));
     stage.tick(1);
   }
-  assert.deepEqual([stage.state, stage.context.transfer], ['leader.serving', null]);
+  assert.deepEqual([stage.state, stage.context.leaderTransferee], ['leader.serving', null]);
 });
 
 story('leadership is handed to another voter, or to nobody', (stages) => {
   const configuration = members([n1, n2], [n3]);
   for (const target of [n1, n3, 9n as never]) {
     const stage = stages.leaderOn({ configuration });
-    assert.deepEqual(stage.send({ type: 'transfer.asked', target }), []);
+    assert.deepEqual(stage.send({ type: 'transferLeadership', target }), []);
     assert.equal(stage.state, 'leader.serving', `${target}`);
   }
 });
@@ -334,12 +344,12 @@ story('leadership is handed to another voter, or to nobody', (stages) => {
 const removal: Entry = { ...mark(4, 3), kind: 'configuration', configuration: members([n2, n3]) };
 const removing = (stage: Stage, commit: number) =>
   stage.send({
-    type: 'append.sent',
+    type: 'appendEntries',
     from: n2,
-    term: stage.context.hardState.term,
-    previous: mark(3, 3),
+    term: stage.context.hardState.currentTerm,
+    prevLog: mark(3, 3),
     entries: [removal],
-    commit: index(commit),
+    leaderCommit: index(commit),
   });
 
 story('a member whose removal is committed is removed, retires, and says so', (stages) => {
@@ -351,7 +361,7 @@ story('a member whose removal is committed is removed, retires, and says so', (s
     const effects = removing(stage, 4);
     assert.equal(stage.role, 'removed');
     assert.deepEqual(
-      [effectsOf(effects, 'retire').length, effectsOf(effects, 'announce').at(-1)?.role],
+      [effectsOf(effects, 'leaveCluster').length, effectsOf(effects, 'reportStatus').at(-1)?.role],
       [1, 'removed'],
     );
   }
@@ -362,16 +372,16 @@ story('a member whose removal is committed is removed, retires, and says so', (s
 story('who is removed promises nothing, and refuses what it is asked', (stages) => {
   const stage = stages.raftOn({ terms: [1, 3, 3], term: 4 });
   removing(stage, 4);
-  const { durable } = stage.context;
-  stage.send({ type: 'log.kept', term: term(3), end: mark(4, 3) });
-  assert.equal(stage.context.durable, durable);
+  const { persistedIndex: durable } = stage.context;
+  stage.send({ type: 'log.persisted', term: term(3), lastLog: mark(4, 3) });
+  assert.equal(stage.context.persistedIndex, durable);
   stage.write();
-  assert.equal(stage.context.durable, 4, 'what was being written counts');
-  stage.send({ type: 'applied', index: index(4) });
-  assert.equal(stage.context.applied, 4);
-  assert.equal(reason(stage.send({ type: 'proposed', term: term(4), batch })), 'notLeader');
+  assert.equal(stage.context.persistedIndex, 4, 'what was being written counts');
+  stage.send({ type: 'state.flushed', index: index(4) });
+  assert.equal(stage.context.flushedIndex, 4);
+  assert.equal(reason(stage.send({ type: 'propose', term: term(4), batch })), 'notLeader');
   assert.equal(reason(stage.send(change(4))), 'notLeader');
-  assert.deepEqual(stage.send({ type: 'read.asked', id: 6 as ReadId }), [{ type: 'voidReads', ids: [6] }]);
+  assert.deepEqual(stage.send({ type: 'clientRead', id: 6 as ReadId }), [{ type: 'cancelReads', ids: [6] }]);
   assert.deepEqual(stage.send({ type: 'snapshot.prepared', to: n3, snapshot }), [{ type: 'dropSnapshot', to: n3 }]);
   for (const message of [asked(true), preAsked(5), heartbeat(stage)]) assert.deepEqual(stage.send(message), []);
 });

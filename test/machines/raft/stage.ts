@@ -5,7 +5,7 @@ import type {
   EffectOf,
   Entry,
   Envelope,
-  LogKept,
+  LogPersisted,
   MemberId,
   PeerMessage,
   RaftEvent,
@@ -86,9 +86,9 @@ function raftOn(machine: RaftMachine, options: StageOptions): Stage {
       : command(i + 1, t, options.text),
   );
   const hardState = {
-    term: term(options.term ?? entries[entries.length - 1]?.term ?? 1),
-    vote: options.vote ?? null,
-    commit: index(options.commit ?? 1),
+    currentTerm: term(options.term ?? entries[entries.length - 1]?.term ?? 1),
+    votedFor: options.vote ?? null,
+    commitIndex: index(options.commit ?? 1),
   };
   const log = new MemoryLog(atBootstrap(configuration), [...entries, ...(options.more ?? [])], hardState);
   let effects: Effect[] = [];
@@ -103,9 +103,9 @@ function raftOn(machine: RaftMachine, options: StageOptions): Stage {
     hardState,
     log,
     configurations: log.configurations,
-    applied: index(options.applied ?? 0),
+    flushedIndex: index(options.applied ?? 0),
     seed: options.seed ?? 7,
-    behind: options.behind ?? false,
+    needsSnapshot: options.behind ?? false,
     settings,
   };
   const actor = playRaft(machine, input, onEffect, (reason) => (error = reason));
@@ -150,7 +150,7 @@ function raftOn(machine: RaftMachine, options: StageOptions): Stage {
       jobs = [];
       for (const job of written) log.write(job);
       const out: Exclude<Envelope, { readonly to: 'self' }>[] = [];
-      for (const envelope of written.flatMap((job) => job.then)) {
+      for (const envelope of written.flatMap((job) => job.messages)) {
         if (envelope.to === 'self') actor.send(envelope.message);
         else out.push(envelope);
       }
@@ -163,18 +163,18 @@ function raftOn(machine: RaftMachine, options: StageOptions): Stage {
 function leaderOn(machine: RaftMachine, options: StageOptions): Stage {
   const stage = raftOn(machine, options);
   stage.campaign();
-  const { term: now } = stage.context.hardState;
+  const { currentTerm: now } = stage.context.hardState;
   const { campaign } = stage.context;
   const next = term(now + 1);
-  stage.send({ type: 'preVote.answered', from: n2, term: next, campaign, granted: true });
-  stage.send({ type: 'preVote.answered', from: n3, term: next, campaign, granted: true });
+  stage.send({ type: 'preVoteResponse', from: n2, term: next, campaign, voteGranted: true });
+  stage.send({ type: 'preVoteResponse', from: n3, term: next, campaign, voteGranted: true });
   stage.write();
-  stage.send({ type: 'vote.answered', from: n2, term: next, campaign: campaign + 1, granted: true });
-  stage.send({ type: 'vote.answered', from: n3, term: next, campaign: campaign + 1, granted: true });
+  stage.send({ type: 'requestVoteResponse', from: n2, term: next, campaign: campaign + 1, voteGranted: true });
+  stage.send({ type: 'requestVoteResponse', from: n3, term: next, campaign: campaign + 1, voteGranted: true });
   stage.write();
-  const last = stage.context.opened;
-  stage.send({ type: 'append.accepted', from: n2, term: next, upTo: last });
-  stage.send({ type: 'append.accepted', from: n3, term: next, upTo: last });
+  const last = stage.context.noOpIndex;
+  stage.send({ type: 'appendEntriesResponse', from: n2, term: next, matchIndex: last });
+  stage.send({ type: 'appendEntriesResponse', from: n3, term: next, matchIndex: last });
   stage.take();
   return stage;
 }
@@ -183,10 +183,10 @@ function leaderOn(machine: RaftMachine, options: StageOptions): Stage {
 function followerOn(machine: RaftMachine, options: StageOptions): Stage {
   const stage = raftOn(machine, options);
   stage.send({
-    type: 'heartbeat.sent',
+    type: 'heartbeat',
     from: n2,
-    term: stage.context.hardState.term,
-    commit: index(0),
+    term: stage.context.hardState.currentTerm,
+    leaderCommit: index(0),
     round: 1 as never,
   });
   stage.take();
@@ -221,10 +221,10 @@ export const effectsOf = <T extends Effect['type']>(effects: readonly Effect[], 
 
 /** The messages that leave at once. */
 export const sent = (effects: readonly Effect[]): readonly PeerMessage[] =>
-  effectsOf(effects, 'send').flatMap((effect) => effect.letters.map((envelope) => envelope.message as PeerMessage));
+  effectsOf(effects, 'send').flatMap((effect) => effect.messages.map((envelope) => envelope.message as PeerMessage));
 
 /** The messages to other members that wait for a write. */
-export const promised = (effects: readonly Effect[]): readonly (PeerMessage | LogKept)[] =>
+export const promised = (effects: readonly Effect[]): readonly (PeerMessage | LogPersisted)[] =>
   effectsOf(effects, 'persist').flatMap((effect) =>
-    effect.then.filter((envelope) => envelope.to !== 'self').map((envelope) => envelope.message),
+    effect.messages.filter((envelope) => envelope.to !== 'self').map((envelope) => envelope.message),
   );

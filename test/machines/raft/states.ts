@@ -16,21 +16,21 @@ const asLearner = { configuration: members([n2, n3], [n1]) };
 
 /** Follows n2, which sent it an entry that is still on its way to the disk, and has asked it for a read. */
 function following(stage: Stage): Stage {
-  const t = stage.context.hardState.term;
+  const t = stage.context.hardState.currentTerm;
   stage.send({
-    type: 'append.sent',
+    type: 'appendEntries',
     from: n2,
     term: t,
-    previous: mark(3, 3),
+    prevLog: mark(3, 3),
     entries: [command(4, t)],
-    commit: index(2),
+    leaderCommit: index(2),
   });
-  stage.send({ type: 'read.asked', id: pending });
+  stage.send({ type: 'clientRead', id: pending });
   return stage;
 }
 
 function offered(stage: Stage): Stage {
-  stage.send({ type: 'snapshot.offered', from: n2, term: stage.context.hardState.term, snapshot });
+  stage.send({ type: 'installSnapshot', from: n2, term: stage.context.hardState.currentTerm, snapshot });
   return stage;
 }
 
@@ -49,24 +49,24 @@ function candidate(stages: Stages): Stage {
 }
 
 const grantPreVote = (stage: Stage, t: number): unknown =>
-  stage.send({ type: 'preVote.answered', from: n3, term: term(t), campaign: stage.context.campaign, granted: true });
+  stage.send({ type: 'preVoteResponse', from: n3, term: term(t), campaign: stage.context.campaign, voteGranted: true });
 
 function settling(stages: Stages): Stage {
   const stage = candidate(stages);
   stage.write();
   const { campaign } = stage.context;
-  stage.send({ type: 'vote.answered', from: n2, term: term(4), campaign, granted: true });
+  stage.send({ type: 'requestVoteResponse', from: n2, term: term(4), campaign, voteGranted: true });
   return stage;
 }
 
 /** Its state is gone, and nobody else has led for long. */
-function caretaking(stages: Stages): Stage {
+function replicatingOnly(stages: Stages): Stage {
   const stage = stages.raftOn(inTerm(3, { behind: true }));
   for (let i = 0; stage.role === 'follower' && i < 50; i++) stage.tick(1);
   grantPreVote(stage, 4);
   stage.write();
   const { campaign } = stage.context;
-  stage.send({ type: 'vote.answered', from: n2, term: term(4), campaign, granted: true });
+  stage.send({ type: 'requestVoteResponse', from: n2, term: term(4), campaign, voteGranted: true });
   return stage;
 }
 
@@ -74,36 +74,36 @@ function caretaking(stages: Stages): Stage {
 function serving(stages: Stages): Stage {
   const stage = settling(stages);
   stage.write();
-  stage.send({ type: 'append.accepted', from: n2, term: term(4), upTo: index(5) });
-  stage.send({ type: 'proposed', term: term(4), batch: [{ id: 1 as never, data: Uint8Array.of(1) }] });
-  const refused = { from: n3, term: term(4), previous: index(4), hint: mark(1, 1), needsSnapshot: true };
-  stage.send({ type: 'append.refused', ...refused });
+  stage.send({ type: 'appendEntriesResponse', from: n2, term: term(4), matchIndex: index(5) });
+  stage.send({ type: 'propose', term: term(4), batch: [{ id: 1 as never, data: Uint8Array.of(1) }] });
+  const refused = { from: n3, term: term(4), prevLogIndex: index(4), hint: mark(1, 1), needsSnapshot: true };
+  stage.send({ type: 'appendEntriesRejection', ...refused });
   stage.send({ type: 'snapshot.prepared', to: n3, snapshot: { ...snapshot, ...mark(4, 3) } });
-  stage.send({ type: 'read.asked', id: pending });
+  stage.send({ type: 'clientRead', id: pending });
   return stage;
 }
 
-function handingOver(stages: Stages): Stage {
+function transferringLeadership(stages: Stages): Stage {
   const stage = serving(stages);
-  stage.send({ type: 'transfer.asked', target: n2 });
+  stage.send({ type: 'transferLeadership', target: n2 });
   return stage;
 }
 
 export const stagesByState: Readonly<Record<string, (stages: Stages) => Stage>> = {
   'follower.leaderless': ({ raftOn }) => raftOn(inTerm(4)),
   'follower.following': ({ raftOn }) => following(raftOn(inTerm(4))),
-  'follower.installing': ({ raftOn }) => offered(following(raftOn(inTerm(4)))),
-  'follower.installing, behind': ({ raftOn }) => raftOn(inTerm(4, { behind: true })),
-  'learner.learning': ({ raftOn }) => following(raftOn(inTerm(4, asLearner))),
-  'learner.learning, leaderless': ({ raftOn }) => raftOn(inTerm(4, asLearner)),
-  'learner.installing': ({ raftOn }) => offered(following(raftOn(inTerm(4, asLearner)))),
-  'learner.installing, behind': ({ raftOn }) => raftOn(inTerm(4, { ...asLearner, behind: true })),
+  'follower.installingSnapshot': ({ raftOn }) => offered(following(raftOn(inTerm(4)))),
+  'follower.installingSnapshot, behind': ({ raftOn }) => raftOn(inTerm(4, { behind: true })),
+  'learner.replicating': ({ raftOn }) => following(raftOn(inTerm(4, asLearner))),
+  'learner.replicating, leaderless': ({ raftOn }) => raftOn(inTerm(4, asLearner)),
+  'learner.installingSnapshot': ({ raftOn }) => offered(following(raftOn(inTerm(4, asLearner)))),
+  'learner.installingSnapshot, behind': ({ raftOn }) => raftOn(inTerm(4, { ...asLearner, behind: true })),
   preCandidate,
   candidate,
-  'leader.settling': settling,
-  'leader.caretaking': caretaking,
+  'leader.committingNoOp': settling,
+  'leader.replicatingOnly': replicatingOnly,
   'leader.serving': serving,
-  'leader.handingOver': handingOver,
+  'leader.transferringLeadership': transferringLeadership,
 };
 
 /** A message of a kind, as it might come from another member in term `t`. */
@@ -111,74 +111,74 @@ export type Kind = PeerMessage['type'];
 type Messages = { readonly [K in Kind]: (stage: Stage, from: MemberId, t: number) => EventOf<K> };
 
 export const messages: Messages = {
-  'preVote.asked': (_, from, t) => ({ type: 'preVote.asked', from, term: term(t), last: mark(9, 4), campaign: 7 }),
-  'vote.asked': (_, from, t) => ({
-    type: 'vote.asked',
+  preVote: (_, from, t) => ({ type: 'preVote', from, term: term(t), lastLog: mark(9, 4), campaign: 7 }),
+  requestVote: (_, from, t) => ({
+    type: 'requestVote',
     from,
     term: term(t),
-    last: mark(9, 4),
+    lastLog: mark(9, 4),
     campaign: 7,
-    transfer: true,
+    leaderTransfer: true,
   }),
-  'append.sent': (_, from, t) => ({
-    type: 'append.sent',
+  appendEntries: (_, from, t) => ({
+    type: 'appendEntries',
     from,
     term: term(t),
-    previous: mark(1, 1),
+    prevLog: mark(1, 1),
     entries: [],
-    commit: index(1),
+    leaderCommit: index(1),
   }),
-  'heartbeat.sent': (_, from, t) => ({
-    type: 'heartbeat.sent',
+  heartbeat: (_, from, t) => ({
+    type: 'heartbeat',
     from,
     term: term(t),
-    commit: index(1),
+    leaderCommit: index(1),
     round: 3 as Round,
   }),
-  'snapshot.offered': (_, from, t) => ({ type: 'snapshot.offered', from, term: term(t), snapshot }),
-  'readIndex.asked': (_, from, t) => ({ type: 'readIndex.asked', from, term: term(t), id: 8 as ReadId }),
-  'preVote.answered': ({ context }, from, t) => ({
-    type: 'preVote.answered',
+  installSnapshot: (_, from, t) => ({ type: 'installSnapshot', from, term: term(t), snapshot }),
+  readIndex: (_, from, t) => ({ type: 'readIndex', from, term: term(t), id: 8 as ReadId }),
+  preVoteResponse: ({ context }, from, t) => ({
+    type: 'preVoteResponse',
     from,
     term: term(t),
     campaign: context.campaign,
-    granted: false,
+    voteGranted: false,
   }),
-  'vote.answered': ({ context }, from, t) => ({
-    type: 'vote.answered',
+  requestVoteResponse: ({ context }, from, t) => ({
+    type: 'requestVoteResponse',
     from,
     term: term(t),
     campaign: context.campaign,
-    granted: true,
+    voteGranted: true,
   }),
-  'append.accepted': ({ context }, from, t) => ({
-    type: 'append.accepted',
+  appendEntriesResponse: ({ context }, from, t) => ({
+    type: 'appendEntriesResponse',
     from,
     term: term(t),
-    upTo: lastIndex(context),
+    matchIndex: lastIndex(context),
   }),
-  'append.refused': (_, from, t) => ({
-    type: 'append.refused',
+  appendEntriesRejection: (_, from, t) => ({
+    type: 'appendEntriesRejection',
     from,
     term: term(t),
-    previous: index(4),
+    prevLogIndex: index(4),
     hint: mark(1, 1),
     needsSnapshot: false,
   }),
-  'heartbeat.answered': (_, from, t) => ({ type: 'heartbeat.answered', from, term: term(t), round: 99 as Round }),
-  'snapshot.refused': (_, from, t) => ({
-    type: 'snapshot.refused',
+  heartbeatResponse: (_, from, t) => ({ type: 'heartbeatResponse', from, term: term(t), round: 99 as Round }),
+  installSnapshotRejection: (_, from, t) => ({
+    type: 'installSnapshotRejection',
     from,
     term: term(t),
     index: index(4),
     reason: 'no space',
   }),
-  'readIndex.answered': (_, from, t) => ({
-    type: 'readIndex.answered',
+  readIndexResponse: (_, from, t) => ({
+    type: 'readIndexResponse',
     from,
     term: term(t),
     id: pending,
     index: index(2),
   }),
-  'campaign.asked': (_, from, t) => ({ type: 'campaign.asked', from, term: term(t) }),
+  timeoutNow: (_, from, t) => ({ type: 'timeoutNow', from, term: term(t) }),
 };

@@ -20,7 +20,7 @@ const nowhere: LogView & { readonly hardState: HardState } = {
   bytes: 0,
   termAt: (at) => (at === 0 ? term(0) : undefined),
   slice: () => [],
-  hardState: { term: term(0), vote: null, commit: index(0) },
+  hardState: { currentTerm: term(0), votedFor: null, commitIndex: index(0) },
 };
 
 export function createClusterWitness(): ClusterWitness {
@@ -100,7 +100,7 @@ export function createClusterWitness(): ClusterWitness {
         send: (envelopes) => {
           for (const { to, message } of envelopes) {
             judge(() => checks.messageLeaves(witness, to, message));
-            if (message.type === 'readIndex.asked') asked.set(message.id, checks.committed);
+            if (message.type === 'readIndex') asked.set(message.id, checks.committed);
           }
           ports.peers.send(envelopes);
         },

@@ -18,16 +18,20 @@ export function checkAppended(leader: System, { entries: [entry], hardState }: E
   const before = raft?.configurations.findLast(({ index }) => index < entry.index);
   if (raft === undefined || before === undefined) return;
   const after = entry.configuration;
-  const facts = { leader: raft.self, commit: hardState.commit, before, after };
-  must(hardState.commit >= before.index, 'one change at a time', facts);
-  must(hardState.commit >= raft.opened, 'a leader commits an entry of its term before any change', facts);
+  const facts = { leader: raft.self, commit: hardState.commitIndex, before, after };
+  must(hardState.commitIndex >= before.index, 'one change at a time', facts);
+  must(hardState.commitIndex >= raft.noOpIndex, 'a leader commits an entry of its term before any change', facts);
   // Scripts that propose to Raft directly pass the policy by, and write no history.
   if (after.history === undefined) return;
   must(hasVoter(after, raft.self), 'no leader removes itself', facts);
   checkIdentities(before.configuration, after);
   for (const { id } of after.voters.filter((voter) => !hasVoter(before.configuration, voter.id))) {
     must(findMember(before.configuration, id) !== undefined, 'a new member begins as a learner', facts);
-    must((raft.progress.get(id)?.match ?? 0) >= before.index, 'a learner is promoted once it has caught up', facts);
+    must(
+      (raft.progress.get(id)?.matchIndex ?? 0) >= before.index,
+      'a learner is promoted once it has caught up',
+      facts,
+    );
   }
 }
 

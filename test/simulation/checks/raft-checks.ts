@@ -17,7 +17,7 @@ import { must } from './failure.js';
 export interface Witness {
   readonly id: MemberId;
   /** What its disk would give back now. */
-  readonly log: LogView & { readonly hardState: { readonly term: number; readonly vote: MemberId | null } };
+  readonly log: LogView & { readonly hardState: { readonly currentTerm: number; readonly votedFor: MemberId | null } };
 }
 
 export interface RaftChecks {
@@ -87,20 +87,20 @@ export function createRaftChecks(
     messageLeaves(from, to, message) {
       const { hardState } = from.log;
       if (promisesTerm(message)) {
-        must(hardState.term >= message.term, 'a term is durable before it is sent', { from: from.id, message });
+        must(hardState.currentTerm >= message.term, 'a term is durable before it is sent', { from: from.id, message });
       }
-      if (message.type === 'vote.asked') {
-        const own = hardState.term > message.term || hardState.vote === from.id;
+      if (message.type === 'requestVote') {
+        const own = hardState.currentTerm > message.term || hardState.votedFor === from.id;
         must(own, 'an own vote is durable before others are asked', { from: from.id, message });
         voted(from.id, message.term, from.id);
       }
-      if (message.type === 'vote.answered' && message.granted) {
-        const durable = hardState.term > message.term || hardState.vote === to;
+      if (message.type === 'requestVoteResponse' && message.voteGranted) {
+        const durable = hardState.currentTerm > message.term || hardState.votedFor === to;
         must(durable, 'a vote is durable before it is sent', { from: from.id, to, message });
         voted(from.id, message.term, to);
       }
-      if (message.type === 'append.accepted' && hardState.term === message.term) {
-        const durable = from.log.last >= message.upTo;
+      if (message.type === 'appendEntriesResponse' && hardState.currentTerm === message.term) {
+        const durable = from.log.last >= message.matchIndex;
         must(durable, 'entries are durable before they are acknowledged', { from: from.id, message });
       }
     },
@@ -121,7 +121,7 @@ export function createRaftChecks(
       for (let at = last + 1; at <= Math.min(by.log.last, committed); at++) mustNotReplace(by, at, null);
     },
     started(by) {
-      const { term, vote } = by.log.hardState;
+      const { currentTerm: term, votedFor: vote } = by.log.hardState;
       const given = votes.get(`${by.id}/${term}`);
       must(given === undefined || given === vote, 'a vote that was given is remembered', {
         by: by.id,
@@ -191,11 +191,11 @@ function furtherThan({ log: a }: Witness, { log: b }: Witness): boolean {
 
 /** Messages that would be broken promises if their sender forgot the term. */
 const promisesTerm = (message: PeerMessage): boolean =>
-  message.type === 'vote.asked' ||
-  message.type === 'append.sent' ||
-  message.type === 'heartbeat.sent' ||
-  message.type === 'append.accepted' ||
-  (message.type === 'vote.answered' && message.granted);
+  message.type === 'requestVote' ||
+  message.type === 'appendEntries' ||
+  message.type === 'heartbeat' ||
+  message.type === 'appendEntriesResponse' ||
+  (message.type === 'requestVoteResponse' && message.voteGranted);
 
 function digestOf(entry: Entry): number {
   let hash = Math.imul(entry.term, 31) ^ entry.kind.length;

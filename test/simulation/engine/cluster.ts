@@ -1,7 +1,7 @@
 /** A whole cluster in one process: real node, store and transport code over simulated disks, clocks and network. */
 import './small-limits.js';
 import type { AnyActorRef, EventObject } from 'xstate';
-import { raftMachine } from '../../../machines/raft/raft.machine.js';
+import { raftChart } from '../../../machines/raft/raft.machine.js';
 import type { ConfigurationAt, Effect, MemberId, Role } from '../../../machines/common/raft-types.js';
 import { dispatch, type System } from '../../../actors/dispatch.js';
 import { startNode, type RunningNode } from '../../../actors/node.js';
@@ -37,7 +37,7 @@ import { JoinRefusedError } from '../../../actors/members/join.js';
 
 /** One thing of the honest system replaced by a broken one, in one incarnation of a member. */
 export interface IncarnationTwist {
-  readonly machine?: typeof raftMachine;
+  readonly machine?: typeof raftChart;
   readonly change?: typeof changeMachine;
   /** The identity that an empty directory draws. */
   readonly identity?: MemberId;
@@ -143,12 +143,12 @@ const settingsOf = (name: string, names: readonly string[], trims: Trims): NodeS
 
 /** What becomes of the effects of raft in one node. */
 const carriers = new WeakMap<System, (effects: readonly Effect[]) => void>();
-const raftActors = new WeakMap<typeof raftMachine, typeof raftMachine>();
+const raftActors = new WeakMap<typeof raftChart, typeof raftChart>();
 
 /**
  * The chart with its effects wired. Built once and not for each incarnation: to build it costs as much as many steps.
  */
-function raftOf(machine: typeof raftMachine): typeof raftMachine {
+function raftOf(machine: typeof raftChart): typeof raftChart {
   const known = raftActors.get(machine);
   if (known !== undefined) return known;
   const actor = machine.provide({
@@ -215,7 +215,7 @@ export function createCluster(seed: number, size: number, options: ClusterOption
     if (effect.type === 'apply') noteConfigurations(configurations, effect.entries);
     if (effect.type === 'apply') judge(() => checks.applied(member.witness, effect.entries));
     if (effect.type === 'answerRead') judge(() => member.witness.readAnswered(effect.id, effect.index));
-    if (effect.type !== 'announce') return;
+    if (effect.type !== 'reportStatus') return;
     member.role = effect.role;
     member.voters = effect.configuration.voters.map(({ id }) => id);
     world.note(effect.role, effect.term);
@@ -255,7 +255,7 @@ export function createCluster(seed: number, size: number, options: ClusterOption
       member.kv = ports.kv;
       member.ending = null;
       const settings = { ...settingsOf(member.name, names, trims), ...member.settings };
-      const node = startNode(ports, settings, raftOf(twist.machine ?? raftMachine), twist.change);
+      const node = startNode(ports, settings, raftOf(twist.machine ?? raftChart), twist.change);
       member.node = node;
       if (twist.rewriteMessage !== undefined) intercept(node.system, twist.rewriteMessage);
       carriers.set(node.system, (effects) => {

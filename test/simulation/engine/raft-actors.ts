@@ -44,24 +44,24 @@ export function createLogActor(
       const written = writing;
       writing = [];
       written.forEach(keep);
-      for (const job of written) job.then.forEach((message) => out.deliver(message));
+      for (const job of written) job.messages.forEach((message) => out.deliver(message));
       next();
     });
   };
   const structural = (job: LogJob): void => {
     if (job.type === 'trimLog') {
-      checks.trimming(disk, disk.state.index, job.mark.index);
-      disk.log.trim(job.mark);
+      checks.trimming(disk, disk.state.index, job.lastIncluded.index);
+      disk.log.trim(job.lastIncluded);
     }
     if (job.type !== 'install') return;
     const { log, state } = disk;
-    const isBehind = state.index < log.start.index;
-    if (job.mark.index < (isBehind ? log.start.index : Math.max(state.index, log.hardState.commit) + 1)) {
+    const needsSnapshot = state.index < log.start.index;
+    if (job.mark.index < (needsSnapshot ? log.start.index : Math.max(state.index, log.hardState.commitIndex) + 1)) {
       return out.send({ type: 'snapshot.failed', index: job.mark.index, reason: 'late' });
     }
     disk.log.install(job.mark);
     disk.state = job.mark;
-    out.send({ type: 'snapshot.installed', mark: job.mark });
+    out.send({ type: 'snapshot.installed', lastIncluded: job.mark });
   };
   return {
     add(job) {
@@ -111,7 +111,7 @@ export function createStateActor(
       disk.state = { index: entry.index, term: entry.term, configuration };
     }
     ports.watch.applied(disk.id, entries);
-    sendEvent({ type: 'applied', index: index(disk.state.index) });
+    sendEvent({ type: 'state.flushed', index: index(disk.state.index) });
     for (const { fn } of readers.filter(({ at }) => at <= disk.state.index)) fn();
     readers = readers.filter(({ at }) => at > disk.state.index);
   };

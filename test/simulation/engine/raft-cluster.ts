@@ -14,7 +14,7 @@ import {
   type ReadId,
 } from '../../../machines/common/raft-types.js';
 import { EMPTY, toHex } from '../../../machines/common/base/bytes.js';
-import { raftMachine } from '../../../machines/raft/raft.machine.js';
+import { raftChart } from '../../../machines/raft/raft.machine.js';
 import { must, SimulationFailure } from '../checks/failure.js';
 import { createNetwork, type Network } from '../faults/network.js';
 import { createRaftChecks, type RaftChecks } from '../checks/raft-checks.js';
@@ -25,7 +25,7 @@ import { createWorld, type World } from '../../../deploy/testing/simulated/world
 
 /** One thing of the honest system replaced by a broken one. */
 export interface RaftTwist {
-  readonly machine?: typeof raftMachine;
+  readonly machine?: typeof raftChart;
   /** What a restart makes of a disk. */
   readonly restart?: (disk: RaftDisk) => void;
   /** What becomes of an effect before it is carried out. */
@@ -62,13 +62,13 @@ export interface RaftMember {
 }
 
 const answers = new Set<PeerMessage['type']>([
-  'preVote.answered',
-  'vote.answered',
-  'append.accepted',
-  'append.refused',
-  'heartbeat.answered',
-  'snapshot.refused',
-  'readIndex.answered',
+  'preVoteResponse',
+  'requestVoteResponse',
+  'appendEntriesResponse',
+  'appendEntriesRejection',
+  'heartbeatResponse',
+  'installSnapshotRejection',
+  'readIndexResponse',
 ]);
 
 export function createRaftCluster(seed: number, size: number, twist: RaftTwist = {}): RaftCluster {
@@ -127,7 +127,7 @@ export function createRaftCluster(seed: number, size: number, twist: RaftTwist =
   const ports: RaftPorts = {
     world,
     checks,
-    machine: twist.machine ?? raftMachine,
+    machine: twist.machine ?? raftChart,
     settings: { heartbeat_ticks: 2, election_ticks: 10, log_entries_before_trim: 60, log_entries_kept: 20 },
     tick_ms: 50,
     duration: (what) => cluster.pace[`${what}_ms`] * (0.2 + 1.6 * world.chance.fraction()),
@@ -135,7 +135,7 @@ export function createRaftCluster(seed: number, size: number, twist: RaftTwist =
     failed: (_id, error) => fail(error),
     watch,
     effect(effect) {
-      if (effect.type === 'announce' && effect.role === 'leader') {
+      if (effect.type === 'reportStatus' && effect.role === 'leader') {
         const member = members.find(({ disk }) => disk.id === effect.leader);
         if (member !== undefined) cluster.elected(member);
       }
@@ -172,7 +172,7 @@ export function createRaftCluster(seed: number, size: number, twist: RaftTwist =
         proposals.set(id, data);
         return { id, data };
       });
-      node.send({ type: 'proposed', term: node.serving ?? anyServingTerm(members) ?? term(1), batch });
+      node.send({ type: 'propose', term: node.serving ?? anyServingTerm(members) ?? term(1), batch });
     },
     read(member) {
       const { node } = member;
@@ -180,7 +180,7 @@ export function createRaftCluster(seed: number, size: number, twist: RaftTwist =
       counts.reads++;
       const id = (twist.readId?.(counts.reads) ?? counts.reads) as ReadId;
       asked.set(`${member.disk.id}/${id}`, checks.committed);
-      node.send({ type: 'read.asked', id });
+      node.send({ type: 'clientRead', id });
     },
   };
   return cluster;
@@ -197,7 +197,7 @@ function bootstrappedDisk(id: MemberId, ids: readonly MemberId[]): RaftDisk {
   const start = { index: index(0), term: term(0), configuration };
   const log = createLog(start);
   log.write({
-    hardState: { term: term(1), vote: null, commit: index(0) },
+    hardState: { currentTerm: term(1), votedFor: null, commitIndex: index(0) },
     entries: [{ index: index(1), term: term(1), kind: 'configuration', configuration }],
   });
   return { id, log, state: start, epoch: 0 };

@@ -28,7 +28,7 @@ export interface TinyLog extends LogView {
 export function createLog(first: SnapshotMark): TinyLog {
   let start = first;
   let entries: Entry[] = [];
-  let hardState: HardState = { term: term(0), vote: null, commit: index(0) };
+  let hardState: HardState = { currentTerm: term(0), votedFor: null, commitIndex: index(0) };
   const lastIndex = (): number => start.index + entries.length;
   const log: TinyLog = {
     get hardState() {

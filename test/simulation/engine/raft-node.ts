@@ -53,9 +53,9 @@ export function startRaftNode(disk: RaftDisk, ports: RaftPorts): RaftNode {
   const sendEvent = (event: RaftEvent): void => {
     if (incarnation.state !== 'running') return incarnation.reach(() => sendEvent(event));
     actor.send(event);
-    if (event.type !== 'log.kept' || incarnation.state !== 'running') return;
+    if (event.type !== 'log.persisted' || incarnation.state !== 'running') return;
     const { context } = actor.getSnapshot();
-    checks.believes(disk, context.durable, termAt(context, context.durable));
+    checks.believes(disk, context.persistedIndex, termAt(context, context.persistedIndex));
   };
 
   const log = createLogActor(disk, ports, incarnation, { send: sendEvent, deliver });
@@ -74,24 +74,24 @@ export function startRaftNode(disk: RaftDisk, ports: RaftPorts): RaftNode {
       case 'trimLog':
         return log.add(effect);
       case 'send':
-        return effect.letters.forEach(deliver);
+        return effect.messages.forEach(deliver);
       case 'apply':
         return state.apply(effect.entries);
       case 'confirmAppended':
         return ports.watch.appended(disk.id, effect);
-      case 'refuseProposals':
+      case 'rejectProposals':
         return ports.watch.refused(disk.id, effect.ids);
       case 'answerRead':
         return state.whenApplied(effect.index, () => ports.watch.readAnswered(disk.id, effect, disk.state.index));
-      case 'voidReads':
+      case 'cancelReads':
         return ports.watch.readsVoided(disk.id, effect);
-      case 'openDoor':
+      case 'startServing':
         node.serving = effect.term;
         return;
-      case 'closeDoor':
+      case 'stopServing':
         node.serving = null;
         return;
-      case 'announce':
+      case 'reportStatus':
         [node.role, node.leader, configuration] = [effect.role, effect.leader, effect.configuration];
         world.note(effect.role, effect.term);
         return checks.announced(disk, effect.role, effect.term);
@@ -101,7 +101,7 @@ export function startRaftNode(disk: RaftDisk, ports: RaftPorts): RaftNode {
           sendEvent({ type: 'snapshot.prepared', to: effect.to, snapshot });
         });
         return;
-      case 'installSnapshot': {
+      case 'fetchSnapshot': {
         const { snapshot } = effect;
         fetching = snapshot;
         incarnation.reachAfter(ports.duration('snapshot'), () => {
@@ -118,7 +118,7 @@ export function startRaftNode(disk: RaftDisk, ports: RaftPorts): RaftNode {
         return incarnation.reach(() => sendEvent({ type: 'snapshot.failed', index, reason: 'given up' }));
       }
       case 'dropSnapshot':
-      case 'retire':
+      case 'leaveCluster':
         return;
       default:
         return unreachable(effect);
@@ -168,9 +168,9 @@ function inputOf(disk: RaftDisk, ports: RaftPorts): RaftInput {
     hardState: log.hardState,
     log,
     configurations: log.configurations(),
-    applied: state.index,
+    flushedIndex: state.index,
     seed: ports.world.chance.below(0, 2 ** 32),
-    behind: log.start.index > state.index,
+    needsSnapshot: log.start.index > state.index,
     settings: ports.settings,
   };
 }

@@ -1,5 +1,5 @@
 /** The disk and the ports that a simulated cluster gives each bare Raft node. */
-import type { raftMachine } from '../../../machines/raft/raft.machine.js';
+import type { raftChart } from '../../../machines/raft/raft.machine.js';
 import type {
   Effect,
   EffectOf,
@@ -26,7 +26,7 @@ export interface RaftDisk {
 export interface RaftPorts {
   readonly world: World;
   readonly checks: RaftChecks;
-  readonly machine: typeof raftMachine;
+  readonly machine: typeof raftChart;
   readonly settings: RaftSettings;
   readonly tick_ms: number;
   /** Virtual time that a log write, a state write or a snapshot takes. */
@@ -45,5 +45,5 @@ export interface RaftWatch {
   refused(id: MemberId, ids: readonly ProposalId[]): void;
   applied(id: MemberId, entries: readonly Entry[]): void;
   readAnswered(id: MemberId, effect: EffectOf<'answerRead'>, appliedNow: number): void;
-  readsVoided(id: MemberId, effect: EffectOf<'voidReads'>): void;
+  readsVoided(id: MemberId, effect: EffectOf<'cancelReads'>): void;
 }

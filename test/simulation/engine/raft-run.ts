@@ -142,7 +142,7 @@ function stageOf(cluster: RaftCluster): Stage {
       },
       transfer: (chance) => {
         const target = chance.happens(0.5) ? null : chance.pick(members).disk.id;
-        for (const { node } of members) if (node?.role === 'leader') node.send({ type: 'transfer.asked', target });
+        for (const { node } of members) if (node?.role === 'leader') node.send({ type: 'transferLeadership', target });
         return String(target);
       },
     },
@@ -169,7 +169,12 @@ function makePeace(cluster: RaftCluster, stage: Stage, trace: (what: string) => 
     if (world.now_ms() - began_ms > peace_ms_max) {
       throw new SimulationFailure('the cluster makes progress once faults have stopped', {
         committed: cluster.checks.committed,
-        members: members.map(({ disk, node }) => [disk.id, node?.role, disk.log.hardState.term, disk.state.index]),
+        members: members.map(({ disk, node }) => [
+          disk.id,
+          node?.role,
+          disk.log.hardState.currentTerm,
+          disk.state.index,
+        ]),
       });
     }
   }

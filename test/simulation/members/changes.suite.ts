@@ -143,7 +143,7 @@ play('updated peer URLs are listed, also after a restart of all members', async 
 
 play('[safety] a linearizable list does not show a change that is not committed', async (s) => {
   const { leader } = s.first;
-  s.withhold(leader, 'append.sent');
+  s.withhold(leader, 'appendEntries');
   const adding = s.client.cluster.memberAdd('n4');
   await s.until('the change is appended', () => s.inForce(leader).learners.length > 0);
   const { members } = await s.done(s.client.cluster.memberList({ member: leader.name }));

@@ -53,9 +53,9 @@ function progressOf(machine: ClusterMember): string {
   const { witness, role, ending } = machine;
   const raft = raftOf(machine);
   const appended = raft?.configurations.at(-1)?.index ?? 0;
-  const entry = raft && [appended, raft.durable >= appended, raft.hardState.commit >= appended];
-  const install = raft?.installing && witness.log.start.index;
-  return JSON.stringify([String(witness.id), role, entry, install, raft?.transfer?.asked, ending?.ok]);
+  const entry = raft && [appended, raft.persistedIndex >= appended, raft.hardState.commitIndex >= appended];
+  const install = raft?.incomingSnapshot && witness.log.start.index;
+  return JSON.stringify([String(witness.id), role, entry, install, raft?.leaderTransferee?.timeoutNowSent, ending?.ok]);
 }
 
 /** The victim restarts once there is a leader, or after this time: of two voters, the other cannot be elected alone. */

@@ -17,7 +17,7 @@ import { type Scene, scripted } from './scene.js';
 /** For a command whose outcome does not matter. */
 const inBackground = (command: Promise<unknown>): void => void command.catch(() => undefined);
 
-const termOf = ({ witness }: ClusterMember) => term(witness.log.hardState.term);
+const termOf = ({ witness }: ClusterMember) => term(witness.log.hardState.currentTerm);
 
 /** Removes a member that is down, and lets the notices of that pass. */
 async function removeUnnoticed(s: Scene, member: ClusterMember): Promise<void> {
@@ -30,7 +30,7 @@ export const playStaleDecision = scripted(async (s) => {
   const { leader, one } = s.first;
   await removeUnnoticed(s, one);
   const change = { type: 'addLearner', member: { id: memberId(4n), name: 'n4' } } as const;
-  postToRaft(leader, { type: 'change.proposed', id: CHANGE_PROPOSAL, term: termOf(leader), change, base: index(1) });
+  postToRaft(leader, { type: 'proposeConfChange', id: CHANGE_PROPOSAL, term: termOf(leader), change, base: index(1) });
   must(s.inForce(leader).learners.length === 0, 'a change applies only to the configuration it was decided on');
 });
 
@@ -44,7 +44,7 @@ export const playLostRequest = scripted(async (s) => {
 
 export const playSlowLearner = scripted(async (s) => {
   await s.done(s.client.cluster.memberAdd({ name: 'n4', isLearner: true }));
-  s.withhold(s.start('n4', announced), 'append.accepted');
+  s.withhold(s.start('n4', announced), 'appendEntriesResponse');
   await s.pass(500);
   inBackground(s.client.cluster.memberPromote('n4'));
   await s.pass(500);
@@ -113,7 +113,7 @@ export const playMissedRemoval = scripted(async (s) => {
   s.cluster.start(one);
   await s.until('the removed member runs', () => raftOf(one) !== undefined);
   // From a member, any message of a newer term deposes the leader.
-  const message = { type: 'campaign.asked', from: one.witness.id, term: term(before + 1) } as const;
+  const message = { type: 'timeoutNow', from: one.witness.id, term: term(before + 1) } as const;
   one.peers?.send([{ to: leader.witness.id, message }]);
   await s.ended(one, 'a member that missed its removal learns of it');
   must(termOf(leader) === before, 'a removed member disturbs nobody');
@@ -124,7 +124,7 @@ export const playMissedRemoval = scripted(async (s) => {
 
 export const playUncommittedJoin = scripted(async (s) => {
   const { leader } = s.first;
-  s.withhold(leader, 'append.sent');
+  s.withhold(leader, 'appendEntries');
   const joiner = s.start('n4', volunteer);
   await s.until('the change is appended', () => s.inForce(leader).learners.length > 0);
   await s.pass(200);

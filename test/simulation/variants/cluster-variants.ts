@@ -10,9 +10,9 @@ import {
 } from '../../../machines/common/raft-types.js';
 import { mayPreVote, mayVote } from '../../../machines/raft/election.js';
 import { isLearner } from '../../../machines/raft/membership.js';
-import { raftMachine } from '../../../machines/raft/raft.machine.js';
+import { raftChart } from '../../../machines/raft/raft.machine.js';
 import { step } from '../../../machines/raft/setup.js';
-import { takeOffer } from '../../../machines/raft/snapshots.js';
+import { fetchSnapshot } from '../../../machines/raft/snapshots.js';
 import {
   answerLocally,
   askAgainInNextTerm,
@@ -85,11 +85,11 @@ export const clusterVariants: readonly ClusterVariant[] = [
     twist: () => ({
       effects: (effect) => {
         if (effect.type !== 'persist') return [effect];
-        const own = effect.then.filter((message) => message.to === 'self');
-        const others = effect.then.filter((message) => message.to !== 'self');
+        const own = effect.messages.filter((message) => message.to === 'self');
+        const others = effect.messages.filter((message) => message.to !== 'self');
         return [
-          { ...effect, then: own },
-          { type: 'send', letters: others },
+          { ...effect, messages: own },
+          { type: 'send', messages: others },
         ];
       },
     }),
@@ -105,7 +105,7 @@ export const clusterVariants: readonly ClusterVariant[] = [
         log: replace(ports.log, {
           open: async () => {
             const state = await ports.log.open();
-            return { ...state, hardState: { ...state.hardState, vote: null } };
+            return { ...state, hardState: { ...state.hardState, votedFor: null } };
           },
         }),
       }),
@@ -127,8 +127,8 @@ export const clusterVariants: readonly ClusterVariant[] = [
     name: 'snapshot acknowledged before durable',
     breaks: 'a follower acknowledges a snapshot when it is offered, and then fetches it',
     twist: () => ({
-      machine: raftMachine.provide({
-        actions: { takeOffer: step<'snapshot.offered'>((c, event) => acknowledgeAtOnce(c, event, takeOffer)) },
+      machine: raftChart.provide({
+        actions: { fetchSnapshot: step<'installSnapshot'>((c, event) => acknowledgeAtOnce(c, event, fetchSnapshot)) },
       }),
     }),
     seeds: 30,
@@ -265,10 +265,10 @@ export const clusterVariants: readonly ClusterVariant[] = [
     name: 'read index id reused',
     breaks: 'a member asks its leader for read indexes under two ids, again and again',
     twist: () => ({
-      machine: raftMachine.provide({
+      machine: raftChart.provide({
         actions: {
-          relayRead: step<'read.asked'>(relayUnderFewIds),
-          hearReadIndex: step<'readIndex.answered'>(receiveUnderFewIds),
+          forwardRead: step<'clientRead'>(relayUnderFewIds),
+          handleReadIndexResponse: step<'readIndexResponse'>(receiveUnderFewIds),
         },
       }),
     }),
@@ -321,10 +321,10 @@ export const clusterVariants: readonly ClusterVariant[] = [
     name: 'learner refuses to vote',
     breaks: 'a learner gives nobody its vote, though it may have been promoted already',
     twist: () => ({
-      machine: raftMachine.provide({
+      machine: raftChart.provide({
         guards: {
           mayVote: ({ context, event }) =>
-            !isLearner(context, context.self) && mayVote(context, event as EventOf<'vote.asked'>),
+            !isLearner(context, context.self) && mayVote(context, event as EventOf<'requestVote'>),
         },
       }),
     }),
@@ -336,10 +336,10 @@ export const clusterVariants: readonly ClusterVariant[] = [
     name: 'no vote while a snapshot is fetched',
     breaks: 'a member that fetches a snapshot gives nobody its vote before it has it or gives up',
     twist: () => ({
-      machine: raftMachine.provide({
+      machine: raftChart.provide({
         guards: {
           mayPreVote: ({ context, event }) =>
-            context.installing === null && mayPreVote(context, event as EventOf<'preVote.asked'>),
+            context.incomingSnapshot === null && mayPreVote(context, event as EventOf<'preVote'>),
         },
       }),
     }),

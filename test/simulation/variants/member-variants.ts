@@ -3,11 +3,11 @@ import '../engine/small-limits.js';
 import type { Epoch } from '../../../machines/common/raft-types.js';
 import { changeMachine } from '../../../machines/members/change.machine.js';
 import { decide } from '../../../machines/members/policy.js';
-import { acceptAppend } from '../../../machines/raft/append-entries.js';
-import { advanceCommit } from '../../../machines/raft/commit.js';
+import { acceptEntries } from '../../../machines/raft/append-entries.js';
+import { advanceCommitIndex } from '../../../machines/raft/commit.js';
 import { changePending } from '../../../machines/raft/membership.js';
-import { raftMachine } from '../../../machines/raft/raft.machine.js';
-import { appendChange } from '../../../machines/raft/replication.js';
+import { raftChart } from '../../../machines/raft/raft.machine.js';
+import { appendConfChange } from '../../../machines/raft/replication.js';
 import { step } from '../../../machines/raft/setup.js';
 import * as scripts from '../members/rule-scripts.js';
 import { deciding, everyone, ignoringUnlisted, proposing, seeing, seeingLearners, withPort } from './broken-members.js';
@@ -25,25 +25,27 @@ export const memberVariants: readonly ((RaftVariant | ClusterVariant) & { readon
   {
     name: 'members: two changes at once',
     breaks: 'a leader appends a change while the one before is not committed',
-    twist: { machine: raftMachine.provide({ guards: { changeRefused: () => false } }) },
+    twist: { machine: raftChart.provide({ guards: { confChangeNotAllowed: () => false } }) },
     ...byScenario('membership/one-at-a-time.txt'),
   },
   {
     name: 'members: change before the own first entry',
     breaks: 'a new leader appends a change before an entry of its term is committed',
-    twist: { machine: raftMachine.provide({ actions: { refuseChange: step<'change.proposed'>(appendChange) } }) },
+    twist: {
+      machine: raftChart.provide({ actions: { rejectConfChange: step<'proposeConfChange'>(appendConfChange) } }),
+    },
     ...byScenario('membership/erratum.txt'),
   },
   {
     name: 'members: change in force only once committed',
     breaks: 'a leader counts acknowledgements in the last committed configuration',
     twist: {
-      machine: raftMachine.provide({
+      machine: raftChart.provide({
         actions: {
-          advanceCommit: step((c) =>
-            advanceCommit({
+          advanceCommitIndex: step((c) =>
+            advanceCommitIndex({
               ...c,
-              configurations: c.configurations.filter(({ index }) => index <= c.hardState.commit),
+              configurations: c.configurations.filter(({ index }) => index <= c.hardState.commitIndex),
             }),
           ),
         },
@@ -55,10 +57,10 @@ export const memberVariants: readonly ((RaftVariant | ClusterVariant) & { readon
     name: 'members: truncated change stays in force',
     breaks: 'a follower keeps a configuration whose entry was overwritten',
     twist: {
-      machine: raftMachine.provide({
+      machine: raftChart.provide({
         actions: {
-          acceptAppend: step<'append.sent'>((c, event) => {
-            const { next, out } = acceptAppend(c, event);
+          acceptEntries: step<'appendEntries'>((c, event) => {
+            const { next, out } = acceptEntries(c, event);
             const isUndone = (next.configurations ?? c.configurations).length < c.configurations.length;
             return { next: isUndone ? { ...next, configurations: c.configurations } : next, out };
           }),
@@ -71,7 +73,7 @@ export const memberVariants: readonly ((RaftVariant | ClusterVariant) & { readon
     name: 'members: change decided on another configuration',
     breaks: 'Raft does not compare the configuration that the policy saw with its own',
     twist: () => ({
-      machine: raftMachine.provide({ guards: { changeRefused: ({ context }) => changePending(context) } }),
+      machine: raftChart.provide({ guards: { confChangeNotAllowed: ({ context }) => changePending(context) } }),
     }),
     ...byScript(scripts.playStaleDecision, 'a change applies only to the configuration it was decided on'),
   },
@@ -118,13 +120,13 @@ export const memberVariants: readonly ((RaftVariant | ClusterVariant) & { readon
   {
     name: 'members: unlisted candidate ignored',
     breaks: 'a member votes only for those in its own configuration',
-    twist: ignoringUnlisted('vote.asked'),
+    twist: ignoringUnlisted('requestVote'),
     ...byScript(scripts.playOldList, 'a member votes for a candidate that it does not list'),
   },
   {
     name: 'members: unlisted leader ignored',
     breaks: 'a member takes entries only from those in its own configuration',
-    twist: ignoringUnlisted('append.sent'),
+    twist: ignoringUnlisted('appendEntries'),
     ...byScript(scripts.playOldList, 'a member follows a leader that it does not list'),
   },
   {

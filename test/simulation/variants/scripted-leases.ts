@@ -52,11 +52,11 @@ export const playRenewalAfterPause = (seed: number, twist?: ClusterTwist): Promi
 export const playLeaderReturns = (seed: number, twist?: ClusterTwist): Promise<SimulationFailure | null> =>
   playCluster(seed, twist, async (stage) => {
     const { first, others } = await grant(stage);
-    postToRaft(first, { type: 'transfer.asked', target: null });
+    postToRaft(first, { type: 'transferLeadership', target: null });
     const second = await stage.leader(others);
     await stage.pass(0.7 * ttl_ms);
     await perform(stage, second, keepAlive);
-    postToRaft(second, { type: 'transfer.asked', target: first.witness.id });
+    postToRaft(second, { type: 'transferLeadership', target: first.witness.id });
     await stage.leader([first]);
     await stage.pass(0.7 * ttl_ms);
     must(stage.cluster.truth.leases.size === 1, 'a lease is not over before its time', { ttl_ms });

@@ -136,8 +136,8 @@ export const playLearner: Script = (seed, twist) =>
 async function change(stage: Stage, leader: ClusterMember, what: ConfigurationChange): Promise<void> {
   const { checks } = stage.cluster;
   const { committed } = checks;
-  const term = leader.witness.log.hardState.term as Term;
-  postToRaft(leader, { type: 'change.proposed', id: 1e9 as ProposalId, term, change: what });
+  const term = leader.witness.log.hardState.currentTerm as Term;
+  postToRaft(leader, { type: 'proposeConfChange', id: 1e9 as ProposalId, term, change: what });
   await stage.until('a change is committed', () => checks.committed > committed);
 }
 
@@ -201,7 +201,7 @@ export const playReelection: Script = (seed, twist) =>
   playCluster(seed, twist, async (stage) => {
     const { woken } = await wakesDeposed(stage);
     const { members } = stage.cluster;
-    postToRaft(await stage.leader(members), { type: 'transfer.asked', target: woken.witness.id });
+    postToRaft(await stage.leader(members), { type: 'transferLeadership', target: woken.witness.id });
     await stage.leader([woken]);
     await stage.level(members);
   });
@@ -281,7 +281,7 @@ export const playOrphanedFetch: Script = (seed, twist) =>
     await trimBeyond(stage, leader, far);
     await stage.level([leader, near]);
     const fetches = (): boolean =>
-      far.node !== null && raftNow(far.node.system)?.matches({ follower: 'installing' }) === true;
+      far.node !== null && raftNow(far.node.system)?.matches({ follower: 'installingSnapshot' }) === true;
     stage.apart([leader, near, far]);
     await stage.until('the far one fetches a snapshot', fetches);
     cluster.stop(leader, true);

@@ -1,6 +1,6 @@
 /** Broken variants of leases and watches, caught through the responses that clients receive. */
 import type { Term } from '../../../machines/common/raft-types.js';
-import { raftMachine } from '../../../machines/raft/raft.machine.js';
+import { raftChart } from '../../../machines/raft/raft.machine.js';
 import type { OwnProposal, RequestsMessage } from '../../../actors/requests/messages.js';
 import type { KvStore, FlushResult } from '../../../store/ports.js';
 import type { ClusterTwist, IncarnationTwist } from '../engine/cluster.js';
@@ -59,7 +59,7 @@ function revokeInAnotherTerm(): IncarnationTwist {
     rewriteMessage: (to, message) => {
       if (to !== 'requests') return [message];
       const typed = message as RequestsMessage;
-      if (typed.type === 'openDoor') {
+      if (typed.type === 'startServing') {
         term = typed.term;
         const proposals = held.map((proposal) => ({ ...proposal, term: term as Term }));
         held = [];
@@ -119,7 +119,7 @@ export const sessionVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'lease expired by a deposed leader',
     breaks: 'a re-elected leader counts leases on from where it was deposed',
-    twist: dropped('leaseTicker', 'closeDoor'),
+    twist: dropped('leaseTicker', 'stopServing'),
     seeds: 3,
     play: playLeaderReturns,
   },
@@ -128,7 +128,7 @@ export const sessionVariants: readonly ClusterVariant[] = [
     name: 'keepalive answered by a paused leader',
     breaks: 'a leader renews without asking whether it still leads',
     twist: () => ({
-      machine: raftMachine.provide({ guards: { roundConfirmed: ({ context }) => context.reading !== null } }),
+      machine: raftChart.provide({ guards: { leadershipConfirmed: ({ context }) => context.readRound !== null } }),
     }),
     seeds: 3,
     play: playRenewalAfterPause,

@@ -146,7 +146,7 @@ function committedOnly(ports: NodePorts): NodePorts {
   const log = replace(ports.log, {
     open: async () => {
       const state = await ports.log.open();
-      [commit, forcing] = [state.hardState.commit, state.cluster !== null];
+      [commit, forcing] = [state.hardState.commitIndex, state.cluster !== null];
       return state;
     },
     slice: (...range) => ports.log.slice(...range).filter(({ index }) => !forcing || index <= commit),

@@ -5,12 +5,12 @@
 import { index, type EventOf } from '../../../machines/common/raft-types.js';
 import { termAt } from '../../../machines/raft/unstable-log.js';
 import * as election from '../../../machines/raft/election.js';
-import { acceptAppend, acceptAppendBy } from '../../../machines/raft/append-entries.js';
-import { commitTo, noteApplied } from '../../../machines/raft/commit.js';
-import { cannotLead, sendHeartbeatsWith, becomeLeader } from '../../../machines/raft/leadership.js';
-import { raftMachine } from '../../../machines/raft/raft.machine.js';
+import { acceptEntries, acceptEntriesBy } from '../../../machines/raft/append-entries.js';
+import { commitTo, advanceFlushedIndex } from '../../../machines/raft/commit.js';
+import { isStalled, sendHeartbeatsWith, becomeLeader } from '../../../machines/raft/leadership.js';
+import { raftChart } from '../../../machines/raft/raft.machine.js';
 import { step } from '../../../machines/raft/setup.js';
-import { takeOffer } from '../../../machines/raft/snapshots.js';
+import { fetchSnapshot } from '../../../machines/raft/snapshots.js';
 import {
   acknowledgeAtOnce,
   answerAtOnce,
@@ -48,11 +48,11 @@ export const raftVariants: readonly RaftVariant[] = [
     name: 'commit without quorum',
     breaks: 'a leader commits what is durable in its own log',
     twist: {
-      machine: raftMachine.provide({
+      machine: raftChart.provide({
         actions: {
-          advanceCommit: step((c) =>
-            termAt(c, c.durable) === c.hardState.term && c.durable > c.hardState.commit
-              ? commitTo(c, c.durable)
+          advanceCommitIndex: step((c) =>
+            termAt(c, c.persistedIndex) === c.hardState.currentTerm && c.persistedIndex > c.hardState.commitIndex
+              ? commitTo(c, c.persistedIndex)
               : nothing,
           ),
         },
@@ -64,7 +64,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: "commit by counting an older term's entries",
     breaks: 'a leader commits what a quorum holds, of whatever term (Raft, figure 8)',
-    twist: { machine: raftMachine.provide({ actions: { advanceCommit: step(commitAnyTerm) } }) },
+    twist: { machine: raftChart.provide({ actions: { advanceCommitIndex: step(commitAnyTerm) } }) },
     seeds: 5,
     play: playFigureEight,
   },
@@ -73,14 +73,14 @@ export const raftVariants: readonly RaftVariant[] = [
     name: 'vote twice in a term',
     breaks: 'a vote is given to every candidate whose log will do, and not remembered',
     twist: {
-      machine: raftMachine.provide({
+      machine: raftChart.provide({
         guards: {
-          mayVote: ({ context, event }) => election.candidateUpToDate(context, event as EventOf<'vote.asked'>),
+          mayVote: ({ context, event }) => election.candidateUpToDate(context, event as EventOf<'requestVote'>),
         },
         actions: {
-          grantVote: step<'vote.asked'>((c, event) => {
-            const granted = election.grantVote({ ...c, hardState: { ...c.hardState, vote: null } }, event);
-            return { next: { heard_tick: c.ticks }, out: granted.out };
+          grantVote: step<'requestVote'>((c, event) => {
+            const granted = election.grantVote({ ...c, hardState: { ...c.hardState, votedFor: null } }, event);
+            return { next: { election_reset_tick: c.ticks }, out: granted.out };
           }),
         },
       }),
@@ -93,7 +93,7 @@ export const raftVariants: readonly RaftVariant[] = [
     name: 'vote lost at restart',
     breaks: 'a restarted node remembers its term but not its vote',
     twist: {
-      restart: ({ log }) => log.write({ hardState: { ...log.hardState, vote: null }, entries: [] }),
+      restart: ({ log }) => log.write({ hardState: { ...log.hardState, votedFor: null }, entries: [] }),
     },
     seeds: 200,
   },
@@ -102,8 +102,8 @@ export const raftVariants: readonly RaftVariant[] = [
     name: 'vote asked before it is durable',
     breaks: 'a candidate asks for votes while its own is still on its way to the disk',
     twist: {
-      machine: raftMachine.provide({
-        actions: { startCampaign: step((c) => early(election.startCampaign(c), toOthers)) },
+      machine: raftChart.provide({
+        actions: { becomeCandidate: step((c) => early(election.becomeCandidate(c), toOthers)) },
       }),
     },
     seeds: 5,
@@ -113,8 +113,8 @@ export const raftVariants: readonly RaftVariant[] = [
     name: 'vote given before it is durable',
     breaks: 'a voter answers while its vote is still on its way to the disk',
     twist: {
-      machine: raftMachine.provide({
-        actions: { grantVote: step<'vote.asked'>((c, event) => early(election.grantVote(c, event), toOthers)) },
+      machine: raftChart.provide({
+        actions: { grantVote: step<'requestVote'>((c, event) => early(election.grantVote(c, event), toOthers)) },
       }),
     },
     seeds: 5,
@@ -123,7 +123,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'own acknowledgement of an earlier term counted',
     breaks: "a node believes its log's answer whatever the term, and whatever the log holds there now",
-    twist: { machine: raftMachine.provide({ guards: { keptStillHolds: () => true } }) },
+    twist: { machine: raftChart.provide({ guards: { isWriteCurrent: () => true } }) },
     seeds: 60,
     kinds: ['slowDisk', 'partition', 'pause'],
   },
@@ -132,8 +132,8 @@ export const raftVariants: readonly RaftVariant[] = [
     name: 'answer before fsync',
     breaks: 'a follower acknowledges entries that are still on their way to its disk',
     twist: {
-      machine: raftMachine.provide({
-        actions: { acceptAppend: step<'append.sent'>((c, event) => early(acceptAppend(c, event), toOthers)) },
+      machine: raftChart.provide({
+        actions: { acceptEntries: step<'appendEntries'>((c, event) => early(acceptEntries(c, event), toOthers)) },
       }),
     },
     seeds: 5,
@@ -142,7 +142,9 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'read without a quorum round',
     breaks: 'a leader answers read indexes without asking whether it still leads',
-    twist: { machine: raftMachine.provide({ guards: { roundConfirmed: ({ context }) => context.reading !== null } }) },
+    twist: {
+      machine: raftChart.provide({ guards: { leadershipConfirmed: ({ context }) => context.readRound !== null } }),
+    },
     seeds: 60,
     kinds: ['wake'],
   },
@@ -150,7 +152,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'requester of a read index taken for a quorum',
     breaks: 'a leader of five answers read indexes at once to any requester',
-    twist: { machine: raftMachine.provide({ actions: { gatherRelayedRead: step<'readIndex.asked'>(answerAtOnce) } }) },
+    twist: { machine: raftChart.provide({ actions: { queueForwardedRead: step<'readIndex'>(answerAtOnce) } }) },
     seeds: 1,
     play: playScenario('reads/read-index-five.txt'),
   },
@@ -159,11 +161,11 @@ export const raftVariants: readonly RaftVariant[] = [
     name: 'heartbeat of an earlier term confirms a read',
     breaks: 'a late heartbeat is answered in the newer term with the round that it had in its own',
     twist: {
-      machine: raftMachine.provide({
+      machine: raftChart.provide({
         actions: {
-          answerWithOwnTerm: step<election.PeerRequest['type']>((c, event) => {
-            const answer = election.answerWithOwnTerm(c, event);
-            return event.type === 'heartbeat.sent' ? withRound(answer, event.round) : answer;
+          rejectOlderTerm: step<election.PeerRequest['type']>((c, event) => {
+            const answer = election.rejectOlderTerm(c, event);
+            return event.type === 'heartbeat' ? withRound(answer, event.round) : answer;
           }),
         },
       }),
@@ -175,7 +177,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'read index before the own first entry',
     breaks: 'a new leader serves before an entry of its own term is committed',
-    twist: { machine: raftMachine.provide({ guards: { ownEntryCommitted: () => true } }) },
+    twist: { machine: raftChart.provide({ guards: { noOpCommitted: () => true } }) },
     seeds: 60,
     kinds: ['newcomer', 'transfer', 'weather'],
   },
@@ -198,10 +200,10 @@ export const raftVariants: readonly RaftVariant[] = [
     name: 'log-up-to-date check skipped',
     breaks: 'a vote is given whatever the log of the candidate holds',
     twist: {
-      machine: raftMachine.provide({
+      machine: raftChart.provide({
         guards: {
-          mayVote: ({ context, event }) => election.voteFree(context, event as EventOf<'vote.asked'>),
-          mayPreVote: ({ context, event }) => (event as EventOf<'preVote.asked'>).term > context.hardState.term,
+          mayVote: ({ context, event }) => election.hasVoteFor(context, event as EventOf<'requestVote'>),
+          mayPreVote: ({ context, event }) => (event as EventOf<'preVote'>).term > context.hardState.currentTerm,
         },
       }),
     },
@@ -213,10 +215,10 @@ export const raftVariants: readonly RaftVariant[] = [
     name: 'a late append that truncates',
     breaks: 'a follower replaces its log by what an append carries, also when it holds all of it already',
     twist: {
-      machine: raftMachine.provide({
+      machine: raftChart.provide({
         actions: {
-          acceptAppend: step<'append.sent'>(
-            acceptAppendBy((c, { entries }) => entries.filter((entry) => entry.index > c.hardState.commit)),
+          acceptEntries: step<'appendEntries'>(
+            acceptEntriesBy((c, { entries }) => entries.filter((entry) => entry.index > c.hardState.commitIndex)),
           ),
         },
       }),
@@ -228,8 +230,8 @@ export const raftVariants: readonly RaftVariant[] = [
     name: "heartbeat carries the leader's commit index",
     breaks: 'a follower is told to commit what it may not hold, or holds of another term',
     twist: {
-      machine: raftMachine.provide({
-        actions: { sendHeartbeats: step(sendHeartbeatsWith((c) => c.hardState.commit)) },
+      machine: raftChart.provide({
+        actions: { sendHeartbeats: step(sendHeartbeatsWith((c) => c.hardState.commitIndex)) },
       }),
     },
     seeds: 100,
@@ -239,7 +241,7 @@ export const raftVariants: readonly RaftVariant[] = [
     name: 'a repeated acknowledgement counted twice',
     breaks: 'an acknowledgement that brings nothing new is counted for another member',
     twist: {
-      machine: raftMachine.provide({ actions: { countAck: step<'append.accepted'>(countTwice) } }),
+      machine: raftChart.provide({ actions: { advanceMatchIndex: step<'appendEntriesResponse'>(countTwice) } }),
     },
     seeds: 100,
   },
@@ -247,7 +249,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'state written ahead of the own log',
     breaks: 'a leader applies what a quorum holds before its own log does',
-    twist: { machine: raftMachine.provide({ actions: { advanceCommit: step(applyFromTail) } }) },
+    twist: { machine: raftChart.provide({ actions: { advanceCommitIndex: step(applyFromTail) } }) },
     seeds: 60,
     kinds: ['slowDisk'],
   },
@@ -256,10 +258,10 @@ export const raftVariants: readonly RaftVariant[] = [
     name: 'log trimmed past a synced state',
     breaks: 'the log is trimmed up to what is committed, applied or not',
     twist: {
-      machine: raftMachine.provide({
+      machine: raftChart.provide({
         actions: {
-          noteApplied: step<'applied'>((c, event) => {
-            const outcome = noteApplied(c, event);
+          advanceFlushedIndex: step<'state.flushed'>((c, event) => {
+            const outcome = advanceFlushedIndex(c, event);
             return { ...outcome, out: outcome.out.map((effect) => trimFurther(c, effect)) };
           }),
         },
@@ -272,9 +274,9 @@ export const raftVariants: readonly RaftVariant[] = [
     name: 'snapshot acknowledged before durable',
     breaks: 'a follower acknowledges a snapshot when it is offered',
     twist: {
-      machine: raftMachine.provide({
+      machine: raftChart.provide({
         actions: {
-          takeOffer: step<'snapshot.offered'>((c, event) => acknowledgeAtOnce(c, event, takeOffer)),
+          fetchSnapshot: step<'installSnapshot'>((c, event) => acknowledgeAtOnce(c, event, fetchSnapshot)),
         },
       }),
     },
@@ -284,7 +286,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'late snapshot rewinds',
     breaks: 'an offer is taken whatever is committed already',
-    twist: { machine: raftMachine.provide({ guards: { offerIsAhead: () => true } }) },
+    twist: { machine: raftChart.provide({ guards: { snapshotIsNewer: () => true } }) },
     seeds: 1,
     play: playScenario('snapshots/snapshot-late.txt'),
   },
@@ -292,7 +294,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'a member that lost its state never leads',
     breaks: 'a member without a state leaves campaigning to others, also where none of them can win',
-    twist: { machine: raftMachine.provide({ guards: { isLastResort: () => false } }) },
+    twist: { machine: raftChart.provide({ guards: { mustCampaignWithoutState: () => false } }) },
     seeds: 1,
     play: playScenario('election/last-resort.txt'),
   },
@@ -301,11 +303,11 @@ export const raftVariants: readonly RaftVariant[] = [
     name: 'empty state served',
     breaks: 'a member without a state that is elected goes on as if it had one',
     twist: {
-      machine: raftMachine.provide({
+      machine: raftChart.provide({
         actions: {
-          takeOffice: step((c) => {
+          becomeLeader: step((c) => {
             const { next, out } = becomeLeader(c);
-            return { next: { ...next, behind: false }, out };
+            return { next: { ...next, needsSnapshot: false }, out };
           }),
         },
       }),
@@ -318,10 +320,10 @@ export const raftVariants: readonly RaftVariant[] = [
     name: 'own log taken for progress',
     breaks: 'a leader that commits nothing leads on for as long as its own log takes entries',
     twist: {
-      machine: raftMachine.provide({
+      machine: raftChart.provide({
         guards: {
-          cannotLead: ({ context: c }) =>
-            cannotLead({ ...c, movement: { ...c.movement, sum_tick: c.movement.durable_tick } }),
+          isStalled: ({ context: c }) =>
+            isStalled({ ...c, stallCheck: { ...c.stallCheck, match_tick: c.stallCheck.persisted_tick } }),
         },
       }),
     },

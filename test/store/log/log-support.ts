@@ -25,9 +25,9 @@ export const entries = (from: number, to: number, t: number): Entry[] =>
   Array.from({ length: to - from + 1 }, (_, i) => entry(from + i, t));
 
 export const hardState = (t: number, commit = 0) => ({
-  term: term(t),
-  vote: members[1]?.id ?? null,
-  commit: index(commit),
+  currentTerm: term(t),
+  votedFor: members[1]?.id ?? null,
+  commitIndex: index(commit),
 });
 
 export const mark = (i: number, t: number): SnapshotMark => ({ index: index(i), term: term(t), configuration });

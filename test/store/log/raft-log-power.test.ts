@@ -19,7 +19,7 @@ import { memoryDisk } from '../engine/memory-disk.js';
 type Shown = Pick<LogState, 'hardState' | 'stateDirectory'>;
 
 /** All that a log remembers, as one text to compare. */
-const remembered = (log: RaftLog, { hardState: { term: now }, stateDirectory }: Shown): string =>
+const remembered = (log: RaftLog, { hardState: { currentTerm: now }, stateDirectory }: Shown): string =>
   `${now} from ${log.start.index}@${log.start.term} in ${stateDirectory}: ${held(log)}`;
 
 /** Lets virtual time run until `work` has settled, or `steps` things have happened. */
@@ -125,7 +125,7 @@ async function openIn(
 
 /** One run's operations, the last of which may be cut short. Returns the states that may be found afterwards. */
 async function live(world: World, disk: SimulatedDisk, log: RaftLog, state: LogState, chance: Chance) {
-  const now = { term: Math.max(1, state.hardState.term), installed: Number(state.stateDirectory.split('/')[1]) };
+  const now = { term: Math.max(1, state.hardState.currentTerm), installed: Number(state.stateDirectory.split('/')[1]) };
   let shown = { hardState: state.hardState, stateDirectory: state.stateDirectory };
   let written = 0;
   for (let count = chance.below(0, 12); ; count--) {
@@ -134,7 +134,7 @@ async function live(world: World, disk: SimulatedDisk, log: RaftLog, state: LogS
     const operation = operationOn(log, chance, now);
     if (count <= 0 && chance.happens(0.3)) disk.broken = true;
     const after = {
-      hardState: { ...shown.hardState, term: term(operation.term ?? shown.hardState.term) },
+      hardState: { ...shown.hardState, currentTerm: term(operation.term ?? shown.hardState.currentTerm) },
       stateDirectory: operation.stateDirectory ?? shown.stateDirectory,
     };
     const expected = count <= 0 ? await replayed(log, operation, after) : '';
@@ -144,7 +144,7 @@ async function live(world: World, disk: SimulatedDisk, log: RaftLog, state: LogS
       return { allowed: [before, expected], written };
     }
     shown = after;
-    now.term = shown.hardState.term;
+    now.term = shown.hardState.currentTerm;
     now.installed = Number(shown.stateDirectory.split('/')[1]);
     written++;
     if (count <= 0) return { allowed: [remembered(log, shown)], written };
@@ -158,7 +158,7 @@ async function replayed(log: RaftLog, operation: Operation, after: Shown): Promi
   const { start } = log;
   if (start.index > 0) await copy.install(start, 'store/0', 5n as ClusterId);
   const entries = log.slice(index(start.index + 1), log.last, Infinity);
-  await copy.write({ hardState: hardState(after.hardState.term), entries });
+  await copy.write({ hardState: hardState(after.hardState.currentTerm), entries });
   await operation.run(copy);
   return remembered(copy, after);
 }

@@ -15,7 +15,7 @@ import { memoryDisk, type MemoryDisk } from '../engine/memory-disk.js';
 async function cutAndContinue(disk: MemoryDisk, what: string): Promise<void> {
   const { log, state } = await openLog(disk, large);
   assert.equal(held(log), '1@1 2@1 3@2 4@2', what);
-  assert.equal(state.hardState.term, 2, what);
+  assert.equal(state.hardState.currentTerm, 2, what);
   await log.write({ hardState: hardState(4), entries: [entry(5, 4, 'x')] });
   const { log: again } = await openLog(disk, large);
   assert.equal(held(again), '1@1 2@1 3@2 4@2 5@4', what);

@@ -43,7 +43,9 @@ function termOf({ summary, actors }: Member): number {
   return Math.max(summary?.term ?? 0, ...terms);
 }
 
+/** A released member calls it `term`. */
 function termIn(context: unknown): number {
-  const { hardState } = (context ?? {}) as { readonly hardState?: { readonly term?: unknown } };
-  return typeof hardState?.term === 'number' ? hardState.term : 0;
+  const { hardState } = (context ?? {}) as { readonly hardState?: Readonly<Record<string, unknown>> };
+  const term = hardState?.['currentTerm'] ?? hardState?.['term'];
+  return typeof term === 'number' ? term : 0;
 }

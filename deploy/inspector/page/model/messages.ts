@@ -1,4 +1,5 @@
 /** Selects the messages for the sequence view: between the actors of a member, and between members. */
+import { inRaftWords } from '../../../../machines/common/api/feed-names.js';
 import type { EventReport, InspectionFrame, PeerMessageReport } from '../../../../machines/common/api/inspection.js';
 
 /** One arrow of the sequence. */
@@ -74,7 +75,7 @@ function inside(
   key: string,
   nameOf: (member: string, sessionId: string) => string,
 ): Message {
-  const { type, ...fields } = event;
+  const { type, ...fields } = inRaftWords(event);
   const from = sourceId === undefined ? 'outside' : nameOf(member, sourceId);
   return {
     key,
@@ -94,7 +95,7 @@ function between(
   key: string,
   withActors: boolean,
 ): Message {
-  const { type, ...fields } = message;
+  const { type, ...fields } = inRaftWords(message);
   const [from, to] = route === 'sent' ? [member, peer] : [peer, member];
   const at_ms = Number(createdAt);
   if (!withActors) return { key, at_ms, from, to, type, fields, isBetweenMembers: true };
@@ -117,11 +118,11 @@ function fits(
   return wanted === '' || [message.type, message.from, message.to].some((name) => name.toLowerCase().includes(wanted));
 }
 
-const isRoutine = (type: string): boolean => type === 'tick' || /^(heartbeat|xstate|link)\./.test(type);
+const isRoutine = (type: string): boolean => type === 'tick' || /^(heartbeat|xstate\.|link\.)/.test(type);
 
 /** A message that Raft receives from another member is already drawn from its sender. */
-const isFromMember = ({ from, type }: Message): boolean =>
-  from.endsWith('/outside') && /^(append|heartbeat|vote|preVote|snapshot|readIndex|campaign)\./.test(type);
+const isFromMember = ({ from, to, fields }: Message): boolean =>
+  from.endsWith('/outside') && to.endsWith('/raft') && 'from' in fields;
 
 const actors_of_writes: ReadonlySet<string> = new Set(['requests', 'raft', 'peers', 'log', 'apply']);
 const isOfWrite = ({ from, to }: Message): boolean =>
@@ -171,7 +172,7 @@ export function lastPut(
       const at_ms = Number(report.createdAt);
       if (isApplied(report.event) && name === 'requests') applied.set(frame.member, at_ms);
       const end_ms = applied.get(frame.member);
-      if (report.event.type === 'proposed' && name === 'raft' && end_ms !== undefined) {
+      if (inRaftWords(report.event).type === 'propose' && name === 'raft' && end_ms !== undefined) {
         return { member: frame.member, from_ms: at_ms - 2, until_ms: end_ms + 1 };
       }
     }

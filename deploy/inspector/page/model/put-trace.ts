@@ -1,4 +1,5 @@
 /** Traces one put through the members, finding it in the leader's reports by its log index. */
+import { inRaftWords } from '../../../../machines/common/api/feed-names.js';
 import type { Inspected, InspectionFrame } from '../../../../machines/common/api/inspection.js';
 import { isApplied } from './messages.js';
 
@@ -47,7 +48,7 @@ export function traceOfPut(
     );
     return {
       leader,
-      proposed_ms: events.slice(0, position).findLast(({ report }) => isEvent(report, 'proposed'))?.at_ms ?? null,
+      proposed_ms: events.slice(0, position).findLast(({ report }) => isEvent(report, 'propose'))?.at_ms ?? null,
       sent: firstOfEach(events, (report) => receiverOf(report, index)),
       kept: firstOfEach(after, (report) => keeperOf(report, leader, index)),
       applied_ms: applied?.at_ms ?? null,
@@ -71,7 +72,7 @@ function eventsByMember(newestFirst: Iterable<InspectionFrame>): ReadonlyMap<str
 }
 
 function isEvent(report: Inspected, type: string): report is Extract<Inspected, { readonly type: '@xstate.event' }> {
-  return report.type === '@xstate.event' && report.event.type === type;
+  return report.type === '@xstate.event' && inRaftWords(report.event).type === type;
 }
 
 function firstOfEach(events: readonly Event[], memberIn: (report: Inspected) => string | undefined): readonly Passed[] {
@@ -95,7 +96,8 @@ function receiverOf(report: Inspected, index: number): string | undefined {
 }
 
 function keeperOf(report: Inspected, leader: string, index: number): string | undefined {
-  if (isEvent(report, 'log.kept')) return indexIn(report.event['end']) >= index ? leader : undefined;
+  if (isEvent(report, 'log.persisted'))
+    return indexIn(inRaftWords(report.event)['lastLog']) >= index ? leader : undefined;
   if (report.type !== 'quorate.letter' || report.way !== 'heard' || report.message.type !== 'append.accepted')
     return undefined;
   return Number(report.message['upTo']) >= index ? report.peer : undefined;

@@ -63,9 +63,9 @@ describe('the inspector’s page', { skip }, () => {
   test('follows one put through the actors', async () => {
     for (let n = 0; n < 5; n++) await client.kv.put(`greeting/${n}`, 'a value that nobody may see');
     await page.locator('section[aria-label="Sequence of messages"]').scrollIntoViewIfNeeded();
-    await page.locator('[data-message="append.sent"]').first().waitFor();
+    await page.locator('[data-message="appendEntries"]').first().waitFor();
     await page.locator('[data-follow="put"]').click();
-    for (const message of ['proposed', 'append.sent', 'append.accepted', 'applied']) {
+    for (const message of ['propose', 'appendEntries', 'appendEntriesResponse', 'applied']) {
       await page.locator(`[data-message="${message}"]`).first().waitFor();
     }
     await page

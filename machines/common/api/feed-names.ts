@@ -1,0 +1,53 @@
+/** The names under which the inspection feed was released, where the running chart has others. */
+import type { RaftEventType } from '../raft-types.js';
+
+interface Message {
+  readonly type: string;
+  readonly [field: string]: unknown;
+}
+type Names = Readonly<Record<string, string>> & { readonly type: string };
+
+/** By a message's type: its released type, and the released names of its fields. */
+export const releasedMessages = {
+  preVote: { type: 'preVote.asked', lastLog: 'last' },
+  preVoteResponse: { type: 'preVote.answered', voteGranted: 'granted' },
+  requestVote: { type: 'vote.asked', lastLog: 'last', leaderTransfer: 'transfer' },
+  requestVoteResponse: { type: 'vote.answered', voteGranted: 'granted' },
+  appendEntries: { type: 'append.sent', prevLog: 'previous', leaderCommit: 'commit' },
+  appendEntriesResponse: { type: 'append.accepted', matchIndex: 'upTo' },
+  appendEntriesRejection: { type: 'append.refused', prevLogIndex: 'previous' },
+  heartbeat: { type: 'heartbeat.sent', leaderCommit: 'commit' },
+  heartbeatResponse: { type: 'heartbeat.answered' },
+  installSnapshot: { type: 'snapshot.offered' },
+  installSnapshotRejection: { type: 'snapshot.refused' },
+  readIndex: { type: 'readIndex.asked' },
+  readIndexResponse: { type: 'readIndex.answered' },
+  timeoutNow: { type: 'campaign.asked' },
+  // No messages between members, but the page follows a put through a released member by them.
+  propose: { type: 'proposed' },
+  'log.persisted': { type: 'log.kept', lastLog: 'end' },
+} as const satisfies Partial<Record<RaftEventType, Names>>;
+
+/** The values of a peer's `state` in `quorate.standing`. */
+export const releasedProgressStates = { probe: 'probing', replicate: 'streaming', snapshot: 'snapshotting' } as const;
+
+const toReleased = new Map<string, Names>(Object.entries(releasedMessages));
+const toRaft = new Map<string, Names>(
+  [...toReleased].map(([type, { type: released, ...fields }]) => [
+    released,
+    { ...Object.fromEntries(Object.entries(fields).map(([name, old]) => [old, name])), type },
+  ]),
+);
+
+function renamed(message: Message, names: Names | undefined): Message {
+  if (names === undefined) return message;
+  const { type, ...fieldNames } = names;
+  const fields = Object.entries(message).map(([name, value]) => [fieldNames[name] ?? name, value] as const);
+  return { ...Object.fromEntries(fields), type };
+}
+
+/** A peer message as `quorate.letter` shows it. */
+export const inReleasedWords = (message: Message): Message => renamed(message, toReleased.get(message.type));
+
+/** A message of `quorate.letter`, or an event of a released member, as the running chart names it. */
+export const inRaftWords = (message: Message): Message => renamed(message, toRaft.get(message.type));
