@@ -10,6 +10,7 @@ import { dirname, join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { clearTimeout, setTimeout } from 'node:timers';
 import { fileURLToPath } from 'node:url';
+import { unlistedSkips } from './skips.mjs';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const wanted = process.argv.slice(2).filter((argument) => !argument.startsWith('-'));
@@ -93,6 +94,8 @@ async function runFile(path, isBackground) {
     /^(.*)(ℹ tests \d+.*?ℹ duration_ms \S+)(.*)$/s.exec(output) ?? [];
   if (code !== 0) failure ??= `ended with ${signal ?? `exit code ${code}`}`;
   if (totals === '') failure ??= 'ended without reporting its tests';
+  const unlisted = process.env.TEST_SKIPS === 'listed' ? unlistedSkips(path, report) : [];
+  if (unlisted.length > 0) failure ??= ['skipped what test/skips.mjs does not list:', ...unlisted].join('\n  ');
   const duration_ms = performance.now() - started_ms;
   results.push({ path, duration_ms, failure, totals, details: details.trim() || report.slice(-2_000) });
   if (files.length > 1) print(`# ${path} (${seconds(duration_ms)})\n${report}`);

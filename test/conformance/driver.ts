@@ -108,7 +108,6 @@ export interface Driver {
   readonly name: string;
   /** etcd's minor version whose behaviour is expected, such as '3.6'. */
   readonly version: string;
-  readonly product: 'quorate' | 'etcd';
   readonly range: (asked: RangeAsked) => Promise<At<RangeAnswer>>;
   readonly put: (asked: PutAsked) => Promise<At<PutAnswer>>;
   readonly delete: (asked: DeleteAsked) => Promise<At<DeleteAnswer>>;

@@ -120,7 +120,6 @@ export function gatewayDriver(url: string, version: string, close: () => Promise
   return {
     name: `etcd ${version}`,
     version,
-    product: 'etcd',
     range: (asked) => answered('kv/range', rangeBody(asked), rangeAnswer),
     put: (asked) => answered('kv/put', putBody(asked), putAnswer),
     delete: (asked) =>

@@ -173,7 +173,6 @@ export function quorateDriver(name: string, client: Client, close: () => Promise
   return {
     name,
     version: '3.6',
-    product: 'quorate',
     range: (asked) => answered(client.kv.get(bytes(asked.key), rangeOptions(asked)), rangeAnswer),
     put: (asked) => answered(client.kv.put(bytes(asked.key), bytes(asked.value), putOptions(asked)), putAnswer),
     delete: (asked) => answered(client.kv.delete(bytes(asked.key), deleteOptions(asked)), deleteAnswer),

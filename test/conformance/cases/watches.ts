@@ -59,7 +59,6 @@ async function parts(context: CaseContext, tap: WatchTap): Promise<string[][]> {
 const watchCase = (name: string, run: (context: CaseContext) => Promise<void>, rest: Partial<Case> = {}): Case => ({
   name,
   run,
-  watches: true,
   ...rest,
 });
 

@@ -31,7 +31,7 @@ const batch = (count: number, bytes: number): readonly EngineWrite[] =>
 const everyKey = [Buffer.from('key-'), Buffer.from('key.')] as const;
 
 for (const [name, rocksdb] of Object.entries(packages)) {
-  describe(`the package ${name}`, { skip: typeof rocksdb === 'string' ? rocksdb : false }, () => {
+  describe(`the package ${name}`, { skip: typeof rocksdb === 'string' && `needs the package ${name}: ${rocksdb}` }, () => {
     if (typeof rocksdb === 'string') return;
     describeEngine(name, () => makeRoot(rocksdb));
 
@@ -64,7 +64,7 @@ for (const [name, rocksdb] of Object.entries(packages)) {
 
 const { rocksdb, 'rocksdb-js': rocksdbJs } = packages;
 const areBothHere = typeof rocksdb !== 'string' && typeof rocksdbJs !== 'string';
-test('rocksdb-js goes on with what rocksdb has written, and there is no way back', { skip: !areBothHere }, async () => {
+test('rocksdb-js goes on with what rocksdb has written, and there is no way back', { skip: !areBothHere && 'needs the package rocksdb-js' }, async () => {
   if (!areBothHere) return;
   const { root, factory: older, done } = await makeRoot(rocksdb);
   const newer = new RocksEngineFactory(root, rocksdbJs);

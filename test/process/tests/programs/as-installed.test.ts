@@ -60,7 +60,7 @@ test('a watch still ends with a client that has closed', async () => {
 
 const hasIpv6 = Object.values(networkInterfaces()).some((each) => each?.some(({ address }) => address === '::1'));
 
-test('0.0.0.0 takes IPv6 too, and leaves a named IPv6 address its port', { skip: !hasIpv6 }, async () => {
+test('0.0.0.0 takes IPv6 too, and leaves a named IPv6 address its port', { skip: !hasIpv6 && 'no IPv6' }, async () => {
   const server = createServer((socket) => socket.end('served'));
   await listenAt(server, { host: '0.0.0.0', port: spare }, 'a port');
   try {

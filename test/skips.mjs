@@ -1,0 +1,26 @@
+/** The skips that `.ci/run` accepts. Any other means that something is not installed, and would hide tests. */
+import { stripVTControlCharacters } from 'node:util';
+
+/** Each is the beginning of a test file's path, and the beginning of the reason that the test gives. */
+const listed = [
+  // Debian 12 has etcd 3.4. Quorate itself runs every case.
+  ['conformance/etcd.test', 'since 3.'],
+  // They are a later step of the same run.
+  ['process/tests/programs/', 'run by npm run test:install'],
+  // Node 20 does not load it. That later step runs its compliance suites on the newest Node.
+  ['store/engine/rocks-engine.test', 'needs the package rocksdb-js'],
+  // No user can run both of these.
+  ['deploy/nats-options.test', 'root reads everything'],
+  ['process/tests/faults/disk-full.test', 'mounting a small file system is not permitted'],
+  // Many containers have none.
+  ['process/tests/programs/as-installed.test', 'no IPv6'],
+  // An archive of the sources has no history.
+  ['', 'not a clone'],
+];
+
+/** The skipped tests and suites in a file's report that are not listed. Node's totals leave skipped suites out. */
+export function unlistedSkips(path, report) {
+  const reasons = listed.filter(([file]) => path.startsWith(file)).map(([, reason]) => reason);
+  const skips = stripVTControlCharacters(report).match(/(?<=^\s*﹣ ).*/gm) ?? [];
+  return skips.filter((line) => !reasons.some((reason) => line.includes(` # ${reason}`)));
+}
