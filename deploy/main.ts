@@ -1,5 +1,5 @@
 /** The entry point of `quorate`: its commands and their exit codes. */
-import { Command, CommanderError } from 'commander';
+import { Command, CommanderError, type Option } from 'commander';
 import { LinkError } from '../transport/ports/link.js';
 import { ConfigError } from './options/config.js';
 import type { Given, Options } from './options/config.js';
@@ -28,10 +28,8 @@ const commands: readonly (readonly [name: string, description: string, load: () 
     'serve',
     'run one node',
     async () => {
-      const [{ serveOptions }, { serve }] = await Promise.all([
-        import('./options/node-options.js'),
-        import('./serve/serve.js'),
-      ]);
+      const { serveOptions } = await import('./options/node-options.js');
+      const { serve } = await import('./serve/serve.js');
       return { options: serveOptions, run: (given) => serve(given) };
     },
   ],
@@ -39,10 +37,8 @@ const commands: readonly (readonly [name: string, description: string, load: () 
     'restore',
     "make a node's data directory from a backup, Quorate's or etcd's",
     async () => {
-      const [{ restoreOptions }, { restore }] = await Promise.all([
-        import('./restore/options.js'),
-        import('./restore/restore.js'),
-      ]);
+      const { restoreOptions } = await import('./restore/options.js');
+      const { restore } = await import('./restore/restore.js');
       return { options: restoreOptions, argument: ['<file>', 'the file of `snapshot save`'], run: restore };
     },
   ],
@@ -66,10 +62,8 @@ const commands: readonly (readonly [name: string, description: string, load: () 
     'test-server',
     'serve the etcd API on a cluster in memory, whose time and faults a test controls',
     async () => {
-      const [{ testServerOptions }, { testServer }] = await Promise.all([
-        import('./test-server/options.js'),
-        import('./test-server/test-server.js'),
-      ]);
+      const { testServerOptions } = await import('./test-server/options.js');
+      const { testServer } = await import('./test-server/test-server.js');
       return { options: testServerOptions, run: testServer };
     },
   ],
@@ -106,21 +100,17 @@ const withExplicitSwitches = (words: readonly string[], options: Options): reado
 /** Commander only collects texts; options/config.ts knows what they mean. */
 function takeOptions(command: Command, { options, argument, run }: Program): void {
   if (argument !== undefined) command.argument(...argument).showHelpAfterError('(--help lists the flags)');
-  const attributes = new Map<string, string>();
   for (const [flag, { help, kind, preset }] of Object.entries(options)) {
     const shown = preset === undefined ? '' : ` (default: ${JSON.stringify(preset)})`;
     const value = kind.alone === undefined ? '<value>' : '[value]';
     command.option(`--${flag} ${value}`, `${help}: ${kind.takes}${shown}`);
-    attributes.set(
-      flag,
-      flag.replace(/-(.)/g, (_, character: string) => character.toUpperCase()),
-    );
   }
   command.action(async () => {
-    const parsed = command.opts<Record<string, string | true>>();
-    const textOf = (flag: string, given: string | true | undefined) =>
-      given === true ? options[flag]?.kind.alone : given;
-    const flags = Object.fromEntries([...attributes].map(([flag, name]) => [flag, textOf(flag, parsed[name])]));
+    const textOf = (option: Option): string | undefined => {
+      const given = command.getOptionValue(option.attributeName()) as string | true | undefined;
+      return given === true ? options[option.name()]?.kind.alone : given;
+    };
+    const flags = Object.fromEntries(command.options.map((option) => [option.name(), textOf(option)]));
     process.exitCode = await run({ flags, environment: process.env }, command.args);
   });
 }

@@ -2,14 +2,15 @@
 import type { Command } from 'commander';
 import { readCommandLine } from './support/arguments.js';
 import type { CommandLine } from './support/arguments.js';
-import type { ClusterAccess } from './support/cluster.js';
+import { unknownCommandText } from './support/command-names.js';
+import type { Connection } from './support/connect.js';
 import { explanationOf } from './output/explain-errors.js';
 import { CommandFailure, exitCodes, SilentFailure } from './support/command-error.js';
 import { secretFlags, shownServers, variableOf } from './globals.js';
 import type { Globals } from './globals.js';
 import { formatOf, loadPrinter } from './output/printer.js';
 import { buildProgram } from './program.js';
-import type { CommandContext } from './support/command-context.js';
+import { type CommandContext, runOf } from './support/command-context.js';
 import { settingsBeside } from './support/settings.js';
 import type { Terminal } from './support/terminal.js';
 import { usageOf } from './output/usage.js';
@@ -17,7 +18,7 @@ import { usageOf } from './output/usage.js';
 export interface RunOptions {
   readonly terminal: Terminal;
   readonly environment: Readonly<Record<string, string | undefined>>;
-  readonly connect: (globals: Globals) => Promise<ClusterAccess>;
+  readonly connect: (globals: Globals) => Promise<Connection>;
 }
 
 /** The hidden command that completion scripts call. */
@@ -25,11 +26,11 @@ export const COMPLETING = '__complete';
 
 export async function runCommandLine(words: readonly string[], surroundings: RunOptions): Promise<number> {
   const { terminal, environment } = surroundings;
-  const connections: ClusterAccess[] = [];
+  const connections: Connection[] = [];
   let firstGlobals: Globals | undefined;
   let interrupt: (error: unknown) => void = () => undefined;
   const interrupted = new Promise<never>((_, reject) => (interrupt = reject));
-  const connect = async (globals: Globals): Promise<ClusterAccess> => {
+  const connect = async (globals: Globals): Promise<Connection> => {
     firstGlobals ??= globals;
     const connection = await surroundings.connect(globals);
     connections.push(connection);
@@ -37,8 +38,7 @@ export async function runCommandLine(words: readonly string[], surroundings: Run
     connection.absence?.known.catch(interrupt);
     return connection;
   };
-  let line: CommandLine | undefined;
-  const program = buildProgram((command) => openContext(program, command, line, { terminal, environment, connect }));
+  const program = buildProgram();
   try {
     if (words[0] === COMPLETING) {
       const { complete } = await import('./completion/complete.js');
@@ -46,9 +46,10 @@ export async function runCommandLine(words: readonly string[], surroundings: Run
       return exitCodes.success;
     }
     warnOfVariables(program, surroundings);
-    line = readCommandLine(program, words, (command, flags) => settingsBeside(program, environment, command, flags));
-    if (line.helpWanted) terminal.out(usageOf(line.command, program));
-    else await Promise.race([program.parseAsync(line.canonical, { from: 'user' }), interrupted]);
+    const line = readCommandLine(program, words, (command, flags) =>
+      settingsBeside(program, environment, command, flags),
+    );
+    await Promise.race([runCommand(program, line, { terminal, environment, connect }), interrupted]);
     return exitCodes.success;
   } catch (error) {
     const absent = connections.map(({ absence }) => absence?.suspicion()).find((found) => found !== undefined);
@@ -72,16 +73,24 @@ function warnOfVariables(program: Command, { environment, terminal }: RunOptions
   }
 }
 
+async function runCommand(program: Command, line: CommandLine, surroundings: RunOptions): Promise<void> {
+  const { command, words, flags, helpWanted } = line;
+  const run = runOf(command);
+  if (helpWanted || (run === undefined && words.length === 0)) surroundings.terminal.out(usageOf(command, program));
+  else if (run === undefined) throw new CommandFailure(exitCodes.error, unknownCommandText(command, words[0] ?? ''));
+  else await run(openContext(program, line, surroundings), words, flags);
+}
+
 function openContext(
   program: Command,
-  command: Command,
-  line: CommandLine | undefined,
+  line: CommandLine,
   { terminal, environment, connect }: RunOptions,
 ): CommandContext {
-  const globals = command.optsWithGlobals<Globals & Record<string, unknown>>();
-  let connecting: Promise<ClusterAccess> | undefined;
-  const connectOnce = (): Promise<ClusterAccess> => {
-    if (globals.debug) showSettings(program, terminal);
+  const globals = line.flags as Globals;
+  let connecting: Promise<Connection> | undefined;
+  const connectOnce = (): Promise<Connection> => {
+    format();
+    if (globals.debug) showSettings(program, globals, terminal);
     return connect(globals);
   };
   const format = (): ReturnType<typeof formatOf> => formatOf(globals.writeOut);
@@ -91,19 +100,19 @@ function openContext(
     globals,
     terminal,
     environment,
-    dashAt: line?.dashAt,
-    settings: line?.settings ?? new Map(),
+    dashAt: line.dashAt,
+    settings: line.settings,
     format,
     connect,
-    cluster: () => (connecting ??= connectOnce()),
+    client: () => (connecting ??= connectOnce()),
     printer,
     print: async (output, result) => (await printer(output))(result),
   };
 }
 
-function showSettings(program: Command, terminal: Terminal): void {
+function showSettings(program: Command, globals: Globals, terminal: Terminal): void {
   for (const option of program.options) {
-    const value: unknown = program.getOptionValue(option.attributeName());
+    const value = globals[option.attributeName() as keyof Globals];
     const text = option.name() === 'servers' ? shownServers(String(value)) : String(value);
     const shown = secretFlags.has(option.name()) && value !== '' ? '***' : text;
     terminal.complain(`${variableOf(option.name())}=${shown}\n`);

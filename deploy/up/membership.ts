@@ -1,4 +1,4 @@
-/** Compares the cluster's members with the nodes of `quorate up`, and replaces those that lost their directories. */
+/** The requests of `quorate up` to its cluster: waits for a leader, lists members, and replaces wiped ones. */
 import { fromText, hex16, toText } from '../../machines/common/base/bytes.js';
 import { errorOf } from '../../machines/common/api/errors.js';
 import type { ConnectionOptions } from '../../transport/nats/credentials.js';
@@ -27,9 +27,37 @@ interface Answer {
 }
 
 const ANSWER_WITHIN_MS = 5_000;
+const LEADER_ATTEMPT_MS = 1_000;
+const LEADER_RETRY_MS = 20;
 const LOOK_EVERY_MS = 500;
 /** A node that claims an announced member is listed under that id a moment before its directory has it. */
 const LOOKS_BEFORE_REPLACING = 4;
+
+/**
+ * Resolves once a linearizable read is answered, however long that takes. Credentials that may not read, such as a
+ * node's, end the wait.
+ */
+export async function awaitLeader({ clusterName, access }: ClusterAddress): Promise<void> {
+  const subject = clusterSubject(clusterName, 'kv.range');
+  const isAnswered = (link: ClientLink): Promise<boolean> =>
+    request(link, subject, { key: 'quorate', count_only: true }, LEADER_ATTEMPT_MS).then(
+      ({ error }) => error === undefined,
+      (error: unknown) => {
+        // A missing responder or connection is waited out.
+        if (error instanceof LinkError && error.reason !== 'closed' && error.reason !== 'denied') return false;
+        throw error;
+      },
+    );
+  let link: ClientLink | undefined;
+  try {
+    link = await connectLink(access, realClock);
+    while (!(await isAnswered(link))) await pause(LEADER_RETRY_MS);
+  } catch (error) {
+    if (!(error instanceof LinkError && error.reason === 'denied')) throw error;
+  } finally {
+    await link?.close();
+  }
+}
 
 /** The names of the started members; none if the cluster does not say. */
 export async function memberNames(address: ClusterAddress): Promise<readonly string[]> {
@@ -87,8 +115,8 @@ async function listMembers(link: ClientLink, { clusterName, directory }: Cluster
 
 const hexOf = (id: string): string => hex16(BigInt(id));
 
-async function request(link: ClientLink, subject: string, body: object): Promise<Answer> {
-  const answer = await link.request(subject, fromText(JSON.stringify(body)), new Map(), ANSWER_WITHIN_MS);
+async function request(link: ClientLink, subject: string, body: object, within_ms = ANSWER_WITHIN_MS): Promise<Answer> {
+  const answer = await link.request(subject, fromText(JSON.stringify(body)), new Map(), within_ms);
   return JSON.parse(toText(answer.body) ?? '{}') as Answer;
 }
 

@@ -45,11 +45,13 @@ export async function startNatsServers(
   for (let index = 0; index < count; index++) await clearLeftover(directory, index);
   if (port !== undefined) {
     const ports = portsFrom(port, count);
-    for (const each of ports) await refuseUsedPort(each, '--nats-port');
+    for (const each of ports) await refuseUsedPort(each);
     return launchServers(program, directory, ports, request_bytes_max);
   }
   for (;;) {
-    const ports = await nextFreePorts(count);
+    // From the usual port on, so that it is the same one at the next start.
+    let first = NATS_PORT;
+    const ports = await findFreePorts(count, () => first++);
     try {
       return await launchServers(program, directory, ports, request_bytes_max);
     } catch (error) {
@@ -62,10 +64,11 @@ export async function startNatsServers(
 const portsFrom = (first: number, count: number): readonly number[] =>
   Array.from({ length: count }, (_, index) => first + index);
 
-/** From the usual port on, so that it is the same one at the next start. */
-async function nextFreePorts(count: number): Promise<readonly number[]> {
-  for (let first = NATS_PORT; ; first++) {
-    const ports = portsFrom(first, count);
+/** Tries `count` consecutive ports from each `nextFirst()` on, until all are free at this moment. */
+async function findFreePorts(count: number, nextFirst: () => number, promised: readonly number[] = []) {
+  for (;;) {
+    const ports = portsFrom(nextFirst(), count);
+    if (ports.some((port) => promised.includes(port))) continue;
     const problem = await whyNot(ports);
     if (problem === undefined) return ports;
     if (problem.code !== 'EADDRINUSE') throw problem;
@@ -126,16 +129,8 @@ export function findNatsServer(): string {
 const SERVER_PORTS = { from: 20_000, to: 32_000 } as const;
 
 /** Finds consecutive ports that are free at this moment and not `promised`. */
-export async function freePorts(count: number, promised: readonly number[] = []): Promise<readonly number[]> {
-  for (;;) {
-    const first = realRandom.below(SERVER_PORTS.from, SERVER_PORTS.to - count);
-    const ports = Array.from({ length: count }, (_, index) => first + index);
-    if (ports.some((port) => promised.includes(port))) continue;
-    const problem = await whyNot(ports);
-    if (problem === undefined) return ports;
-    if (problem.code !== 'EADDRINUSE') throw problem;
-  }
-}
+export const freePorts = (count: number, promised: readonly number[] = []): Promise<readonly number[]> =>
+  findFreePorts(count, () => realRandom.below(SERVER_PORTS.from, SERVER_PORTS.to - count), promised);
 
 /** Why a port cannot be bound now; undefined if it can. */
 async function problemOf(port: number): Promise<NodeJS.ErrnoException | undefined> {
@@ -155,12 +150,12 @@ async function clearLeftover(directory: string, index: number): Promise<void> {
   await endProcess(pid, start_max_ms);
 }
 
-async function refuseUsedPort(port: number, flag: string): Promise<void> {
+async function refuseUsedPort(port: number): Promise<void> {
   const problem = await problemOf(port);
   if (problem === undefined) return;
   const why = problem.code === 'EADDRINUSE' ? 'is in use' : `cannot be listened on (${problem.message})`;
   throw new ConfigError(
-    `${flag}: port ${port} of ${host} ${why}: give another one, or --servers nats://${host}:${port} ` +
+    `--nats-port: port ${port} of ${host} ${why}: give another one, or --servers nats://${host}:${port} ` +
       'if a NATS server runs there',
   );
 }

@@ -38,10 +38,9 @@ export const nodeEvents = (cluster: UpCluster, address: ClusterAddress): NodeEve
 export async function untilReady(cluster: UpCluster, running: Running, address: ClusterAddress): Promise<boolean> {
   const { clusterName, servers } = running;
   // Loaded while the nodes start.
-  const { awaitLeader } = await import('./await-leader.js');
-  const { memberNames } = await import('./membership.js');
+  const { awaitLeader, memberNames } = await import('./membership.js');
   const timer = realClock.setTimeout(() => reportLostMajority(running), LEADER_EXPECTED_MS);
-  const elected = awaitLeader(clusterName, address.access).finally(() => realClock.clearTimeout(timer));
+  const elected = awaitLeader(address).finally(() => realClock.clearTimeout(timer));
   const ready = Promise.all([elected, cluster.settled()]).then(() => memberNames(address));
   const members = await Promise.race([cluster.ended, ready]);
   realClock.clearTimeout(timer);

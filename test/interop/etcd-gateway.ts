@@ -2,7 +2,7 @@
 import type { Leases } from '../../client/lease-types.js';
 import type { WatchEvent, Watcher, WatchOptions, WatchResponse } from '../../client/watch-types.js';
 import type {
-  GetOptions,
+  Bytes,
   GetResponse,
   HashKvResponse,
   KeyValue,
@@ -11,34 +11,31 @@ import type {
   ResponseHeader,
   StatusResponse,
 } from '../../client/types.js';
-import type { ClusterAccess, Comparing, Held, Operation } from '../../deploy/ctl/support/cluster.js';
-import { NUL, prefixEnd } from '../../machines/common/base/bytes.js';
+import { deleteRequest, putRequest, rangeRequest } from '../../client/convert/requests.js';
+import type { Connection } from '../../deploy/ctl/support/connect.js';
+import type { Held } from '../../deploy/ctl/support/lock-session.js';
+import type { Compare, RangeRequest, TxnOperation } from '../../machines/common/api/store-types.js';
 import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
+import { fakeCluster } from '../deploy/ctl/fake-cluster.js';
 
 /** What the gateway answers: 64-bit numbers are texts, zero fields are left out. */
 interface Raw {
   readonly [name: string]: string | number | boolean | Raw | readonly Raw[] | readonly string[] | undefined;
 }
 
-const notCompared = () => Promise.reject(new Error('membership changes are compared in members/cluster.test.ts'));
-
-export function etcdAccess(address: string): ClusterAccess {
+export function etcdAccess(address: string): Connection {
   const ask = async (path: string, request: unknown): Promise<Raw> => {
     const answer = await fetch(`${address}/v3/${path}`, { method: 'POST', body: JSON.stringify(request) });
     const body = (await answer.json()) as Raw;
     if (answer.ok) return body;
     throw new QuorateError('Unknown', text(body['message'] ?? body['error']));
   };
-  const access: ClusterAccess = {
-    get: async (key, options = {}) => getResponse(await ask('kv/range', rangeOf(key, options))),
-    put: async (key, value, options = {}) => {
-      const raw = await ask('kv/put', opOf({ type: 'put', key, value, options }).request_put);
-      return putResponse(raw);
-    },
-    delete: async (key, options = {}) =>
-      deleteResponse(await ask('kv/deleterange', opOf({ type: 'delete', key, options }).request_delete_range)),
-    txn: async ({ comparisons, success, failure }) => {
-      const request = { compare: comparisons.map(compareOf), success: success.map(opOf), failure: failure.map(opOf) };
+  return fakeCluster({
+    get: async (key, options) => getResponse(await ask('kv/range', rangeOf(rangeRequest(key, options)))),
+    put: async (key, value, options) => putResponse(await ask('kv/put', asJson(putRequest(key, value, options)))),
+    delete: async (key, options) => deleteResponse(await ask('kv/deleterange', asJson(deleteRequest(key, options)))),
+    txn: async ({ compare, success, failure }) => {
+      const request = { compare: compare.map(compareOf), success: success.map(opOf), failure: failure.map(opOf) };
       const raw = await ask('kv/txn', request);
       return {
         header: header(raw),
@@ -49,32 +46,16 @@ export function etcdAccess(address: string): ClusterAccess {
     compact: async (revision, { physical = false } = {}) => ({
       header: header(await ask('kv/compaction', { revision, physical })),
     }),
-    history: notCompared,
-    diff: notCompared,
-    undo: notCompared,
     memberList: async () => memberListResponse(await ask('cluster/member/list', {})),
-    memberAdd: notCompared,
-    memberRemove: notCompared,
-    memberPromote: notCompared,
-    memberUpdate: notCompared,
-    memberReplace: notCompared,
     status: async () => statusResponse(await ask('maintenance/status', {})),
     hashKv: async (_member, revision) => hashResponse(await ask('maintenance/hash', { revision })),
-    snapshot: () => Promise.reject(new Error('snapshots are not compared through the gateway')),
-    defragment: notCompared,
     moveLeader: async (member) => ({
       header: header(await ask('maintenance/transfer-leadership', { targetID: String(member) })),
     }),
     lease: leasesOver(ask),
-    watch: (key, options) => watchOver(address, key, options),
+    watch: (key, options = {}) => watchOver(address, key, options),
     lock: async (name, { ttlMs }) => lockOver(ask, name, ttlMs),
-    campaign: () => Promise.reject(new Error('an election ends with a signal alone')),
-    observe: () => {
-      throw new Error('an observer ends with a signal alone');
-    },
-    close: async () => undefined,
-  };
-  return access;
+  });
 }
 
 const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64');
@@ -167,64 +148,32 @@ const hashResponse = (raw: Raw): HashKvResponse => ({
 
 /* ---- requests ---------------------------------------------------------------------------------------------------- */
 
-function endOf(key: Uint8Array, { rangeEnd, prefix, fromKey }: GetOptions): string {
-  if (prefix === true) return base64(prefixEnd(key));
-  if (fromKey === true) return base64(NUL);
-  return base64(typeof rangeEnd === 'string' ? Buffer.from(rangeEnd) : (rangeEnd ?? new Uint8Array(0)));
-}
+/** The fields of requests have etcd's names. */
+const asJson = (request: object): object =>
+  Object.fromEntries(
+    Object.entries(request).map(([name, value]: [string, unknown]) => [
+      name,
+      value instanceof Uint8Array ? base64(value) : typeof value === 'bigint' ? String(value) : value,
+    ]),
+  );
 
-const rangeOf = (key: Uint8Array, options: GetOptions) => ({
-  key: base64(key),
-  range_end: endOf(key, options),
-  limit: String(options.limit ?? 0),
-  revision: String(options.revision ?? 0),
-  sort_order: { none: 0, ascend: 1, descend: 2 }[options.sortOrder ?? 'none'],
-  sort_target: { key: 0, version: 1, create: 2, mod: 3, value: 4 }[options.sortTarget ?? 'key'],
-  serializable: options.serializable ?? false,
-  keys_only: options.keysOnly ?? false,
-  count_only: options.countOnly ?? false,
-  min_mod_revision: String(options.minModRevision ?? 0),
-  max_mod_revision: String(options.maxModRevision ?? 0),
-  min_create_revision: String(options.minCreateRevision ?? 0),
-  max_create_revision: String(options.maxCreateRevision ?? 0),
+const rangeOf = (range: RangeRequest): object => ({
+  ...asJson(range),
+  sort_order: range.sort_order.toUpperCase(),
+  sort_target: range.sort_target.toUpperCase(),
 });
 
-function opOf(operation: Operation) {
-  const { key } = operation;
-  switch (operation.type) {
-    case 'get':
-      return { request_range: rangeOf(key, operation.options) };
-    case 'put':
-      return {
-        request_put: {
-          key: base64(key),
-          value: base64(operation.value),
-          lease: String(operation.options.lease ?? 0n),
-          prev_kv: operation.options.prevKv ?? false,
-          ignore_value: operation.options.ignoreValue ?? false,
-          ignore_lease: operation.options.ignoreLease ?? false,
-        },
-      };
-    case 'delete':
-      return {
-        request_delete_range: {
-          key: base64(key),
-          range_end: endOf(key, operation.options),
-          prev_kv: operation.options.prevKv ?? false,
-        },
-      };
-  }
+function opOf(operation: TxnOperation): object {
+  if ('range' in operation) return { request_range: rangeOf(operation.range) };
+  if ('put' in operation) return { request_put: asJson(operation.put) };
+  if ('delete' in operation) return { request_delete_range: asJson(operation.delete) };
+  throw new Error('quoratectl nests no transactions');
 }
 
-function compareOf(comparing: Comparing) {
-  const given = comparing.target === 'value' ? base64(comparing.given) : String(comparing.given);
-  const field = { version: 'version', create: 'create_revision', mod: 'mod_revision', value: 'value', lease: 'lease' };
-  return {
-    result: { equals: 0, greater: 1, less: 2, notEqual: 3 }[comparing.relation],
-    target: { version: 0, create: 1, mod: 2, value: 3, lease: 4 }[comparing.target],
-    key: base64(comparing.key),
-    [field[comparing.target]]: given,
-  };
+function compareOf(compare: Compare): object {
+  const { key, target, result } = compare;
+  const field = target === 'create' || target === 'mod' ? (`${target}_revision` as const) : target;
+  return asJson({ key, target: target.toUpperCase(), result: result.toUpperCase(), [field]: compare[field] });
 }
 
 /* ---- leases, locks, watches -------------------------------------------------------------------------------------- */
@@ -287,11 +236,12 @@ async function lockOver(ask: PendingRequest, name: string, ttlMs: number): Promi
   };
 }
 
-function watchOver(address: string, key: Uint8Array, options: WatchOptions): Watcher {
+function watchOver(address: string, key: Bytes, options: WatchOptions): Watcher {
   const over = new AbortController();
+  const range = rangeRequest(key, options);
   const request = {
-    key: base64(key),
-    range_end: endOf(key, options),
+    key: base64(range.key),
+    range_end: base64(range.range_end),
     start_revision: String(options.startRevision ?? 0),
     prev_kv: options.prevKv ?? false,
   };

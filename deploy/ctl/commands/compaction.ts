@@ -4,14 +4,14 @@ import { CommandFailure, exitCodes, wrongWords } from '../support/command-error.
 import { boolFlag } from '../support/flags.js';
 import { parseInt64, toCount } from '../go-format/numbers.js';
 import { defineCommand } from '../support/command-context.js';
-import type { OpenContext, Run } from '../support/command-context.js';
+import type { Run } from '../support/command-context.js';
 
 interface CompactionFlags {
   readonly physical: boolean;
 }
 
-export const compactionCommand = (open: OpenContext): Command =>
-  defineCommand('compaction', 'Compacts the event history in the store', open, compaction)
+export const compactionCommand = (): Command =>
+  defineCommand('compaction', 'Compacts the event history in the store', compaction)
     .usage('[options] <revision>')
     .addOption(boolFlag('--physical', false, "'true' to wait for compaction to physically remove all old revisions"));
 
@@ -21,8 +21,7 @@ const compaction: Run<CompactionFlags> = async (context, words, { physical }) =>
     throw wrongWords('compaction command needs 1 argument', 'the first revision to keep', 'compaction 42');
   }
   const revision = revisionOf(word);
-  context.format();
-  await (await context.cluster()).compact(toCount(revision), { physical });
+  await (await context.client()).kv.compact(toCount(revision), { physical });
   context.terminal.out(`compacted revision ${revision}\n`);
 };
 

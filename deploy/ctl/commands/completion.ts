@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { CommandFailure, exitCodes } from '../support/command-error.js';
 import { shellNames } from '../completion/candidates.js';
 import { defineCommand } from '../support/command-context.js';
-import type { OpenContext, Run } from '../support/command-context.js';
+import type { Run } from '../support/command-context.js';
 import { takes } from '../support/suggestions.js';
 
 const description = `Completes commands, flags, their values, keys, leases, members and contexts.
@@ -25,8 +25,8 @@ PowerShell ($PROFILE; commands and flags alone):
 
   quoratectl completion powershell | Out-String | Invoke-Expression`;
 
-export const completionCommand = (open: OpenContext): Command =>
-  defineCommand('completion', 'Generate completion script', open, completion)
+export const completionCommand = (): Command =>
+  defineCommand('completion', 'Generate completion script', completion)
     .usage('[bash|zsh|fish|powershell]')
     .summary(description);
 

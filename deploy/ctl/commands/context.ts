@@ -11,7 +11,7 @@ import type { Json } from '../go-format/json.js';
 import { tabular } from '../output/printer.js';
 import type { Rows } from '../output/table.js';
 import { defineCommand, defineGroup } from '../support/command-context.js';
-import type { OpenContext, Run, CommandContext } from '../support/command-context.js';
+import type { Run, CommandContext } from '../support/command-context.js';
 import { besides } from '../support/settings.js';
 
 const saveDescription = `Saves the global flags of this command line and their variables under a name:
@@ -24,10 +24,10 @@ interface SaveFlags {
   readonly select: boolean;
 }
 
-export const contextCommand = (open: OpenContext, showGroup: Run<unknown>): Command =>
-  defineGroup('context', 'Saved settings, by name', open, showGroup)
+export const contextCommand = (): Command =>
+  defineGroup('context', 'Saved settings, by name')
     .addCommand(
-      defineCommand('save', 'Saves flags and variables as a context (also: add)', open, save, ['contexts'])
+      defineCommand('save', 'Saves flags and variables as a context (also: add)', save, ['contexts'])
         .alias('add')
         .usage('<name> [global options]')
         .summary(saveDescription)
@@ -35,21 +35,19 @@ export const contextCommand = (open: OpenContext, showGroup: Run<unknown>): Comm
         .addOption(boolFlag('--select', false, 'select it too')),
     )
     .addCommand(
-      defineCommand('select', 'Uses a context where neither flags nor variables name servers', open, select, [
+      defineCommand('select', 'Uses a context where neither flags nor variables name servers', select, [
         'contexts',
       ]).usage('<name>'),
     )
-    .addCommand(defineCommand('unselect', 'Uses no context unless one is named', open, unselect))
-    .addCommand(defineCommand('ls', 'Lists the contexts (also: list)', open, list).alias('list'))
+    .addCommand(defineCommand('unselect', 'Uses no context unless one is named', unselect))
+    .addCommand(defineCommand('ls', 'Lists the contexts (also: list)', list).alias('list'))
     .addCommand(
-      defineCommand('show', 'Shows a context, without its secrets (also: info)', open, show, ['contexts'])
+      defineCommand('show', 'Shows a context, without its secrets (also: info)', show, ['contexts'])
         .alias('info')
         .usage('[name]'),
     )
-    .addCommand(defineCommand('rm', 'Removes a context', open, remove, ['contexts']).usage('<name>'))
-    .addCommand(
-      defineCommand('edit', 'Opens a context in $VISUAL or $EDITOR', open, edit, ['contexts']).usage('<name>'),
-    );
+    .addCommand(defineCommand('rm', 'Removes a context', remove, ['contexts']).usage('<name>'))
+    .addCommand(defineCommand('edit', 'Opens a context in $VISUAL or $EDITOR', edit, ['contexts']).usage('<name>'));
 
 const contextsOf = ({ environment }: CommandContext): Contexts => savedContexts(environment);
 

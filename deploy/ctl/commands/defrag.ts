@@ -3,23 +3,23 @@ import type { Command } from 'commander';
 import { realClock } from '../../clock.js';
 import { formatDuration } from '../go-format/numbers.js';
 import { defineCommand } from '../support/command-context.js';
-import type { OpenContext, Run } from '../support/command-context.js';
+import type { Run } from '../support/command-context.js';
 import { exitCodes, SilentFailure } from '../support/command-error.js';
 import { boolFlag } from '../support/flags.js';
 import { endpoints, settle, textOf } from './endpoint/each-member.js';
 
-export const defragCommand = (open: OpenContext): Command =>
-  defineCommand('defrag', 'Releases the free space in the storage of members', open, defrag).addOption(
+export const defragCommand = (): Command =>
+  defineCommand('defrag', 'Releases the free space in the storage of members', defrag).addOption(
     boolFlag('--cluster', false, 'all members (as is done without `--members`)'),
   );
 
 const defrag: Run<{ readonly cluster: boolean }> = async (context, _words, { cluster: wantsAll }) => {
   const { terminal } = context;
-  const cluster = await context.cluster();
+  const client = await context.client();
   let hasFailed = false;
   for (const name of await endpoints(context, 'defrag', wantsAll)) {
     const began_ms = realClock.now_ms();
-    const outcome = await settle(cluster.defragment(name));
+    const outcome = await settle(client.maintenance.defragment(name));
     const which = `etcd member[${name}]. took ${formatDuration(realClock.now_ms() - began_ms)}`;
     if ('error' in outcome) {
       terminal.complain(`Failed to defragment ${which}. (${textOf(outcome.error)})\n`);

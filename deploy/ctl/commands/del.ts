@@ -8,13 +8,12 @@ import type { JsonObject } from '../go-format/json.js';
 import { quote } from '../go-format/quote.js';
 import type { Output } from '../output/printer.js';
 import { field, headerFields, headerShape, pairFields, pairLines, pairShape } from '../output/response-parts.js';
-import type { Operation } from '../support/cluster.js';
 import { defineCommand } from '../support/command-context.js';
-import type { OpenContext, Run, ToBytes } from '../support/command-context.js';
+import type { Run, ToBytes } from '../support/command-context.js';
 import { wrongWords } from '../support/command-error.js';
 import { boolFlag } from '../support/flags.js';
 import type { Terminal } from '../support/terminal.js';
-import { prefixAndFromKey, rangeOf, tooManyWords } from './get.js';
+import { prefixAndFromKey, rangeOf } from './get.js';
 
 export interface DelFlags {
   readonly prefix: boolean;
@@ -23,8 +22,8 @@ export interface DelFlags {
   readonly range: boolean;
 }
 
-export const delCommand = (open: OpenContext, run: Run<DelFlags> = del): Command =>
-  defineCommand('del', 'Removes the specified key or range of keys [key, range_end)', open, run, ['keys', 'keys'])
+export const delCommand = (): Command =>
+  defineCommand('del', 'Removes the specified key or range of keys [key, range_end)', del, ['keys', 'keys'])
     .usage('[options] <key> [range_end]')
     .addOption(boolFlag('--prefix', false, 'delete keys with matching prefix'))
     .addOption(boolFlag('--prev-kv', false, 'return deleted key-value pairs'))
@@ -34,44 +33,30 @@ export const delCommand = (open: OpenContext, run: Run<DelFlags> = del): Command
     .addOption(boolFlag('--range', false, 'delete range of keys'));
 
 const del: Run<DelFlags> = async (context, words, flags) => {
-  const { key, options } = delOperation(words, flags, fromText);
-  await warnOfRange(context.terminal, words, flags, fromText);
-  context.format();
-  const response = await (await context.cluster()).delete(key, options);
+  const { key, options } = await delOperation(words, flags, fromText, context.terminal);
+  const response = await (await context.client()).kv.delete(key, options);
   await context.print(delOutput, response);
 };
 
 const warningDelay_ms = 2_000;
 
-/** A second argument may be meant as a second key, so without --range the user gets time to cancel. */
-export async function warnOfRange(
-  terminal: Terminal,
-  words: readonly string[],
-  flags: DelFlags,
-  toBytes: ToBytes,
-): Promise<void> {
-  const [from, to] = words;
-  if (from === undefined || to === undefined || flags.range) return;
-  terminal.complain(
-    `Warning: Keys between ${quote(toBytes(from))} and ${quote(toBytes(to))} will be deleted. ` +
-      'Please interrupt the command within next 2 seconds to cancel. ' +
-      'You can provide `--range` flag to avoid the delay.\n',
-  );
-  await pause(warningDelay_ms);
-}
-
-type Delete = Extract<Operation, { type: 'delete' }>;
-
-export function delOperation(words: readonly string[], flags: DelFlags, toBytes: ToBytes): Delete {
+export async function delOperation(words: readonly string[], flags: DelFlags, toBytes: ToBytes, terminal: Terminal) {
   const [keyWord, endWord] = words;
   if (keyWord === undefined || words.length > 2) {
     throw wrongWords('del command needs one argument as key and an optional argument as range_end', 'a key', 'del foo');
   }
   if (flags.prefix && flags.fromKey) throw prefixAndFromKey();
-  if (endWord !== undefined && (flags.prefix || flags.fromKey)) throw tooManyWords();
-  const { key, options } = rangeOf(toBytes(keyWord), flags);
-  const end = endWord === undefined ? {} : { rangeEnd: toBytes(endWord) };
-  return { type: 'delete', key, options: { ...options, ...end, prevKv: flags.prevKv } };
+  const { key, options } = rangeOf(keyWord, endWord, flags, toBytes);
+  // A second argument may be meant as a second key, so without --range the user gets time to cancel.
+  if (endWord !== undefined && !flags.range) {
+    terminal.complain(
+      `Warning: Keys between ${quote(key)} and ${quote(toBytes(endWord))} will be deleted. ` +
+        'Please interrupt the command within next 2 seconds to cancel. ' +
+        'You can provide `--range` flag to avoid the delay.\n',
+    );
+    await pause(warningDelay_ms);
+  }
+  return { key, options: { ...options, prevKv: flags.prevKv } };
 }
 
 const shape = ({ header, deleted, prevKvs }: DeleteResponse): JsonObject =>

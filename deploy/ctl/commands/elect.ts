@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { fromText } from '../../../machines/common/base/bytes.js';
 import { defineCommand } from '../support/command-context.js';
-import type { OpenContext, Run, CommandContext } from '../support/command-context.js';
+import type { Run, CommandContext } from '../support/command-context.js';
 import { badArguments, CommandFailure, exitCodes, wrongWords } from '../support/command-error.js';
 import { boolFlag } from '../support/flags.js';
 import { getOutput } from './get.js';
@@ -10,8 +10,8 @@ import { isInterrupted, showHeld, unlessInterrupted, whileHeld } from './lock.js
 
 const TTL_MS = 60_000;
 
-export const electCommand = (open: OpenContext): Command =>
-  defineCommand('elect', 'Observes and participates in leader election', open, elect)
+export const electCommand = (): Command =>
+  defineCommand('elect', 'Observes and participates in leader election', elect)
     .usage('<election-name> [proposal]')
     .addOption(boolFlag('-l, --listen', false, 'observation mode'));
 
@@ -27,14 +27,13 @@ const elect: Run<{ readonly listen: boolean }> = async (context, words, { listen
     );
   }
   if (proposal !== undefined && listen) throw badArguments('proposal given but -l is set');
-  context.format();
   const signal = context.terminal.interruption();
   await (proposal === undefined ? observe(context, name, signal) : campaign(context, name, proposal, signal));
 };
 
 async function campaign(context: CommandContext, name: string, proposal: string, signal: AbortSignal): Promise<void> {
-  const cluster = await context.cluster();
-  const held = await unlessInterrupted(signal, cluster.campaign(name, proposal, { ttlMs: TTL_MS, signal }));
+  const client = await context.client();
+  const held = await unlessInterrupted(signal, client.campaign(name, proposal, { ttlMs: TTL_MS, signal }));
   await whileHeld(held, async () => {
     await showHeld(context, held, 'elect: session expired');
     if (!(await isInterrupted(held, signal))) throw new CommandFailure(exitCodes.error, 'elect: session expired');
@@ -43,10 +42,10 @@ async function campaign(context: CommandContext, name: string, proposal: string,
 
 /** A leader's value is printed as in etcdctl: as a get without a count. */
 async function observe(context: CommandContext, name: string, signal: AbortSignal): Promise<void> {
-  const cluster = await context.cluster();
-  const { header } = await cluster.get(fromText(`${name}/`));
+  const client = await context.client();
+  const { header } = await client.kv.get(fromText(`${name}/`));
   const print = await context.printer(getOutput);
-  for await (const kv of cluster.observe(name, signal)) {
+  for await (const kv of client.observe(name, signal)) {
     const revision = Math.max(header.revision, kv.modRevision);
     print({ header: { ...header, revision }, kvs: [kv], more: false, count: 0 });
     context.terminal.flush();

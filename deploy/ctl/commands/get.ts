@@ -15,9 +15,8 @@ import {
   pairLines,
   pairShape,
 } from '../output/response-parts.js';
-import type { Operation } from '../support/cluster.js';
 import { defineCommand } from '../support/command-context.js';
-import type { OpenContext, Run, ToBytes } from '../support/command-context.js';
+import type { Run, ToBytes } from '../support/command-context.js';
 import { badArguments, CommandFailure, exitCodes, wrongWords } from '../support/command-error.js';
 import { boolFlag, choiceFlag, countFlag } from '../support/flags.js';
 import { takes } from '../support/suggestions.js';
@@ -45,8 +44,8 @@ const targetNames = ['create', 'key', 'modify', 'value', 'version'];
 export const consistencyFlag = (): Option =>
   choiceFlag('--consistency', 'l', 'Linearizable(l) or Serializable(s)', ['l', 's']);
 
-export const getCommand = (open: OpenContext, run: Run<GetFlags> = get): Command =>
-  defineCommand('get', 'Gets the key or a range of keys', open, run, ['keys', 'keys'])
+export const getCommand = (): Command =>
+  defineCommand('get', 'Gets the key or a range of keys', get, ['keys', 'keys'])
     .usage('[options] <key> [range_end]')
     .addOption(consistencyFlag())
     .addOption(choiceFlag('--order', '', 'Order of results; ASCEND or DESCEND (ASCEND by default)', orderNames))
@@ -68,7 +67,7 @@ export const getCommand = (open: OpenContext, run: Run<GetFlags> = get): Command
 const get: Run<GetFlags> = async (context, words, flags) => {
   const { key, options } = getOperation(words, flags, fromText);
   const format = context.format();
-  const response = await (await context.cluster()).get(key, options);
+  const response = await (await context.client()).kv.get(key, options);
   if (flags.countOnly && format !== 'fields') throw badArguments('--count-only is only for `--write-out=fields`');
   if (flags.printValueOnly && format !== 'simple') {
     throw badArguments('print-value-only is only for `--write-out=simple`');
@@ -76,14 +75,10 @@ const get: Run<GetFlags> = async (context, words, flags) => {
   await context.print(flags.printValueOnly ? valuesOutput : getOutput, response);
 };
 
-const tooMany = 'too many arguments, only accept one argument when `--prefix` or `--from-key` is set';
-export const tooManyWords = (): CommandFailure => badArguments(tooMany);
 export const prefixAndFromKey = (): CommandFailure =>
   badArguments('`--prefix` and `--from-key` cannot be set at the same time, choose one');
 
-type Get = Extract<Operation, { type: 'get' }>;
-
-export function getOperation(words: readonly string[], flags: GetFlags, toBytes: ToBytes): Get {
+export function getOperation(words: readonly string[], flags: GetFlags, toBytes: ToBytes) {
   const [keyWord, endWord] = words;
   if (keyWord === undefined) {
     throw wrongWords('get command needs one argument as key and an optional argument as range_end', 'a key', 'get foo');
@@ -93,30 +88,35 @@ export function getOperation(words: readonly string[], flags: GetFlags, toBytes:
     throw badArguments('`--keys-only` and `--count-only` cannot be set at the same time, choose one');
   }
   const serializable = isSerializable(flags.consistency);
-  if (endWord !== undefined && (flags.prefix || flags.fromKey)) throw tooManyWords();
-  const range = rangeOf(toBytes(keyWord), flags);
+  const range = rangeOf(keyWord, endWord, flags, toBytes);
   const options: GetOptions = {
     ...range.options,
-    ...(endWord === undefined ? {} : { rangeEnd: toBytes(endWord) }),
     serializable,
     limit: flags.limit,
     revision: Math.max(flags.rev, 0),
-    sortOrder: sortOrder(flags.order),
-    sortTarget: sortTarget(flags.sortBy),
+    sortOrder: sortChoice('order', flags.order, orders, orderNames),
+    sortTarget: sortChoice('target', flags.sortBy, targets, targetNames),
     keysOnly: flags.keysOnly,
     countOnly: flags.countOnly,
     ...bounds(flags),
   };
-  return { type: 'get', key: range.key, options };
+  return { key: range.key, options };
 }
 
 /** With --prefix or --from-key an empty key means every key. */
 export function rangeOf(
-  key: Uint8Array,
-  { prefix, fromKey }: { readonly prefix: boolean; readonly fromKey: boolean },
-): { readonly key: Uint8Array; readonly options: { readonly prefix?: boolean; readonly fromKey?: boolean } } {
-  if (key.length === 0 && (prefix || fromKey)) return { key: NUL, options: { fromKey: true } };
-  return { key, options: { ...(prefix ? { prefix } : {}), ...(fromKey ? { fromKey } : {}) } };
+  keyWord: string,
+  endWord: string | undefined,
+  { prefix, fromKey = false }: { readonly prefix: boolean; readonly fromKey?: boolean },
+  toBytes: ToBytes,
+): { readonly key: Uint8Array; readonly options: Pick<GetOptions, 'prefix' | 'fromKey' | 'rangeEnd'> } {
+  const key = toBytes(keyWord);
+  if (!prefix && !fromKey) return { key, options: endWord === undefined ? {} : { rangeEnd: toBytes(endWord) } };
+  if (endWord !== undefined) {
+    throw badArguments('too many arguments, only accept one argument when `--prefix` or `--from-key` is set');
+  }
+  if (key.length === 0) return { key: NUL, options: { fromKey: true } };
+  return { key, options: prefix ? { prefix } : { fromKey } };
 }
 
 export function isSerializable(consistency: string): boolean {
@@ -137,14 +137,6 @@ const orders: ReadonlyMap<string, SortOrder> = new Map([
   ['DESC', 'descend'],
 ]);
 
-function sortOrder(text: string): SortOrder {
-  const order = orders.get(text.trim().toUpperCase());
-  if (order === undefined) {
-    throw new CommandFailure(exitCodes.badFeature, `bad sort order ${text}${takes(text, orderNames)}`);
-  }
-  return order;
-}
-
 const targets: ReadonlyMap<string, SortTarget> = new Map([
   ['', 'key'],
   ['CREATE', 'create'],
@@ -155,12 +147,10 @@ const targets: ReadonlyMap<string, SortTarget> = new Map([
   ['VERSION', 'version'],
 ]);
 
-function sortTarget(text: string): SortTarget {
-  const target = targets.get(text.trim().toUpperCase());
-  if (target === undefined) {
-    throw new CommandFailure(exitCodes.badFeature, `bad sort target ${text}${takes(text, targetNames)}`);
-  }
-  return target;
+function sortChoice<T>(what: string, text: string, choices: ReadonlyMap<string, T>, names: readonly string[]): T {
+  const choice = choices.get(text.trim().toUpperCase());
+  if (choice !== undefined) return choice;
+  throw new CommandFailure(exitCodes.badFeature, `bad sort ${what} ${text}${takes(text, names)}`);
 }
 
 function bounds(flags: GetFlags): GetOptions {

@@ -24,37 +24,35 @@ import {
 import type { Output, Printer } from '../output/printer.js';
 import { field, headerFields, headerShape, idText } from '../output/response-parts.js';
 import { defineCommand, defineGroup } from '../support/command-context.js';
-import type { OpenContext, Run } from '../support/command-context.js';
+import type { Run } from '../support/command-context.js';
 import { badArguments, CommandFailure, exitCodes, wrongWords } from '../support/command-error.js';
 import { boolFlag, timeFlag } from '../support/flags.js';
 import type { Terminal } from '../support/terminal.js';
 
-export const leaseCommand = (open: OpenContext, show: Run<unknown>): Command =>
-  defineGroup('lease', 'Lease related commands', open, show)
+export const leaseCommand = (): Command =>
+  defineGroup('lease', 'Lease related commands')
     .addCommand(
-      defineCommand('grant', 'Creates leases', open, grant)
+      defineCommand('grant', 'Creates leases', grant)
         .usage('<ttl>')
         .addOption(timeFlag('--ttl-ms', 1, 'the TTL in milliseconds, in place of the argument in seconds')),
     )
-    .addCommand(defineCommand('revoke', 'Revokes leases', open, revoke, ['leases']).usage('<leaseID>'))
+    .addCommand(defineCommand('revoke', 'Revokes leases', revoke, ['leases']).usage('<leaseID>'))
     .addCommand(
-      defineCommand('timetolive', 'Get lease information', open, timeToLive, ['leases'])
+      defineCommand('timetolive', 'Get lease information', timeToLive, ['leases'])
         .usage('<leaseID> [options]')
         .addOption(boolFlag('--keys', false, 'Get keys attached to this lease')),
     )
-    .addCommand(defineCommand('list', 'List all active leases', open, list))
+    .addCommand(defineCommand('list', 'List all active leases', list))
     .addCommand(
-      defineCommand('keep-alive', 'Keeps leases alive (renew)', open, keepAlive, ['leases'])
+      defineCommand('keep-alive', 'Keeps leases alive (renew)', keepAlive, ['leases'])
         .usage('[options] <leaseID>')
         .addOption(boolFlag('--once', false, 'Resets the keep-alive time to its original value and exits immediately')),
     );
 
 const grant: Run<{ readonly ttlMs: number }> = async (context, words, flags) => {
   const ttl_ms = grantedTtl_ms(words, flags.ttlMs);
-  context.format();
-  const { lease } = await context.cluster();
-  const response = await failingAs(exitCodes.error, 'failed to grant lease', lease.grant(ttl_ms));
-  await context.print(grantOutput, response);
+  const { lease } = await context.client();
+  await context.print(grantOutput, await failingAs(exitCodes.error, 'failed to grant lease', lease.grant(ttl_ms)));
 };
 
 /** A TTL of 0 or less asks for the shortest that there is, as with etcd. */
@@ -79,31 +77,27 @@ function grantedTtl_ms(words: readonly string[], flag_ms: number): number {
 
 const revoke: Run<unknown> = async (context, words) => {
   const id = leaseArgument(words, 'revoke', 'lease revoke command needs 1 argument');
-  context.format();
-  const { lease } = await context.cluster();
+  const { lease } = await context.client();
   const response = await failingAs(exitCodes.error, 'failed to revoke lease', lease.revoke(id));
   await context.print(revokeOutput, { ...response, id });
 };
 
 const timeToLive: Run<{ readonly keys: boolean }> = async (context, words, { keys }) => {
   const id = leaseArgument(words, 'timetolive', 'lease timetolive command needs lease ID as argument');
-  context.format();
-  const { lease } = await context.cluster();
+  const { lease } = await context.client();
   const response = await failingAs(exitCodes.badConnection, '', lease.timeToLive(id, { keys }));
   await context.print(timeToLiveOutput, { ...response, withKeys: keys });
 };
 
 const list: Run<unknown> = async (context) => {
-  context.format();
-  const { lease } = await context.cluster();
-  const response = await failingAs(exitCodes.badConnection, '', lease.list());
-  await context.print(listOutput, response);
+  const { lease } = await context.client();
+  await context.print(listOutput, await failingAs(exitCodes.badConnection, '', lease.list()));
 };
 
 const keepAlive: Run<{ readonly once: boolean }> = async (context, words, { once }) => {
   const id = leaseArgument(words, 'keep-alive', 'lease keep-alive command needs lease ID as argument');
   const format = context.format();
-  const { lease } = await context.cluster();
+  const { lease } = await context.client();
   if (once) {
     const response = await failingAs(exitCodes.badConnection, '', lease.keepAliveOnce(id));
     return context.print(keepAliveOutput, response);

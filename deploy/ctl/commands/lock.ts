@@ -1,9 +1,9 @@
 /** `lock`: holds a named lock until it is interrupted, or for as long as a program runs. */
 import type { Command } from 'commander';
 import { fromText } from '../../../machines/common/base/bytes.js';
-import type { Held } from '../support/cluster.js';
+import type { Held } from '../support/lock-session.js';
 import { defineCommand } from '../support/command-context.js';
-import type { OpenContext, Run, CommandContext } from '../support/command-context.js';
+import type { Run, CommandContext } from '../support/command-context.js';
 import { CommandFailure, exitCodes, wrongWords } from '../support/command-error.js';
 import { timeFlag } from '../support/flags.js';
 import { getOutput } from './get.js';
@@ -20,8 +20,8 @@ const DEFAULT_TTL_SECONDS = 10;
 const SESSION_TTL_SECONDS = 60;
 const KILL_AFTER_SECONDS = 10;
 
-export const lockCommand = (open: OpenContext): Command =>
-  defineCommand('lock', 'Acquires a named lock', open, lock)
+export const lockCommand = (): Command =>
+  defineCommand('lock', 'Acquires a named lock', lock)
     .usage('<lockname> [exec-command arg1 arg2 ...]')
     .summary(description)
     .addOption(timeFlag('--ttl', 1_000, 'timeout for session').default(DEFAULT_TTL_SECONDS))
@@ -35,12 +35,11 @@ const lock: Run<{ readonly ttl: number; readonly killAfter: number }> = async (c
     const needed = 'lock takes a lock name argument and an optional command to execute';
     throw wrongWords(needed, 'a name', 'lock nightly -- ./backup.sh');
   }
-  context.format();
   const signal = context.terminal.interruption();
-  const cluster = await context.cluster();
+  const client = await context.client();
   const held = await unlessInterrupted(
     signal,
-    cluster.lock(name, { ttlMs: (ttl > 0 ? ttl : SESSION_TTL_SECONDS) * 1_000, signal }),
+    client.lock(name, { ttlMs: (ttl > 0 ? ttl : SESSION_TTL_SECONDS) * 1_000, signal }),
   );
   await whileHeld(held, async () => {
     if (program.length === 0) return show(context, held, signal);
@@ -76,7 +75,7 @@ async function show(context: CommandContext, held: Held, signal: AbortSignal): P
 
 /** Prints the key as it is stored. */
 export async function showHeld(context: CommandContext, held: Held, lost: string): Promise<void> {
-  const response = await (await context.cluster()).get(fromText(held.key));
+  const response = await (await context.client()).kv.get(fromText(held.key));
   if (response.kvs.length === 0) throw new CommandFailure(exitCodes.error, lost);
   await context.print(getOutput, response);
   context.terminal.flush();

@@ -1,15 +1,15 @@
 /** `make-mirror`: copies keys to another cluster, and then each change, for as long as it runs. */
 import type { Command } from 'commander';
+import type { Client } from '../../../client/types.js';
 import { fromText, NUL } from '../../../machines/common/base/bytes.js';
 import { every } from '../../clock.js';
-import type { ClusterAccess } from '../support/cluster.js';
 import { badArguments, CommandFailure, exitCodes } from '../support/command-error.js';
 import { boolFlag, countFlag, fileFlag, nameFlag, secretFlag, textFlag } from '../support/flags.js';
 import type { Globals } from '../globals.js';
 import { quote } from '../go-format/quote.js';
 import { mirror } from '../support/mirror-sync.js';
 import { defineCommand } from '../support/command-context.js';
-import type { OpenContext, Run } from '../support/command-context.js';
+import type { Run } from '../support/command-context.js';
 
 interface MirrorFlags {
   readonly prefix: string;
@@ -48,8 +48,8 @@ const REPORT_MS = 30_000;
 const TIMEOUT_MS = 60_000;
 const TXN_OPS_MAX = 128;
 
-export const makeMirrorCommand = (open: OpenContext): Command =>
-  defineCommand('make-mirror', 'Makes a mirror at the destination cluster', open, makeMirror)
+export const makeMirrorCommand = (): Command =>
+  defineCommand('make-mirror', 'Makes a mirror at the destination cluster', makeMirror)
     .usage('[options]')
     .summary(description)
     .addOption(textFlag('--prefix', '', 'Key-value prefix to mirror'))
@@ -84,7 +84,7 @@ const makeMirror: Run<MirrorFlags> = async (context, words, flags) => {
   if (flags.maxTxnOps < 1) throw badArguments(`--max-txn-ops is ${flags.maxTxnOps}; it must be above 0`);
   const from = fromText(flags.prefix);
   const to = fromText(flags.noDestPrefix ? '' : flags.destPrefix === '' ? flags.prefix : flags.destPrefix);
-  const source = await context.cluster();
+  const source = await context.client();
   const destination = await context.connect(destinationOf(context.globals, flags));
   await refuseItself(source, destination, from, to);
   const { terminal } = context;
@@ -141,13 +141,8 @@ function destinationOf(globals: Globals, flags: MirrorFlags): Globals {
 }
 
 /** Writing into the range that is read would copy the same keys for ever. */
-async function refuseItself(
-  source: ClusterAccess,
-  destination: ClusterAccess,
-  from: Uint8Array,
-  to: Uint8Array,
-): Promise<void> {
-  const [here, there] = await Promise.all([source, destination].map((cluster) => cluster.get(NUL)));
+async function refuseItself(source: Client, destination: Client, from: Uint8Array, to: Uint8Array): Promise<void> {
+  const [here, there] = await Promise.all([source, destination].map(({ kv }) => kv.get(NUL)));
   if (here?.header.clusterId !== there?.header.clusterId) return;
   const [shorter, longer] = from.length < to.length ? [from, to] : [to, from];
   if (!shorter.every((byte, at) => byte === longer[at])) return;

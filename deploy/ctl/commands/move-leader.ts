@@ -3,20 +3,19 @@ import type { Command } from 'commander';
 import { parseHexUint64 } from '../go-format/numbers.js';
 import type { Output } from '../output/printer.js';
 import { defineCommand } from '../support/command-context.js';
-import type { OpenContext, Run } from '../support/command-context.js';
+import type { Run } from '../support/command-context.js';
 import { badArguments, wrongWords } from '../support/command-error.js';
 
-export const moveLeaderCommand = (open: OpenContext): Command =>
-  defineCommand('move-leader', 'Transfers leadership to another member of the cluster', open, moveLeader, [
+export const moveLeaderCommand = (): Command =>
+  defineCommand('move-leader', 'Transfers leadership to another member of the cluster', moveLeader, [
     'memberIds',
   ]).usage('<transferee-member-id>');
 
 const moveLeader: Run<unknown> = async (context, words) => {
   const target = memberArgument(words);
-  context.format();
-  const cluster = await context.cluster();
-  const { leader } = await cluster.status();
-  await cluster.moveLeader(target);
+  const client = await context.client();
+  const { leader } = await client.maintenance.status();
+  await client.maintenance.moveLeader(target);
   await context.print(output, { from: leader, to: target });
 };
 

@@ -8,9 +8,8 @@ import { parseInt64 } from '../go-format/numbers.js';
 import { leaseHex } from '../output/format-lease.js';
 import type { Output } from '../output/printer.js';
 import { field, headerFields, headerShape, pairFields, pairLines, pairShape } from '../output/response-parts.js';
-import type { Operation } from '../support/cluster.js';
 import { defineCommand } from '../support/command-context.js';
-import type { OpenContext, Run, ToBytes } from '../support/command-context.js';
+import type { Run, ToBytes } from '../support/command-context.js';
 import { badArguments, wrongWords } from '../support/command-error.js';
 import type { CommandFailure } from '../support/command-error.js';
 import { boolFlag, textFlag, timeFlag } from '../support/flags.js';
@@ -39,8 +38,8 @@ $ cat file | put <key>
 
 stores the content of the file in <key>.`;
 
-export const putCommand = (open: OpenContext, run: Run<PutFlags> = put): Command =>
-  defineCommand('put', 'Puts the given key into the store', open, run, ['keys'])
+export const putCommand = (): Command =>
+  defineCommand('put', 'Puts the given key into the store', put, ['keys'])
     .usage('[options] <key> <value> (<value> can also be given from stdin)')
     .summary(description)
     .addOption(textFlag('--lease', '0', 'lease ID (in hexadecimal) to attach to the key'))
@@ -53,20 +52,12 @@ const put: Run<PutFlags> = async (context, words, flags) => {
   const missing = words.length === 1 && !flags.ignoreValue;
   const read = missing ? await context.terminal.readAll() : undefined;
   const { key, value, options } = putOperation(words, flags, fromText, read);
-  context.format();
-  const response = await (await context.cluster()).put(key, value, options);
+  const response = await (await context.client()).kv.put(key, value, options);
   await context.print(putOutput, response);
 };
 
-type Put = Extract<Operation, { type: 'put' }>;
-
 /** `read` is the value from standard input, used if the command line has none. */
-export function putOperation(
-  words: readonly string[],
-  flags: PutFlags,
-  toBytes: ToBytes,
-  read: Uint8Array = EMPTY,
-): Put {
+export function putOperation(words: readonly string[], flags: PutFlags, toBytes: ToBytes, read: Uint8Array = EMPTY) {
   const [keyWord, valueWord] = words;
   const needed = 'put command needs 1 argument and input from stdin or 2 arguments';
   const noValue = (): CommandFailure => wrongWords(needed, 'a key and its value', 'put foo bar');
@@ -77,7 +68,6 @@ export function putOperation(
   checkTtl(flags);
   if (valueWord === undefined && !flags.ignoreValue && read.length === 0) throw noValue();
   return {
-    type: 'put',
     key: toBytes(keyWord),
     value: flags.ignoreValue ? EMPTY : valueWord === undefined ? read : toBytes(valueWord),
     options: {

@@ -1,24 +1,25 @@
 /** Reads a comparison of a transaction: `mod("key") > "0"`. Lines are latin-1, a character for each byte. */
+import { type Comparable, compare } from '../../../client/txn.js';
+import type { Comparison } from '../../../client/types.js';
 import { EMPTY, toText } from '../../../machines/common/base/bytes.js';
-import type { Comparing, Relation } from '../support/cluster.js';
 import { CommandFailure, exitCodes } from '../support/command-error.js';
 import { parseInt64, toCount } from '../go-format/numbers.js';
 import { quote, unquotePrefix } from '../go-format/quote.js';
 
-const relations: ReadonlyMap<string, Relation> = new Map([
+const relations: ReadonlyMap<string, keyof Comparable<unknown>> = new Map([
   ['=', 'equals'],
   ['>', 'greater'],
   ['<', 'less'],
   ['!=', 'notEqual'],
 ]);
 
-const targets: ReadonlyMap<string, Comparing['target']> = new Map([
+const targets: ReadonlyMap<string, keyof typeof compare> = new Map([
   ['ver', 'version'],
   ['version', 'version'],
-  ['c', 'create'],
-  ['create', 'create'],
-  ['m', 'mod'],
-  ['mod', 'mod'],
+  ['c', 'createRevision'],
+  ['create', 'createRevision'],
+  ['m', 'modRevision'],
+  ['mod', 'modRevision'],
   ['val', 'value'],
   ['value', 'value'],
   ['lease', 'lease'],
@@ -34,7 +35,7 @@ export function textOfLine(latin1: string): string {
 }
 
 /** A lease is in hexadecimal, as in `put --lease` (etcdctl has a comparison of leases, but it cannot be used there). */
-export function parseCompare(latin1: string): Comparing {
+export function parseCompare(latin1: string): Comparison {
   const line = textOfLine(latin1);
   const open = line.indexOf('(');
   if (open < 0) throw badInput(`malformed comparison: ${line}`);
@@ -44,11 +45,9 @@ export function parseCompare(latin1: string): Comparing {
   if (kind === undefined) throw badInput(`malformed comparison: ${line} (unknown target ${target})`);
   const relation = relations.get(operator);
   if (relation === undefined) throw badInput(`malformed comparison: ${line} (unknown operator ${operator})`);
-  if (kind === 'value') return { target: kind, key, relation, given: value };
-  const given = numberOf(line, value, kind === 'lease' ? 16 : 10);
-  return kind === 'lease'
-    ? { target: kind, key, relation, given }
-    : { target: kind, key, relation, given: toCount(given) };
+  if (kind === 'value') return compare.value(key)[relation](value);
+  if (kind === 'lease') return compare.lease(key)[relation](numberOf(line, value, 16));
+  return compare[kind](key)[relation](toCount(numberOf(line, value, 10)));
 }
 
 interface Parts {

@@ -1,13 +1,14 @@
 /** Reads an operation of a transaction: a line of get, put or del as on the command line, with their flags. */
 import { Command } from 'commander';
-import { readCommandLine } from '../support/arguments.js';
-import type { Operation } from '../support/cluster.js';
-import { delCommand, delOperation, warnOfRange } from './del.js';
+import { op } from '../../../client/txn.js';
+import type { Op } from '../../../client/types.js';
+import { type CommandLine, readCommandLine } from '../support/arguments.js';
+import { delCommand, type DelFlags, delOperation } from './del.js';
 import { CommandFailure, exitCodes } from '../support/command-error.js';
-import { getCommand, getOperation } from './get.js';
+import { getCommand, type GetFlags, getOperation } from './get.js';
 import { unquotePrefix } from '../go-format/quote.js';
-import { putCommand, putOperation } from './put.js';
-import type { OpenContext, Run, ToBytes } from '../support/command-context.js';
+import { putCommand, type PutFlags, putOperation } from './put.js';
+import type { ToBytes } from '../support/command-context.js';
 import type { Terminal } from '../support/terminal.js';
 import { badInput, textOfLine } from './txn-compare.js';
 
@@ -15,43 +16,50 @@ import { badInput, textOfLine } from './txn-compare.js';
 export const fromLatin1: ToBytes = (word) => Buffer.from(word, 'latin1');
 
 /** `latin1` is the line, a character for each byte. */
-export async function parseOperation(latin1: string, terminal: Terminal): Promise<Operation> {
+export async function parseOperation(latin1: string, terminal: Terminal): Promise<Op> {
   const line = Buffer.from(latin1, 'latin1').toString();
-  const words = splitWords(latin1);
-  if (words.length < 2) throw badInput(`invalid txn compare request: ${line}`);
-  const found: Operation[] = [];
-  const program = operationCommands(found, terminal);
-  const { canonical, helpWanted } = read(program, words, line);
-  if (helpWanted) throw badInput(`invalid txn request: ${line}`);
-  await program.parseAsync(canonical, { from: 'user' });
-  const [operation] = found;
-  if (operation === undefined) throw badInput(`invalid txn request: ${line}`);
-  return operation;
-}
-
-function read(program: Command, words: readonly string[], line: string): ReturnType<typeof readCommandLine> {
-  try {
-    return readCommandLine(program, words);
-  } catch (error) {
-    if (!(error instanceof CommandFailure && error.exitCode === exitCodes.error)) throw error;
-    throw badInput(`invalid txn request: ${line}`);
+  const given = splitWords(latin1);
+  if (given.length < 2) throw badInput(`invalid txn compare request: ${line}`);
+  const invalid = (): CommandFailure => badInput(`invalid txn request: ${line}`);
+  const { command, words, flags, helpWanted } = readLine(
+    'txn',
+    [putCommand(), getCommand(), delCommand()],
+    given,
+    invalid,
+  );
+  if (helpWanted) throw invalid();
+  switch (command.name()) {
+    case 'put': {
+      const { key, value, options } = putOperation(words, flags as PutFlags, fromLatin1);
+      return op.put(key, value, options);
+    }
+    case 'get': {
+      const { key, options } = getOperation(words, flags as GetFlags, fromLatin1);
+      return op.get(key, options);
+    }
+    case 'del': {
+      const { key, options } = await delOperation(words, flags as DelFlags, fromLatin1, terminal);
+      return op.delete(key, options);
+    }
+    default:
+      throw invalid();
   }
 }
 
-/** The get, put and del commands, set up to record their operation instead of running it. */
-function operationCommands(found: Operation[], terminal: Terminal): Command {
-  const open: OpenContext = () => ({ terminal }) as ReturnType<OpenContext>;
-  const keep =
-    <Flags>(make: (words: readonly string[], flags: Flags, toBytes: ToBytes) => Operation): Run<Flags> =>
-    async (_context, words, flags) =>
-      void found.push(make(words, flags, fromLatin1));
-  const del = delCommand(open, async (_context, words, flags) => {
-    found.push(delOperation(words, flags, fromLatin1));
-    await warnOfRange(terminal, words, flags, fromLatin1);
-  });
-  const program = new Command('txn').helpOption(false).helpCommand(false);
-  program.addCommand(putCommand(open, keep(putOperation))).addCommand(getCommand(open, keep(getOperation)));
-  return program.addCommand(del);
+/** Reads a line of input as a command line of a program that has only these commands. */
+export function readLine(
+  name: string,
+  commands: readonly Command[],
+  words: readonly string[],
+  unreadable: (message: string) => CommandFailure,
+): CommandLine {
+  const program = new Command(name);
+  for (const command of commands) program.addCommand(command);
+  try {
+    return readCommandLine(program, words);
+  } catch (error) {
+    throw error instanceof CommandFailure && error.exitCode === exitCodes.error ? unreadable(error.message) : error;
+  }
 }
 
 const word = /"(?:[^"\\]|\\.)*"|'[^']*'|[^'"\t\n\f\r ][^\t\n\f\r ]*[^'"\t\n\f\r ]?/g;

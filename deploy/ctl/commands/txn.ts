@@ -6,7 +6,7 @@ import type { Json, JsonObject } from '../go-format/json.js';
 import type { Output } from '../output/printer.js';
 import { field, headerFields, headerShape, noHeader } from '../output/response-parts.js';
 import { defineCommand } from '../support/command-context.js';
-import type { OpenContext, Run } from '../support/command-context.js';
+import type { Run } from '../support/command-context.js';
 import { wrongWords } from '../support/command-error.js';
 import { boolFlag } from '../support/flags.js';
 import type { Terminal } from '../support/terminal.js';
@@ -45,8 +45,8 @@ put key2 "some extra key"
 A condition is target("key") op "value": the target is one of c|create, m|mod, ver|version, val|value and
 lease (its value in hexadecimal), op is one of =, !=, < and >.`;
 
-export const txnCommand = (open: OpenContext): Command =>
-  defineCommand('txn', 'Txn processes all the requests in one transaction', open, txn)
+export const txnCommand = (): Command =>
+  defineCommand('txn', 'Txn processes all the requests in one transaction', txn)
     .usage('[options]')
     .summary(description)
     .addOption(boolFlag('-i, --interactive', false, 'Input transaction in interactive mode'));
@@ -66,8 +66,13 @@ const txn: Run<TxnFlags> = async (context, words, { interactive }) => {
   const success = await readLines(terminal, (line) => parseOperation(line, terminal));
   prompt('failure requests (get, put, del):');
   const failure = await readLines(terminal, (line) => parseOperation(line, terminal));
-  const response = await (await context.cluster()).txn({ comparisons, success, failure });
-  await context.print(txnOutput, response);
+  const { kv } = await context.client();
+  const transaction = kv
+    .txn()
+    .if(...comparisons)
+    .then(...success)
+    .else(...failure);
+  await context.print(txnOutput, await transaction.commit());
 };
 
 /** Parses lines up to an empty one. Input that ends before it is an error. */

@@ -2,10 +2,9 @@
 import type { Command } from 'commander';
 import { version } from '../../version.js';
 import { defineCommand } from '../support/command-context.js';
-import type { OpenContext } from '../support/command-context.js';
 import { apiVersion } from '../output/usage.js';
 
-export const versionCommand = (open: OpenContext): Command =>
-  defineCommand('version', 'Prints the version of quoratectl', open, async ({ terminal }) => {
+export const versionCommand = (): Command =>
+  defineCommand('version', 'Prints the version of quoratectl', async ({ terminal }) => {
     terminal.out(`quoratectl version: ${version}\nAPI version: ${apiVersion}\n`);
   });

@@ -1,19 +1,16 @@
 /** `watch -i`: each line of standard input begins a watch or asks for progress. */
 import { Command } from 'commander';
 import type { Watcher } from '../../../client/watch-types.js';
-import { readCommandLine } from '../support/arguments.js';
-import { defineCommand } from '../support/command-context.js';
 import type { CommandContext } from '../support/command-context.js';
 import { badArguments, CommandFailure, exitCodes } from '../support/command-error.js';
-import { fromLatin1, splitWords } from './txn-operation.js';
+import { fromLatin1, readLine, splitWords } from './txn-operation.js';
 import { watchFlags, watchArguments } from './watch-arguments.js';
-import type { WatchFlags, WatchTarget, WatchArguments } from './watch-arguments.js';
+import type { WatchFlags, WatchTarget } from './watch-arguments.js';
 import { optionsOf, showWatch } from './watch-run.js';
 
 /** Ends with the input, which is an error as in etcdctl, or when a program that was run has failed. */
 export async function watchInteractively(context: CommandContext, target: WatchTarget): Promise<void> {
-  context.format();
-  await context.cluster();
+  await context.client();
   const watchers = new Set<Watcher>();
   let fail: (error: unknown) => void = () => undefined;
   const failed = new Promise<never>((_, reject) => (fail = reject));
@@ -58,38 +55,14 @@ async function followLine(
   }
   if (word !== 'watch') return refuse('only support watch');
   if (words.length === 0 && target.key === '') return refuse('command type or key is not provided');
-  const { named, flags } = await readWatch(words, target);
+  const read = readLine('quoratectl', [watchFlags(new Command('watch'))], [word, ...words], badArguments);
+  if (read.helpWanted) throw badArguments('pflag: help requested');
+  const named = watchArguments(read.words, read.dashAt, targetInLatin1(target));
+  const flags = read.flags as WatchFlags;
   if (named.rangeEnd !== undefined && flags.prefix) return refuse('`range_end` and `--prefix` are mutually exclusive');
-  const options = optionsOf(named, flags, fromLatin1, badArguments);
+  const options = optionsOf(named, flags, fromLatin1);
   const program = named.program.map((each) => Buffer.from(each, 'latin1').toString());
-  return { watcher: (await context.cluster()).watch(options.key, options), program };
-}
-
-/** The words after `watch`, a character for each byte. */
-async function readWatch(
-  words: readonly string[],
-  target: WatchTarget,
-): Promise<{ readonly named: WatchArguments; readonly flags: WatchFlags }> {
-  let found: { readonly words: readonly string[]; readonly flags: WatchFlags } | undefined;
-  const program = new Command('quoratectl').helpOption(false).helpCommand(false);
-  const open = (): CommandContext => ({}) as CommandContext;
-  const keep = async (_context: CommandContext, rest: readonly string[], flags: WatchFlags): Promise<void> =>
-    void (found = { words: rest, flags });
-  program.addCommand(watchFlags(defineCommand('watch', '', open, keep)));
-  const { canonical, dashAt, helpWanted } = read(program, words);
-  if (helpWanted) throw badArguments('pflag: help requested');
-  await program.parseAsync(canonical, { from: 'user' });
-  if (found === undefined) throw badArguments('bad number of arguments');
-  return { named: watchArguments(found.words, dashAt, targetInLatin1(target)), flags: found.flags };
-}
-
-function read(program: Command, words: readonly string[]): ReturnType<typeof readCommandLine> {
-  try {
-    return readCommandLine(program, ['watch', ...words]);
-  } catch (error) {
-    const isUnreadable = error instanceof CommandFailure && error.exitCode === exitCodes.error;
-    throw isUnreadable ? badArguments(error.message) : error;
-  }
+  return { watcher: (await context.client()).watch(options.key, options), program };
 }
 
 const targetInLatin1 = ({ key, rangeEnd }: WatchTarget): WatchTarget => ({

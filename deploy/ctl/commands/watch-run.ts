@@ -18,7 +18,7 @@ import {
   withoutRevision,
 } from '../output/response-parts.js';
 import type { CommandContext, ToBytes } from '../support/command-context.js';
-import { CommandFailure, exitCodes, SilentFailure } from '../support/command-error.js';
+import { badArguments, CommandFailure, exitCodes, SilentFailure } from '../support/command-error.js';
 import { rangeOf } from './get.js';
 import type { WatchFlags, WatchArguments } from './watch-arguments.js';
 
@@ -26,14 +26,12 @@ export function optionsOf(
   { key: keyWord, rangeEnd }: WatchArguments,
   flags: WatchFlags,
   toBytes: ToBytes,
-  refuse: (message: string) => CommandFailure,
 ): WatchOptions & { readonly key: Uint8Array } {
-  if (rangeEnd !== undefined && flags.prefix) throw refuse('`range_end` and `--prefix` are mutually exclusive');
-  const { key, options } = rangeOf(toBytes(keyWord), { prefix: flags.prefix, fromKey: false });
+  if (rangeEnd !== undefined && flags.prefix) throw badArguments('`range_end` and `--prefix` are mutually exclusive');
+  const { key, options } = rangeOf(keyWord, rangeEnd, flags, toBytes);
   return {
     key: key.length === 0 ? NUL : key,
     ...options,
-    ...(rangeEnd === undefined ? {} : { rangeEnd: toBytes(rangeEnd) }),
     ...(flags.rev === 0 ? {} : { startRevision: flags.rev }),
     prevKv: flags.prevKv,
     progressNotify: flags.progressNotify,

@@ -1,8 +1,8 @@
 /** Completion candidates: commands, flags and their values, and names from the cluster. */
 import type { Command, Option } from 'commander';
+import type { Client } from '../../../client/types.js';
 import { fromText, NUL, prefixEnd } from '../../../machines/common/base/bytes.js';
 import { actionOf } from '../commands/history/log-output.js';
-import type { ClusterAccess } from '../support/cluster.js';
 import { pathOf } from '../support/command-names.js';
 import { savedContexts } from '../support/context-files.js';
 import { standsAlone, takesFile } from '../support/flags.js';
@@ -29,7 +29,7 @@ export type Candidates = 'files' | readonly Candidate[];
 export interface Sources {
   readonly environment: Environment;
   /** Connects with the effective settings; rejects if there is no cluster. */
-  readonly cluster: () => Promise<ClusterAccess>;
+  readonly client: () => Promise<Client>;
 }
 
 const valueSources: Readonly<Record<string, CompletionSource>> = {
@@ -97,7 +97,7 @@ async function valuesOf(
 /** The newest revisions of the key that the command line names. */
 async function revisionsOf({ given: [key] }: CursorPosition, sources: Sources): Promise<Candidates> {
   if (key === undefined) return [];
-  const { events } = await (await sources.cluster()).history(key, { limit: REVISIONS_MAX });
+  const { events } = await (await sources.client()).kv.history(key, { limit: REVISIONS_MAX });
   return events.map((change) => ({ text: String(change.kv.modRevision), description: actionOf(change) }));
 }
 
@@ -120,15 +120,15 @@ async function candidatesOf(
     case 'commands':
       return command?.parent === null || command?.parent === undefined ? [] : commandCandidates(command.parent);
     case 'keys':
-      return plain(await keysBelow(await sources.cluster(), typed));
+      return plain(await keysBelow(await sources.client(), typed));
     case 'leases':
-      return plain((await (await sources.cluster()).lease.list()).leases.map(leaseHex));
+      return plain((await (await sources.client()).lease.list()).leases.map(leaseHex));
     case 'members':
     case 'memberIds':
-      return memberCandidates(source, typed, await sources.cluster());
+      return memberCandidates(source, typed, await sources.client());
     case 'anyMember':
     case 'learners':
-      return changeCandidates(source, typed, await sources.cluster());
+      return changeCandidates(source, typed, await sources.client());
   }
 }
 
@@ -136,9 +136,9 @@ async function candidatesOf(
 async function changeCandidates(
   source: 'anyMember' | 'learners',
   typed: string,
-  cluster: ClusterAccess,
+  client: Client,
 ): Promise<readonly Candidate[]> {
-  const { members } = await cluster.memberList({ linearizable: false });
+  const { members } = await client.cluster.memberList({ linearizable: false });
   return members
     .filter(({ isLearner }) => isLearner || source === 'anyMember')
     .map((member) => {
@@ -153,9 +153,9 @@ async function changeCandidates(
 async function memberCandidates(
   source: 'members' | 'memberIds',
   typed: string,
-  cluster: ClusterAccess,
+  client: Client,
 ): Promise<readonly Candidate[]> {
-  const members = (await cluster.memberList({ linearizable: false })).members.filter(({ name }) => name !== '');
+  const members = (await client.cluster.memberList({ linearizable: false })).members.filter(({ name }) => name !== '');
   if (source === 'memberIds') return members.map(({ id, name }) => ({ text: id.toString(16), description: name }));
   const before = typed.slice(0, typed.lastIndexOf(',') + 1);
   const given = namesIn(before);
@@ -168,16 +168,16 @@ async function memberCandidates(
 const KEYS_MAX = 100;
 
 /** The keys with this prefix or, if there are many, their prefixes up to the next slash. */
-async function keysBelow(cluster: ClusterAccess, typed: string): Promise<readonly string[]> {
+async function keysBelow(client: Client, typed: string): Promise<readonly string[]> {
   const options = { keysOnly: true, serializable: true } as const;
   const prefix = fromText(typed);
-  const all = await cluster.get(prefix, { ...options, prefix: true, limit: KEYS_MAX });
+  const all = await client.kv.get(prefix, { ...options, prefix: true, limit: KEYS_MAX });
   if (!all.more) return all.kvs.flatMap(({ key }) => typeable(key));
   const found: string[] = [];
   const end = prefixEnd(prefix);
   let from = prefix.length === 0 ? NUL : prefix;
   while (found.length < KEYS_MAX) {
-    const { kvs } = await cluster.get(from, { ...options, rangeEnd: end, limit: 1 });
+    const { kvs } = await client.kv.get(from, { ...options, rangeEnd: end, limit: 1 });
     const [kv] = kvs;
     if (kv === undefined) break;
     const slash = kv.key.indexOf(0x2f, prefix.length);

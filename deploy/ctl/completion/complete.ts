@@ -3,12 +3,13 @@
  * `words`, and each offer is a line. There is never an error: a shell would write it into the line that is being typed.
  */
 import type { Command } from 'commander';
+import type { Client } from '../../../client/types.js';
 import { within } from '../../clock.js';
 import { readDuration_ms } from '../../options/spellings.js';
-import type { ClusterAccess } from '../support/cluster.js';
-import type { Environment, Globals, Settings } from '../globals.js';
+import type { Environment, Globals } from '../globals.js';
 import { candidatesAt } from './candidates.js';
 import type { Candidates } from './candidates.js';
+import { flagValues } from '../support/arguments.js';
 import { settingsBeside } from '../support/settings.js';
 import { readTypedLine, writeShellWord } from './shell-words.js';
 import { positionAfter } from './cursor-position.js';
@@ -23,7 +24,7 @@ const timeoutOf = ({ QUORATECTL_COMPLETION_TIMEOUT = '' }: Environment): number 
 export interface CompletionContext {
   readonly program: Command;
   readonly environment: Environment;
-  readonly connect: (globals: Globals) => Promise<ClusterAccess>;
+  readonly connect: (globals: Globals) => Promise<Client>;
 }
 
 /**
@@ -51,29 +52,20 @@ async function candidatesFor(words: readonly string[], typed: string, context: C
   const { program, environment } = context;
   const position = positionAfter(program, words);
   const timeout_ms = timeoutOf(environment);
-  let connecting: Promise<ClusterAccess> | undefined;
-  const cluster = async (): Promise<ClusterAccess> => {
+  let connecting: Promise<Client> | undefined;
+  const client = async (): Promise<Client> => {
     const settings = settingsBeside(program, environment, position.command, position.flags);
     return (connecting ??= context.connect({
-      ...globalsOf(program, new Map([...settings, ...position.flags])),
+      ...(flagValues(program, new Map([...settings, ...position.flags])) as Globals),
       dialTimeout: timeout_ms,
       commandTimeout: timeout_ms,
     }));
   };
   try {
-    return (await within(timeout_ms, candidatesAt(position, typed, { environment, cluster }))) ?? [];
+    return (await within(timeout_ms, candidatesAt(position, typed, { environment, client }))) ?? [];
   } catch {
     return [];
   } finally {
     void connecting?.then((connection) => connection.close()).catch(() => undefined);
   }
-}
-
-function globalsOf(program: Command, settings: Settings): Globals {
-  const values = program.options.map((option): readonly [string, unknown] => {
-    const text = settings.get(option.name());
-    const value: unknown = text === undefined ? option.defaultValue : (option.parseArg?.(text, undefined) ?? text);
-    return [option.attributeName(), value];
-  });
-  return Object.fromEntries(values) as unknown as Globals;
 }

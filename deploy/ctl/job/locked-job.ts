@@ -1,6 +1,6 @@
 /** Runs the command of `lock` as a job that has ended before the lock's lease can. */
 import { realClock } from '../../clock.js';
-import type { Held } from '../support/cluster.js';
+import type { Held } from '../support/lock-session.js';
 import { CommandFailure, exitCodes } from '../support/command-error.js';
 import type { Terminal } from '../support/terminal.js';
 import { Job, ownProcess } from './job.js';

@@ -3,6 +3,7 @@ import type { Command, Option } from 'commander';
 import { version } from '../../version.js';
 import { pathOf } from '../support/command-names.js';
 import { standsAlone } from '../support/flags.js';
+import { optionsOf } from '../support/unknown-flags.js';
 import { quoteText } from '../go-format/quote.js';
 import { alignTabs } from '../go-format/tabwriter.js';
 
@@ -25,7 +26,7 @@ export function usageOf(command: Command, program: Command): string {
   }
   const help = isProgram ? 'quoratectl' : command.name();
   sections.push(['OPTIONS:', ...flagLines(command.options, help)]);
-  if (!isProgram) sections.push(['GLOBAL OPTIONS:', ...flagLines(inherited(command), undefined)]);
+  if (!isProgram) sections.push(['GLOBAL OPTIONS:', ...flagLines(optionsOf(command.parent), undefined)]);
   return `${alignTabs(sections.flatMap((lines) => [...lines, ''])).join('\n')}\n`;
 }
 
@@ -43,9 +44,6 @@ function commandLines(parent: Command, above: readonly string[]): string[] {
     return [`  ${words.join(' ')}\t${command.description()}`];
   });
 }
-
-const inherited = (command: Command): readonly Option[] =>
-  command.parent === null ? [] : [...command.parent.options, ...inherited(command.parent)];
 
 function flagLines(options: readonly Option[], helpFor: string | undefined): string[] {
   const lines = options.map((option) => ({ name: option.name(), line: flagLine(option) }));

@@ -1,9 +1,9 @@
 /**
- * Parses a command line as cobra does (flags anywhere, `-wjson`, `--hex=false`, prefixes of command names) and rewrites
- * it in the one form that commander takes: command words, `--flag=value`, `--`, arguments.
+ * Parses a command line as cobra does: flags anywhere, `-wjson`, `--hex=false`, prefixes of command names. Commander
+ * only holds the tree of commands and flags.
  */
 import type { Command, Option } from 'commander';
-import { findSubcommand, pathOf, unknownCommandText } from './command-names.js';
+import { findSubcommand, unknownCommandText } from './command-names.js';
 import { badArguments, CommandFailure, exitCodes } from './command-error.js';
 import { standsAlone, takesOf, whatIsWrong } from './flags.js';
 import { refusedFlags, refusedShorthands } from '../globals.js';
@@ -13,8 +13,10 @@ import { longFlagIn, optionsOf, unknownFlagText, unknownShorthandText } from './
 
 export interface CommandLine {
   readonly command: Command;
-  /** The line as rewritten for commander. */
-  readonly canonical: readonly string[];
+  /** The command's arguments. */
+  readonly words: readonly string[];
+  /** The values of its flags and the global ones, by their names in camel case. */
+  readonly flags: object;
   readonly helpWanted: boolean;
   /** How many of the arguments stand before `--`; undefined when there is none. */
   readonly dashAt: number | undefined;
@@ -35,9 +37,17 @@ export function readCommandLine(
   const { others, dashAt } = readFlags(command, rest, flags);
   const helpWanted = flags.some(({ option, value }) => option === undefined && value === 'true');
   const named = flags.flatMap(({ option, value }) => (option === undefined ? [] : [[option.name(), value] as const]));
-  const settings = [...(helpWanted ? [] : beside(command, new Map(named))), ...named];
-  const canonical = [...pathOf(command), ...settings.map(([name, value]) => `--${name}=${value}`), '--', ...others];
-  return { command, canonical, helpWanted, dashAt, settings: new Map(settings) };
+  const settings = new Map([...(helpWanted ? [] : beside(command, new Map(named))), ...named]);
+  return { command, words: others, flags: flagValues(command, settings), helpWanted, dashAt, settings };
+}
+
+export function flagValues(command: Command, settings: Settings): object {
+  const values = optionsOf(command).map((option): readonly [string, unknown] => {
+    const text = settings.get(option.name());
+    const value: unknown = text === undefined ? option.defaultValue : (option.parseArg?.(text, undefined) ?? text);
+    return [option.attributeName(), value];
+  });
+  return Object.fromEntries(values);
 }
 
 /* ---- which command ----------------------------------------------------------------------------------------------- */
@@ -64,11 +74,11 @@ function unknownCommand(program: Command, word: string, upToIt: readonly string[
   return new CommandFailure(exitCodes.error, unknownCommandText(program, word));
 }
 
-/** The index of the first word that is neither a flag nor a flag's value; -1 if there is none. */
+/** The index of the first word that is neither a flag nor a flag's value; no word has it if there is none. */
 function firstWord(command: Command, words: readonly string[]): number {
   for (let at = 0; at < words.length; at++) {
     const word = words[at] ?? '';
-    if (word === '--') return -1;
+    if (word === '--') return at + 1;
     if (takesNext(command, word)) at++;
     else if (word !== '' && !word.startsWith('-')) return at;
   }

@@ -4,11 +4,20 @@ import { type ClientLink, LinkError } from '../../../transport/ports/link.js';
 import { readMemberInfo } from '../../../transport/nats/member-info.js';
 import { clusterSubject } from '../../../transport/subjects.js';
 import { every, realClock } from '../../clock.js';
-import type { Absence } from './cluster.js';
 import { CommandFailure, exitCodes } from './command-error.js';
 
 const LOOK_EVERY_MS = 300;
 const NO_HEADERS = new Map<string, string>();
+
+/** The search for a cluster that does not answer. */
+export interface Absence {
+  /** Resolves with what was found, once other clusters answer and this one does not. */
+  readonly suspected: Promise<string>;
+  /** Rejects when that has lasted for longer than a start takes. */
+  readonly known: Promise<never>;
+  /** The latest finding; undefined: nothing is wrong. */
+  readonly suspicion: () => string | undefined;
+}
 
 export interface ClusterSearch {
   readonly cluster: string;

@@ -1,6 +1,6 @@
 /** How a command is defined, and the context in which it runs. */
 import { Command } from 'commander';
-import type { ClusterAccess } from './cluster.js';
+import type { Connection } from './connect.js';
 import type { Globals, Settings } from '../globals.js';
 import type { Format, Output, Printer } from '../output/printer.js';
 import type { Terminal } from './terminal.js';
@@ -17,10 +17,10 @@ export interface CommandContext {
   readonly settings: Settings;
   /** How many of the words stand before `--`; undefined when there is none. */
   readonly dashAt: number | undefined;
-  /** Connects at the first call. */
-  cluster(): Promise<ClusterAccess>;
+  /** Connects at the first call. An unknown format is refused first, so that no write is made and then not shown. */
+  client(): Promise<Connection>;
   /** Connects with other settings; closed with the first connection. */
-  connect(globals: Globals): Promise<ClusterAccess>;
+  connect(globals: Globals): Promise<Connection>;
   /** Prints a result in the format that `-w` selects. */
   print<T>(output: Output<T>, result: T): Promise<void>;
   /** For a command that prints a stream of results. */
@@ -29,8 +29,6 @@ export interface CommandContext {
 
 /** A command, run with the words after its name. */
 export type Run<Flags> = (context: CommandContext, words: readonly string[], flags: Flags) => Promise<void>;
-/** Creates the context for a command, since commander passes none to its actions. */
-export type OpenContext = (command: Command) => CommandContext;
 
 /** The kinds of names that shell completion can offer. */
 export type CompletionSource =
@@ -45,27 +43,29 @@ export type CompletionSource =
   | 'natsContexts'
   | 'commands';
 
-const completions = new WeakMap<Command, readonly CompletionSource[]>();
+const definitions = new WeakMap<Command, { run: Run<never>; completes: readonly CompletionSource[] }>();
+
+/** Undefined for a group. */
+export const runOf = (command: Command) => definitions.get(command)?.run as Run<object> | undefined;
 
 export const completionOf = (command: Command, argument: number): CompletionSource | undefined =>
-  completions.get(command)?.[argument];
+  definitions.get(command)?.completes[argument];
 
 /** `help` is one line. `completes` lists what shell completion offers for each argument. */
 export function defineCommand<Flags>(
   name: string,
   help: string,
-  open: OpenContext,
   run: Run<Flags>,
   completes: readonly CompletionSource[] = [],
 ): Command {
-  const command = new Command(name).description(help).usage('').argument('[words...]').helpOption(false);
-  completions.set(command, completes);
-  return command.action((words: readonly string[], flags: Flags) => run(open(command), words, flags));
+  const command = new Command(name).description(help).usage('');
+  definitions.set(command, { run, completes });
+  return command;
 }
 
 /** A command that only holds others; run by itself it shows its usage. */
-export const defineGroup = (name: string, help: string, open: OpenContext, show: Run<unknown>): Command =>
-  defineCommand(name, help, open, show).usage('<subcommand>').helpCommand(false);
+export const defineGroup = (name: string, help: string): Command =>
+  new Command(name).description(help).usage('<subcommand>');
 
 /** Turns a word of the command line into bytes: UTF-8, or latin-1 where the words came as bytes. */
 export type ToBytes = (word: string) => Uint8Array;

@@ -1,27 +1,37 @@
 /** Connects to a cluster by the global flags. Loaded on demand; `version` and `help` do without it. */
-import { accessOf as accessOptionsOf } from '../../../client/convert/connect-options.js';
-import { compare, connect, observeLeader, op } from '../../../client/index.js';
-import type { Client, Comparison, ConnectOptions, Op } from '../../../client/types.js';
+import { accessOf } from '../../../client/convert/connect-options.js';
+import { connect, observeLeader } from '../../../client/index.js';
+import type { Client, ConnectOptions, KeyValue } from '../../../client/types.js';
 import { wrongAccess } from '../../../transport/nats/credentials.js';
 import { connectLink } from '../../../transport/nats/link.js';
 import { LinkError } from '../../../transport/ports/link.js';
 import { realClock, within } from '../../clock.js';
 import { accessFlags, readSeed } from '../../options/nats-options.js';
-import type { ClusterAccess, Comparing, Operation } from './cluster.js';
-import { campaign, lock } from './lock-session.js';
+import { campaign, type Held, type HoldOptions, lock } from './lock-session.js';
 import { badArguments, CommandFailure, exitCodes } from './command-error.js';
 import { namesIn, shownServers } from '../globals.js';
 import type { Globals } from '../globals.js';
-import { searchCluster } from './cluster-discovery.js';
+import { type Absence, searchCluster } from './cluster-discovery.js';
 
 /** Extra time, so that the client's own error, which names the reason, wins over the plain timeout. */
 const REASON_MS = 500;
 /** The share of the command timeout in which a starting cluster must appear while other clusters answer. */
 const STARTING_PART = 0.4;
 
-export async function connectCluster(globals: Globals): Promise<ClusterAccess> {
+/** The client, and the recipes that commands use: they too are loaded only with it. */
+export interface Connection extends Client {
+  readonly absence?: Absence;
+  /** Resolves when the lock is held. */
+  lock(name: string, options: HoldOptions): Promise<Held>;
+  /** Resolves when the election is won. */
+  campaign(name: string, proposal: string, options: HoldOptions): Promise<Held>;
+  /** Yields the leader's key for each value that it proclaims, then the next leader's, until the signal aborts. */
+  observe(name: string, signal: AbortSignal): AsyncIterable<KeyValue>;
+}
+
+export async function connectCluster(globals: Globals): Promise<Connection> {
   const options = connectOptions(globals);
-  const wrong = wrongAccess(accessOptionsOf(options), accessFlags);
+  const wrong = wrongAccess(accessOf(options), accessFlags);
   if (wrong.length > 0) throw badArguments(`${wrong.join('\n')}${inContext(globals)}`);
   const connecting = connect(options);
   const client = await within(globals.dialTimeout + REASON_MS, connecting).catch((error: unknown) => {
@@ -36,11 +46,14 @@ export async function connectCluster(globals: Globals): Promise<ClusterAccess> {
     servers: shownServers(globals.servers),
     timeout_ms: globals.commandTimeout * STARTING_PART,
     request: (timeoutMs) => client.cluster.memberList({ linearizable: false, timeoutMs }),
-    dial: () => connectLink(accessOptionsOf(options), realClock, options.name),
+    dial: () => connectLink(accessOf(options), realClock, options.name),
   });
   return {
-    ...accessOf(client),
+    ...client,
     absence,
+    lock: (name, options) => lock(client, name, options),
+    campaign: (name, proposal, options) => campaign(client, name, proposal, options),
+    observe: (name, signal) => observeLeader(client, name, signal),
     close: () => Promise.all([absence.stop(), client.close()]).then(() => undefined),
   };
 }
@@ -89,56 +102,4 @@ export function connectOptions(globals: Globals): ConnectOptions {
     inboxPrefix: given(globals.inboxPrefix),
     tls: Object.values(tls).some((file) => file !== undefined) ? tls : undefined,
   };
-}
-
-export const accessOf = (client: Client): ClusterAccess => ({
-  get: (key, options) => client.kv.get(key, options),
-  put: (key, value, options) => client.kv.put(key, value, options),
-  delete: (key, options) => client.kv.delete(key, options),
-  txn: ({ comparisons, success, failure }) =>
-    client.kv
-      .txn()
-      .if(...comparisons.map(comparisonOf))
-      .then(...success.map(opOf))
-      .else(...failure.map(opOf))
-      .commit(),
-  compact: (revision, options) => client.kv.compact(revision, options),
-  history: (key, options) => client.kv.history(key, options),
-  diff: (key, options) => client.kv.diff(key, options),
-  undo: (key, options) => client.kv.undo(key, options),
-  ...client.cluster,
-  ...client.maintenance,
-  lease: client.lease,
-  watch: (key, options) => client.watch(key, options),
-  lock: (name, options) => lock(client, name, options),
-  campaign: (name, proposal, options) => campaign(client, name, proposal, options),
-  observe: (name, signal) => observeLeader(client, name, signal),
-  close: () => client.close(),
-});
-
-function opOf(operation: Operation): Op {
-  switch (operation.type) {
-    case 'get':
-      return op.get(operation.key, operation.options);
-    case 'put':
-      return op.put(operation.key, operation.value, operation.options);
-    case 'delete':
-      return op.delete(operation.key, operation.options);
-  }
-}
-
-function comparisonOf(comparing: Comparing): Comparison {
-  const { key, relation } = comparing;
-  switch (comparing.target) {
-    case 'version':
-      return compare.version(key)[relation](comparing.given);
-    case 'create':
-      return compare.createRevision(key)[relation](comparing.given);
-    case 'mod':
-      return compare.modRevision(key)[relation](comparing.given);
-    case 'value':
-      return compare.value(key)[relation](comparing.given);
-    case 'lease':
-      return compare.lease(key)[relation](comparing.given);
-  }
 }

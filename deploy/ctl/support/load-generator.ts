@@ -1,7 +1,7 @@
 /** The load of `check`: concurrent writers, each with one write in flight, and their results. */
+import type { Client } from '../../../client/types.js';
 import { concatBytes } from '../../../machines/common/base/bytes.js';
 import { realClock, realRandom } from '../../clock.js';
-import type { ClusterAccess } from './cluster.js';
 import type { CommandContext } from './command-context.js';
 
 export interface LoadReport {
@@ -19,8 +19,8 @@ export type Pace = () => Promise<boolean>;
 const DIALLED_TOGETHER = 50;
 
 /** As many connections as there are writers, as etcdctl has them. */
-export async function connectWriters(context: CommandContext, count: number): Promise<ClusterAccess[]> {
-  const writers: ClusterAccess[] = [];
+export async function connectWriters(context: CommandContext, count: number): Promise<Client[]> {
+  const writers: Client[] = [];
   while (writers.length < count) {
     const next = Math.min(DIALLED_TOGETHER, count - writers.length);
     writers.push(...(await Promise.all(Array.from({ length: next }, () => context.connect(context.globals)))));
@@ -33,7 +33,7 @@ export const randomKey = (prefix: Uint8Array, size: number): Uint8Array =>
   concatBytes([prefix, realRandom.bytes(8), new Uint8Array(size - 8)]);
 
 export async function runLoad(
-  writers: readonly ClusterAccess[],
+  writers: readonly Client[],
   pace: Pace,
   makeKey: () => Uint8Array,
   value: Uint8Array,
@@ -42,11 +42,11 @@ export async function runLoad(
   const began_ms = realClock.now_ms();
   const took_s: number[] = [];
   const errors = new Map<string, number>();
-  const write = async (writer: ClusterAccess): Promise<void> => {
+  const write = async (writer: Client): Promise<void> => {
     while (await pace()) {
       const sent_ms = realClock.now_ms();
       try {
-        await writer.put(makeKey(), value);
+        await writer.kv.put(makeKey(), value);
         took_s.push((realClock.now_ms() - sent_ms) / 1_000);
       } catch (error) {
         const { message } = error as Error;

@@ -2,7 +2,25 @@
 import { createElection, createMutex, openSession } from '../../../client/index.js';
 import type { Session } from '../../../client/index.js';
 import type { Client } from '../../../client/types.js';
-import type { Held, HoldOptions } from './cluster.js';
+
+/** A held lock or election leadership, with its own session. */
+export interface Held {
+  readonly key: string;
+  /** The revision at which it was acquired; greater for each later holder. */
+  readonly revision: number;
+  /** Resolves when it is lost; never after `release`. */
+  readonly lost: Promise<Error>;
+  /** Renews its lease, and resolves with the TTL in milliseconds, which counts from this call. */
+  renew(): Promise<number>;
+  /** Gives it up, and revokes the session's lease. */
+  release(): Promise<void>;
+}
+
+export interface HoldOptions {
+  readonly ttlMs: number;
+  /** Gives up waiting. */
+  readonly signal: AbortSignal;
+}
 
 /** A contender's entry in the lock queue. */
 interface QueueEntry {

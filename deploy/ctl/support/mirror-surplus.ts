@@ -4,8 +4,7 @@
  */
 import { concatBytes, NUL, prefixEnd } from '../../../machines/common/base/bytes.js';
 import type { CompactedError } from '../../../client/watch-types.js';
-import type { KeyValue } from '../../../client/types.js';
-import type { ClusterAccess } from './cluster.js';
+import type { Client, KeyValue } from '../../../client/types.js';
 
 interface Prefixes {
   readonly from: Uint8Array;
@@ -26,7 +25,7 @@ export const firstKey = (prefix: Uint8Array): Uint8Array => (prefix.length === 0
 
 const textOf = (key: Uint8Array): string => Buffer.from(key).toString('latin1');
 
-export function createSurplus(source: ClusterAccess, destination: ClusterAccess, { from, to }: Prefixes): Surplus {
+export function createSurplus(source: Client, destination: Client, { from, to }: Prefixes): Surplus {
   const found = new Map<string, Uint8Array>();
   const moved = (key: Uint8Array): Uint8Array => concatBytes([to, key.subarray(from.length)]);
   return {
@@ -35,7 +34,7 @@ export function createSurplus(source: ClusterAccess, destination: ClusterAccess,
       const rangeEnd = last === undefined ? prefixEnd(to) : concatBytes([moved(last), NUL]);
       let key = firstKey(moved(first));
       for (;;) {
-        const page = await destination.get(key, { rangeEnd, limit: PAGE_KEYS, keysOnly: true });
+        const page = await destination.kv.get(key, { rangeEnd, limit: PAGE_KEYS, keysOnly: true });
         for (const kv of page.kvs) {
           const original = concatBytes([from, kv.key.subarray(to.length)]);
           if (!known.has(textOf(original))) found.set(textOf(original), original);
@@ -55,7 +54,7 @@ export function createSurplus(source: ClusterAccess, destination: ClusterAccess,
 
 /** Reads the deletions of all the history that there is, until each key is found. */
 async function deletedAmong(
-  source: ClusterAccess,
+  source: Client,
   from: Uint8Array,
   wanted: ReadonlyMap<string, Uint8Array>,
   until: number,

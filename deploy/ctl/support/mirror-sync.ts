@@ -1,8 +1,9 @@
 /** The work of a mirror: first the state at one revision, then what follows it, each revision as a transaction. */
+import type { Client } from '../../../client/types.js';
 import { concatBytes, NUL, prefixEnd } from '../../../machines/common/base/bytes.js';
-import { errors } from '../../../machines/common/api/errors.js';
-import type { WatchEvent } from '../../../client/watch-types.js';
-import type { ClusterAccess, Operation } from './cluster.js';
+import { isError } from '../../../machines/common/api/errors.js';
+import type { Watcher, WatchEvent } from '../../../client/watch-types.js';
+import { op } from '../../../client/txn.js';
 import { CommandFailure, exitCodes } from './command-error.js';
 import { quote } from '../go-format/quote.js';
 import { createSurplus, firstKey, PAGE_KEYS } from './mirror-surplus.js';
@@ -29,69 +30,73 @@ export interface MirrorReports {
 
 /** Resolves when the watch has ended, which it should not. */
 export async function mirror(
-  source: ClusterAccess,
-  destination: ClusterAccess,
+  source: Client,
+  destination: Client,
   settings: MirrorSettings,
   reports: MirrorReports,
 ): Promise<void> {
-  const { from, revision } = settings;
   const write = writerTo(destination, settings, reports);
-  const watchFrom = (startRevision: number) =>
-    source.watch(firstKey(from), { rangeEnd: prefixEnd(from), startRevision });
   const watcher =
-    revision > 1 ? watchFrom(revision) : await copyState(source, destination, settings, reports, write, watchFrom);
+    settings.revision > 1
+      ? watchFrom(source, settings.from, settings.revision)
+      : await copyState(source, destination, settings, reports, write);
   for await (const { events } of watcher) {
     for (const changes of byRevision(events)) await write(changes.map(operationOf));
   }
 }
 
+const watchFrom = (source: Client, prefix: Uint8Array, startRevision: number): Watcher =>
+  source.watch(firstKey(prefix), { rangeEnd: prefixEnd(prefix), startRevision });
+
 /* ---- the state ------------------------------------------------------------------------------------------------- */
 
 /** Copies the state, and returns a watcher of the changes after it. */
-async function copyState<W>(
-  source: ClusterAccess,
-  destination: ClusterAccess,
+async function copyState(
+  source: Client,
+  destination: Client,
   settings: MirrorSettings,
   reports: MirrorReports,
   write: Write,
-  watchFrom: (revision: number) => W,
-): Promise<W> {
+): Promise<Watcher> {
   const { from, timeout_ms } = settings;
   const surplus = createSurplus(source, destination, settings);
   const options = { rangeEnd: prefixEnd(from), limit: PAGE_KEYS, timeoutMs: timeout_ms };
   let key = firstKey(from);
-  let page = await source.get(key, { ...options, revision: 0 });
+  let page = await source.kv.get(key, { ...options, revision: 0 });
   let { revision } = page.header;
   const began = revision;
   // Watch from now on, so that a compaction cannot remove changes that are still to be copied.
-  const watcher = watchFrom(began + 1);
+  const watcher = watchFrom(source, from, began + 1);
   for (;;) {
-    await Promise.all(page.kvs.map(({ key: each, value }) => write([{ type: 'put', key: each, value, options: {} }])));
+    await Promise.all(page.kvs.map((kv) => write([kv])));
     const last = page.kvs.at(-1);
     const isLast = !page.more || last === undefined;
     await surplus.compare(key, isLast ? undefined : last.key, page.kvs);
     if (isLast) break;
     key = concatBytes([last.key, NUL]);
-    page = await source.get(key, { ...options, revision }).catch((error: unknown) => {
+    page = await source.kv.get(key, { ...options, revision }).catch((error: unknown) => {
       if (!isError(error, 'Compacted')) throw error;
       // Copy the rest at the current revision: the watch replays the changes since, and reaches the same state.
-      return source.get(key, { ...options, revision: 0 });
+      return source.kv.get(key, { ...options, revision: 0 });
     });
     revision = Math.max(revision, page.header.revision);
   }
   const { gone, unknown } = await surplus.judge(began);
   if (!settings.prune && unknown.length > 0) reports.left(unknown);
   const doomed = settings.prune ? [...gone, ...unknown] : gone;
-  await write(doomed.map((each) => ({ type: 'delete', key: each, options: {} })));
+  await write(doomed.map((each) => ({ key: each, value: null })));
   return watcher;
 }
 
 /* ---- writing --------------------------------------------------------------------------------------------------- */
 
+/** A value of null deletes the key. */
+type Operation = { readonly key: Uint8Array; readonly value: Uint8Array | null };
+
 /** Writes source keys, in one transaction if the destination allows that many operations. */
 type Write = (operations: readonly Operation[]) => Promise<void>;
 
-function writerTo(destination: ClusterAccess, { from, to, operationsMax }: MirrorSettings, reports: MirrorReports) {
+function writerTo(destination: Client, { from, to, operationsMax }: MirrorSettings, reports: MirrorReports) {
   let most = operationsMax;
   const moved = (operation: Operation): Operation => {
     const key = concatBytes([to, operation.key.subarray(from.length)]);
@@ -103,8 +108,12 @@ function writerTo(destination: ClusterAccess, { from, to, operationsMax }: Mirro
     if (first === undefined) return;
     if (operations.length > most) return inHalves(operations, Math.min(most, operations.length));
     try {
-      if (operations.length === 1 && first.type === 'put') await destination.put(first.key, first.value);
-      else await destination.txn({ comparisons: [], success: operations, failure: [] });
+      if (operations.length === 1 && first.value !== null) await destination.kv.put(first.key, first.value);
+      else
+        await destination.kv
+          .txn()
+          .then(...operations.map(opOf))
+          .commit();
     } catch (error) {
       const isTooMuch = isError(error, 'TooManyOps') || isError(error, 'RequestTooLarge');
       if (!isTooMuch) throw error;
@@ -122,8 +131,7 @@ function writerTo(destination: ClusterAccess, { from, to, operationsMax }: Mirro
   return (operations: readonly Operation[]): Promise<void> => commit(operations.map(moved));
 }
 
-const isError = (error: unknown, name: keyof typeof errors): boolean =>
-  error instanceof Error && error.message === errors[name].message;
+const opOf = ({ key, value }: Operation) => (value === null ? op.delete(key) : op.put(key, value));
 
 const refusal = ({ key }: Operation, why: string): CommandFailure =>
   new CommandFailure(exitCodes.error, `make-mirror: the key ${quote(key)} cannot be written there: ${why}`);
@@ -141,5 +149,7 @@ function byRevision(events: readonly WatchEvent[]): readonly (readonly WatchEven
   return [...revisions.values()].map((changes) => [...changes.values()]);
 }
 
-const operationOf = ({ type, kv: { key, value } }: WatchEvent): Operation =>
-  type === 'put' ? { type, key, value, options: {} } : { type, key, options: {} };
+const operationOf = ({ type, kv: { key, value } }: WatchEvent): Operation => ({
+  key,
+  value: type === 'put' ? value : null,
+});

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { prefixEnd } from '../../../machines/common/base/bytes.js';
-import type { Transaction } from '../../../deploy/ctl/support/cluster.js';
+import type { TxnRequest } from '../../../machines/common/api/store-types.js';
 import { header, runCtl } from './fake-cluster.js';
 
 const answer = { header, kvs: [], more: false, count: 3 };
@@ -110,21 +110,32 @@ test('del of a range warns unless --range is given', async () => {
 });
 
 test('txn hands over comparisons and operations, a lease in hexadecimal', async () => {
-  const requests: Transaction[] = [];
-  const txn = async (transaction: Transaction) => (
+  const requests: TxnRequest[] = [];
+  const txn = async (transaction: TxnRequest) => (
     requests.push(transaction),
     { header, succeeded: true, responses: [] }
   );
   const stdin = 'lease("\\x00\\xff") = "1f"\nc("k") != "3"\n\nput k "\\xfe" --prev-kv\ndel --prefix d\n\n\n';
   const { stdout } = await runCtl(['txn'], { stdin, cluster: { txn } });
   assert.equal(stdout, 'SUCCESS\n');
-  const [first, second] = requests[0]?.comparisons ?? [];
-  assert.deepEqual([...(first?.key ?? [])], [0, 255]);
-  assert.deepEqual({ ...first, key: null }, { target: 'lease', key: null, relation: 'equals', given: 31n });
-  assert.deepEqual({ ...second, key: null }, { target: 'create', key: null, relation: 'notEqual', given: 3 });
-  const [put, del] = requests[0]?.success ?? [];
-  assert.deepEqual(put?.type === 'put' && [...put.value], [254]);
-  assert.deepEqual(del?.type === 'delete' && del.options, { prefix: true, prevKv: false });
+  const { compare = [], success = [] } = requests[0] ?? {};
+  assert.deepEqual(
+    compare.map(({ key, target, result, lease, create_revision }) => [
+      [...key],
+      target,
+      result,
+      lease,
+      create_revision,
+    ]),
+    [
+      [[0, 255], 'lease', 'equal', 31n, 0],
+      [[107], 'create', 'not_equal', 0n, 3],
+    ],
+  );
+  const [put, del] = success;
+  assert.ok(put !== undefined && 'put' in put && del !== undefined && 'delete' in del);
+  assert.deepEqual([[...put.put.value], put.put.prev_kv], [[254], true]);
+  assert.deepEqual([Buffer.from(del.delete.range_end).toString(), del.delete.prev_kv], ['e', false]);
 });
 
 test('txn knows no comparison by a name that every object has', async () => {
@@ -136,7 +147,7 @@ test('txn knows no comparison by a name that every object has', async () => {
 
 test('txn reads a file as editors save it, put keeps every byte', async () => {
   const requests: unknown[] = [];
-  const txn = async (transaction: Transaction) => (
+  const txn = async (transaction: TxnRequest) => (
     requests.push(transaction),
     { header, succeeded: true, responses: [] }
   );

@@ -1,6 +1,14 @@
 /** A fake cluster with given responses, and a way to run command lines against it. */
-import type { MemberListResponse, ResponseHeader, StatusResponse } from '../../../client/types.js';
-import type { ClusterAccess } from '../../../deploy/ctl/support/cluster.js';
+import { type Commit, txnBuilder } from '../../../client/txn.js';
+import type {
+  Cluster,
+  Kv,
+  Maintenance,
+  MemberListResponse,
+  ResponseHeader,
+  StatusResponse,
+} from '../../../client/types.js';
+import type { Connection } from '../../../deploy/ctl/support/connect.js';
 import { runCommandLine } from '../../../deploy/ctl/run.js';
 import { scriptedTerminal } from './scripted-terminal.js';
 
@@ -45,8 +53,13 @@ const unexpected = (what: string) => async (): Promise<never> => {
   throw new Error(`the test did not expect ${what}`);
 };
 
-export function fakeCluster(answers: Partial<ClusterAccess> = {}): ClusterAccess {
-  return {
+/** The client's calls, without their groups. A transaction is given as the request that it becomes. */
+export type Answers = Omit<Kv, 'txn'> & { txn: Commit } & Cluster &
+  Maintenance &
+  Omit<Connection, 'kv' | 'cluster' | 'maintenance'>;
+
+export function fakeCluster(answers: Partial<Answers> = {}): Connection {
+  const all: Answers = {
     get: unexpected('get'),
     put: unexpected('put'),
     delete: unexpected('delete'),
@@ -85,8 +98,12 @@ export function fakeCluster(answers: Partial<ClusterAccess> = {}): ClusterAccess
       throw new Error('the test did not expect observe');
     },
     close: async () => undefined,
+    namespace: () => {
+      throw new Error('the test did not expect a namespace');
+    },
     ...answers,
   };
+  return { ...all, kv: { ...all, txn: () => txnBuilder(all.txn) }, cluster: all, maintenance: all };
 }
 
 export interface CtlResult {
@@ -96,7 +113,7 @@ export interface CtlResult {
 }
 
 export interface CtlSetup {
-  readonly cluster?: Partial<ClusterAccess>;
+  readonly cluster?: Partial<Answers>;
   readonly stdin?: string | Buffer;
   readonly environment?: Readonly<Record<string, string>>;
 }

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { Bytes } from '../../../client/index.js';
-import { accessOf } from '../../../deploy/ctl/support/connect.js';
 import { openStoreNode } from '../../conformance/store-node.js';
 import { runCtl } from './fake-cluster.js';
 
@@ -11,7 +10,7 @@ async function withValues(t: TestContext, ...values: (Bytes | null)[]) {
   const { client, stop } = await openStoreNode();
   t.after(stop);
   for (const value of values) await (value === null ? client.kv.delete('k') : client.kv.put('k', value));
-  const cluster = { ...accessOf(client), close: () => Promise.resolve() };
+  const cluster = { ...client.kv, lease: client.lease, txn: () => assert.fail('undo makes its own transaction') };
   return async (line: string, expectedCode = 0): Promise<string> => {
     const { stdout, stderr, code } = await runCtl(line.split(' '), { cluster });
     assert.equal(code, expectedCode, `${line}: ${stderr}`);

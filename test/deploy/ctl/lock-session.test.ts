@@ -1,10 +1,10 @@
 /** `lock` and `elect` release their key however the command ends. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ClusterAccess, Held } from '../../../deploy/ctl/support/cluster.js';
+import type { Held } from '../../../deploy/ctl/support/lock-session.js';
 import { runCommandLine } from '../../../deploy/ctl/run.js';
 import type { Terminal } from '../../../deploy/ctl/support/terminal.js';
-import { fakeCluster, header, runCtl } from './fake-cluster.js';
+import { type Answers, fakeCluster, header, runCtl } from './fake-cluster.js';
 import { scriptedTerminal } from './scripted-terminal.js';
 
 const kv = {
@@ -21,7 +21,7 @@ const never = new Promise<Error>(() => undefined);
 
 function holding(lost: Promise<Error> = never): {
   readonly released: string[];
-  readonly cluster: Partial<ClusterAccess>;
+  readonly cluster: Partial<Answers>;
 } {
   const released: string[] = [];
   const take = async (name: string): Promise<Held> => ({
@@ -35,7 +35,7 @@ function holding(lost: Promise<Error> = never): {
 }
 
 /** Interrupts the command once it has said something. */
-async function interrupted(words: readonly string[], cluster: Partial<ClusterAccess>, signal: 'SIGINT' | 'SIGTERM') {
+async function interrupted(words: readonly string[], cluster: Partial<Answers>, signal: 'SIGINT' | 'SIGTERM') {
   const scripted = scriptedTerminal();
   const terminal = {
     ...scripted,
@@ -120,7 +120,7 @@ test('an interrupted wait is reported', async () => {
 
 test('a TTL of a lock is in seconds, and none is that of a session', async () => {
   const requests: number[] = [];
-  const lock: ClusterAccess['lock'] = async (name, { ttlMs }) => {
+  const lock: Answers['lock'] = async (name, { ttlMs }) => {
     requests.push(ttlMs);
     return { key: name, revision: 1, lost: never, renew, release: async () => undefined };
   };

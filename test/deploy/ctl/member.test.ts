@@ -2,11 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Member, MemberProgress } from '../../../client/types.js';
-import type { ClusterAccess } from '../../../deploy/ctl/support/cluster.js';
 import { errorOf } from '../../../machines/common/api/errors.js';
 import { messageType } from '../../../transport/etcd-api/schema.js';
 import { runCommandLine } from '../../../deploy/ctl/run.js';
-import { fakeCluster, header, runCtl, status } from './fake-cluster.js';
+import { type Answers, fakeCluster, header, runCtl, status } from './fake-cluster.js';
 import { scriptedTerminal } from './scripted-terminal.js';
 
 const voter = (id: bigint, name: string): Member => ({
@@ -37,7 +36,7 @@ function clusterOf(members: readonly Member[], member = announced(0xa4n, 'n4')) 
   const record =
     (method: string) =>
     async (...values: unknown[]) => (calls.push([method, ...values]), { header, members });
-  const cluster: Partial<ClusterAccess> = {
+  const cluster: Partial<Answers> = {
     memberList: async () => ({ header, members }),
     memberAdd: async (added) => ({ ...(await record('add')(added)), member }),
     memberReplace: async (id) => ({ ...(await record('replace')(id)), member }),
@@ -146,7 +145,7 @@ test('endpoint commands skip unstarted members, and request only the status of j
 });
 
 test('a learner is healthy if it has a leader and answers a serializable read', async () => {
-  const get: ClusterAccess['get'] = async (_key, options) => {
+  const get: Answers['get'] = async (_key, options) => {
     if (options?.serializable !== true) throw errorOf('NotSupportedForLearner');
     return { header, kvs: [], more: false, count: 0 };
   };

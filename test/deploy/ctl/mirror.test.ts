@@ -1,9 +1,9 @@
 /** `make-mirror`: what is written where, in which transactions, and what is refused. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { GetOptions, KeyValue } from '../../../client/types.js';
+import type { Bytes, GetOptions, KeyValue } from '../../../client/types.js';
 import type { WatchEvent, WatchOptions } from '../../../client/watch-types.js';
-import type { Transaction } from '../../../deploy/ctl/support/cluster.js';
+import type { TxnOperation, TxnRequest } from '../../../machines/common/api/store-types.js';
 import { mirror } from '../../../deploy/ctl/support/mirror-sync.js';
 import type { MirrorSettings } from '../../../deploy/ctl/support/mirror-sync.js';
 import { errorOf } from '../../../machines/common/api/errors.js';
@@ -25,7 +25,9 @@ const gone = (key: string, revision: number): WatchEvent => ({ ...put(key, revis
 function clusters(events: readonly WatchEvent[], most = 99) {
   const requests: string[] = [];
   const printed: string[] = [];
-  const text = (key: Uint8Array) => Buffer.from(key).toString();
+  const text = (key: Bytes) => Buffer.from(key).toString();
+  const shown = (each: TxnOperation) =>
+    'put' in each ? `put ${text(each.put.key)}` : 'delete' in each && `delete ${text(each.delete.key)}`;
   const source = fakeCluster({
     get: async (key, { rangeEnd, revision }: GetOptions = {}) => {
       requests.push(`get ${text(key)} to ${text(rangeEnd as Uint8Array)} at ${revision}`);
@@ -45,9 +47,9 @@ function clusters(events: readonly WatchEvent[], most = 99) {
   const destination = fakeCluster({
     get: async () => ({ header, kvs: [], more: false, count: 0 }),
     put: async (key, value) => (printed.push(`put ${text(key)} ${text(value)}`), { header }),
-    txn: async ({ success }: Transaction) => {
+    txn: async ({ success }: TxnRequest) => {
       if (success.length > most) throw errorOf('TooManyOps');
-      printed.push(success.map(({ type, key }) => `${type} ${text(key)}`).join(', '));
+      printed.push(success.map(shown).join(', '));
       return { header, succeeded: true, responses: [] };
     },
   });
@@ -98,13 +100,13 @@ test('of a key that changed several times in one revision, the last change count
 
 test('a compaction that overtakes the copy of the state does not end it', async () => {
   const { source, destination, asked: requests, told: printed } = clusters([]);
-  const get: typeof source.get = (key, options) => {
+  const get: typeof source.kv.get = (key, options) => {
     if ((options?.revision ?? 0) === 0)
-      return source.get(key, { ...options, revision: requests.length === 0 ? 0 : 99 });
+      return source.kv.get(key, { ...options, revision: requests.length === 0 ? 0 : 99 });
     requests.push(`compacted ${options?.revision}`);
     return Promise.reject(errorOf('Compacted'));
   };
-  await mirror({ ...source, get }, destination, settingsOf('m/', 'm/', 0, 9), silent);
+  await mirror({ ...source, kv: { ...source.kv, get } }, destination, settingsOf('m/', 'm/', 0, 9), silent);
   assert.deepEqual(printed, ['put m/1 at 5', 'put m/2 at 5']);
   assert.deepEqual(requests.slice(1), ['watch m/ from 14', 'compacted 13', 'get m/1\0 to m0 at 99']);
 });

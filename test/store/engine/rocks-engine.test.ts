@@ -31,56 +31,67 @@ const batch = (count: number, bytes: number): readonly EngineWrite[] =>
 const everyKey = [Buffer.from('key-'), Buffer.from('key.')] as const;
 
 for (const [name, rocksdb] of Object.entries(packages)) {
-  describe(`the package ${name}`, { skip: typeof rocksdb === 'string' && `needs the package ${name}: ${rocksdb}` }, () => {
-    if (typeof rocksdb === 'string') return;
-    describeEngine(name, () => makeRoot(rocksdb));
+  describe(
+    `the package ${name}`,
+    { skip: typeof rocksdb === 'string' && `needs the package ${name}: ${rocksdb}` },
+    () => {
+      if (typeof rocksdb === 'string') return;
+      describeEngine(name, () => makeRoot(rocksdb));
 
-    test('a page holds many pairs, and others have their turn between pages', async () => {
-      const { factory, done } = await makeRoot(rocksdb);
-      const engine = await factory.open('a');
-      await engine.write(batch(10_000, 100), true);
-      let turns = 0;
-      let reading = true;
-      const count = (): void => {
-        turns++;
-        if (reading) setImmediate(count);
-      };
-      setImmediate(count);
-      let pages = 0;
-      let pairs = 0;
-      for await (const page of engine.iterate(...everyKey, 256 * 1024)) {
-        pages++;
-        pairs += page.length;
-      }
-      reading = false;
-      assert.equal(pairs, 10_000);
-      assert.ok(pages < 40, `${pages} pages`);
-      assert.ok(turns >= pages - 1, `${turns} turns of the event loop in ${pages} pages`);
-      await engine.close();
-      await done();
-    });
-  });
+      test('a page holds many pairs, and others have their turn between pages', async () => {
+        const { factory, done } = await makeRoot(rocksdb);
+        const engine = await factory.open('a');
+        await engine.write(batch(10_000, 100), true);
+        let turns = 0;
+        let reading = true;
+        const count = (): void => {
+          turns++;
+          if (reading) setImmediate(count);
+        };
+        setImmediate(count);
+        let pages = 0;
+        let pairs = 0;
+        for await (const page of engine.iterate(...everyKey, 256 * 1024)) {
+          pages++;
+          pairs += page.length;
+        }
+        reading = false;
+        assert.equal(pairs, 10_000);
+        assert.ok(pages < 40, `${pages} pages`);
+        assert.ok(turns >= pages - 1, `${turns} turns of the event loop in ${pages} pages`);
+        await engine.close();
+        await done();
+      });
+    },
+  );
 }
 
 const { rocksdb, 'rocksdb-js': rocksdbJs } = packages;
 const areBothHere = typeof rocksdb !== 'string' && typeof rocksdbJs !== 'string';
-test('rocksdb-js goes on with what rocksdb has written, and there is no way back', { skip: !areBothHere && 'needs the package rocksdb-js' }, async () => {
-  if (!areBothHere) return;
-  const { root, factory: older, done } = await makeRoot(rocksdb);
-  const newer = new RocksEngineFactory(root, rocksdbJs);
-  const first = await older.open('a');
-  await first.write(batch(1_000, 3_000), true);
-  await first.close();
-  const second = await newer.open('a');
-  assert.equal(await countOf(second), 1_000);
-  await second.write([{ type: 'put', key: Buffer.from('key-x'), value: Buffer.alloc(5_000) }], true);
-  await second.close();
-  await assert.rejects(older.open('a'), (error) => error instanceof DirectoryError && /rocksdb-js/.test(error.message));
-  const third = await newer.open('a');
-  assert.equal(await countOf(third), 1_001);
-  await third.close();
-  await done();
-});
+test(
+  'rocksdb-js goes on with what rocksdb has written, and there is no way back',
+  { skip: !areBothHere && 'needs the package rocksdb-js' },
+  async () => {
+    if (!areBothHere) return;
+    const { root, factory: older, done } = await makeRoot(rocksdb);
+    const newer = new RocksEngineFactory(root, rocksdbJs);
+    const first = await older.open('a');
+    await first.write(batch(1_000, 3_000), true);
+    await first.close();
+    const second = await newer.open('a');
+    assert.equal(await countOf(second), 1_000);
+    await second.write([{ type: 'put', key: Buffer.from('key-x'), value: Buffer.alloc(5_000) }], true);
+    await second.close();
+    await assert.rejects(
+      older.open('a'),
+      (error) => error instanceof DirectoryError && /rocksdb-js/.test(error.message),
+    );
+    const third = await newer.open('a');
+    assert.equal(await countOf(third), 1_001);
+    await third.close();
+    await done();
+  },
+);
 
 async function countOf(engine: Engine): Promise<number> {
   let count = 0;

@@ -2,7 +2,7 @@
 import { fromText } from '../../../../machines/common/base/bytes.js';
 import type { CheckFlags, LoadName } from './shared.js';
 import { cleanUp, loadOf, refuseKeys, printErrors } from './shared.js';
-import type { ClusterAccess } from '../../support/cluster.js';
+import { namesIn } from '../../globals.js';
 import { exitCodes, SilentFailure } from '../../support/command-error.js';
 import { connectWriters, randomKey, runLoad } from '../../support/load-generator.js';
 import { showProgress } from '../../output/progress-bar.js';
@@ -26,11 +26,14 @@ const MIB = 1_024 * 1_024;
 export async function checkDatascale(context: CommandContext, flags: CheckFlags): Promise<void> {
   const { terminal } = context;
   const load = loadOf(loads, flags.load);
-  const cluster = await context.cluster();
+  const client = await context.client();
   const writers = await connectWriters(context, load.writers);
-  await refuseKeys(cluster, flags.prefix);
-  const member = await watchedMember(context, cluster);
-  const before = await memoryOf(context, cluster, member, 'before');
+  await refuseKeys(client, flags.prefix);
+  const member =
+    namesIn(context.globals.members)[0] ??
+    (await client.cluster.memberList({ linearizable: false })).members[0]?.name ??
+    '';
+  const before = await memoryOf(context, member, 'before');
   terminal.out(
     `Start data scale check for work load [${load.keys} key-value pairs, ${PAIR_BYTES} bytes per key-value, ` +
       `${load.writers} concurrent clients].\n`,
@@ -47,27 +50,16 @@ export async function checkDatascale(context: CommandContext, flags: CheckFlags)
     () => void written++,
   );
   bar.finish();
-  const after = await memoryOf(context, cluster, member, 'after');
-  await cleanUp(cluster, terminal, flags);
+  const after = await memoryOf(context, member, 'after');
+  await cleanUp(client, terminal, flags);
   if (!printErrors(terminal, report)) throw new SilentFailure(exitCodes.error);
   terminal.out(`PASS: Approximate system memory used : ${((after - before) / MIB).toFixed(2)} MB.\n`);
 }
 
-async function watchedMember(context: CommandContext, cluster: ClusterAccess): Promise<string> {
-  const [named = ''] = context.globals.members.split(',').map((name) => name.trim());
-  if (named !== '') return named;
-  const { members } = await cluster.memberList({ linearizable: false });
-  return members[0]?.name ?? '';
-}
-
-async function memoryOf(
-  { terminal }: CommandContext,
-  cluster: ClusterAccess,
-  member: string,
-  when: 'before' | 'after',
-): Promise<number> {
-  const bytes = (await cluster.status(member)).vitals?.residentMemoryBytes ?? 0;
+async function memoryOf(context: CommandContext, member: string, when: 'before' | 'after'): Promise<number> {
+  const { maintenance } = await context.client();
+  const bytes = (await maintenance.status(member)).vitals?.residentMemoryBytes ?? 0;
   if (bytes > 0) return bytes;
-  terminal.out(`FAIL: Could not read process_resident_memory_bytes ${when} the put operations.\n`);
+  context.terminal.out(`FAIL: Could not read process_resident_memory_bytes ${when} the put operations.\n`);
   throw new SilentFailure(exitCodes.error);
 }

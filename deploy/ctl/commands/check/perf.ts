@@ -29,9 +29,9 @@ const VALUE_BYTES = 1_024;
 export async function checkPerf(context: CommandContext, flags: CheckFlags, seconds = DURATION_S): Promise<void> {
   const { terminal } = context;
   const load = loadOf(loads, flags.load);
-  const cluster = await context.cluster();
+  const client = await context.client();
   const writers = await connectWriters(context, load.writers);
-  await refuseKeys(cluster, flags.prefix);
+  await refuseKeys(client, flags.prefix);
   const began_ms = realClock.now_ms();
   const bar = showProgress(terminal, seconds, () => Math.floor((realClock.now_ms() - began_ms) / 1_000));
   const prefix = fromText(flags.prefix);
@@ -39,7 +39,7 @@ export async function checkPerf(context: CommandContext, flags: CheckFlags, seco
   const pace = steadily(load.perSecond, seconds * 1_000);
   const report = await runLoad(writers, pace, key, new Uint8Array(VALUE_BYTES), () => undefined);
   bar.finish();
-  await cleanUp(cluster, terminal, flags);
+  await cleanUp(client, terminal, flags);
   const passed = judge(terminal, report, load);
   terminal.out(passed ? 'PASS\n' : 'FAIL\n');
   if (!passed) throw new SilentFailure(exitCodes.error);

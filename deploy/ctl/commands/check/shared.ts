@@ -1,8 +1,7 @@
 /** Shared by both checks: choosing a load, refusing a prefix that has keys, cleaning up and reporting errors. */
-import type { DeleteResponse } from '../../../../client/types.js';
+import type { Client } from '../../../../client/types.js';
 import { fromText } from '../../../../machines/common/base/bytes.js';
 import { quoteText } from '../../go-format/quote.js';
-import type { ClusterAccess } from '../../support/cluster.js';
 import { CommandFailure, exitCodes } from '../../support/command-error.js';
 import type { LoadReport } from '../../support/load-generator.js';
 import { takes } from '../../support/suggestions.js';
@@ -27,8 +26,8 @@ export function loadOf<T>(loads: Readonly<Record<LoadName, T>>, word: string): T
 }
 
 /** Existing keys would be deleted by the clean-up. */
-export async function refuseKeys(cluster: ClusterAccess, prefix: string): Promise<void> {
-  const { kvs } = await cluster.get(fromText(prefix), { prefix: true, limit: 1 });
+export async function refuseKeys(client: Client, prefix: string): Promise<void> {
+  const { kvs } = await client.kv.get(fromText(prefix), { prefix: true, limit: 1 });
   if (kvs.length === 0) return;
   throw new CommandFailure(
     exitCodes.invalidInput,
@@ -36,15 +35,14 @@ export async function refuseKeys(cluster: ClusterAccess, prefix: string): Promis
   );
 }
 
-export async function cleanUp(cluster: ClusterAccess, terminal: Terminal, flags: CheckFlags): Promise<DeleteResponse> {
-  const deleted = await cluster.delete(fromText(flags.prefix), { prefix: true });
-  const { revision } = deleted.header;
-  if (!flags.autoCompact) return deleted;
+export async function cleanUp(client: Client, terminal: Terminal, flags: CheckFlags): Promise<void> {
+  const { header } = await client.kv.delete(fromText(flags.prefix), { prefix: true });
+  const { revision } = header;
+  if (!flags.autoCompact) return;
   terminal.out(`Compacting with revision ${revision}\n`);
   terminal.flush();
-  await cluster.compact(revision, { physical: true });
+  await client.kv.compact(revision, { physical: true });
   terminal.out(`Compacted with revision ${revision}\n`);
-  return deleted;
 }
 
 /** Returns true if there were no errors. */

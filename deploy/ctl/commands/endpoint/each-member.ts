@@ -51,7 +51,7 @@ export async function endpoints(
 ): Promise<readonly string[]> {
   const chosen = namesIn(context.globals.members);
   if (chosen.length > 0 && !wantsAll) return chosen;
-  const outcome = await settle((await context.cluster()).memberList({ linearizable: false }));
+  const outcome = await settle((await context.client()).cluster.memberList({ linearizable: false }));
   if ('error' in outcome) {
     const why = textOf(outcome.error);
     throw new CommandFailure(exitCodes.error, `failed to fetch the members from the cluster's member list: ${why}`);

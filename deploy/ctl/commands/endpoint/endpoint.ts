@@ -1,15 +1,14 @@
 /** `endpoint`: the commands that query members one by one, all of them unless --members names some. */
 import type { Command } from 'commander';
 import { defineGroup } from '../../support/command-context.js';
-import type { OpenContext, Run } from '../../support/command-context.js';
 import { boolFlag } from '../../support/flags.js';
 import { hashKvCommand } from './hashkv.js';
 import { healthCommand } from './health.js';
 import { statusCommand } from './status.js';
 
-export const endpointCommand = (open: OpenContext, show: Run<unknown>): Command =>
-  defineGroup('endpoint', 'Endpoint related commands', open, show)
+export const endpointCommand = (): Command =>
+  defineGroup('endpoint', 'Endpoint related commands')
     .addOption(boolFlag('--cluster', false, 'ask all members (as is done without `--members`)'))
-    .addCommand(healthCommand(open))
-    .addCommand(statusCommand(open))
-    .addCommand(hashKvCommand(open));
+    .addCommand(healthCommand())
+    .addCommand(statusCommand())
+    .addCommand(hashKvCommand());

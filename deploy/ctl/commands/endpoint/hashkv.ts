@@ -9,21 +9,22 @@ import type { Output } from '../../output/printer.js';
 import { field, headerFields, headerShape } from '../../output/response-parts.js';
 import type { Rows } from '../../output/table.js';
 import { defineCommand } from '../../support/command-context.js';
-import type { OpenContext, Run } from '../../support/command-context.js';
+import type { Run } from '../../support/command-context.js';
 import { CommandFailure, exitCodes } from '../../support/command-error.js';
 import { countFlag } from '../../support/flags.js';
 import { requestEach } from './each-member.js';
 import type { MemberResponse } from './each-member.js';
 
-export const hashKvCommand = (open: OpenContext): Command =>
-  defineCommand('hashkv', 'Prints the KV history hash of members', open, hashKv).addOption(
+export const hashKvCommand = (): Command =>
+  defineCommand('hashkv', 'Prints the KV history hash of members', hashKv).addOption(
     countFlag('--rev', 'maximum revision to hash (default: latest revision)'),
   );
 
 const hashKv: Run<{ readonly rev: number }> = async (context, _words, { rev }) => {
-  context.format();
-  const cluster = await context.cluster();
-  const { answers, failed } = await requestEach(context, 'hash', (endpoint) => cluster.hashKv(endpoint, rev));
+  const client = await context.client();
+  const { answers, failed } = await requestEach(context, 'hash', (endpoint) =>
+    client.maintenance.hashKv(endpoint, rev),
+  );
   await context.print(hashOutput, answers);
   if (failed !== undefined) throw new CommandFailure(exitCodes.error, failed);
 };

@@ -1,5 +1,6 @@
 /** `endpoint health`: whether each member can serve a linearizable read. */
 import type { Command } from 'commander';
+import type { Client } from '../../../../client/types.js';
 import { fromText } from '../../../../machines/common/base/bytes.js';
 import { isError } from '../../../../machines/common/api/errors.js';
 import { realClock } from '../../../clock.js';
@@ -9,9 +10,8 @@ import { quoteText } from '../../go-format/quote.js';
 import type { Output } from '../../output/printer.js';
 import { field } from '../../output/response-parts.js';
 import type { Rows } from '../../output/table.js';
-import type { ClusterAccess } from '../../support/cluster.js';
 import { defineCommand } from '../../support/command-context.js';
-import type { OpenContext, Run } from '../../support/command-context.js';
+import type { Run } from '../../support/command-context.js';
 import { CommandFailure, exitCodes } from '../../support/command-error.js';
 import { endpoints, settle, textOf } from './each-member.js';
 import type { MemberReply } from './each-member.js';
@@ -26,14 +26,12 @@ interface Health {
   readonly error: string;
 }
 
-export const healthCommand = (open: OpenContext): Command =>
-  defineCommand('health', 'Checks the healthiness of members', open, health);
+export const healthCommand = (): Command => defineCommand('health', 'Checks the healthiness of members', health);
 
 const health: Run<unknown> = async (context) => {
-  context.format();
-  const cluster = await context.cluster();
+  const client = await context.client();
   const names = await endpoints(context, 'health');
-  const list = await Promise.all(names.map((endpoint) => checkHealth(cluster, endpoint)));
+  const list = await Promise.all(names.map((endpoint) => checkHealth(client, endpoint)));
   await context.print(healthOutput, list);
   if (list.some(({ error }) => error !== '')) throw new CommandFailure(exitCodes.error, 'unhealthy cluster');
 };
@@ -42,23 +40,21 @@ const health: Run<unknown> = async (context) => {
  * A member that answers a linearizable read reaches a quorum, even if it denies permission. Errors in its own status
  * make it unhealthy at once, because the read may hang on them. A learner serves only serializable reads.
  */
-async function checkHealth(cluster: ClusterAccess, endpoint: string): Promise<Health> {
+async function checkHealth(client: Client, endpoint: string): Promise<Health> {
   const began_ms = realClock.now_ms();
-  const read = settle(cluster.get(fromText('health'), { member: endpoint }));
-  const found = await settle(cluster.status(endpoint));
+  const read = settle(client.kv.get(fromText('health'), { member: endpoint }));
+  const found = await settle(client.maintenance.status(endpoint));
   const problems = 'response' in found ? found.response.errors.join(', ') : '';
   const isLearner = 'response' in found && found.response.isLearner;
-  const readLocally = () => settle(cluster.get(fromText('health'), { member: endpoint, serializable: true }));
+  const readLocally = () => settle(client.kv.get(fromText('health'), { member: endpoint, serializable: true }));
   const error = problems === '' ? readError(await (isLearner ? readLocally() : read)) : problems;
   const took = formatDuration(realClock.now_ms() - began_ms);
   return { endpoint, health: error === '', isLearner, took, error };
 }
 
+/** Only a member's refusal counts as an answer; a permission error from NATS does not. */
 const readError = (outcome: MemberReply<unknown>): string =>
-  'response' in outcome || isPermissionDenied(outcome.error) ? '' : textOf(outcome.error);
-
-/** Only a member's refusal counts; a permission error from NATS does not. */
-const isPermissionDenied = (error: unknown): boolean => isError(error, 'PermissionDenied');
+  'response' in outcome || isError(outcome.error, 'PermissionDenied') ? '' : textOf(outcome.error);
 
 const healthRows = (list: readonly Health[]): Rows => ({
   titles: ['ENDPOINT', 'HEALTH', 'TOOK', 'ERROR'],

@@ -10,7 +10,7 @@ import type { Output } from '../../output/printer.js';
 import { field, headerFields, headerShape } from '../../output/response-parts.js';
 import type { Rows } from '../../output/table.js';
 import { defineCommand } from '../../support/command-context.js';
-import type { OpenContext, Run } from '../../support/command-context.js';
+import type { Run } from '../../support/command-context.js';
 import { exitCodes, SilentFailure } from '../../support/command-error.js';
 import { requestEach } from './each-member.js';
 import type { MemberResponse } from './each-member.js';
@@ -21,13 +21,12 @@ storage version, db size, in use, percentage not in use, quota, is leader,
 is learner, raft term, raft index, raft applied index, errors,
 downgrade target version, downgrade enabled.`;
 
-export const statusCommand = (open: OpenContext): Command =>
-  defineCommand('status', 'Prints out the status of members', open, status).summary(statusDescription);
+export const statusCommand = (): Command =>
+  defineCommand('status', 'Prints out the status of members', status).summary(statusDescription);
 
 const status: Run<unknown> = async (context) => {
-  context.format();
-  const cluster = await context.cluster();
-  const { answers, failed } = await requestEach(context, 'status', (endpoint) => cluster.status(endpoint));
+  const client = await context.client();
+  const { answers, failed } = await requestEach(context, 'status', (endpoint) => client.maintenance.status(endpoint));
   await context.print(statusOutput, answers);
   if (failed !== undefined) throw new SilentFailure(exitCodes.error);
 };

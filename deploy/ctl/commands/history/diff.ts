@@ -1,13 +1,12 @@
 /** `diff`: compares a key's values at two revisions. */
 import type { Command } from 'commander';
 import type { DiffResponse } from '../../../../client/history/types.js';
-import type { KeyValue } from '../../../../client/types.js';
+import type { Client, KeyValue } from '../../../../client/types.js';
 import { quote } from '../../go-format/quote.js';
 import { leaseHex } from '../../output/format-lease.js';
 import type { Output } from '../../output/printer.js';
 import { field, headerFields, headerShape, pairFields, pairShape } from '../../output/response-parts.js';
-import type { ClusterAccess } from '../../support/cluster.js';
-import { defineCommand, type OpenContext, type Run } from '../../support/command-context.js';
+import { defineCommand, type Run } from '../../support/command-context.js';
 import { CommandFailure, exitCodes } from '../../support/command-error.js';
 import { countFlag } from '../../support/flags.js';
 import { keyOf, refuseNegative } from './arguments.js';
@@ -23,8 +22,8 @@ interface Diff extends DiffResponse {
   readonly to: number;
 }
 
-export const diffCommand = (open: OpenContext): Command =>
-  defineCommand('diff', "Compares a key's values at two revisions", open, diff, ['keys'])
+export const diffCommand = (): Command =>
+  defineCommand('diff', "Compares a key's values at two revisions", diff, ['keys'])
     .usage('[options] <key>')
     .summary('JSON is compared by field, other text by line, and the rest (with --hex, everything) by byte.')
     .addOption(countFlag('--rev', "revision to compare from (default: just before the key's last change up to --to)"))
@@ -33,10 +32,9 @@ export const diffCommand = (open: OpenContext): Command =>
 const diff: Run<DiffFlags> = async (context, words, { rev, to }) => {
   const key = keyOf('diff', words, '--rev 42 --to 45');
   refuseNegative({ rev, to });
-  context.format();
-  const cluster = await context.cluster();
-  const span = rev > 0 ? { from: rev, to } : await lastChange(cluster, key, to);
-  const response = await cluster.diff(key, span);
+  const client = await context.client();
+  const span = rev > 0 ? { from: rev, to } : await lastChange(client, key, to);
+  const response = await client.kv.diff(key, span);
   const { header, before, after } = response;
   const difference = context.globals.hex
     ? byteDifference(before && before.value, after && after.value)
@@ -44,8 +42,8 @@ const diff: Run<DiffFlags> = async (context, words, { rev, to }) => {
   await context.print(diffOutput, { ...response, difference, from: span.from, to: span.to || header.revision });
 };
 
-async function lastChange(cluster: ClusterAccess, key: Uint8Array, upTo: number): Promise<Pick<Diff, 'from' | 'to'>> {
-  const { header, events, compactRevision } = await cluster.history(key, { revision: upTo, limit: 1 });
+async function lastChange(client: Client, key: Uint8Array, upTo: number): Promise<Pick<Diff, 'from' | 'to'>> {
+  const { header, events, compactRevision } = await client.kv.history(key, { revision: upTo, limit: 1 });
   const to = events[0]?.kv.modRevision ?? 0;
   if (to > compactRevision) return { from: to - 1, to };
   const since = compactRevision > 0 ? ` that is newer than the compaction at ${compactRevision}` : '';

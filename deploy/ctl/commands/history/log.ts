@@ -1,10 +1,10 @@
 /** `log`: lists a key's changes, newest first. */
 import type { Command } from 'commander';
+import type { Client } from '../../../../client/types.js';
 import { diffValues } from '../../../../client/history/diff-values.js';
 import type { Difference, HistoryResponse, KeyChange } from '../../../../client/history/types.js';
 import { quote } from '../../go-format/quote.js';
-import type { ClusterAccess } from '../../support/cluster.js';
-import { defineCommand, type OpenContext, type Run } from '../../support/command-context.js';
+import { defineCommand, type Run } from '../../support/command-context.js';
 import { badArguments } from '../../support/command-error.js';
 import { boolFlag, countFlag } from '../../support/flags.js';
 import { keyOf, refuseNegative } from './arguments.js';
@@ -20,8 +20,8 @@ interface LogFlags {
 /** The time to draw a table grows with the square of its rows. */
 const TABLE_ROWS_MAX = 3_000;
 
-export const logCommand = (open: OpenContext): Command =>
-  defineCommand('log', "Lists a key's changes since the last compaction, newest first", open, log, ['keys'])
+export const logCommand = (): Command =>
+  defineCommand('log', "Lists a key's changes since the last compaction, newest first", log, ['keys'])
     .usage('[options] <key>')
     .addOption(countFlag('--rev', 'list the changes up to this revision (default: the latest)'))
     .addOption(countFlag('--limit', 'maximum number of changes, 0 for all').default(20))
@@ -34,28 +34,23 @@ const log: Run<LogFlags> = async (context, words, { rev, limit, diff }) => {
   if (diff && format !== 'simple' && format !== 'json') {
     throw badArguments(`--diff cannot be shown with -w ${format}; it takes -w simple or -w json`);
   }
-  const cluster = await context.cluster();
-  const history = await readPages(cluster, key, rev, limit);
+  const client = await context.client();
+  const history = await readPages(client, key, rev, limit);
   if (format === 'table' && history.events.length > TABLE_ROWS_MAX) {
     const advice = `give --limit ${TABLE_ROWS_MAX} or less, or another format`;
     throw badArguments(`${history.events.length} changes are too many for a table; ${advice}`);
   }
-  const differences = diff ? await differencesOf(cluster, key, history, context.globals.hex) : [];
+  const differences = diff ? await differencesOf(client, key, history, context.globals.hex) : [];
   await context.print(logOutput, { ...history, differences });
   if (format === 'simple' || format === 'table') context.terminal.complain(noteOf(key, history, rev));
 };
 
-async function readPages(
-  cluster: ClusterAccess,
-  key: Uint8Array,
-  upTo: number,
-  limit: number,
-): Promise<HistoryResponse> {
-  let page = await cluster.history(key, { revision: upTo, limit });
+async function readPages(client: Client, key: Uint8Array, upTo: number, limit: number): Promise<HistoryResponse> {
+  let page = await client.kv.history(key, { revision: upTo, limit });
   const { header } = page;
   const events = [...page.events];
   while (page.more && events.length !== limit) {
-    page = await cluster.history(key, { revision: page.nextRevision, limit: Math.max(0, limit - events.length) });
+    page = await client.kv.history(key, { revision: page.nextRevision, limit: Math.max(0, limit - events.length) });
     events.push(...page.events);
   }
   return { ...page, header, events };
@@ -63,13 +58,13 @@ async function readPages(
 
 /** Undefined for a change whose previous value is compacted. */
 async function differencesOf(
-  cluster: ClusterAccess,
+  client: Client,
   key: Uint8Array,
   { events, more, nextRevision }: HistoryResponse,
   hex: boolean,
 ): Promise<(Difference | undefined)[]> {
   const compare = hex ? byteDifference : diffValues;
-  const [older] = more ? (await cluster.history(key, { revision: nextRevision, limit: 1 })).events : [];
+  const [older] = more ? (await client.kv.history(key, { revision: nextRevision, limit: 1 })).events : [];
   return events.map((change, n) => {
     const previous = events[n + 1] ?? older;
     if (previous !== undefined) return compare(valueOf(previous), valueOf(change));

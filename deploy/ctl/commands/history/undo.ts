@@ -6,7 +6,7 @@ import { omitEmpty } from '../../go-format/json.js';
 import { leaseHex } from '../../output/format-lease.js';
 import { type Output, unsupportedFormat } from '../../output/printer.js';
 import { field, headerFields, headerShape, idText } from '../../output/response-parts.js';
-import { defineCommand, type OpenContext, type Run } from '../../support/command-context.js';
+import { defineCommand, type Run } from '../../support/command-context.js';
 import { CommandFailure, exitCodes, wrongWords } from '../../support/command-error.js';
 import { countFlag, nameFlag } from '../../support/flags.js';
 import { leaseOf } from '../put.js';
@@ -22,8 +22,8 @@ interface Undone extends UndoResponse {
   readonly to: number;
 }
 
-export const undoCommand = (open: OpenContext): Command =>
-  defineCommand('undo', 'Makes a key what it was at a revision, by a new write', open, undo, ['keys'])
+export const undoCommand = (): Command =>
+  defineCommand('undo', 'Makes a key what it was at a revision, by a new write', undo, ['keys'])
     .usage('[options] <key> --to <revision>')
     .summary('A key that did not exist at that revision is deleted. quoratectl log lists the revisions.')
     .addOption(countFlag('--to', 'revision to go back to'))
@@ -42,7 +42,7 @@ const undo: Run<UndoFlags> = async (context, words, { to, seen, lease }) => {
   const format = context.format();
   // Before the write, so that a command that fails has changed nothing.
   if (!(format in undoOutput)) throw unsupportedFormat(format);
-  const response = await (await context.cluster()).undo(key, options).catch((error: unknown) => {
+  const response = await (await context.client()).kv.undo(key, options).catch((error: unknown) => {
     if (!(error instanceof QuorateError) || error.code !== 'NotFound' || lease !== '') throw error;
     throw new CommandFailure(exitCodes.error, `${error.message}: --lease ID or --lease 0`);
   });

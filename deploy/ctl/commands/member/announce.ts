@@ -4,7 +4,7 @@ import type { Member, MemberAddResponse } from '../../../../client/types.js';
 import { type Globals, namesIn, shownServers } from '../../globals.js';
 import type { Output } from '../../output/printer.js';
 import { defineCommand } from '../../support/command-context.js';
-import type { OpenContext, Run } from '../../support/command-context.js';
+import type { Run } from '../../support/command-context.js';
 import { wrongWords } from '../../support/command-error.js';
 import { boolFlag, nameFlag } from '../../support/flags.js';
 import { knownName } from '../../support/member-names.js';
@@ -16,14 +16,14 @@ interface AddFlags {
   readonly learner: boolean;
 }
 
-export const addCommand = (open: OpenContext): Command =>
-  defineCommand('add', 'Adds a member into the cluster', open, add)
+export const addCommand = (): Command =>
+  defineCommand('add', 'Adds a member into the cluster', add)
     .usage('<memberName> [options]')
     .addOption(boolFlag('--learner', false, 'the new member stays a learner until member promote'))
     .addOption(nameFlag('--peer-urls', '', 'comma separated peer URLs to list it with; optional, and never dialled'));
 
-export const replaceCommand = (open: OpenContext): Command =>
-  defineCommand('replace', "Lets a node with an empty directory take a member's name and place", open, replace, [
+export const replaceCommand = (): Command =>
+  defineCommand('replace', "Lets a node with an empty directory take a member's name and place", replace, [
     'anyMember',
   ]).usage('<name or ID>');
 
@@ -34,8 +34,8 @@ const add: Run<AddFlags> = async (context, words, { peerUrls, learner }) => {
     throw wrongWords(mistake, 'the name of the new member', 'member add n4');
   }
   checkFormat(context);
-  const cluster = await context.cluster();
-  const response = await cluster.memberAdd({ name, peerUrls: namesIn(peerUrls), isLearner: learner });
+  const client = await context.client();
+  const response = await client.cluster.memberAdd({ name, peerUrls: namesIn(peerUrls), isLearner: learner });
   await context.print(outputOf(context.globals), response);
 };
 
@@ -44,7 +44,7 @@ const replace: Run<unknown> = async (context, words) => {
   const word = memberWord(words, 'member replace n2');
   checkFormat(context);
   const [{ id }] = await findMembers(context, word);
-  await context.print(outputOf(context.globals), await (await context.cluster()).memberReplace(id));
+  await context.print(outputOf(context.globals), await (await context.client()).cluster.memberReplace(id));
 };
 
 const outputOf = (globals: Globals): Output<MemberAddResponse> => ({

@@ -22,7 +22,7 @@ export function memberWord(words: readonly string[], example: string): string {
 
 /** An id wins over a name of hex digits. A name fits two members while one replaces the other. */
 export async function findMembers(context: CommandContext, word: string): Promise<readonly [Member, ...Member[]]> {
-  const { members } = await (await context.cluster()).memberList();
+  const { members } = await (await context.client()).cluster.memberList();
   const id = /^[\da-f]+$/i.test(word) ? BigInt(`0x${word}`) : undefined;
   const withId = members.find((member) => member.id === id);
   if (withId !== undefined) return [withId];

@@ -9,7 +9,7 @@ import type { Output } from '../../output/printer.js';
 import { field, headerFields, idText, withoutRevision } from '../../output/response-parts.js';
 import type { Rows } from '../../output/table.js';
 import { defineCommand } from '../../support/command-context.js';
-import type { OpenContext, Run } from '../../support/command-context.js';
+import type { Run } from '../../support/command-context.js';
 import { consistencyFlag, isSerializable } from '../get.js';
 import { withProgress } from './progress.js';
 import { membersShape } from './shapes.js';
@@ -21,15 +21,12 @@ interface MemberListFlags {
 const description = `When --write-out is set to simple, this command prints out comma-separated
 member lists for each member. The items in the lists are ID, Status, Name, Peer Addrs, Client Addrs, Is Learner.`;
 
-export const listCommand = (open: OpenContext): Command =>
-  defineCommand('list', 'Lists all members in the cluster', open, list)
-    .summary(description)
-    .addOption(consistencyFlag());
+export const listCommand = (): Command =>
+  defineCommand('list', 'Lists all members in the cluster', list).summary(description).addOption(consistencyFlag());
 
 const list: Run<MemberListFlags> = async (context, _words, { consistency }) => {
   const linearizable = !isSerializable(consistency);
-  context.format();
-  const response = await (await context.cluster()).memberList({ linearizable });
+  const response = await (await context.client()).cluster.memberList({ linearizable });
   await context.print(listOutput, response);
 };
 

@@ -1,6 +1,6 @@
 /** `snapshot save`: downloads a snapshot into a file, and starts again at another member if one fails. */
 import type { Snapshot, SnapshotOptions } from '../../../../client/snapshot-types.js';
-import { errors, QuorateError } from '../../../../machines/common/api/errors.js';
+import { isError, QuorateError } from '../../../../machines/common/api/errors.js';
 import { namesIn } from '../../globals.js';
 import { quoteText } from '../../go-format/quote.js';
 import { formatSize } from '../../output/format-bytes.js';
@@ -54,8 +54,8 @@ async function saveOnce(
   const file = await openDestination(path);
   const progress = saveProgress(context.terminal);
   try {
-    const cluster = await context.cluster();
-    const snapshot = await cluster.snapshot({
+    const client = await context.client();
+    const snapshot = await client.maintenance.snapshot({
       ...options,
       onProgress: ({ member, phase, doneBytes, totalBytes }) => {
         attempt.member = member;
@@ -80,7 +80,7 @@ async function saveOnce(
 }
 
 function withQuorumHint(error: QuorateError): Error {
-  if (error.message !== errors.NoLeader.message && error.message !== errors.Timeout.message) return error;
+  if (!isError(error, 'NoLeader') && !isError(error, 'Timeout')) return error;
   const text = `${error.message} (--serializable saves without a quorum)`;
   return new CommandFailure(exitCodes.error, text, { cause: error });
 }

@@ -1,25 +1,25 @@
 /** `snapshot`: the commands for etcd snapshot files. Their code is loaded on demand. */
 import type { Command } from 'commander';
 import { defineCommand, defineGroup } from '../../support/command-context.js';
-import type { OpenContext, Run } from '../../support/command-context.js';
+import type { Run } from '../../support/command-context.js';
 import { CommandFailure, exitCodes, wrongWords } from '../../support/command-error.js';
 import { boolFlag, nameFlag } from '../../support/flags.js';
 
-export const snapshotCommand = (open: OpenContext, show: Run<unknown>): Command =>
-  defineGroup('snapshot', "Saves and checks snapshot files, in etcd's format", open, show)
+export const snapshotCommand = (): Command =>
+  defineGroup('snapshot', "Saves and checks snapshot files, in etcd's format")
     .addCommand(
-      defineCommand('save', 'Stores a snapshot of the cluster in a file', open, save, ['files'])
+      defineCommand('save', 'Stores a snapshot of the cluster in a file', save, ['files'])
         .usage('<filename>')
         .addOption(boolFlag('--serializable', false, 'save without a quorum; the latest writes may be missing')),
     )
     .addCommand(
-      defineCommand('status', 'Checks a snapshot file and prints its status', open, status, ['files'])
+      defineCommand('status', 'Checks a snapshot file and prints its status', status, ['files'])
         .usage('<filename>')
         .addOption(
           boolFlag('--skip-hash-check', false, "accept a file without a SHA-256, such as etcd's member/snap/db"),
         ),
     )
-    .addCommand(restoreCommand(open));
+    .addCommand(restoreCommand());
 
 const save: Run<{ readonly serializable: boolean }> = async (context, words, { serializable }) => {
   const path = fileArgument(words, 'snapshot save expects one argument', 'save');
@@ -43,8 +43,8 @@ const RESTORE_VALUES = [
 const RESTORE_SWITCHES = ['--mark-compacted', '--skip-hash-check'];
 
 /** It accepts the flags of a restore, so that a complete command line also gets the pointer. */
-function restoreCommand(open: OpenContext): Command {
-  const command = defineCommand('restore', 'Use "quorate restore" on the machine of each member', open, restore);
+function restoreCommand(): Command {
+  const command = defineCommand('restore', 'Use "quorate restore" on the machine of each member', restore);
   const help = 'see: quorate restore --help';
   for (const name of RESTORE_VALUES) command.addOption(nameFlag(name, '', help));
   for (const name of RESTORE_SWITCHES) command.addOption(boolFlag(name, false, help));
