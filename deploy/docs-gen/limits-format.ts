@@ -7,21 +7,39 @@ export interface LimitDescription {
   readonly flag?: string;
 }
 
+/** The table's headings, by the first limit below each. */
+const headings: Readonly<Record<string, string>> = {
+  tick_ms: 'Raft',
+  log_entries_kept: 'The log',
+  request_bytes_max: 'Requests',
+  read_bytes_max: 'Answers',
+  unflushed_bytes_max: 'The store',
+  lease_ttl_ms_max: 'Leases and locks',
+  snapshot_chunk_bytes: 'Snapshots and backups',
+  watch_sessions_max: 'Watches',
+  event_feed_subject_bytes_max: 'The event feed',
+  inspections_max: 'Inspections',
+  etcd_api_watchers_per_stream_max: 'Watches of etcd clients',
+  client_urls_max: 'Members',
+};
+
 export function table(
   rows: Readonly<Record<string, LimitDescription>>,
   values: Readonly<Record<string, number>>,
 ): string {
   const lines = Object.entries(values).map(([name, value]) => {
     const { bounds, then, flag } = rows[name] ?? { bounds: '', then: '' };
-    const shownFlag = flag === undefined ? '' : `\`${flag}\``;
-    return `| \`${name}\` | ${inUnits(name, value)} | ${bounds} | ${then} | ${shownFlag} |`;
+    const heading = name in headings ? `| **${headings[name]}** | | | |\n` : '';
+    const shownFlag = flag === undefined ? '' : ` (\`${flag}\`)`;
+    return `${heading}| \`${name}\`${shownFlag} | ${inUnits(name, value)} | ${bounds} | ${then} |`;
   });
-  return ['| bound | is | on | then | flag |', '|---|---:|---|---|---|', ...lines].join('\n');
+  return ['| limit | value | applies to | at the limit |', '|---|---:|---|---|', ...lines].join('\n');
 }
 
 function inUnits(name: string, value: number): string {
   if (/_ms(_|$)/.test(name)) return `${value.toLocaleString('en')} ms`;
   if (!/(^|_)bytes(_|$)/.test(name)) return value.toLocaleString('en');
+  if (value < 1024) return `${value} B`;
   if (value >= 1024 ** 3 && value % 1024 ** 3 === 0) return `${value / 1024 ** 3} GiB`;
   return value % 1024 ** 2 === 0 ? `${value / 1024 ** 2} MiB` : `${value / 1024} KiB`;
 }

@@ -5,6 +5,7 @@ import { raftChart } from '../../machines/raft/raft.machine.js';
 import { drawCharts, mermaid } from './charts.js';
 import { clientLimits, nodeLimits } from './limits-table.js';
 import { metricTable } from './metrics-table.js';
+import { yesOrNo } from '../options/flag-types.js';
 import { serveOptions } from '../options/node-options.js';
 
 interface Drawing {
@@ -47,9 +48,9 @@ function withDrawing(text: string, { mark, draw }: Drawing, document: string): s
 function flagTable(): string {
   const rows = Object.entries(serveOptions).map(([flag, option]) => {
     const preset = 'preset' in option ? `\`${String(option.preset)}\`` : '';
-    return `| \`--${flag}\` | ${option.help} | ${option.kind.takes} | ${preset} |`;
+    return `| \`--${flag}\` | ${option.help} | ${option.kind === yesOrNo ? 'true or false' : option.kind.takes} | ${preset} |`;
   });
-  return ['| flag | what it sets | takes | default |', '|---|---|---|---|', ...rows].join('\n');
+  return ['| flag | meaning | value | default |', '|---|---|---|---|', ...rows].join('\n');
 }
 
 const pathOf = (document: string): string => fileURLToPath(new URL(`../../../${document}`, import.meta.url));

@@ -6,5 +6,5 @@ export function metricTable(): string {
     const shown = labels.map((label) => `\`${label}\``).join(', ');
     return `| \`${name}\` | ${type} | ${shown} | ${help} |`;
   });
-  return ['| name | type | labels | what it says |', '|---|---|---|---|', ...rows].join('\n');
+  return ['| name | type | labels | meaning |', '|---|---|---|---|', ...rows].join('\n');
 }

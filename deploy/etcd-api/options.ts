@@ -8,9 +8,9 @@ const clientUrls = listOf(clientUrl, limits.client_urls_max);
 /** The same for all nodes that `quorate up` starts. */
 export const etcdApiTlsOptions = {
   'cert-file': { help: 'certificate of the https:// URLs of --listen-client-urls', kind: path },
-  'key-file': { help: 'file of its private key', kind: path },
+  'key-file': { help: 'private key file of --cert-file', kind: path },
   'trusted-ca-file': {
-    help: 'authority that signed the certificates of etcd clients; they must have one then',
+    help: 'CA file to verify the certificates of etcd clients, which then must have one',
     kind: path,
   },
   'client-cert-auth': {
@@ -27,7 +27,7 @@ export const etcdApiTlsOptions = {
 
 export const etcdApiOptions = {
   'listen-client-urls': {
-    help: 'where to answer etcd clients, gRPC and JSON on the same port (docs/etcd-api.md); default: nowhere',
+    help: 'URLs at which to serve the etcd API, gRPC and JSON on one port (docs/etcd-api.md); default: none',
     kind: clientUrls,
   },
   'advertise-client-urls': {
@@ -41,7 +41,7 @@ export const etcdApiOptions = {
 export const gatewayApiOptions = {
   'listen-client-urls': {
     ...etcdApiOptions['listen-client-urls'],
-    help: 'where to answer etcd clients, gRPC and JSON on the same port (docs/etcd-api.md)',
+    help: 'URLs at which to serve the etcd API, gRPC and JSON on one port (docs/etcd-api.md)',
   },
   'advertise-client-urls': {
     ...etcdApiOptions['advertise-client-urls'],

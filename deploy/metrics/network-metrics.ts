@@ -14,7 +14,7 @@ export const networkMetrics: readonly Metric[] = [
   }),
   counters(
     'etcd_network_peer_received_bytes_total',
-    'Bytes that came from each member.',
+    'Bytes that were received from each member.',
     ['From'],
     function* ({ peers }) {
       for (const [member, { received_bytes }] of peers.members) yield [{ From: hex16(member) }, received_bytes];
@@ -60,7 +60,7 @@ export const networkMetrics: readonly Metric[] = [
   ),
   counters(
     'quorate_nats_slow_consumers_total',
-    'Times that a connection to NATS broke while more came than was read: servers disconnect slow consumers.',
+    'Times that NATS probably disconnected this node as a slow consumer.',
     ['connection'],
     ({ links }) => links.map(({ link, slow_consumers }) => [{ connection: link }, slow_consumers]),
   ),

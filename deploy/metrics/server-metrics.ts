@@ -30,17 +30,17 @@ export const serverMetrics: readonly Metric[] = [
   ),
   counter(
     'etcd_server_leader_changes_seen_total',
-    'Times that this member found a leader that it did not have just before.',
+    'Leader changes that this member has seen.',
     ({ counts }) => counts.leader_changes,
   ),
   gauge(
     'etcd_server_proposals_committed_total',
-    'The index up to which the log is committed.',
+    'The highest committed log index.',
     fact(({ commit }) => commit),
   ),
   gauge(
     'etcd_server_proposals_applied_total',
-    'The index up to which the state is written.',
+    'The highest log index that is applied and flushed.',
     fact(({ status }) => status.raft_applied_index),
   ),
   gauge(
@@ -50,7 +50,7 @@ export const serverMetrics: readonly Metric[] = [
   ),
   counter(
     'etcd_server_proposals_failed_total',
-    'Writes that were refused by raft, lost, or too late.',
+    'Proposals that Raft refused or lost, or that timed out.',
     ({ counts }) => counts.proposals_failed,
   ),
   counter(
@@ -65,12 +65,12 @@ export const serverMetrics: readonly Metric[] = [
   ),
   counter(
     'etcd_server_heartbeat_send_failures_total',
-    'Heartbeats that could not leave, since NATS was not connected.',
+    'Heartbeats that were not sent because NATS was disconnected.',
     ({ peers }) => peers.heartbeats_unsent,
   ),
   gauge(
     'etcd_server_quota_backend_bytes',
-    'The size of the state from which puts are refused; 0: none.',
+    'The size of the state at which puts are refused; 0: no quota.',
     ({ settings }) => Math.max(0, settings.quota_bytes),
   ),
   gauges('etcd_server_id', 'The id of this member, as a label.', ['server_id'], ({ stats }) =>
@@ -87,7 +87,7 @@ export const serverMetrics: readonly Metric[] = [
   ),
   counters(
     'etcd_server_client_requests_total',
-    'Requests that were answered (unary), and streams of watches that were opened (stream).',
+    'Requests answered (unary), and watch streams opened (stream).',
     ['type', 'client_api_version'],
     ({ clientApi }) => {
       let unary = 0;
@@ -114,7 +114,7 @@ export const serverMetrics: readonly Metric[] = [
   ),
   counter(
     'quorate_requests_misdirected_total',
-    'Requests that were dropped: clients may not have a node publish at the reply subject that they gave.',
+    'Requests dropped because their reply subject is not allowed.',
     ({ clientApi }) => clientApi.misdirected,
   ),
   counter('etcd_server_health_success', 'Times that /health succeeded.', ({ health }) => health.success),
@@ -137,13 +137,13 @@ export const serverMetrics: readonly Metric[] = [
   ),
   gauge(
     'quorate_raft_term',
-    'The term that this member is in.',
+    'The Raft term of this member.',
     fact(({ status }) => status.raft_term),
   ),
-  gauges('quorate_role', 'The role of this member: 1 for the one it has, 0 for the others.', ['role'], ({ stats }) =>
+  gauges('quorate_role', 'The role of this member: 1 for its current role, 0 for the others.', ['role'], ({ stats }) =>
     ROLES.map((role) => [{ role }, stats?.status.role === role ? 1 : 0]),
   ),
-  gauge('quorate_draining', 'Whether this member takes no new requests and answers those it has.', ({ stats }) =>
+  gauge('quorate_draining', 'Whether this member is shutting down and refuses new requests.', ({ stats }) =>
     stats?.draining === true ? 1 : 0,
   ),
 ];

@@ -10,7 +10,7 @@ export const storeMetrics: readonly Metric[] = [
   gauge('etcd_disk_wal_write_bytes_total', 'Bytes that were written to the log.', (view) => view.log_written_bytes),
   histogram(
     'etcd_disk_backend_commit_duration_seconds',
-    'How long the store took to write applied changes, in one synced batch.',
+    'How long the store took to flush a batch of applied changes.',
     ({ counts }) => counts.took.store,
   ),
   histogram(
@@ -44,7 +44,7 @@ export const storeMetrics: readonly Metric[] = [
   ),
   gauge(
     'etcd_debugging_mvcc_compact_revision',
-    'The last compaction; -1: none.',
+    'The revision of the last compaction; -1: none.',
     fact(({ compact_revision }) => compact_revision),
   ),
   counter(
@@ -59,7 +59,7 @@ export const storeMetrics: readonly Metric[] = [
   ),
   gauge(
     'etcd_debugging_mvcc_watch_stream_total',
-    'Streams of watches on this member.',
+    'Watch streams on this member.',
     fact(({ watch_streams }) => watch_streams),
   ),
   gauge(

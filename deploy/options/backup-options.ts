@@ -26,7 +26,7 @@ const interval: Kind<number> = {
 
 export const backupOptions = {
   'backup-dir': {
-    help: 'directory for scheduled backups (docs/backup.md); default: none are written',
+    help: 'directory for scheduled backups (docs/backup.md); without it, none are written',
     kind: localPath,
   },
   'backup-interval': {

@@ -13,7 +13,7 @@ const peerUrl: Kind<string> = {
 
 export const memberOptions = {
   'initial-members': {
-    help: 'names of all first members (default: this one alone)',
+    help: 'names of all founding members (default: only this node)',
     kind: listOf(memberName, limits.members_max),
   },
   join: {

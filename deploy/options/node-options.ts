@@ -32,19 +32,19 @@ const MiB = 1024 * 1024;
 
 /** Credentials and TLS for NATS. */
 export const natsOptions = {
-  'nats-user': { help: 'user at NATS', kind: anyText },
-  'nats-password': { help: 'password at NATS', kind: secretText },
-  'nats-token': { help: 'token at NATS', kind: secretText },
+  'nats-user': { help: 'user name for NATS', kind: anyText },
+  'nats-password': { help: 'password for NATS', kind: secretText },
+  'nats-token': { help: 'token for NATS', kind: secretText },
   'nats-nkey': { help: 'file with the nkey seed for NATS', kind: path },
   'nats-creds': { help: 'credentials file for NATS', kind: path },
-  cacert: { help: 'file of the authority that signed the NATS servers', kind: path },
-  cert: { help: 'file of the client certificate for NATS', kind: path },
-  key: { help: 'file of its private key', kind: path },
+  cacert: { help: "CA file to verify the NATS servers' certificates", kind: path },
+  cert: { help: 'client certificate file for NATS', kind: path },
+  key: { help: 'private key file of --cert', kind: path },
 } satisfies Options;
 
 /** For commands that connect to NATS as clients, not as members. */
 export const inboxOptions = {
-  'inbox-prefix': { help: 'subjects on which answers come begin with this', kind: anyText, preset: '_INBOX' },
+  'inbox-prefix': { help: 'prefix of the reply subjects', kind: anyText, preset: '_INBOX' },
 } satisfies Options;
 
 /** Flags that are the same for every node of a cluster; `quorate up` takes them too and forwards them. */
@@ -54,7 +54,7 @@ export const clusterOptions = {
     kind: token(limits.name_length_max),
     preset: 'quorate',
   },
-  servers: { help: 'NATS servers, all of them', kind: listOf(serverUrl, 32), preset: ['nats://127.0.0.1:4222'] },
+  servers: { help: 'addresses of all NATS servers', kind: listOf(serverUrl, 32), preset: ['nats://127.0.0.1:4222'] },
   'heartbeat-interval': { help: 'milliseconds between heartbeats', kind: milliseconds(10, 10_000), preset: 100 },
   'election-timeout': {
     help: 'milliseconds without a leader before an election',
@@ -62,38 +62,46 @@ export const clusterOptions = {
     preset: 1000,
   },
   'quota-backend-bytes': {
-    help: 'size of the state from which puts are refused; 0: 2 GiB, below 0: none',
+    help: 'size of the state at which puts are refused; 0: 2 GiB, below 0: no quota',
     kind: size(-1, Number.MAX_SAFE_INTEGER),
     preset: 0,
   },
   'max-request-bytes': {
-    help: 'largest request',
+    help: 'maximum size of a request',
     kind: size(1024, 32 * MiB),
     preset: limits.request_bytes_max,
   },
-  'max-txn-ops': { help: 'most operations in a transaction', kind: wholeNumber(1, 10_000), preset: limits.txn_ops_max },
+  'max-txn-ops': {
+    help: 'operations allowed in a transaction',
+    kind: wholeNumber(1, 10_000),
+    preset: limits.txn_ops_max,
+  },
   'max-learners': {
-    help: 'most members added as learners; nodes on their way to becoming voters do not count',
+    help: 'members that may be added as learners; nodes that are joining as voters do not count',
     kind: wholeNumber(0, limits.members_max - 1),
     preset: 1,
   },
   'snapshot-count': {
-    help: 'log entries that make the log be trimmed',
+    help: 'number of entries at which the log is trimmed',
     kind: wholeNumber(10, 10_000_000, 'entries'),
     preset: limits.log_entries_before_trim,
   },
   'min-lease-ttl': {
-    help: 'shortest lease: a shorter TTL is raised to this; default: 1.5 election timeouts, up to a whole second',
+    help: 'shorter TTLs are raised to this (default: 1.5 election timeouts, rounded up to a second)',
     kind: duration,
   },
-  'auto-compaction-mode': { help: 'periodic or revision', kind: oneOf('periodic', 'revision'), preset: 'periodic' },
+  'auto-compaction-mode': {
+    help: 'keep history by age or count',
+    kind: oneOf('periodic', 'revision'),
+    preset: 'periodic',
+  },
   'auto-compaction-retention': {
-    help: 'how much to keep: a duration (hours without unit) or a number of revisions; 0: off',
+    help: 'history to keep: a duration (hours without unit) or a number of revisions; 0: off',
     kind: textSuchAs('90m, 12h or 10000'),
     preset: '0',
   },
   'watch-progress-notify-interval': {
-    help: 'idle time before a progress notification, for a watcher that asked for them',
+    help: 'idle time before a progress notification, for a watcher that requested them',
     kind: textSuchAs('a duration such as 10m or 30s'),
     preset: '10m',
   },
@@ -109,12 +117,12 @@ export const clusterOptions = {
     preset: false,
   },
   drill: {
-    help: 'allow fault injection at the nodes, to see how the cluster reacts; not for data you need',
+    help: 'allow fault injection, to see how the cluster reacts; not for production',
     kind: yesOrNo,
     preset: false,
   },
   'rocksdb-package': {
-    help: 'npm package that brings RocksDB: rocksdb, or @harperfast/rocksdb-js (default: the first of them that loads)',
+    help: 'npm package of RocksDB: rocksdb, or @harperfast/rocksdb-js (default: the first of them that loads)',
     kind: oneOf('rocksdb', 'rocksdb-js'),
   },
   ...natsOptions,
@@ -126,13 +134,13 @@ export const serveOptions = {
   name: { help: 'name of this node', kind: memberName },
   ...memberOptions,
   'force-new-cluster': {
-    help: 'a majority is lost for good: make this member a new cluster, with all it has (docs/disaster-recovery.md)',
+    help: 'after the permanent loss of a majority, make a new cluster of this member (docs/disaster-recovery.md)',
     kind: { ...textSuchAs("the old cluster's id, which the node prints if it is left out"), alone: 'true' },
   },
-  'data-dir': { help: 'directory of this node (default: NAME.quorate)', kind: path },
+  'data-dir': { help: 'data directory of this node (default: NAME.quorate)', kind: path },
   'peer-key-file': { help: 'file with the secret that members share', kind: path },
   'listen-metrics-urls': {
-    help: 'where to answer /metrics, /health, /livez, /readyz and /version; default: nowhere',
+    help: 'URLs at which to serve /metrics, /health, /livez, /readyz and /version (default: none)',
     kind: listOf(listenUrl, 32),
   },
   ...etcdApiOptions,
