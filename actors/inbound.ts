@@ -1,6 +1,7 @@
 /** Routes the transports' callbacks to the current handler: the bootstrap code, an actor, or none. */
 import { errorOf } from '../machines/common/api/errors.js';
 import type { ClientApiHandlers } from '../transport/ports/client-api.js';
+import type { NodeStatus } from '../transport/ports/own-node.js';
 import type { PeerHandlers } from '../transport/ports/peers.js';
 import { serviceStatsOf, type NodeStats } from './stats/node-stats.js';
 import { post, type System } from './dispatch.js';
@@ -11,7 +12,7 @@ import type { WatchStats } from './watch/hub-state.js';
 /** Shared by the actors. Each sets its own handlers when it starts and resets them to null when it stops. */
 export interface InboundHandlers {
   peers: Omit<PeerHandlers, 'refused'> | null;
-  clientApi: Pick<ClientApiHandlers, 'received' | 'link'> | null;
+  clientApi: (Pick<ClientApiHandlers, 'received' | 'link'> & { status(): NodeStatus | null }) | null;
   watching: ClientApiHandlers['watching'] | null;
   inspecting: ClientApiHandlers['inspecting'] | null;
   isInspected: (() => boolean) | null;
@@ -22,6 +23,8 @@ export interface InboundHandlers {
   stats: (() => NodeStats) | null;
   /** This member is a learner until a command promotes it. */
   isLearner: boolean;
+  /** Called when the node stops accepting writes. */
+  steppedDown: (() => void) | null;
   /** Called when a leader is known, so that the node can serve requests. */
   readonly leaderKnown: () => void;
   /** Logs the operations that NATS refuses. */
@@ -48,6 +51,7 @@ export const newInboundHandlers = ({ clock, logger, drill }: NodePorts, leaderKn
   watches: null,
   stats: null,
   isLearner: false,
+  steppedDown: null,
   leaderKnown,
   refused: createLogThrottle(clock, (reason, times) => logger.warn('NATS refuses', counted(reason, times))),
   misdirected: createLogThrottle<Misdirected>(

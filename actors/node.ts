@@ -6,6 +6,8 @@ import { index, bootCount, type ClusterId } from '../machines/common/raft-types.
 import { withDirectSteps } from '../machines/raft/direct-steps.js';
 import { DamagedStateError } from '../store/errors.js';
 import type { PendingRequest } from '../transport/ports/client-api.js';
+import type { OwnNode } from '../transport/ports/own-node.js';
+import { ownNodeOf } from './own-node.js';
 import type { NodeStats } from './stats/node-stats.js';
 import { clientApiHandlers, newInboundHandlers, type InboundHandlers } from './inbound.js';
 import { join, openTransports } from './bootstrap.js';
@@ -31,8 +33,10 @@ export interface RunningNode {
   stats(): NodeStats | null;
   /** Whether it is a learner that waits for a command to promote it. */
   readonly isLearner: () => boolean;
-  /** Submits requests from within the process. They may stay unanswered if the node ends. */
+  /** Submits the process's own requests, such as health checks. They may stay unanswered if the node ends. */
   request(requests: readonly PendingRequest[]): void;
+  /** The way in for the node's etcd API. */
+  readonly own: OwnNode;
   /** Shuts down gracefully: transfers leadership, answers the accepted requests, then closes. */
   stop(): Promise<Ending>;
 }
@@ -86,6 +90,7 @@ export function startNode(
     stats: () => inbound.stats?.() ?? null,
     isLearner: () => inbound.isLearner,
     request: (requests) => clientApiHandlers(inbound).received(requests),
+    own: ownNodeOf(ports, inbound),
     stop: () => {
       actor.send({ type: 'stop' });
       return closed;

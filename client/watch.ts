@@ -1,5 +1,6 @@
 /** The client's watch API, and the pool of streams that its watchers share. */
 import { errorOf } from '../machines/common/api/errors.js';
+import { ANONYMOUS, type Principal } from '../machines/common/api/principal.js';
 import { rangeBytes } from '../machines/common/api/sizes.js';
 import type { WatchCreate } from '../machines/common/api/watch-types.js';
 import type { Connection } from './connection/connection.js';
@@ -14,14 +15,14 @@ import { makeWatcher } from './watch/watcher.js';
 
 export interface WatchApi {
   /** With `namespace`, keys in the request and in events are relative to it. */
-  watch(key: Bytes, options?: WatchOptions, namespace?: Namespace): Watcher;
+  readonly watch: (key: Bytes, options?: WatchOptions, namespace?: Namespace) => Watcher;
   /** Ends all watchers. */
   close(): void;
 }
 
 export interface StreamPool {
   /** A stream with capacity for one more watcher. */
-  take(create: WatchCreate, requireLeader: boolean): WatchStream;
+  take(create: WatchCreate, requireLeader: boolean, principal: Principal): WatchStream;
   close(): void;
 }
 
@@ -32,14 +33,15 @@ export function streamPool({ state }: Connection): StreamPool {
   });
   return {
     /** Watchers that require a leader get their own streams, which end without one while the others wait. */
-    take: (create, requireLeader) => {
+    take: (create, requireLeader, principal) => {
       // Only the request that opens a stream can go in pieces, and it has the stream's first watcher.
       const bytes = create.ranges.reduce((sum, range) => sum + rangeBytes(range), 0);
       const mustOpen = state.link.connected && bytes > wholeBytes(state.link) / 2;
       for (const stream of streams) {
-        if (stream.requireLeader === requireLeader && (mustOpen ? stream.isEmpty : stream.hasCapacity)) return stream;
+        const isAlike = stream.requireLeader === requireLeader && stream.principal === principal;
+        if (isAlike && (mustOpen ? stream.isEmpty : stream.hasCapacity)) return stream;
       }
-      const stream = openWatchStream(state, requireLeader);
+      const stream = openWatchStream(state, requireLeader, principal);
       streams.add(stream);
       return stream;
     },
@@ -49,13 +51,12 @@ export function streamPool({ state }: Connection): StreamPool {
   };
 }
 
-export function watchesOf(connection: Connection): WatchApi {
-  const streams = streamPool(connection);
+export function watchesOf(connection: Connection, streams = streamPool(connection), principal = ANONYMOUS): WatchApi {
   return {
     watch: (key, options = {}, namespace) => {
       const create = toCreate(key, options);
       const within = namespace === undefined ? create : { ...create, ranges: create.ranges.map(namespace.range) };
-      const takeStream = () => streams.take(within, options.requireLeader === true);
+      const takeStream = () => streams.take(within, options.requireLeader === true, principal);
       return makeWatcher(within, takeStream, connection.state, options.signal, namespace?.response);
     },
     close: () => streams.close(),

@@ -41,7 +41,7 @@ import {
 import { RoundDelay } from './round-delay.js';
 import { trackFailures } from './failures.js';
 import { admitAll } from './admit.js';
-import { type RequestsState, requestsWaiting } from './state.js';
+import { type RequestsState, requestsWaiting, statusOf } from './state.js';
 import { isJoining } from '../../machines/common/api/members.js';
 import type { EffectOf } from '../../machines/common/raft-types.js';
 
@@ -81,6 +81,7 @@ export const requestsActor = fromCallback<RequestsMessage, ActorInput>((actor) =
   input.inbound.clientApi = {
     received: (requests) => post(system, 'requests', { type: 'received', requests: requests }),
     link: (change) => linkChanged(input.ports.logger, system, 'door', change),
+    status: () => statusOf(state),
   };
   input.awaited.has = (index) => writes.appended.get(index) !== undefined;
   input.inbound.stats = () =>
@@ -95,6 +96,7 @@ export const requestsActor = fromCallback<RequestsMessage, ActorInput>((actor) =
     state.roundDelay.cancel();
     input.inbound.clientApi = null;
     input.inbound.stats = null;
+    input.inbound.steppedDown?.();
   };
   receive((message) => {
     try {
@@ -144,6 +146,7 @@ function handle(state: RequestsState, message: RequestsMessage): void {
       return state.ports.clientApi.lead(message.term);
     case 'stopServing':
       memberState.serving = null;
+      state.inbound.steppedDown?.();
       return state.ports.clientApi.retire(message.term);
     case 'reportStatus':
       return noteAnnouncement(state, message);

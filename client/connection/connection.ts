@@ -14,7 +14,7 @@ import { resendOverdue } from './receive.js';
 import { closedError, deadlineError } from './retry-policy.js';
 import { sendWaiting } from './send.js';
 import { type ConnectionState, fail, newConnectionState } from './state.js';
-import { submit } from './submit.js';
+import { type Submission, submit } from './submit.js';
 
 const SWEEP_MS = 10;
 /** After a longer wait for a sweep, the answers that have arrived are read before their calls count as overdue. */
@@ -40,6 +40,7 @@ export interface Connection {
     destination: Destination,
     options: CallOptions | undefined,
     read: (answer: Succeeded) => T,
+    attempted?: Submission['attempted'],
   ): Promise<T>;
   close(): Promise<void>;
 }
@@ -96,7 +97,7 @@ export async function openConnection(parts: ConnectionParts): Promise<Connection
   actor.send({ type: 'opened' });
   return {
     state,
-    request: (request, write, requested, options, read) =>
+    request: (request, write, requested, options, read, attempted) =>
       new Promise((resolve, reject: (error: QuorateError) => void) => {
         const destination = state.unbatchedReads ? unbatchedDestination(request.op, requested) : requested;
         const succeed = (answer: Succeeded): void => {
@@ -106,7 +107,7 @@ export async function openConnection(parts: ConnectionParts): Promise<Connection
             reject(error as QuorateError);
           }
         };
-        submit(state, { request, write, destination, options, succeed, fail: reject });
+        submit(state, { request, write, destination, options, attempted, succeed, fail: reject });
       }),
     close: async () => {
       if (!state.closed) actor.send({ type: 'closed' });

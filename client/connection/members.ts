@@ -33,7 +33,7 @@ export function nextMember(members: KnownMembers, now_ms: number): string | unde
   return undefined;
 }
 
-function isSilent({ silentUntil_ms }: KnownMembers, name: string, now_ms: number): boolean {
+export function isSilent({ silentUntil_ms }: KnownMembers, name: string, now_ms: number): boolean {
   const until = silentUntil_ms.get(name);
   if (until === undefined) return false;
   if (until > now_ms) return true;

@@ -3,7 +3,7 @@ import { errorOf } from '../../machines/common/api/errors.js';
 import { LinkError, type LinkMessage } from '../../transport/ports/link.js';
 import type { Answer } from '../../transport/ports/client-api.js';
 import { decodeBatchAnswers } from '../../transport/wire/batch.js';
-import { decodeAnswer, formatClusterId, headerNames } from '../../transport/wire/codec.js';
+import { decodeAnswer, headerNames } from '../../transport/wire/codec.js';
 import type { Attempt, Call, Succeeded } from './call.js';
 import { followReplacement } from './cluster-replacement.js';
 import { unbatchedDestination } from './destination.js';
@@ -11,7 +11,7 @@ import { refusalIn } from './large-request.js';
 import { markSilent, nextMember } from './members.js';
 import { deniedError, isForeign, isOutcome, outcomeError, refusedUnsent } from './retry-policy.js';
 import { backOff, noteAnswered, resetBackoff } from './send-queue.js';
-import { type ConnectionState, fail, sendQueueTo, sendAgain, succeed } from './state.js';
+import { type ConnectionState, fail, noteAnswer, pinCluster, sendQueueTo, sendAgain, succeed } from './state.js';
 
 /** The longest pause allowed between the parts of a large answer or request. */
 const NEXT_PART_MS = 1_000;
@@ -73,19 +73,13 @@ function handleAnswer(state: ConnectionState, attempt: Attempt, call: Call | und
 }
 
 function accept(state: ConnectionState, attempt: Attempt, call: Call, answer: Succeeded): void {
-  const { cluster_id, raft_index } = answer.header;
-  if (state.clusterId === null) {
-    state.clusterId = cluster_id;
-    state.clusterHeader = formatClusterId(cluster_id);
-  } else if (state.clusterId !== cluster_id) {
+  if (pinCluster(state, answer.header.cluster_id) !== answer.header.cluster_id) {
     // [safety] An answer from another cluster of the same name does not settle the call.
     call.lastError = errorOf('ClusterIDMismatch');
     followReplacement(state);
     return;
   }
-  state.refused = null;
-  if (raft_index > state.highestIndex) state.highestIndex = raft_index;
-  if (call.queue.destination.type === 'leader' || call === call.queue.primer) state.indexSeen_ms = state.clock.now_ms();
+  noteAnswer(state, answer.header, call.queue.destination.type === 'leader' || call === call.queue.primer);
   resetBackoff(attempt.queue);
   succeed(state, call, answer);
 }

@@ -23,8 +23,8 @@ export function routeTo({ op, body }: Request, member: string | undefined): Rout
   return { write, destination: serializable ? anyMember : leader };
 }
 
-/** For the etcd API of `member`, which answers itself unless the request has to be forwarded to the leader. */
-export function routeOf(request: Request, member: string | undefined): Route {
+/** For the etcd API, which names a `member` unless the request has to be forwarded to the leader. */
+export function routeFrom(member: string | undefined, request: Request): Route {
   const declaration = declarationOf(request.op);
   const route = declaration.route(request.body);
   const isForwarded = declaration.servedBy === 'leader' && route !== 'local' && route !== 'transfer';

@@ -1,7 +1,11 @@
 /** The state of a client's connection, and the bookkeeping of its open, queued and in-flight calls. */
 import type { Clock, Random } from '../../machines/common/base/clock.js';
+import type { Header } from '../../machines/common/api/store-types.js';
+import type { ClusterId } from '../../machines/common/raft-types.js';
 import { QuorateError } from '../../machines/common/api/errors.js';
 import { type ClientLink, LinkError } from '../../transport/ports/link.js';
+import { formatClusterId } from '../../transport/wire/codec.js';
+import type { OwnMember } from './own-member.js';
 import type { Attempt, Call, Succeeded, SendQueue } from './call.js';
 import { type Destination, sendQueueName } from './destination.js';
 import { newKnownMembers, type KnownMembers } from './members.js';
@@ -39,6 +43,8 @@ export interface ConnectionState {
   /** Attempts under way whose calls may become overdue. */
   readonly attempts: TransientMap<Attempt, Attempt>;
   readonly members: KnownMembers;
+  /** Set for the etcd API of a node. */
+  own?: OwnMember;
   publishing: boolean;
   closed: boolean;
   /** NATS permissions forbid batches, so reads are sent one by one. */
@@ -117,6 +123,19 @@ export const newConnectionState = (parts: ConnectionParts): ConnectionState => (
   full: false,
   earliest_ms: Infinity,
 });
+
+/** Returns the cluster that requests name, which is this one if they named none so far. */
+export function pinCluster(state: ConnectionState, cluster: ClusterId): bigint {
+  if (state.clusterId === null) state.clusterHeader = formatClusterId(cluster);
+  return (state.clusterId ??= cluster);
+}
+
+/** Later answers must not be older than this one. `isCurrent`: it came from the leader, or by a read index. */
+export function noteAnswer(state: ConnectionState, { raft_index }: Header, isCurrent: boolean): void {
+  state.refused = null;
+  if (raft_index > state.highestIndex) state.highestIndex = raft_index;
+  if (isCurrent) state.indexSeen_ms = state.clock.now_ms();
+}
 
 export function sendQueueTo(state: ConnectionState, destination: Destination): SendQueue {
   const name = sendQueueName(destination);

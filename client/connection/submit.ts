@@ -1,4 +1,5 @@
 /** Creates a call: gives it a number, a deadline and a size, and queues it. */
+import type { RequestId } from '../../machines/common/api/store-types.js';
 import { badRequest, type QuorateError } from '../../machines/common/api/errors.js';
 import { pairBytes, rangeBytes, txnBytes } from '../../machines/common/api/sizes.js';
 import type { Request } from '../../transport/ports/client-api.js';
@@ -20,6 +21,8 @@ export interface Submission {
   readonly write: boolean;
   readonly destination: Destination;
   readonly options: CallOptions | undefined;
+  /** The call was attempted before, elsewhere than over this connection, under this id. */
+  readonly attempted?: RequestId | undefined;
   readonly succeed: (answer: Succeeded) => void;
   readonly fail: (error: QuorateError) => void;
 }
@@ -29,8 +32,9 @@ export function submit(state: ConnectionState, submission: Submission): Call {
   const given_ms = submission.options?.timeoutMs ?? state.timeout_ms;
   if (!(given_ms > 0)) throw badRequest(`client: timeoutMs is ${String(given_ms)}; it must be above 0`);
   const budget_ms = Math.min(given_ms, BUDGET_MAX_MS);
+  const { attempted } = submission;
   const call: Call = {
-    number: ++state.lastNumber,
+    number: attempted?.number ?? ++state.lastNumber,
     request: submission.request,
     write: submission.write,
     queue: sendQueueTo(state, submission.destination),
@@ -38,10 +42,10 @@ export function submit(state: ConnectionState, submission: Submission): Call {
     budget_ms,
     deadline_ms: state.clock.now_ms() + budget_ms,
     overdue_ms: Infinity,
-    since: -1,
+    since: attempted?.since ?? -1,
     attempt: null,
     attempts: 0,
-    possibleDeliveries: 0,
+    possibleDeliveries: attempted === undefined ? 0 : 1,
     lastError: undefined,
     settled: false,
     succeed: submission.succeed,

@@ -1,42 +1,61 @@
-/** Implements the etcd API's `ClusterPort` with the client: requests and watches in their wire types. */
-import type { Header } from '../../machines/common/api/store-types.js';
+/** Implements the etcd API's `ClusterPort`: with the client, and on a node with the direct way into that node. */
+import type { Principal } from '../../machines/common/api/principal.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 import type { ClusterPort } from '../../transport/etcd-api/cluster-port.js';
 import type { ClientLink } from '../../transport/ports/link.js';
+import type { OwnNode } from '../../transport/ports/own-node.js';
 import { clientOn, connectionOver } from '../client.js';
 import type { Connection } from '../connection/connection.js';
 import { requestLeaderlessStatus } from '../connection/leaderless.js';
-import { routeOf } from '../connection/routing.js';
+import { routeFrom } from '../connection/routing.js';
+import { kvOf } from '../kv.js';
 import type { Client } from '../types.js';
-import { streamPool } from '../watch.js';
+import { streamPool, watchesOf } from '../watch.js';
 import { contend } from './lock-by-lease.js';
+import { ownCalls } from './own-calls.js';
+import { ownWatches } from './own-watches.js';
+import { permissionsOf } from './permissions.js';
 import { listen, type WatchObserver } from './watch-adapter.js';
 
 export interface ClusterClient extends ClusterPort {
-  /** The highest index of the log that any answer showed. */
-  seenIndex(): number;
-  /**
-   * Records an answer that bypassed this client, so that later answers are not older. `current`: it came from a
-   * linearizable read.
-   */
-  noteSeen(header: Header, current: boolean): void;
   /** Calls back whenever the cluster is replaced by a new one of the same name. */
   onReplaced(listener: () => void): void;
   close(): Promise<void>;
 }
 
 /**
- * Uses a link that is already connected; the cluster may still be without a leader. Watches stay on `member` as long as
- * it serves, even without a quorum, as an etcd client's stay on its endpoint.
+ * Uses a link that is already connected; the cluster may still be without a leader. `own` is the node that the server
+ * runs in. Watches stay there as long as it serves, as an etcd client's stay on its endpoint.
  */
 export async function openClusterClient(
   link: ClientLink,
   clusterName: string,
-  member: string | null,
+  own: { readonly name: string; readonly node: OwnNode } | null,
+  clock?: Clock,
 ): Promise<ClusterClient> {
-  const connection = await connectionOver({ link, clusterName }, () => Promise.resolve(link));
-  connection.state.members.preferred = member ?? undefined;
-  connection.state.staysWithCluster = member !== null;
-  return clusterClientOn(connection, clientOn(connection));
+  const connection = await connectionOver({ link, clusterName, clock }, () => Promise.resolve(link));
+  const streams = streamPool(connection);
+  const client = clientOn(connection, connection, watchesOf(connection, streams));
+  const remote = clusterClientOn(connection, client);
+  if (own === null) return remote;
+  const { state } = connection;
+  const checkPermission = permissionsOf(state);
+  state.members.preferred = own.name;
+  state.staysWithCluster = true;
+  state.own = ownWatches(state, own.node, own.name, checkPermission);
+  const request = ownCalls({ ...own, connection, checkPermission });
+  /** The steps of a lock are calls and watches of its caller. */
+  const clientOf = (principal: Principal): Client => {
+    const direct: Connection['request'] = (given, _write, _destination, options, read) =>
+      request(given, { principal, timeout_ms: state.timeout_ms, signal: options?.signal }).then(read);
+    const { watch } = watchesOf(connection, streams, principal);
+    return { ...client, kv: kvOf({ ...connection, request: direct }), watch };
+  };
+  return {
+    ...remote,
+    request,
+    contend: (name, lease, value, { principal, signal }) => contend(clientOf(principal), name, lease, value, signal),
+  };
 }
 
 /** `client` must use `connection`; it waits for locks. */
@@ -44,13 +63,8 @@ export function clusterClientOn(connection: Connection, client: Client, observe?
   const streams = streamPool(connection);
   const { state } = connection;
   return {
-    seenIndex: () => state.highestIndex,
-    noteSeen: ({ raft_index }, current) => {
-      state.highestIndex = Math.max(state.highestIndex, raft_index);
-      if (current) state.indexSeen_ms = state.clock.now_ms();
-    },
     request: async (request, how) => {
-      const { write, destination } = routeOf(request, how.member);
+      const { write, destination } = routeFrom(how.member, request);
       const call = { timeoutMs: how.timeout_ms, signal: how.signal };
       return connection.request(request, write, destination, call, (answer) => answer);
     },
@@ -59,8 +73,9 @@ export function clusterClientOn(connection: Connection, client: Client, observe?
         (status) => status?.leader_lost === true,
         () => false,
       ),
-    watch: (create, listener) => listen(create, () => streams.take(create, false), state, listener, observe),
-    contend: (name, lease, value, signal) => contend(client, name, lease, value, signal),
+    watch: (create, principal, listener) =>
+      listen(create, () => streams.take(create, false, principal), state, listener, observe),
+    contend: (name, lease, value, { signal }) => contend(client, name, lease, value, signal),
     onReplaced: (listener) => void state.onReplaced.add(listener),
     close: () => {
       streams.close();

@@ -1,6 +1,7 @@
 /** The protocol of a watch stream: its state, requests to the member, and dispatch of the member's messages. */
 import type { WatchSessionEvent } from '../../machines/client/watch-session.machine.js';
 import { QuorateError, errorOf } from '../../machines/common/api/errors.js';
+import type { Principal } from '../../machines/common/api/principal.js';
 import {
   type WatchRequest,
   NO_WATCH_ID,
@@ -12,8 +13,9 @@ import { memberOfWatch } from '../../transport/subjects.js';
 import { encodeWatchRequest } from '../../transport/wire/watch-requests.js';
 import { decodeWatchMessage } from '../../transport/wire/watch-responses.js';
 import { followReplacement } from '../connection/cluster-replacement.js';
-import { markSilent } from '../connection/members.js';
+import { isSilent, markSilent } from '../connection/members.js';
 import { isForeign } from '../connection/retry-policy.js';
+import type { WatchSession } from '../connection/own-member.js';
 import type { ConnectionState } from '../connection/state.js';
 import { type Subscription, SharedResponse } from './subscription.js';
 import { CompactedWatchError } from './watcher.js';
@@ -21,14 +23,15 @@ import { CompactedWatchError } from './watcher.js';
 export interface StreamState {
   readonly connection: ConnectionState;
   readonly requireLeader: boolean;
+  readonly principal: Principal;
   readonly subscriptions: Map<number, Subscription>;
   /** The subscriptions that the member has accepted. */
   readonly accepted: Map<number, Subscription>;
   /** Unanswered create requests, by id, oldest first. */
   readonly creating: Map<number, { readonly subscription: Subscription; readonly sent_ms: number }>;
   link: LinkStream | null;
-  /** The member's subject for this stream; null before its first answer. */
-  subject: string | null;
+  /** Null before the member's first answer. */
+  session: WatchSession | null;
   member: string | undefined;
   number: number;
   unacknowledged_bytes: number;
@@ -50,15 +53,17 @@ const LEADERLESS_MS = 5_000;
 export const newStream = (
   connection: ConnectionState,
   requireLeader: boolean,
+  principal: Principal,
   send: StreamState['send'],
 ): StreamState => ({
   connection,
   requireLeader,
+  principal,
   subscriptions: new Map(),
   accepted: new Map(),
   creating: new Map(),
   link: null,
-  subject: null,
+  session: null,
   member: undefined,
   number: 0,
   unacknowledged_bytes: 0,
@@ -73,10 +78,8 @@ export const newStream = (
 });
 
 /** Returns false if the request was not sent, as when the stream has no member. */
-export function sendRequest(stream: StreamState, request: WatchRequest): boolean {
-  if (stream.subject === null) return false;
-  return stream.connection.link.publish(stream.subject, encodeWatchRequest(request, 'msgpack'));
-}
+export const sendRequest = (stream: StreamState, request: WatchRequest): boolean =>
+  stream.session?.send(request) ?? false;
 
 export function sendCreate(stream: StreamState, subscription: Subscription): void {
   const sent = sendRequest(stream, { type: 'create', create: subscription.request() });
@@ -103,7 +106,7 @@ export function detach(stream: StreamState): void {
   sendRequest(stream, { type: 'end' });
   stream.link?.close();
   stream.link = null;
-  stream.subject = null;
+  stream.session = null;
   stream.creating.clear();
   stream.accepted.clear();
   stream.unacknowledged_bytes = 0;
@@ -117,39 +120,47 @@ const ACKNOWLEDGE_BYTES = 1024 * 1024;
 /** After this many consecutive heartbeats without a leader, the stream tries another member. */
 const LEADERLESS_MAX = 2;
 
-export function receive(stream: StreamState, raw: LinkMessage): void {
-  const { reply } = raw;
+/** Handles a message that came over NATS. */
+export function receiveEncoded(stream: StreamState, { reply, body }: LinkMessage): void {
+  const { session, connection } = stream;
   // [safety] An opening request delivered twice creates two streams, each with its own numbering: use only one.
-  if (reply !== undefined && stream.subject !== null && reply !== stream.subject) return endOther(stream, reply);
+  if (reply !== undefined && session !== null && reply !== session.subject)
+    return void sessionAt(connection, reply).send({ type: 'end' });
   let message: WatchMessage;
   try {
-    message = decodeWatchMessage(raw.body);
+    message = decodeWatchMessage(body);
   } catch (error) {
     return refused(stream, error);
   }
+  receive(stream, message, body.length, session ?? (reply === undefined ? null : sessionAt(connection, reply)));
+}
+
+const sessionAt = ({ link }: ConnectionState, subject: string): WatchSession => ({
+  subject,
+  member: memberOfWatch(subject),
+  send: (request) => link.publish(subject, encodeWatchRequest(request, 'msgpack')),
+});
+
+export function receive(stream: StreamState, message: WatchMessage, bytes: number, session: WatchSession | null): void {
   stream.received_ms = stream.connection.clock.now_ms();
   if (message.ended !== '') return loseMember(stream, message.ended);
   // [safety] A gap in the numbers is a lost response. It is not requested again: the stream resumes at another member.
   if (message.number !== stream.number + (message.heartbeat === null ? 1 : 0))
     return loseMember(stream, 'a response is missing');
   stream.number = message.number;
-  if (stream.subject === null && reply !== undefined) opened(stream, reply);
+  if (stream.session === null && session !== null) opened(stream, session);
   const { link } = stream;
   for (const response of message.responses) {
     receiveResponse(stream, message, response);
     if (stream.link !== link) return;
   }
-  stream.unacknowledged_bytes += raw.body.length;
+  stream.unacknowledged_bytes += bytes;
   if (message.heartbeat !== null) receiveHeartbeat(stream, message, message.heartbeat);
   else if (stream.unacknowledged_bytes >= ACKNOWLEDGE_BYTES) acknowledge(stream);
 }
 
-function endOther({ connection }: StreamState, subject: string): void {
-  connection.link.publish(subject, encodeWatchRequest({ type: 'end' }, 'msgpack'));
-}
-
 /** An error about the watcher itself ends it, since every member would refuse it. */
-function refused(stream: StreamState, error: unknown): void {
+export function refused(stream: StreamState, error: unknown): void {
   if (isForeign(error) && followReplacement(stream.connection)) return;
   const final = error instanceof QuorateError && FINAL.has(error.code);
   const [first] = stream.creating.values();
@@ -157,11 +168,11 @@ function refused(stream: StreamState, error: unknown): void {
   loseMember(stream, error instanceof Error ? error.message : String(error));
 }
 
-function opened(stream: StreamState, subject: string): void {
-  stream.subject = subject;
+function opened(stream: StreamState, session: WatchSession): void {
+  stream.session = session;
   stream.failures = 0;
   stream.leaderless = 0;
-  stream.member = memberOfWatch(subject);
+  stream.member = session.member;
   stream.send({ type: 'opened' });
 }
 
@@ -217,7 +228,12 @@ function receiveHeartbeat(
   if (stream.unacknowledged_bytes > 0) acknowledge(stream);
   stream.leaderless = heartbeat.leader ? 0 : stream.leaderless + 1;
   if (heartbeat.leader) stream.leaderSeen_ms = stream.received_ms;
+  const { own, members } = stream.connection;
   if (stream.leaderless >= LEADERLESS_MAX) loseMember(stream, 'the member hears no leader');
+  else if (stream.session?.subject && own?.isReady() && !isSilent(members, own.name, stream.received_ms)) {
+    stream.member = undefined;
+    loseMember(stream, 'its own member serves again');
+  }
 }
 
 function acknowledge(stream: StreamState): void {

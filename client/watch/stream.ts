@@ -6,17 +6,22 @@ import { createActor } from 'xstate';
 import { watchSessionMachine } from '../../machines/client/watch-session.machine.js';
 import { stallMeter } from '../../machines/common/base/clock.js';
 import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
+import type { Principal } from '../../machines/common/api/principal.js';
 import { limits } from '../../machines/common/limits.js';
-import type { LinkError } from '../../transport/ports/link.js';
+import type { WatchOpening } from '../../transport/ports/client-api.js';
+import type { LinkError, LinkStream } from '../../transport/ports/link.js';
 import { clusterSubject, memberSubject } from '../../transport/subjects.js';
 import { headerNames } from '../../transport/wire/codec.js';
 import { encodeOpening } from '../../transport/wire/watch-requests.js';
 import { openStream, refusalIn } from '../connection/large-request.js';
 import { refreshMembers } from '../connection/member-discovery.js';
 import { nextMember } from '../connection/members.js';
+import type { OwnMember } from '../connection/own-member.js';
 import type { ConnectionState } from '../connection/state.js';
 import {
   receive,
+  receiveEncoded,
+  refused,
   sendCreate,
   endAll,
   detach,
@@ -34,8 +39,12 @@ const CHECK_MS = 250;
 const WAIT_FIRST_MS = 10;
 const WAIT_LAST_MS = 500;
 
-export function openWatchStream(connection: ConnectionState, requireLeader: boolean): WatchStream {
-  const stream = newStream(connection, requireLeader, (event) => {
+export function openWatchStream(
+  connection: ConnectionState,
+  requireLeader: boolean,
+  principal: Principal,
+): WatchStream {
+  const stream = newStream(connection, requireLeader, principal, (event) => {
     // XState's development build warns of each event to a chart that has ended.
     if (actor.getSnapshot().status === 'active') actor.send(event);
   });
@@ -52,6 +61,7 @@ export function openWatchStream(connection: ConnectionState, requireLeader: bool
   actor.start();
   return {
     requireLeader,
+    principal,
     get hasCapacity() {
       return stream.subscriptions.size < limits.watchers_per_session_max;
     },
@@ -62,7 +72,7 @@ export function openWatchStream(connection: ConnectionState, requireLeader: bool
       if (stream.subscriptions.size === 0) stream.leaderSeen_ms = connection.clock.now_ms();
       subscription.id = ++stream.lastId;
       stream.subscriptions.set(subscription.id, subscription);
-      if (stream.subject !== null) sendCreate(stream, subscription);
+      if (stream.session !== null) sendCreate(stream, subscription);
       else stream.send({ type: 'wanted' });
     },
     remove: (subscription) => {
@@ -97,9 +107,29 @@ function open(stream: StreamState): void {
   const [first] = stream.subscriptions.values();
   if (first === undefined) return;
   const now = connection.clock.now_ms();
-  refreshMembers(connection, now);
-  stream.member = nextMember(connection.members, now);
-  const { member } = stream;
+  const { own, members } = connection;
+  const opening = { create: first.request(), window_bytes: WINDOW_BYTES };
+  stream.member = nextMember(members, now);
+  stream.creating.clear();
+  stream.creating.set(first.id, { subscription: first, sent_ms: now });
+  stream.number = 0;
+  stream.received_ms = now;
+  stream.link = own && own.name === stream.member ? openAtOwn(stream, own, opening) : openOverNats(stream, opening);
+  scheduleCheck(stream);
+}
+
+function openAtOwn(stream: StreamState, own: OwnMember, opening: WatchOpening): LinkStream {
+  const link: LinkStream = own.openStream(opening, stream.principal, {
+    message: (...received) => void (stream.link === link && receive(stream, ...received)),
+    refused: (error) => void (stream.link === link && refused(stream, error)),
+    ended: (error) => void (stream.link === link && handleLinkError(stream, error)),
+  });
+  return link;
+}
+
+function openOverNats(stream: StreamState, opening: WatchOpening): LinkStream {
+  const { connection, member } = stream;
+  refreshMembers(connection, connection.clock.now_ms());
   const subject =
     member === undefined
       ? clusterSubject(connection.cluster, 'watch.create')
@@ -109,21 +139,12 @@ function open(stream: StreamState): void {
     [headerNames.answersHeartbeats, 'yes'],
   ]);
   if (connection.clusterHeader !== '') headers.set(headerNames.clusterId, connection.clusterHeader);
-  const body = encodeOpening({ create: first.request(), window_bytes: WINDOW_BYTES }, 'msgpack');
-  stream.creating.clear();
-  stream.creating.set(first.id, { subscription: first, sent_ms: now });
-  stream.number = 0;
-  stream.received_ms = now;
-  const link = openStream(connection.link, { subject, body, headers }, OPENING_MS, {
-    message: (message) => {
-      if (stream.link === link) receive(stream, message);
-    },
-    ended: (error) => {
-      if (stream.link === link) handleLinkError(stream, error);
-    },
+  const body = encodeOpening(opening, 'msgpack');
+  const link: LinkStream = openStream(connection.link, { subject, body, headers }, OPENING_MS, {
+    message: (message) => void (stream.link === link && receiveEncoded(stream, message)),
+    ended: (error) => void (stream.link === link && handleLinkError(stream, error)),
   });
-  stream.link = link;
-  scheduleCheck(stream);
+  return link;
 }
 
 /** One timer runs while the stream is open, because most losses show only as silence. */
@@ -154,7 +175,7 @@ function excuse(stream: StreamState, stalled_ms: number): void {
 function timeoutReason(stream: StreamState): string | null {
   if (stream.link === null) return null;
   const now = stream.connection.clock.now_ms();
-  const silence_ms = stream.subject === null ? OPENING_MS : SILENCE_MS;
+  const silence_ms = stream.session === null ? OPENING_MS : SILENCE_MS;
   if (now - stream.received_ms > silence_ms) return 'nothing is heard from the member';
   const [first] = stream.creating.values();
   return first !== undefined && now - first.sent_ms > OPENING_MS ? 'the member does not take a watcher' : null;

@@ -1,6 +1,7 @@
 /** A watcher's subscription: tracks its position in the history, so that it can leave a stream and resume on any. */
 import type { Header } from '../../machines/common/api/store-types.js';
 import { type QuorateError, errorOf } from '../../machines/common/api/errors.js';
+import type { Principal } from '../../machines/common/api/principal.js';
 import type { WatchCreate, WatchResponse as WireResponse } from '../../machines/common/api/watch-types.js';
 import type { ConnectionState } from '../connection/state.js';
 import { toWatchResponse } from '../convert/responses.js';
@@ -8,6 +9,8 @@ import type { WatchResponse } from '../watch-types.js';
 
 export interface WatchStream {
   readonly requireLeader: boolean;
+  /** Of all its watchers. */
+  readonly principal: Principal;
   readonly hasCapacity: boolean;
   readonly isEmpty: boolean;
   add(subscription: Subscription): void;

@@ -1,6 +1,7 @@
 /** etcd's /health and /version, at a server that is no member. */
 import { STORAGE_VERSION } from '../../actors/requests/responses.js';
 import { limits } from '../../machines/common/limits.js';
+import { ANONYMOUS } from '../../machines/common/api/principal.js';
 import type { ClusterPort } from '../../transport/etcd-api/cluster-port.js';
 import type { HttpListener } from '../../transport/etcd-api/json/http-types.js';
 import { probe } from '../metrics/health.js';
@@ -26,7 +27,10 @@ async function pageOf(cluster: ClusterPort, method: string, url: string): Promis
 
 async function healthOf(cluster: ClusterPort, serializable: boolean): Promise<Overall> {
   try {
-    await cluster.request({ op: 'kv.range', body: probe(serializable) }, { timeout_ms: limits.request_timeout_ms });
+    await cluster.request(
+      { op: 'kv.range', body: probe(serializable) },
+      { principal: ANONYMOUS, timeout_ms: limits.request_timeout_ms },
+    );
     return { health: 'true', reason: '' };
   } catch (error) {
     return { health: 'false', reason: `RANGE ERROR:${errorText(error)}` };

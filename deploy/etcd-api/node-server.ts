@@ -3,17 +3,15 @@ import { randomBytes } from 'node:crypto';
 import type { RunningNode } from '../../actors/node.js';
 import type { Logger, NodeSettings } from '../../actors/ports.js';
 import type { ConnectionOptions } from '../../transport/nats/credentials.js';
-import type { Loopback } from '../../transport/ports/link.js';
+import type { OwnNode } from '../../transport/ports/own-node.js';
 import { etcdApiInbox } from '../../transport/subjects.js';
-import { realClock } from '../clock.js';
 import { startingPages } from '../metrics/listener.js';
 import type { Listener } from '../metrics/listener.js';
-import { type LocalNode, withLocalReads } from './local-reads.js';
 import type { EtcdApiListener } from './listeners.js';
 
 export interface NodeEtcdApi extends Listener {
   /** Called once the node runs and takes requests. */
-  begin(node: LocalNode & Pick<RunningNode, 'serving' | 'isLearner'>): void;
+  begin(node: RunningNode): void;
 }
 
 /** Listens before the node starts; `answer` sets the handler for pages once it has. */
@@ -22,12 +20,18 @@ export async function openNodeEtcdApi(
   access: ConnectionOptions,
   { name, cluster_name, request_bytes_max }: NodeSettings,
   logger: Logger,
-  loopback?: Loopback,
 ): Promise<NodeEtcdApi> {
   // gRPC is loaded only when needed: it would slow every start.
   const { openEtcdApi } = await import('./server.js');
   const pages = startingPages();
-  let node: (LocalNode & Pick<RunningNode, 'isLearner'>) | null = null;
+  let node: RunningNode | null = null;
+  let steppedDown = (): void => undefined;
+  const own: OwnNode = {
+    status: () => node?.own.status() ?? null,
+    request: (pending) => node?.own.request(pending),
+    watch: (...opening) => (node as RunningNode).own.watch(...opening),
+    onStepDown: (listener) => void (steppedDown = listener),
+  };
   let start = (): void => undefined;
   const started = new Promise<void>((resolve) => (start = resolve));
   const api = await openEtcdApi({
@@ -36,10 +40,8 @@ export async function openNodeEtcdApi(
     // nodes reply there to any sender: a client that guessed it could have unrequested replies sent to this node.
     access: { ...access, inbox_prefix: `${etcdApiInbox(cluster_name)}.${randomBytes(12).toString('hex')}` },
     clusterName: cluster_name,
-    member: name,
+    own: { name, node: own },
     isLearner: () => node?.isLearner() ?? false,
-    before: (remote) => withLocalReads(remote, () => node, realClock),
-    loopback,
     started,
     request_bytes_max,
     otherwise: () => pages.listener,
@@ -48,6 +50,7 @@ export async function openNodeEtcdApi(
   return {
     begin: (running) => {
       node = running;
+      running.own.onStepDown(steppedDown);
       void running.serving.then(start);
     },
     answer: (by) => pages.answer(by),

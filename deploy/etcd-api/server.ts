@@ -9,7 +9,7 @@ import type { ConnectionOptions } from '../../transport/nats/credentials.js';
 import { connectLink } from '../../transport/nats/link.js';
 import type { HttpListener } from '../../transport/etcd-api/json/http-types.js';
 import type { TlsRefusal } from '../../transport/http2/tls-refusals.js';
-import type { Loopback } from '../../transport/ports/link.js';
+import type { OwnNode } from '../../transport/ports/own-node.js';
 import { every, realClock, within } from '../clock.js';
 import { errorText } from '../error-text.js';
 import { requestMemoryBytesMax } from '../heap.js';
@@ -27,14 +27,11 @@ export interface EtcdApiSettings {
   readonly listeners: readonly EtcdApiListener[];
   readonly access: ConnectionOptions;
   readonly clusterName: string;
-  /** The name of the member that hosts the server; null: a gateway. */
-  readonly member: string | null;
+  /** The member that hosts the server; null: a gateway. */
+  readonly own: { readonly name: string; readonly node: OwnNode } | null;
   /** Whether that member is a learner that waits for `member promote`. */
   readonly isLearner?: (() => boolean) | undefined;
-  /** The direct way to that member. */
-  readonly loopback?: Loopback | undefined;
-  /** Wraps the cluster, to answer some requests locally. */
-  readonly before: (cluster: ClusterClient) => ClusterClient;
+  readonly wrap?: (cluster: ClusterClient) => ClusterClient;
   /** Resolves once that member knows a leader. If absent, the cluster is taken to be running. */
   readonly started?: Promise<void>;
   readonly request_bytes_max: number;
@@ -50,14 +47,16 @@ export interface EtcdApi {
 
 /** Throws a ConfigError that names what cannot be listened on, or a LinkError where NATS does not let it in. */
 export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi> {
-  const { clusterName, member, logger } = settings;
+  const { clusterName, own, logger } = settings;
+  const member = own?.name ?? null;
   const listeners = inListeningOrder(settings.listeners, ({ url }) => url);
   const owner = member ?? 'gateway';
-  const dial = () => connectLink(settings.access, realClock, `${clusterName} ${owner} etcd door`, settings.loopback);
+  const dial = () => connectLink(settings.access, realClock, `${clusterName} ${owner} etcd door`);
   const logRefusal = ({ message }: Error) => logger.warn('etcd clients are not answered', { reason: message });
   // A node waits for its NATS servers, and serves its health pages here meanwhile.
   const link = member === null ? await dial() : await linkNowOrLater(dial, realClock, logRefusal);
-  const cluster = settings.before(await openClusterClient(link, clusterName, member));
+  const client = await openClusterClient(link, clusterName, own);
+  const cluster = settings.wrap?.(client) ?? client;
   cluster.onReplaced(() =>
     logger.warn('cluster ID mismatch: a new cluster has this name and is used from now on', { cluster: clusterName }),
   );

@@ -10,26 +10,16 @@ import type { HttpListener } from '../../transport/etcd-api/json/http-types.js';
 import { createExposition } from './exposition.js';
 import { createHealth } from './health.js';
 import type { HealthCounts } from './health.js';
-import { together } from './local-requests.js';
 import { answerPage } from './pages.js';
 import type { View } from './metric.js';
 
 /** Creates the pages' handler; `version` is the one that they report. */
 export type NodePages = (version: string) => HttpListener;
 
-/** `own`: requests passed directly to the node, if they are counted separately. */
-export function nodePages(
-  node: RunningNode,
-  ports: NodePorts,
-  settings: NodeSettings,
-  own: ClientApiMeters['served'] = new Map(),
-): NodePages {
+export function nodePages(node: RunningNode, ports: NodePorts, settings: NodeSettings): NodePages {
   const checked = { ...node, connections: () => linksOf(ports) };
   const health = createHealth(checked, settings);
-  const exposition = createExposition(() => {
-    const view = look(node, ports, settings, health.counts);
-    return { ...view, clientApi: { ...view.clientApi, served: together(view.clientApi.served, own) } };
-  });
+  const exposition = createExposition(() => look(node, ports, settings, health.counts));
   return (version) => {
     const pages = { node: checked, health, exposition, version, storageVersion: STORAGE_VERSION };
     return (request, response) => void answerPage(pages, request, response);

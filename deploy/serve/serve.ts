@@ -11,7 +11,6 @@ import { openNodeEtcdApi } from '../etcd-api/node-server.js';
 import { etcdApiListeners } from '../etcd-api/listeners.js';
 import { exitCodeOf, exitCodes } from '../exit-codes.js';
 import { listen } from '../metrics/listener.js';
-import { countRequests } from '../metrics/local-requests.js';
 import { isOpenToOthers, natsAccess } from '../options/nats-options.js';
 import { nodeSettings, serveOptions } from '../options/node-options.js';
 import { openLogger } from '../logger.js';
@@ -71,14 +70,10 @@ export async function serve(given: Given, compose: typeof composeNode = composeN
   // Loaded only if pages are served: it would slow every start.
   const monitor = urls === undefined && apiListeners === null ? null : await import('../metrics/monitor.js');
   const listener = await listen(urls ?? []);
-  const api =
-    apiListeners === null
-      ? null
-      : await openNodeEtcdApi(apiListeners, access, settings, logger, ports.clientApi.loopback);
+  const api = apiListeners === null ? null : await openNodeEtcdApi(apiListeners, access, settings, logger);
   const node = startNode(ports, settings);
-  const counted = countRequests(node, ports.clock);
-  api?.begin({ serving: node.serving, request: counted.request, isLearner: node.isLearner });
-  const made = monitor?.nodePages(node, ports, settings, counted.served);
+  api?.begin(node);
+  const made = monitor?.nodePages(node, ports, settings);
   if (made !== undefined) {
     listener.answer(made(settings.version));
     api?.answer(made(etcdVersion));

@@ -59,3 +59,18 @@ test('a node that may not ask is a node all the same, and tells etcd clients wha
   assert.equal(status, 403, body);
   assert.match(body, /quorate: the NATS server does not allow this user to publish to ."quorate\./);
 });
+
+test('while a permission is taken from a running node, its writes and new watches are refused', async () => {
+  const watch = async (): Promise<string> => {
+    const body = '{"create_request":{"key":"YQ=="}}';
+    const response = await fetch(`${urls[0]}/v3/watch`, { method: 'POST', body });
+    for await (const part of response.body ?? []) return Buffer.from(part as Uint8Array).toString();
+    return '';
+  };
+  await nats.reload({ config: asListed });
+  while ((await put(urls[0])).status !== 403);
+  assert.match(await watch(), /does not allow this user to publish to ."quorate\.member\.n1\.watch\.create/);
+  await nats.reload({ config: withEtcdApi });
+  while ((await put(urls[0])).status !== 200);
+  while ((await watch()).includes('does not allow'));
+});

@@ -45,6 +45,7 @@ function startRequests(ports: NodePorts, more: Partial<NodeSettings> = {}) {
     watches: null,
     stats: null,
     isLearner: false,
+    steppedDown: null,
     refused: { note: nothing, tick: nothing },
     failed: { note: () => undefined, tick: () => undefined },
     misdirected: { note: nothing, tick: nothing },

@@ -5,19 +5,18 @@ import { after, before, beforeEach, describe, test } from 'node:test';
 import { newCounts } from '../../actors/stats/metric-counters.js';
 import type { NodeStats } from '../../actors/stats/node-stats.js';
 import type { NodeSettings } from '../../actors/ports.js';
-import { realClock } from '../../deploy/clock.js';
 import { createExposition, allMetrics } from '../../deploy/metrics/exposition.js';
 import { createHealth } from '../../deploy/metrics/health.js';
 import { answerPage } from '../../deploy/metrics/pages.js';
-import { countRequests, together } from '../../deploy/metrics/local-requests.js';
+
 import type { View } from '../../deploy/metrics/metric.js';
 import { freePorts } from '../../deploy/up/nats-server.js';
 import { count, doubling } from '../../machines/common/base/histogram.js';
 import { errorOf } from '../../machines/common/api/errors.js';
 import type { TxnOperation } from '../../machines/common/api/store-types.js';
 import { memberId } from '../../machines/common/raft-types.js';
-import { createClientApiCounter, kindOf } from '../../transport/client-api/metrics.js';
-import type { Answer, PendingRequest, Request } from '../../transport/ports/client-api.js';
+import { createClientApiCounter } from '../../transport/client-api/metrics.js';
+import { kindOf, type Answer, type PendingRequest, type Request } from '../../transport/ports/client-api.js';
 import { stillSigns } from '../../deploy/testing/simulated/still-vitals.js';
 
 const settings = { election_ticks: 20, tick_ms: 50, quota_bytes: 1_000, version: '1.2.3' } as NodeSettings;
@@ -289,17 +288,14 @@ describe('/metrics', () => {
       { op: 'lock.lock' },
     ] as unknown as Request[];
     for (const request of requests) counter.answered(kindOf(request), 1, true);
-    // Reads that came without a message are among them.
-    const own = countRequests({ request: (batch) => batch.forEach((request) => request.answer(ok)) }, realClock);
-    own.request([{ request: requests[0], answer: () => undefined } as unknown as PendingRequest]);
-    view = { ...view, clientApi: { ...view.clientApi, served: together(counter.meters.served, own.served) } };
+    view = { ...view, clientApi: { ...view.clientApi, served: counter.meters.served } };
     const { body } = await get('/metrics');
     const types = ['Range', 'ReadonlyTxn', 'Txn', 'lock.lock'];
     assert.deepEqual(
       types.map((type) => sampleOf(body, `etcd_server_request_duration_seconds_count{type="${type}",success="true"}`)),
-      ['2', '1', '1', '1'],
+      ['1', '1', '1', '1'],
     );
-    assert.equal(sampleOf(body, 'etcd_server_client_requests_total{type="unary",client_api_version="unknown"}'), '5');
+    assert.equal(sampleOf(body, 'etcd_server_client_requests_total{type="unary",client_api_version="unknown"}'), '4');
   });
 
   test('a partner that is silent for an election timeout is not active', async () => {

@@ -1,8 +1,7 @@
 /** The client API's metrics: the latency and the outcome of each kind of request. */
 import { count, doubling } from '../../machines/common/base/histogram.js';
 import { declarationOf } from '../../machines/common/api/operations/registry.js';
-import { isReadOnly } from '../../machines/common/api/transactions.js';
-import type { ClientApiMeters, Request, Served, ServedKind } from '../ports/client-api.js';
+import type { ClientApiCounter, Served, ServedKind } from '../ports/client-api.js';
 
 /** From a half of a millisecond to a quarter of a minute, in seconds. */
 const FIRST_S = 0.0005;
@@ -19,18 +18,9 @@ export interface EndpointTally {
 
 export const newTally = (): EndpointTally => ({ messages: 0, errors: 0, last_error: '', took_ms: 0 });
 
-export const kindOf = (request: Request): ServedKind =>
-  request.op === 'kv.txn' && isReadOnly(request.body) ? 'kv.txn.readonly' : request.op;
-
 /** The `type` label of the request metrics: etcd's name if etcd times that request, else the operation's name. */
 export const metricTypeOf = (kind: ServedKind): string =>
   kind === 'kv.txn.readonly' ? 'ReadonlyTxn' : (declarationOf(kind).metric ?? kind);
-
-export interface ClientApiCounter {
-  readonly meters: Omit<ClientApiMeters, 'links' | 'misdirected'>;
-  answered(kind: ServedKind, took_ms: number, ok: boolean): void;
-  streamOpened(): void;
-}
 
 export function createClientApiCounter(): ClientApiCounter {
   const served = new Map<ServedKind, Served>();

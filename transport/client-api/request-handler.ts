@@ -3,6 +3,7 @@
  * adapters only carry the bytes.
  */
 import { errorOf, type QuorateError } from '../../machines/common/api/errors.js';
+import { EMPTY } from '../../machines/common/base/bytes.js';
 import { invariant } from '../../machines/common/base/invariant.js';
 import { limits } from '../../machines/common/limits.js';
 import type { ClusterId } from '../../machines/common/raft-types.js';
@@ -11,12 +12,13 @@ import { BatchAnswers } from './batch-responses.js';
 import { createRequestMemory, type RequestMemory } from './request-memory.js';
 import { type Outbound, replyError, replyOne } from './responses.js';
 import { checkCluster, requestId, timeout } from './headers.js';
-import { createClientApiCounter, type ClientApiCounter, kindOf } from './metrics.js';
+import { createClientApiCounter } from './metrics.js';
 import { refusalOf } from './endpoint-rules.js';
 import {
   type Answer,
   type PendingRequest,
-  type ClientApiMeters,
+  type ClientApiCounter,
+  kindOf,
   isWrite,
   type Operation,
 } from '../ports/client-api.js';
@@ -43,7 +45,7 @@ export interface RequestHandler {
   settled(): Promise<void>;
   /** Requests that were refused or failed, by endpoint. */
   errors(endpoint: Endpoint): number;
-  readonly meters: Omit<ClientApiMeters, 'links' | 'misdirected'>;
+  readonly counter: ClientApiCounter;
 }
 
 interface HandlerState {
@@ -99,7 +101,7 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
     receiveAtSession: (name, message) => receiveAtSession(state, name, message),
     settled: () => settled(state),
     errors: (endpoint) => state.failed.get(endpoint) ?? 0,
-    meters: state.counter.meters,
+    counter: state.counter,
   };
 }
 
@@ -107,6 +109,7 @@ function receive(state: HandlerState, message: RequestMessage, joined: boolean):
   const { options, sessions } = state;
   const { endpoint } = message;
   try {
+    if (message.header(headerNames.probe) !== '') return void message.reply(EMPTY, new Map());
     checkCluster(message, state.cluster, state.requiresClusterId);
     state.memory.check(message.body.length);
     if (!joined && message.header(headerNames.requestBytes) !== '') state.largeRequests.begin(message);

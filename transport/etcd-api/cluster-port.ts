@@ -1,12 +1,14 @@
-/** The port through which the etcd API reaches the cluster. The NATS client implements it. */
+/** The port through which the etcd API reaches the cluster. client/etcd-api/ implements it. */
 import type { Header } from '../../machines/common/api/store-types.js';
 import type { QuorateError } from '../../machines/common/api/errors.js';
+import type { Principal } from '../../machines/common/api/principal.js';
 import type { WatchCreate, WatchEvent } from '../../machines/common/api/watch-types.js';
 import type { Answer, Request } from '../ports/client-api.js';
 
 export type Answered = Extract<Answer, { readonly ok: true }>;
 
 export interface RequestOptions {
+  readonly principal: Principal;
   /** The time budget over all attempts. */
   readonly timeout_ms: number;
   readonly signal?: AbortSignal | undefined;
@@ -56,6 +58,11 @@ export interface QueuedKey {
   readonly revision: number;
 }
 
+export interface Contender {
+  readonly principal: Principal;
+  readonly signal: AbortSignal;
+}
+
 export interface ClusterPort {
   /** Rejects with a QuorateError. */
   request(request: Request, options: RequestOptions): Promise<Answered>;
@@ -65,10 +72,10 @@ export interface ClusterPort {
    */
   hasLostLeader(): Promise<boolean>;
   /** Many watchers share a stream from one member. Without a leader it waits. */
-  watch(create: WatchCreate, listener: WatchListener): ClusterWatch;
+  watch(create: WatchCreate, principal: Principal, listener: WatchListener): ClusterWatch;
   /**
    * Waits in the queue of keys below `name` until the lease's own key, `name/LEASE`, is the oldest. Deletes the key if
    * the signal aborts.
    */
-  contend(name: Uint8Array, lease: bigint, value: Uint8Array | null, signal: AbortSignal): Promise<QueuedKey>;
+  contend(name: Uint8Array, lease: bigint, value: Uint8Array | null, caller: Contender): Promise<QueuedKey>;
 }

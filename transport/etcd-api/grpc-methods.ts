@@ -2,6 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 import { errorOf } from '../../machines/common/api/errors.js';
 import { invariant } from '../../machines/common/base/invariant.js';
+import { ANONYMOUS } from '../../machines/common/api/principal.js';
 import type { CallListener, GrpcCall, GrpcMethod } from '../grpc/types.js';
 import type { Connection } from './connections.js';
 import { isLong, writeLong, writeParts } from './long-responses.js';
@@ -56,8 +57,9 @@ function openStream(method: StreamMethod, { request, response }: MethodSchema, c
     call.end(statusOf(errorOf('InvalidClientAPIVersion')));
     return { ...noopListener, received: () => undefined };
   }
-  const { remaining_ms, requireLeader, signal, connection } = new GrpcCaller(call);
+  const { principal, remaining_ms, requireLeader, signal, connection } = new GrpcCaller(call);
   const listener = method({
+    principal,
     remaining_ms,
     requireLeader,
     signal,
@@ -78,6 +80,7 @@ function openStream(method: StreamMethod, { request, response }: MethodSchema, c
 
 /** A class, because every call makes one: a literal with getters costs a hundred times as much. */
 class GrpcCaller implements Caller {
+  readonly principal = ANONYMOUS;
   readonly requireLeader: boolean;
   readonly connection: Connection;
 

@@ -2,6 +2,7 @@
 import type { Header } from '../../machines/common/api/store-types.js';
 import { errorOf, errors, QuorateError, truncatedError } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
+import { MEMBER } from '../../machines/common/api/principal.js';
 import type { Request, Result } from '../ports/client-api.js';
 import type { Caller } from './service-types.js';
 import type { Answered, ClusterPort } from './cluster-port.js';
@@ -53,7 +54,11 @@ export function createServiceContext({ cluster, member, started, ...rest }: Serv
   const latest = { header: NONE };
   const [clusterId, memberId] = [cachedFromId(), cachedFromId()];
   const send = async (request: Request, timeout_ms: number, caller?: Caller): Promise<Answered> => {
-    const answered = await cluster.request(request, { timeout_ms, member: name });
+    const answered = await cluster.request(request, {
+      principal: caller?.principal ?? MEMBER,
+      timeout_ms,
+      member: name,
+    });
     if (caller !== undefined) noteSeen(caller.connection, answered.header);
     const { revision, cluster_id } = answered.header;
     // A cluster that was replaced by a new one counts anew.
@@ -65,7 +70,7 @@ export function createServiceContext({ cluster, member, started, ...rest }: Serv
       const answered = await send({ op: 'maintenance.status', body: {} }, timeout_ms);
       return resultOf(answered, 'maintenance.status').leader !== 0n;
     } catch (error) {
-      // Where no member is named, only those that know a leader are asked.
+      // A gateway's request reaches only members that have a leader.
       if (!(error instanceof QuorateError) || error.message !== errors.NoLeader.message) throw error;
       return (await cluster.hasLostLeader()) ? false : null;
     }

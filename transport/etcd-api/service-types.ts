@@ -1,9 +1,11 @@
 /** The types of services and their calls, shared by gRPC and JSON over HTTP. */
 import type { QuorateError } from '../../machines/common/api/errors.js';
+import type { Principal } from '../../machines/common/api/principal.js';
 import type { Connection } from './connections.js';
 import type { Message } from './schema.js';
 
 export interface Caller {
+  readonly principal: Principal;
   /** The time until the client's deadline; Infinity if it set none. */
   readonly remaining_ms: number;
   /** The client sent `hasleader`: the call must fail if the member has no leader. */

@@ -73,7 +73,11 @@ export class MemoryClientApi implements ClientApi {
   }
 
   get meters(): ClientApiMeters {
-    return { ...this.whenOpen().handler.meters, misdirected: 0, links: [] };
+    return { ...this.counter.meters, misdirected: 0, links: [] };
+  }
+
+  get counter(): ClientApi['counter'] {
+    return this.whenOpen().handler.counter;
   }
 
   /** Whether a client has a stream open here, such as a watch. */

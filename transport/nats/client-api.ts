@@ -25,11 +25,10 @@ import { createRequestHandler } from '../client-api/request-handler.js';
 import { findForeignCluster } from './discovery.js';
 import { ControlLine } from './control-line.js';
 import type { Receiver } from './inbound.js';
-import { receiveLocal } from './loopback.js';
 import { ProbedConnection } from './probed-connection.js';
 import { RunningServices } from './running-services.js';
 import { NATS_SETTINGS, type NatsSettings } from './peers.js';
-import { LinkError, type Loopback } from '../ports/link.js';
+import { LinkError } from '../ports/link.js';
 import type { ClientApi, ClientApiHandlers, ClientApiMeters, EventFeed, ServingMember } from '../ports/client-api.js';
 import type { Self } from '../ports/peers.js';
 import { checkName, probeSubject } from '../subjects.js';
@@ -99,8 +98,12 @@ export class NatsClientApi implements ClientApi {
   }
 
   get meters(): ClientApiMeters {
-    const { handler, link, misdirected } = this.whenOpen().receiver;
-    return { ...handler.meters, misdirected, links: [{ link: 'door', ...link.meters }] };
+    const { link, misdirected } = this.whenOpen().receiver;
+    return { ...this.counter.meters, misdirected, links: [{ link: 'door', ...link.meters }] };
+  }
+
+  get counter(): ClientApi['counter'] {
+    return this.whenOpen().receiver.handler.counter;
   }
 
   async findServing(): Promise<ServingMember | null> {
@@ -151,9 +154,6 @@ export class NatsClientApi implements ClientApi {
   retire(term: Term): void {
     this.whenOpen().running.remove({ service: 'quorate-leader', term });
   }
-
-  readonly loopback: Loopback = (request) =>
-    this.opened !== null && receiveLocal(this.opened.receiver, this.opened.running.all, request);
 
   probe(): void {
     if (this.opened === null) return;

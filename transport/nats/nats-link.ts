@@ -8,24 +8,13 @@ import { notAllowed, refusalIn } from './errors.js';
 import { flushed } from './waiting.js';
 import { type PendingAnswer, receive } from '../client-api/pending-responses.js';
 import { acknowledgement } from '../wire/fragment-headers.js';
-import {
-  type ClientLink,
-  LinkError,
-  type LinkMessage,
-  type LinkStream,
-  type Loopback,
-  type StreamHandlers,
-} from '../ports/link.js';
+import { type ClientLink, LinkError, type LinkMessage, type LinkStream, type StreamHandlers } from '../ports/link.js';
 import { headerNames } from '../wire/codec.js';
 import { TransientMap } from '../../machines/common/base/transient-map.js';
 import { EMPTY } from '../../machines/common/base/bytes.js';
 
-/** [safety] NATS permissions hold for the loopback too: it is used only this long after NATS let a request through. */
-const PERMITTED_MS = 1_000;
-
 export class NatsLink implements ClientLink {
   private readonly waiting = new TransientMap<string, PendingAnswer>();
-  private readonly permittedUntil_ms = new Map<string, number>();
   private readonly name = nuid.next();
   private online = true;
   private last_token = 0;
@@ -39,7 +28,6 @@ export class NatsLink implements ClientLink {
     private readonly nats: NatsConnection,
     private readonly inbox: string,
     private readonly clock: Clock,
-    private readonly loopback?: Loopback,
   ) {
     this.listen();
     void this.followStatus();
@@ -152,7 +140,6 @@ export class NatsLink implements ClientLink {
   ): LinkError | undefined {
     try {
       if (this.answers === null) this.listen();
-      if (this.sendLocally(token, { subject, body, headers })) return undefined;
       const reply = `${this.inbox}.${token}`;
       if (headers.size === 0) this.nats.publish(subject, body, { reply });
       else this.nats.publish(subject, body, { reply, headers: requestHeaders(headers, this.name, this.max_payload) });
@@ -160,13 +147,6 @@ export class NatsLink implements ClientLink {
     } catch (error) {
       return unsent(subject, body, this.max_payload, error);
     }
-  }
-
-  private sendLocally(token: string, { subject, body, headers }: LinkMessage): boolean {
-    if (this.loopback === undefined || body.length >= this.max_payload) return false;
-    if (this.clock.now_ms() >= (this.permittedUntil_ms.get(subject) ?? -Infinity)) return false;
-    const answer = (message: LinkMessage): void => this.onAnswer(token, message.reply, () => message);
-    return this.loopback({ subject, body, headers, inbox: this.inbox, answer });
   }
 
   async close(): Promise<void> {
@@ -183,20 +163,14 @@ export class NatsLink implements ClientLink {
       this.trouble = new LinkError('denied', `quorate: ${reason}`, { cause: error });
       return this.rejectAll(this.trouble);
     }
-    this.onAnswer(message.subject.slice(this.inbox.length + 1), message.reply, ({ subject }) => {
-      if (isNoResponders(message)) throw new LinkError('noResponders', 'nobody serves this');
-      if (this.loopback !== undefined) this.permittedUntil_ms.set(subject, this.clock.now_ms() + PERMITTED_MS);
-      return toLinkMessage(message, subject);
-    });
-  }
-
-  /** An error that `read` throws ends the request. */
-  private onAnswer(token: string, reply: string | undefined, read: (to: PendingAnswer) => LinkMessage): void {
+    const { subject, reply } = message;
+    const token = subject.slice(this.inbox.length + 1);
     const waiting = this.waiting.get(token);
     // The member keeps a closed stream going until it receives this empty message.
     if (waiting === undefined) return void (reply && this.publish(reply, EMPTY));
     try {
-      const received = read(waiting);
+      if (isNoResponders(message)) throw new LinkError('noResponders', 'nobody serves this');
+      const received = toLinkMessage(message, waiting.subject);
       if (received.reply && waiting.acknowledges) this.acknowledge(received.reply, received);
       if (receive(waiting, received) === 'done') this.end(token)?.resolve();
     } catch (error) {

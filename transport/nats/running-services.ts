@@ -21,10 +21,6 @@ export class RunningServices {
     private readonly version: string,
   ) {}
 
-  get all(): Iterable<Service> {
-    return this.running.values();
-  }
-
   /** Does nothing if it runs already. */
   add(plan: Plan, metadata: Service['metadata']): void {
     const key = planKey(plan);
@@ -88,7 +84,7 @@ export class RunningServices {
       this.subscribe(subject, '', (message) => receiveDiscovery(receiver, services(), message));
     this.subscriptions.set(key, [
       ...subscriptions.flatMap((subject) => this.subscribe(subject, queue, serve)),
-      ...(key === MEMBER_KEY ? discover(ALL_SERVICES, () => this.all) : []),
+      ...(key === MEMBER_KEY ? discover(ALL_SERVICES, () => this.running.values()) : []),
       ...discoverySubjects(service).flatMap((subject) => discover(subject, () => [service])),
     ]);
   }

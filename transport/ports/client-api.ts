@@ -6,8 +6,8 @@ import type { Operation, Request, Result } from '../../machines/common/api/opera
 import type { WatchCreate, WatchEvent, WatchMessage, WatchRequest } from '../../machines/common/api/watch-types.js';
 import type { Buckets } from '../../machines/common/base/histogram.js';
 import type { ClusterId, Revision, Term } from '../../machines/common/raft-types.js';
+import { isReadOnly } from '../../machines/common/api/transactions.js';
 import type { Principal } from '../../machines/common/api/principal.js';
-import type { Loopback } from './link.js';
 import type { LinkMeters, Refused, Self } from './peers.js';
 
 export type { Operation, Request, Result };
@@ -146,6 +146,15 @@ export interface Served {
  */
 export type ServedKind = Operation | 'kv.txn.readonly';
 
+export const kindOf = (request: Request): ServedKind =>
+  request.op === 'kv.txn' && isReadOnly(request.body) ? 'kv.txn.readonly' : request.op;
+
+export interface ClientApiCounter {
+  readonly meters: Omit<ClientApiMeters, 'links' | 'misdirected'>;
+  answered(kind: ServedKind, took_ms: number, ok: boolean): void;
+  streamOpened(): void;
+}
+
 export interface ClientApiMeters {
   readonly served: ReadonlyMap<ServedKind, Served>;
   /** Streams of watches that were opened. */
@@ -181,8 +190,9 @@ export interface ClientApi {
   /** Drains the leader's endpoints. Requests in flight still arrive, marked with their term. */
   retire(term: Term): void;
   probe(): void;
-  readonly loopback?: Loopback;
   readonly meters: ClientApiMeters;
+  /** Usable after open(). */
+  readonly counter: ClientApiCounter;
   /** Take no new requests; resolves when the answers are out. */
   drain(): Promise<void>;
   close(): Promise<void>;

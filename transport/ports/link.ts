@@ -8,16 +8,6 @@ export interface LinkMessage {
   readonly reply?: string | undefined;
 }
 
-/** A request from a client in a node's own process. */
-export interface LocalRequest extends LinkMessage {
-  /** Identifies the client's connection. */
-  readonly inbox: string;
-  answer(message: LinkMessage): void;
-}
-
-/** Hands a request to the node directly. False: the node does not serve that subject now. */
-export type Loopback = (request: LocalRequest) => boolean;
-
 /** An open-ended stream of answers to one request. */
 export interface LinkStream {
   close(): void;

@@ -35,6 +35,8 @@ export const headerNames = {
   connection: 'Quorate-Connection',
   /** The subject of a session without the cluster's name, where a reply subject cannot carry it. */
   session: 'Quorate-Session',
+  /** `yes`: the sender only tests whether NATS lets it publish here. The answer is empty. */
+  probe: 'Quorate-Probe',
   /** Announces a request of this size, which follows in pieces. */
   requestBytes: 'Quorate-Request-Bytes',
   /** `<n>/<total>`, from 1. */

@@ -15,15 +15,15 @@ export interface TestEtcdApi {
   close(): Promise<void>;
 }
 
-export async function startTestEtcdApi(
-  { servers, clusterName }: Pick<TestCluster, 'servers' | 'clusterName'>,
-  member: string | null = null,
-): Promise<TestEtcdApi> {
+export async function startTestEtcdApi({
+  servers,
+  clusterName,
+}: Pick<TestCluster, 'servers' | 'clusterName'>): Promise<TestEtcdApi> {
   const link = await connectLink({ servers }, realClock);
-  const cluster = await openClusterClient(link, clusterName, member);
+  const cluster = await openClusterClient(link, clusterName, null);
   const etcdApi = openEtcdServer({
     cluster,
-    member,
+    member: null,
     version: '3.6.0',
     request_bytes_max: limits.request_bytes_max,
     clock: realClock,

@@ -38,6 +38,9 @@ export const bothClientApis = (simulated: ClientApi, own: ClientApi): ClientApi 
     return own.feed;
   },
   probe: () => simulated.probe(),
+  get counter() {
+    return own.counter;
+  },
   get meters() {
     return own.meters;
   },

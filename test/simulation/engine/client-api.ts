@@ -16,6 +16,7 @@ import { must } from '../checks/failure.js';
 import type { Incarnation } from '../../../deploy/testing/simulated/incarnation.js';
 import type { Network } from '../faults/network.js';
 import type { World } from '../../../deploy/testing/simulated/world.js';
+import { createClientApiCounter } from '../../../transport/client-api/metrics.js';
 
 export interface Question {
   readonly request: Request;
@@ -150,6 +151,7 @@ const clientApiOf = (endpoint: Endpoint): ClientApi => ({
   lead: (term) => void endpoint.terms.add(term),
   retire: (term) => void endpoint.terms.delete(term),
   probe: () => undefined,
+  counter: createClientApiCounter(),
   meters: { served: new Map(), streams_opened: 0, misdirected: 0, links: [] },
   drain() {
     endpoint.serving = false;

@@ -9,6 +9,7 @@ import { guardLeader } from '../../../transport/etcd-api/require-leader.js';
 import { createOpenStreams } from '../../../transport/etcd-api/open-streams.js';
 import { manualClock, turn } from '../../client/manual-clock.js';
 import { scriptedLink } from '../../client/scripted-link.js';
+import { ANONYMOUS } from '../../../machines/common/api/principal.js';
 
 type Leader = 'heard' | 'none' | 'unknown' | 'nobody answers';
 const answers = { heard: true, none: false, unknown: null } as const;
@@ -54,6 +55,7 @@ function guarded(leader: Leader, started: Promise<void> = Promise.resolve()) {
 }
 
 const callerOf = (requireLeader: boolean, signal = new AbortController().signal): Caller => ({
+  principal: ANONYMOUS,
   remaining_ms: Infinity,
   requireLeader,
   connection: { seen_index: 0 },

@@ -18,6 +18,7 @@ import { connectLink } from '../../../transport/nats/link.js';
 import { startTestEtcdApi } from '../../process/support/etcd-api.js';
 import { withCluster } from '../../process/support/with-cluster.js';
 import { answerOf, framed, openSession } from './raw-client.js';
+import { ANONYMOUS } from '../../../machines/common/api/principal.js';
 
 const cluster = await withCluster({ nodes: 1 });
 const api = await startTestEtcdApi(cluster);
@@ -66,6 +67,7 @@ function streamSlowly(meanwhile: () => Promise<unknown>, through: ClusterPort = 
   let full = false;
   return new Promise((resolve, reject) => {
     const listener = rangeStreamMethod(context, () => Promise.resolve())({
+      principal: ANONYMOUS,
       remaining_ms: Infinity,
       requireLeader: false,
       connection: { seen_index: 0 },

@@ -15,6 +15,7 @@ import { messageType } from '../../../transport/etcd-api/schema.js';
 import { watchService } from '../../../transport/etcd-api/services/watch.js';
 import { turn } from '../../client/manual-clock.js';
 import { type Opened, type ScriptedLink, scriptedLink } from '../../client/scripted-link.js';
+import { ANONYMOUS } from '../../../machines/common/api/principal.js';
 
 const type = () => messageType('etcdserverpb.WatchResponse');
 
@@ -31,6 +32,7 @@ beforeEach(async () => {
   const open = watchService(context, realClock, makeTurns(realClock)).streams['Watch'];
   assert.ok(open !== undefined);
   listener = open({
+    principal: ANONYMOUS,
     remaining_ms: Infinity,
     requireLeader: false,
     connection: { seen_index: 0 },

@@ -1,6 +1,7 @@
 /** etcd's JSON gateway: its services over HTTP, with the paths of grpc-gateway. */
 import { STATUS_CODES } from 'node:http';
 import { badRequest, errorOf, httpStatus, type QuorateError } from '../../../machines/common/api/errors.js';
+import { ANONYMOUS } from '../../../machines/common/api/principal.js';
 import { parseTimeout } from '../../grpc/metadata.js';
 import { Status } from '../../grpc/status.js';
 import type { HttpListener, HttpRequest, HttpResponse, HttpRoutes } from './http-types.js';
@@ -198,6 +199,7 @@ function callerOf(connection: Connection, request: HttpRequest, response: HttpRe
   const controller = new AbortController();
   response.on('close', () => controller.abort());
   return {
+    principal: ANONYMOUS,
     remaining_ms: readTimeout(headerOf(request, 'grpc-timeout')),
     requireLeader: headerOf(request, 'grpc-metadata-hasleader') === 'true',
     signal: controller.signal,

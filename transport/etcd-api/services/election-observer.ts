@@ -67,7 +67,7 @@ export function observe(context: ServiceContext, streaming: Streaming): StreamLi
     const revision = await look(name);
     if (over) return;
     const asked = { ...defaultWatch(candidates(name)), start_revision: revision + 1 };
-    const watch = context.cluster.watch(asked, {
+    const watch = context.cluster.watch(asked, streaming.principal, {
       created: () => undefined,
       fragment: () => undefined,
       dropFragments: () => undefined,

@@ -33,7 +33,7 @@ export async function contend(
 ): Promise<QueuedKey & { readonly lease: bigint }> {
   const given = toId(message.lease);
   const lease = given === 0n ? await grant(context, caller) : given;
-  const queued = await context.cluster.contend(toBytes(message.name), lease, value, caller.signal);
+  const queued = await context.cluster.contend(toBytes(message.name), lease, value, caller);
   noteSeen(caller.connection, queued.header);
   return { ...queued, lease };
 }

@@ -43,7 +43,10 @@ export const snapshotMethod =
       if (started) return;
       started = true;
       // As in etcd, a learner gives its own state. It serves no linearizable reads.
-      openDownload(senderOf(context, closed.signal), { member: member ?? undefined, serializable: isLearner() })
+      openDownload(senderOf(context, streaming, closed.signal), {
+        member: member ?? undefined,
+        serializable: isLearner(),
+      })
         .then((download) => sendFile(download, streaming, drained), explainUnavailable)
         .then(
           () => streaming.end(),
@@ -63,11 +66,11 @@ export const snapshotMethod =
   };
 
 const senderOf =
-  ({ cluster }: ServiceContext, signal: AbortSignal): SendRequest =>
+  ({ cluster }: ServiceContext, { principal }: Streaming, signal: AbortSignal): SendRequest =>
   async (op, body, member) => {
     if (!isOptional(op)) signal.throwIfAborted();
     const timeout_ms = isOptional(op) ? OPTIONAL_MS : limits.request_timeout_ms;
-    const answered = await cluster.request({ op, body } as Request, { member, timeout_ms });
+    const answered = await cluster.request({ op, body } as Request, { principal, member, timeout_ms });
     return resultOf(answered, op) as ResultBody<typeof op>;
   };
 

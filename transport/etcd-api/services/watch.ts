@@ -99,7 +99,7 @@ function create(stream: Stream, message: CreateMessage): void {
     cancelled: null,
   };
   watchers.set(id, watcher);
-  watcher.watch = context.cluster.watch(request, {
+  watcher.watch = context.cluster.watch(request, stream.streaming.principal, {
     created: (header, revision) => begin(stream, watcher, header, revision),
     fragment: (revision, events) => orCancel(stream, watcher, () => addFragment(stream, watcher, revision, events)),
     dropFragments: () => dropFragments(stream, watcher),

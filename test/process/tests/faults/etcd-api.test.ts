@@ -9,10 +9,13 @@ import { messageType } from '../../../../transport/etcd-api/schema.js';
 import { answerOf, cut, framed, openSession, type RawSession } from '../../../transport/etcd-api/raw-client.js';
 import { startTestEtcdApi, type TestEtcdApi } from '../../support/etcd-api.js';
 import { withCluster } from '../../support/with-cluster.js';
+import { freePorts } from '../../../../deploy/up/nats-server.js';
 
 let etcdApi: TestEtcdApi;
 let session: RawSession;
-const cluster = await withCluster();
+const ports = await freePorts(3);
+const urlOf = (name: string) => `http://127.0.0.1:${ports[Number(name.slice(1)) - 1]}`;
+const cluster = await withCluster({ flags: (name) => ({ 'listen-client-urls': urlOf(name) }) });
 before(async () => {
   etcdApi = await startTestEtcdApi(cluster);
   session = await openSession(etcdApi.port);
@@ -35,7 +38,6 @@ async function outcomeOf(asked: ReturnType<RawSession['say']>): Promise<readonly
 
 /** As etcd's Go client reads in its transactional memory: once linearizably, then at that revision from any member. */
 test('a serializable read at a revision that its member has not seen yet is answered all the same', async () => {
-  const etcdApis = await Promise.all(cluster.names.map((name) => startTestEtcdApi(cluster, name)));
   const key = 'a2V5';
   const ask = async (url: string, path: string, body: object) => {
     const answer = await fetch(`${url}/v3/${path}`, { method: 'POST', body: JSON.stringify(body) });
@@ -44,14 +46,13 @@ test('a serializable read at a revision that its member has not seen yet is answ
   for (let round = 0; round < 10; round++) {
     const { header } = await ask(etcdApi.url, 'kv/put', { key, value: key });
     const read = { key, serializable: true, revision: header?.revision };
-    for (const { url } of etcdApis) {
+    for (const url of cluster.names.map(urlOf)) {
       assert.equal((await ask(url, 'kv/range', read)).error, undefined);
       assert.equal((await ask(url, 'kv/txn', { success: [{ request_range: read }] })).error, undefined);
     }
   }
   const future = await ask(etcdApi.url, 'kv/range', { key, serializable: true, revision: '1000000' });
   assert.equal(future.error, 'etcdserver: mvcc: required revision is a future revision');
-  await Promise.all(etcdApis.map((each) => each.close()));
 });
 
 test('without a quorum calls end in time, require-leader calls fail at once, and a watch goes on', async () => {
@@ -131,23 +132,19 @@ interface WatchResponse {
 
 /** A member that has just lost its leader counts on it for an election timeout. */
 async function untilLeaderless(member: string): Promise<void> {
-  const own = await startTestEtcdApi(cluster, member);
   for (let leader: string | undefined = 'some'; (leader ?? '0') !== '0';) {
-    const answer = await fetch(`${own.url}/v3/maintenance/status`, { method: 'POST', body: '{}' });
+    const answer = await fetch(`${urlOf(member)}/v3/maintenance/status`, { method: 'POST', body: '{}' });
     ({ leader } = (await answer.json()) as { readonly leader?: string });
   }
-  await own.close();
 }
 
-/** What a watch from the beginning delivers first, at an API server that starts now on a node. */
+/** What a watch from the beginning delivers first, at the API server of a node. */
 async function firstPutAt(member: string, key: string): Promise<string> {
-  const own = await startTestEtcdApi(cluster, member);
-  const client = new Etcd3({ hosts: own.url });
+  const client = new Etcd3({ hosts: urlOf(member) });
   const watcher = client.watch().key(key).startRevision('1').watcher();
   const [{ value }] = (await once(watcher, 'put')) as [IKeyValue];
   await watcher.cancel();
   client.close();
-  await own.close();
   return value.toString();
 }
 

@@ -1,0 +1,130 @@
+/** The calls of a node's etcd API: which go to that node, which over NATS, and what a retry keeps. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { openClusterClient } from '../../client/etcd-api/cluster-client.js';
+import { defaultRange } from '../../machines/common/api/default-requests.js';
+import { errorOf } from '../../machines/common/api/errors.js';
+import { ANONYMOUS } from '../../machines/common/api/principal.js';
+import { type ClusterId, index, memberId } from '../../machines/common/raft-types.js';
+import type { PendingRequest, Request } from '../../transport/ports/client-api.js';
+import { LinkError } from '../../transport/ports/link.js';
+import type { NodeStatus } from '../../transport/ports/own-node.js';
+import { headerNames } from '../../transport/wire/codec.js';
+import { bytesOf } from '../store/kv-steps.js';
+import { follow } from './client-of.js';
+import { manualClock, turn } from './manual-clock.js';
+import { noAnswer, okAnswer, scriptedLink } from './scripted-link.js';
+
+const range: Request = { op: 'kv.range', body: defaultRange(bytesOf('a')) };
+const write: Request = { op: 'kv.compact', body: { revision: 1, physical: false } };
+const move: Request = { op: 'maintenance.moveleader', body: { target: memberId(2n) } };
+const leading: NodeStatus = { cluster: 0xc0ffeen as ClusterId, commit: index(40), isReady: true, isLeader: true };
+
+async function apiOf(status: NodeStatus | null) {
+  const [link, clock] = [scriptedLink(), manualClock()];
+  const nats = { probes: 0, says: 'noResponders' as LinkError['reason'] };
+  link.request = () => {
+    nats.probes++;
+    return Promise.reject(new LinkError(nats.says, nats.says));
+  };
+  const own = { status, received: [] as PendingRequest[], stepDown: (): void => undefined };
+  const node = {
+    status: () => own.status,
+    request: (pending: PendingRequest) => void own.received.push(pending),
+    watch: () => assert.fail('no watch'),
+    onStepDown: (listener: () => void) => void (own.stepDown = listener),
+  };
+  const api = await openClusterClient(link, 'quorate', { name: 'n1', node }, clock);
+  const call = async (request: Request) => {
+    const outcome = follow(api.request(request, { principal: ANONYMOUS, timeout_ms: 5_000, member: 'n1' }));
+    await turn();
+    return { outcome, pending: own.received.pop() };
+  };
+  return { link, clock, nats, own, call };
+}
+
+test('a leader serves reads and writes itself, and no read is older than an earlier answer', async () => {
+  const { link, call } = await apiOf(leading);
+  const written = await call(write);
+  const answer = okAnswer(write);
+  written.pending?.answer(answer);
+  await turn();
+  assert.equal(written.outcome.value, answer);
+  assert.equal(written.pending?.principal, ANONYMOUS);
+  assert.equal((await call(range)).pending?.after_index, answer.ok && answer.header.raft_index);
+  assert.deepEqual(link.sent, []);
+});
+
+test('a follower serves reads, and a node that does not run yet serves nothing', async () => {
+  const follower = await apiOf({ ...leading, isLeader: false });
+  assert.ok((await follower.call(range)).pending);
+  assert.equal((await follower.call(write)).pending, undefined);
+  assert.equal(follower.link.sent[0]?.subject, 'quorate.batch');
+  const starting = await apiOf(null);
+  assert.equal((await starting.call(range)).pending, undefined);
+  assert.equal(starting.link.sent.length, 1);
+});
+
+test('[safety] a write goes on over NATS with its id, first index and cluster, and stays in doubt', async () => {
+  const { link, clock, call } = await apiOf(leading);
+  const { outcome, pending } = await call(write);
+  assert.equal(pending?.id?.since, 40);
+  pending.answer(noAnswer('LeaderChanged', true));
+  await turn();
+  const [sent] = link.sent;
+  assert.deepEqual(sent?.requests, [{ number: pending.id.number, since: 40, request: write }]);
+  assert.deepEqual(sent.client, pending.id.client);
+  assert.equal(sent.headers.get(headerNames.clusterId), String(0xc0ffee));
+  link.onSent = (each) => each.fail('noResponders');
+  sent.fail('noResponders');
+  await clock.pass(5_100);
+  assert.equal(outcome.error?.maybe_applied, true);
+});
+
+test('after a step down, a prompt answer counts, and a write without one goes to the new leader', async () => {
+  const { link, clock, own, call } = await apiOf(leading);
+  const [soon, never] = [await call(write), await call(write)];
+  own.stepDown();
+  await clock.pass(50);
+  soon.pending?.answer(okAnswer(write));
+  await clock.pass(500);
+  const resent = link.sent.flatMap(({ requests }) => requests.map(({ number }) => number));
+  assert.deepEqual([soon.outcome.state, resent], ['ok', [never.pending?.id?.number]]);
+});
+
+test('a read goes to the cluster if the node cannot serve it; an outcome and a transfer do not', async () => {
+  for (const [request, error, messages] of [
+    [range, 'NoLeader', 1],
+    [range, 'NotSupportedForLearner', 1],
+    [range, 'Timeout', 1],
+    [range, 'Compacted', 0],
+    [write, 'Compacted', 0],
+    [move, 'NotLeader', 0],
+    [move, 'LeaderChanged', 0],
+  ] as const) {
+    const { link, call } = await apiOf(leading);
+    const { outcome, pending } = await call(request);
+    pending?.answer(noAnswer(error));
+    await turn();
+    assert.equal(link.sent.length, messages, error);
+    assert.equal(outcome.error?.message, messages === 0 ? errorOf(error).message : undefined);
+  }
+});
+
+test('the verdict of NATS is shared by calls, renewed while in use, and kept while NATS is away', async () => {
+  const { clock, nats, call } = await apiOf(leading);
+  const isServed = async (): Promise<boolean> => (await call(write)).pending !== undefined;
+  assert.deepEqual([await isServed(), await isServed(), nats.probes], [true, true, 1]);
+  nats.says = 'disconnected';
+  await clock.pass(1_000);
+  assert.equal(await isServed(), true);
+  nats.says = 'denied';
+  await clock.pass(600);
+  assert.deepEqual([await isServed(), await isServed()], [true, false], 'the first call does not wait for the probe');
+  nats.says = 'timeout';
+  await clock.pass(1_000);
+  assert.equal(await isServed(), false);
+  nats.says = 'noResponders';
+  await clock.pass(1_000);
+  assert.equal(await isServed(), true);
+});

@@ -1,0 +1,23 @@
+/** The port through which a node's etcd API reaches that node. Everything passes as objects. */
+import type { ClusterId, Index } from '../../machines/common/raft-types.js';
+import type { ClientApiHandlers, PendingRequest } from './client-api.js';
+
+export interface NodeStatus {
+  readonly cluster: ClusterId;
+  readonly commit: Index;
+  /** It is a voter, knows a leader, and has a state to serve from. */
+  readonly isReady: boolean;
+  /** It accepts writes. */
+  readonly isLeader: boolean;
+}
+
+export interface OwnNode {
+  /** Null while the node's actors are not running. */
+  status(): NodeStatus | null;
+  /** Only while there is a status. The request may stay unanswered if the node ends. */
+  request(pending: PendingRequest): void;
+  /** Only while there is a status. */
+  readonly watch: ClientApiHandlers['watching'];
+  /** Calls back whenever the node stops accepting writes. */
+  onStepDown(listener: () => void): void;
+}
