@@ -4,7 +4,7 @@
  * "Raft §n" in this folder cites "In Search of an Understandable Consensus Algorithm" (Ongaro and Ousterhout, 2014);
  * "thesis §n" cites "Consensus: Bridging Theory and Practice" (Ongaro, 2014).
  */
-import type { SnapshotFrom } from 'xstate';
+import type { StateValue } from 'xstate';
 import type { Role } from '../common/raft-types.js';
 import { candidate, preCandidate } from './candidate.js';
 import { initialContext } from './context.js';
@@ -12,8 +12,6 @@ import { follower } from './follower.js';
 import { leader } from './leader.js';
 import { learner } from './learner.js';
 import { raft } from './setup.js';
-
-export type { RaftContext, RaftInput, RaftSettings } from './context.js';
 
 export const raftChart = raft.createMachine({
   id: 'raft',
@@ -46,10 +44,7 @@ export const raftChart = raft.createMachine({
   },
 });
 
-type RaftSnapshot = SnapshotFrom<typeof raftChart>;
-
 /** The role is the name of the top-level state. */
-export function roleOf(snapshot: RaftSnapshot): Role {
-  const { value } = snapshot;
+export function roleOf({ value }: { readonly value: StateValue }): Role {
   return (typeof value === 'string' ? value : Object.keys(value)[0]) as Role;
 }

@@ -21,7 +21,7 @@ import * as replication from './replication.js';
 import * as snapshots from './snapshots.js';
 
 function notProvided(name: string): never {
-  throw new Error(`raft's action '${name}' is not provided: hand it in with raftChart.provide({ actions })`);
+  throw new Error(`raft's action '${name}' is not provided: hand it in with provide({ actions })`);
 }
 
 const base = setup({

@@ -115,6 +115,7 @@ export const confined: readonly { readonly what: string; readonly allowedIn: Reg
 /** Tables that are read from top to bottom, and better in one piece. */
 export const contractTables: readonly string[] = [
   'machines/common/raft-types.ts',
+  'machines/released-raft.ts',
   'machines/common/api/errors.ts',
   'store/ports.ts',
   'client/types.ts',
@@ -158,7 +159,7 @@ export const entrances: readonly RegExp[] = [
   /^deploy\/inspector\/page\/main\.tsx$/,
   /^deploy\/ctl\/(main|job\/guard)\.ts$/,
   /^(client|deploy\/testing)\/index\.ts$/,
-  /^machines\/raft\/raft\.machine\.ts$/,
+  /^machines\/released-raft\.ts$/,
   /\.test\.ts$/,
   /^test\/.*\bmain\.ts$/,
   /^examples\//,
