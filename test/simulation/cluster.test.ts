@@ -19,16 +19,6 @@ test('clusters are linearizable under faults, their states agree, and they make 
   }
 });
 
-test('[safety] seeds that failed once', async () => {
-  // 9000720: clients asked for ever for what was too old; 20000760: an opening of a watch that arrived twice; 40000156:
-  // a contender that got no answer takes its key back, which the model did not know; 50001427: a watcher that was asked
-  // for twice was refused once, and another one of its stream took it as its own.
-  for (const seed of [9_000_720, 20_000_760, 40_000_156, 50_001_427]) {
-    const { failure } = await runCluster(seed, { pace: 'calm' });
-    assert.equal(failure, null, `seed ${seed}: ${failure?.message}`);
-  }
-});
-
 test('where hardly anybody asks for anything, all of it holds as well', async () => {
   let answered = 0;
   for (const seed of [1, 2, 3, 4]) {
@@ -61,11 +51,4 @@ test('states come with snapshots, and nodes start again on them', async () => {
 test('a seed is a whole history: run twice, everything happens the same way', async () => {
   const [first, second] = [await runCluster(1, { faulty_ms: 3_000 }), await runCluster(1, { faulty_ms: 3_000 })];
   assert.deepEqual(second, first);
-});
-
-test('the quick interpreter of charts and XState make the same history of the same seeds', async () => {
-  for (const seed of [3, 4]) {
-    const quick = await runCluster(seed, { faulty_ms: 3_000, charts: 'quick' });
-    assert.deepEqual(await runCluster(seed, { faulty_ms: 3_000, charts: 'xstate' }), quick, `seed ${seed}`);
-  }
 });

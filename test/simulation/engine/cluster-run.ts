@@ -9,7 +9,7 @@ import { startClients, type ClientSettings } from './clients.js';
 import { type Cluster, type ClusterMember, type ClusterTwist, createCluster } from './cluster.js';
 import { must, SimulationFailure } from '../checks/failure.js';
 import { type Actor, comeBack, disturb, drawKinds, endFaults, type Stage } from '../faults/faults.js';
-import { type Charts, controlled, settled } from './globals.js';
+import { controlled, settled } from './globals.js';
 import { createHistory, type History } from '../checks/history.js';
 import { converge } from '../members/convergence.js';
 import { currentMachines, isDismissed } from '../members/machines.js';
@@ -31,7 +31,6 @@ export interface ClusterRunOptions {
   /** Instead of what the swarm would draw. */
   readonly kinds?: readonly string[];
   readonly twist?: ClusterTwist;
-  readonly charts?: Charts;
   readonly clients?: Partial<ClientSettings>;
   /** How many of the product's own clients; by default none, one or two. */
   readonly sessions?: number;
@@ -67,9 +66,7 @@ export function runCluster(seed: number, options: ClusterRunOptions = {}): Promi
   const stage = stageOf(cluster);
   const kinds = options.kinds ?? drawKinds(stage);
   const history = createHistory();
-  return controlled(
-    world,
-    async () => {
+  return controlled(world, async () => {
       for (const member of cluster.members) cluster.start(member);
       const load = startClients(world, cluster.clientNetwork, history, {
         ...drawClients(cluster, pace),
@@ -118,7 +115,6 @@ export function runCluster(seed: number, options: ClusterRunOptions = {}): Promi
         },
       };
     },
-    options.charts,
   );
 }
 

@@ -12,6 +12,7 @@ import type {
   Term,
 } from '../../../machines/common/raft-types.js';
 import type { RaftInput } from '../../../machines/raft/context.js';
+import { withDirectSteps } from '../../../machines/raft/direct-steps.js';
 import { termAt } from '../../../machines/raft/unstable-log.js';
 import { createIncarnation, type Incarnation } from '../../../deploy/testing/simulated/incarnation.js';
 import { createLogActor, createStateActor } from './raft-actors.js';
@@ -44,12 +45,12 @@ export function startRaftNode(disk: RaftDisk, ports: RaftPorts): RaftNode {
   disk.epoch++;
   checks.started(disk);
 
-  const actor = createActor(
-    ports.machine.provide({
-      actions: { ready: (_, { effects }) => effects.forEach((effect) => handle(ports.effect(effect))) },
-    }),
-    { input: inputOf(disk, ports), clock: incarnation.clock },
-  );
+  const chart = ports.machine.provide({
+    actions: { ready: (_, { effects }) => effects.forEach((effect) => handle(ports.effect(effect))) },
+  });
+  // As in a node that is not inspected.
+  const logic = withDirectSteps(chart, () => false);
+  const actor = createActor(logic, { input: inputOf(disk, ports), clock: incarnation.clock });
   const sendEvent = (event: RaftEvent): void => {
     if (incarnation.state !== 'running') return incarnation.reach(() => sendEvent(event));
     actor.send(event);

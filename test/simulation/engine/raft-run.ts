@@ -1,5 +1,5 @@
 /** One seed of the raft cluster: faults drawn by swarm, load all along, then peace, in which it must make progress. */
-import { type Charts, controlled } from './globals.js';
+import { controlled } from './globals.js';
 import { SimulationFailure } from '../checks/failure.js';
 import { disturb, drawKinds, endFaults, type Stage } from '../faults/faults.js';
 import { loseStates } from '../faults/lost-states.js';
@@ -20,7 +20,6 @@ export interface RunOptions {
   readonly twist?: RaftTwist;
   /** Instead of what the swarm would draw. */
   readonly kinds?: readonly string[];
-  readonly charts?: Charts;
   /** Receives a readable line for each event. */
   readonly trace?: (line: string) => void;
 }
@@ -60,7 +59,6 @@ export function runRaft(seed: number, options: RunOptions = {}): Promise<Report>
         counts: { ...cluster.counts, committed: cluster.checks.committed, terms: cluster.checks.terms },
       };
     },
-    options.charts,
   );
 }
 

@@ -156,7 +156,7 @@ async function takeLock(
   if (chance.happens(0.8)) await askService(link, 'lock.unlock', { key }, 1500);
 }
 
-async function askService(link: MemoryLink, op: string, body: unknown, timeout_ms: number): Promise<unknown> {
+export async function askService(link: MemoryLink, op: string, body: unknown, timeout_ms: number): Promise<unknown> {
   const headers = new Map([['Quorate-Timeout-Ms', String(timeout_ms)]]);
   const answer = await link.request(`simulated.${op}`, fromText(JSON.stringify(body)), headers, timeout_ms + 500);
   return JSON.parse(toText(answer.body) ?? '{}');

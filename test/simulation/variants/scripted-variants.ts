@@ -60,6 +60,28 @@ const playLateAnswers =
 export const playLateAnswer = playLateAnswers(false);
 export const playEarlierIncarnation = playLateAnswers(true);
 
+/** A member is killed in a flush, after the first write to its engine: whatever that holds, it must be a whole state. */
+export const playKilledFlush: Script = (seed, twist) =>
+  playCluster(seed, twist, async (stage) => {
+    const { cluster } = stage;
+    const { near } = await onlyTwoHaveIt(stage);
+    stage.apart(cluster.members);
+    await stage.pass(1_000);
+    let writes = 0;
+    near.engines.beforeWrite = () => (++writes === 1 ? Promise.resolve() : new Promise(() => undefined));
+    stage.put('a');
+    await stage.until('a member flushes', () => writes > 0);
+    await stage.pass(20);
+    cluster.stop(near, false);
+    cluster.start(near);
+    await stage.until('it follows again', () => cluster.clientNetwork.knowsLeader(near.name));
+    await stage.level(cluster.members);
+    for (const { name, kv } of cluster.members) {
+      const state = await stage.done(kv?.hashState() ?? Promise.reject(new Error(`${name} is down`)));
+      cluster.truth.compareState(name, state.applied, state.hash);
+    }
+  });
+
 /** A directory is emptied and its node started again: an empty log must not vote where a full one had promised. */
 export const playWiped: Script = (seed, twist) =>
   playCluster(seed, twist, async (stage) => {

@@ -6,26 +6,31 @@ import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { endChild } from '../../../../deploy/process-control.js';
 import { freePorts, startNatsServers } from '../../../../deploy/up/nats-server.js';
+import { assertKept, startLoad } from '../../support/load.js';
 import { startMixedLoad } from '../../support/mixed-load.js';
 import { makeRealDirectory } from '../../support/real-directory.js';
 import { withCluster } from '../../support/with-cluster.js';
 import { leaderOf } from '../../support/cluster.js';
 
-test('SIGTERM of each node, the leader twice, under calls of every kind: none fails', async (t) => {
+test('SIGTERM of each node, the leader twice, under calls of every kind: none fails, no write is lost', async (t) => {
   const cluster = await withCluster({}, t);
   const client = await cluster.connect();
   const load = await startMixedLoad(cluster);
+  const writes = startLoad(client);
+  const more = () => Promise.all([load.more(5), writes.more(80)]);
   const restart = async (name: string) => {
-    await load.more(5);
+    await more();
     await load.during(cluster.kill(name, 'SIGTERM'));
     assert.deepEqual(await cluster.ended(name), { code: 0, signal: null }, cluster.output(name));
-    await load.more(5);
+    await more();
     await cluster.start(name);
   };
   await restart(await leaderOf(client, cluster.names));
   for (const name of cluster.names) await restart(name);
   await restart(await leaderOf(client, cluster.names));
-  assert.deepEqual(await load.stop(), []);
+  await writes.stop();
+  assert.deepEqual([...(await load.stop()), ...writes.failures], []);
+  await assertKept(client, writes);
 });
 
 test('a restart of three NATS servers, one after the other, under calls of every kind: none fails', async (t) => {
