@@ -73,7 +73,10 @@ script('[safety] a watcher whose opening arrives twice gets no event twice', asy
   // The others are lost, so that the numbers have no gap.
   const arriving = [own[0], other[1], own[2]] as LinkMessage[];
   const decoded = arriving.map((message) => decodeWatchMessage(message.body));
-  const eventCounts = decoded.map(({ number, responses }) => [number, responses.flatMap(({ events }) => events).length]);
+  const eventCounts = decoded.map(({ number, responses }) => [
+    number,
+    responses.flatMap(({ events }) => events).length,
+  ]);
   assert.deepEqual(Object.fromEntries(eventCounts), { 1: 0, 2: 2, 3: 1 });
   for (const message of arriving) handlers.message(message);
   await stage.done(client.kv.put('c', 'afterwards'));

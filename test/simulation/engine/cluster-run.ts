@@ -67,55 +67,54 @@ export function runCluster(seed: number, options: ClusterRunOptions = {}): Promi
   const kinds = options.kinds ?? drawKinds(stage);
   const history = createHistory();
   return controlled(world, async () => {
-      for (const member of cluster.members) cluster.start(member);
-      const load = startClients(world, cluster.clientNetwork, history, {
-        ...drawClients(cluster, pace),
-        ...options.clients,
-      });
-      const sessions = startSessions(cluster, options.sessions ?? world.chance.pick(USUAL_SESSIONS));
-      const faulty_ms = options.faulty_ms ?? usual_faulty_ms[pace];
-      const operator = options.membership ? await startOperator(cluster, faulty_ms, trace) : null;
-      const members = () => (operator === null ? cluster.members : currentMachines(cluster));
-      let undecided = 0;
-      try {
-        disturb(stage, kinds, faulty_ms, trace);
-        await advance(cluster, faulty_ms);
-        endFaults(stage);
-        makeDisksWhole(cluster);
-        trace('peace');
-        if (operator !== null) await converge(operator, (while_ms) => advance(cluster, world.now_ms() + while_ms));
-        await makeProgress(cluster, members, load.counts);
-        load.stop();
-        sessions.stop();
-        await settleSessions(cluster, sessions);
-        undecided = await agree(cluster, members, history);
-        operator?.judge();
-        sessions.judge(kinds.includes('drift') ? drift_max : 1);
-      } catch (error) {
-        if (!(error instanceof SimulationFailure)) throw error;
-        cluster.failure ??= error;
-      }
-      return {
-        seed,
-        simulated_ms: world.now_ms(),
-        steps: world.steps,
-        hash: world.hash,
-        faults: kinds,
-        failure: cluster.failure,
-        counts: {
-          ...load.counts,
-          ...sessions.counts,
-          ...operator?.counts(),
-          entries: cluster.truth.length,
-          revision: cluster.truth.state.revision,
-          ...cluster.truth.counts,
-          ...cluster.counts,
-          terms: cluster.checks.terms,
-          undecided,
-        },
-      };
-    },
-  );
+    for (const member of cluster.members) cluster.start(member);
+    const load = startClients(world, cluster.clientNetwork, history, {
+      ...drawClients(cluster, pace),
+      ...options.clients,
+    });
+    const sessions = startSessions(cluster, options.sessions ?? world.chance.pick(USUAL_SESSIONS));
+    const faulty_ms = options.faulty_ms ?? usual_faulty_ms[pace];
+    const operator = options.membership ? await startOperator(cluster, faulty_ms, trace) : null;
+    const members = () => (operator === null ? cluster.members : currentMachines(cluster));
+    let undecided = 0;
+    try {
+      disturb(stage, kinds, faulty_ms, trace);
+      await advance(cluster, faulty_ms);
+      endFaults(stage);
+      makeDisksWhole(cluster);
+      trace('peace');
+      if (operator !== null) await converge(operator, (while_ms) => advance(cluster, world.now_ms() + while_ms));
+      await makeProgress(cluster, members, load.counts);
+      load.stop();
+      sessions.stop();
+      await settleSessions(cluster, sessions);
+      undecided = await agree(cluster, members, history);
+      operator?.judge();
+      sessions.judge(kinds.includes('drift') ? drift_max : 1);
+    } catch (error) {
+      if (!(error instanceof SimulationFailure)) throw error;
+      cluster.failure ??= error;
+    }
+    return {
+      seed,
+      simulated_ms: world.now_ms(),
+      steps: world.steps,
+      hash: world.hash,
+      faults: kinds,
+      failure: cluster.failure,
+      counts: {
+        ...load.counts,
+        ...sessions.counts,
+        ...operator?.counts(),
+        entries: cluster.truth.length,
+        revision: cluster.truth.state.revision,
+        ...cluster.truth.counts,
+        ...cluster.counts,
+        terms: cluster.checks.terms,
+        undecided,
+      },
+    };
+  });
 }
 
 /** By how much a node's clock may be fast (test/simulation/faults/faults.ts). */

@@ -34,32 +34,29 @@ export function runRaft(seed: number, options: RunOptions = {}): Promise<Report>
   const kinds = options.kinds ?? drawKinds(stage);
   // Chosen by name only: with one more kind to draw from, every seed would be another history.
   const others = { ...stage.others, loseStates: loseStates(cluster, stage.actors) };
-  return controlled(
-    world,
-    () => {
-      for (const member of cluster.members) cluster.start(member);
-      const trace = (what: string): void => options.trace?.(`${world.now_ms().toFixed(1).padStart(9)}  ${what}`);
-      const faulty_ms = options.faulty_ms ?? 20_000;
-      try {
-        load(cluster, faulty_ms);
-        disturb({ ...stage, others }, kinds, faulty_ms, trace);
-        advance(cluster, faulty_ms);
-        makePeace(cluster, stage, trace);
-      } catch (error) {
-        if (!(error instanceof SimulationFailure)) throw error;
-        cluster.failure ??= error;
-      }
-      return {
-        seed,
-        simulated_ms: world.now_ms(),
-        steps: world.steps,
-        hash: world.hash,
-        faults: kinds,
-        failure: cluster.failure,
-        counts: { ...cluster.counts, committed: cluster.checks.committed, terms: cluster.checks.terms },
-      };
-    },
-  );
+  return controlled(world, () => {
+    for (const member of cluster.members) cluster.start(member);
+    const trace = (what: string): void => options.trace?.(`${world.now_ms().toFixed(1).padStart(9)}  ${what}`);
+    const faulty_ms = options.faulty_ms ?? 20_000;
+    try {
+      load(cluster, faulty_ms);
+      disturb({ ...stage, others }, kinds, faulty_ms, trace);
+      advance(cluster, faulty_ms);
+      makePeace(cluster, stage, trace);
+    } catch (error) {
+      if (!(error instanceof SimulationFailure)) throw error;
+      cluster.failure ??= error;
+    }
+    return {
+      seed,
+      simulated_ms: world.now_ms(),
+      steps: world.steps,
+      hash: world.hash,
+      faults: kinds,
+      failure: cluster.failure,
+      counts: { ...cluster.counts, committed: cluster.checks.committed, terms: cluster.checks.terms },
+    };
+  });
 }
 
 function advance(cluster: RaftCluster, until_ms: number): void {
