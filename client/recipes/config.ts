@@ -1,4 +1,4 @@
-/** Configuration as JSON under one key: checked at the start, followed from then on, never replaced by a bad one. */
+/** Configuration as JSON under one key: validated at the start, then watched. An invalid value never takes effect. */
 import { QuorateError } from '../../machines/common/api/errors.js';
 import type { CallOptions, Client, KeyValue, ResponseHeader } from '../types.js';
 import { mapLiveView, type View } from './live-view.js';
@@ -10,7 +10,7 @@ export type Validate<T> = (value: unknown) => T;
 export interface ConfigOptions<T> {
   /** Used until a valid configuration is written. Without it, one must exist at the start. */
   readonly initial?: T | undefined;
-  /** Called with each new good configuration. */
+  /** Called with each new valid configuration. */
   readonly onChange?: ((config: T) => void) | undefined;
   /**
    * Called when an invalid configuration is written, the key is deleted, or the watch fails. The last valid
@@ -22,16 +22,16 @@ export interface ConfigOptions<T> {
 }
 
 export interface Config<T> {
-  /** The last good one. */
+  /** The last valid configuration. */
   readonly current: T;
-  /** The mod revision of the last good one; 0 for `initial`. */
+  /** The mod revision of `current`; 0 for `initial`. */
   readonly revision: number;
-  /** Checks it, and writes it for everyone. */
+  /** Validates the configuration, and writes it. */
   save(config: T, options?: CallOptions): Promise<ResponseHeader>;
   close(): void;
 }
 
-/** Reads the configuration under `key` and follows it. Rejects where there is no good one to begin with. */
+/** Reads the configuration under `key` and watches it. Rejects if there is no valid one at the start. */
 export async function openConfig<T>(
   client: Client,
   key: string,

@@ -11,14 +11,14 @@ import { retryUntilDone, type WaitOptions, onTimeoutOrAbort } from './wait.js';
 
 export interface ContenderParts {
   readonly session: Session;
-  /** As the inspector shows it. */
+  /** The name that the inspector shows. */
   readonly id: string;
   readonly inspect: Inspect | undefined;
   /** Puts or finds the contender's key, retrying until the outcome is certain or the signal aborts. */
   readonly claim: (signal: AbortSignal) => Promise<Claim>;
   /** The value of the contender's key. */
   readonly value: () => ClaimValue;
-  /** The prefix of the keys that must be gone when they are older than ours. */
+  /** The contender waits until no key under this prefix is older than its own. */
   readonly rivals: () => string;
   /** The start of the error text on a timeout. */
   readonly timeoutText: string;

@@ -10,7 +10,7 @@ import { awaitDeletion, awaitPut } from './wait-for-event.js';
 import { withTimeout, retryUntilDone, unlessAborted, type WaitOptions } from './wait.js';
 
 export interface DoubleBarrier {
-  /** Resolves when all have entered. Rejects with `too many clients` where more than that number come. */
+  /** Resolves when all have entered. Rejects with `too many clients` if more than `count` enter. */
   enter(options?: WaitOptions): Promise<void>;
   /** Resolves when all have left, or their sessions are over. */
   leave(options?: WaitOptions): Promise<void>;
@@ -61,7 +61,7 @@ export function createDoubleBarrier(session: Session, key: string, count: number
         await withdraw(session, own, signal);
         return;
       }
-      // The lowest waits for the highest, all others for the lowest: a process that dies is waited for no longer.
+      // The lowest key waits for the highest, and all others for the lowest. A dead process's key expires.
       const other = isLowest ? highest : lowest;
       if (!isLowest) await withdraw(session, own, signal);
       await awaitDeletion(client, other.key, other.modRevision + 1, signal);

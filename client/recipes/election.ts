@@ -17,17 +17,17 @@ export interface Election {
   readonly fencingToken: number | undefined;
   /** Whether it leads, as far as this process knows: a hint, like a mutex's `held`. */
   readonly leading: boolean;
-  /** Resolves, to the fencing token, when it leads. Once leading it only changes the value. */
+  /** Resolves to the fencing token once it leads. If it already leads, this only changes the value. */
   campaign(value: Bytes, options?: WaitOptions): Promise<number>;
   /** Changes the value while leading. Rejects with `election: not leader`. */
   proclaim(value: Bytes, options?: CallOptions): Promise<ResponseHeader>;
-  /** Lets the next one lead; nothing happens when it does not lead. */
+  /** Passes the leadership to the next candidate. Does nothing if it does not lead. */
   resign(): Promise<void>;
   /** The current leader's key and value. Rejects with `election: no leader`. */
   leader(options?: CallOptions): Promise<KeyValue>;
   /** Yields the leader's key whenever its value or the leader changes. Intermediate values may be skipped. */
   observe(options?: { readonly signal?: AbortSignal | undefined }): AsyncIterable<KeyValue>;
-  /** Holds for as long as it leads: the condition of every transaction that needs it. */
+  /** A comparison that is true while it leads. Guard the leader's transactions with it. */
   isLeader(): Comparison;
 }
 

@@ -11,7 +11,7 @@ export interface LivenessChange {
 }
 
 export interface LivenessProbe {
-  /** Shows that `name` lives, until it leaves or this process dies. */
+  /** Marks `name` as alive, until it leaves or this process dies. */
   join(name: string, options?: PresenceOptions): Promise<Pick<Presence, 'here' | 'leave'>>;
   /** The names that are alive now. */
   alive(options?: CallOptions): Promise<readonly string[]>;

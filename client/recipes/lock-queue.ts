@@ -138,8 +138,8 @@ export const confirmTurn = (
   waiter.found ? winFound(contestant, waiter, value, signal) : isThere(contestant.client, waiter, signal);
 
 /**
- * Waits until no key under `prefix` is older. Each waits for the deletion of the one just before it: when a holder
- * leaves, one waiter wakes and not all.
+ * Waits until no key under `prefix` is older. Each waiter watches only the key before its own, so a release
+ * wakes one waiter.
  */
 async function awaitOldest(client: Client, prefix: Bytes, revision: number, signal: AbortSignal): Promise<void> {
   for (;;) {

@@ -24,13 +24,13 @@ export interface Lock {
    * guarded by `isOwner()`.
    */
   readonly held: boolean;
-  /** Waits in the queue until it is ours; resolves to the fencing token. */
+  /** Waits in the queue for the lock, and resolves to the fencing token. */
   lock(options?: WaitOptions): Promise<number>;
-  /** Rejects with `mutex: Locked by another session` when another has it. */
+  /** Rejects with `mutex: Locked by another session` if another session holds it. */
   tryLock(options?: WaitOptions): Promise<number>;
   /** Rejects with `mutex: lock has already been released` when there is nothing to release. */
   unlock(): Promise<void>;
-  /** Holds for as long as the lock is ours: the condition of every transaction that needs it. */
+  /** A comparison that is true while the lock is held. Guard the holder's transactions with it. */
   isOwner(): Comparison;
 }
 

@@ -10,8 +10,8 @@ import { withTimeout, type WaitOptions } from './wait.js';
 
 interface Dequeuing {
   /**
-   * Takes out the first, and waits for one where there is none. An error with `maybe_applied` says that one may have
-   * been taken out: work that must not be lost needs a key of its own beside the queue.
+   * Removes and returns the first item, and waits if there is none. After an error with `maybe_applied`, an item may
+   * have been removed: work that must not be lost needs a key of its own beside the queue.
    */
   dequeue(options?: WaitOptions): Promise<Uint8Array>;
 }
@@ -64,8 +64,8 @@ async function take(client: Client, { key, modRevision }: KeyValue): Promise<boo
 }
 
 /**
- * Puts `value` under the next number after the last key of the prefix. The base key is written with each: without it a
- * number could be given a second time, after its first key was taken out.
+ * Puts `value` under the next number after the last key of the prefix. Each put also writes the base key, or a
+ * number could be reused after its item was dequeued.
  */
 async function putNext(client: Client, prefix: string, value: Bytes, options?: CallOptions): Promise<void> {
   const base = `__${prefix}`;

@@ -21,5 +21,5 @@ export function kvsOf(response: OpResponse | undefined): readonly KeyValue[] {
 
 export const bytesOf = (value: Bytes): Uint8Array => (typeof value === 'string' ? fromText(value) : value);
 
-/** Decodes UTF-8, which the keys of recipes are; otherwise gives one character per byte. */
+/** Decodes a recipe's key as UTF-8, or else as one character per byte. */
 export const textOf = (bytes: Uint8Array): string => toText(bytes) ?? String.fromCharCode(...bytes);

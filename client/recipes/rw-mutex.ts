@@ -1,4 +1,4 @@
-/** A lock that many readers share, or one writer has, in etcd's key scheme: readers wait for earlier writers only. */
+/** A reader-writer lock in etcd's key scheme: readers wait for earlier writers only. */
 import { errorOf } from '../../machines/common/api/errors.js';
 import { createContender } from './contender.js';
 import { isThere, lastBefore } from './lock-queue.js';
@@ -6,7 +6,7 @@ import { type Lock, lockBy, type RecipeOptions } from './mutex.js';
 import type { Session } from './session.js';
 import { putUniqueOf, type UniqueKey } from './unique-key.js';
 
-/** Each side locks and unlocks for itself; a reader that wants to write unlocks first. */
+/** The two locks are separate: a reader that wants to write unlocks first. */
 export interface RwMutex {
   readonly read: Lock;
   readonly write: Lock;

@@ -9,7 +9,7 @@ import { canceledError } from './wait.js';
 
 const DEFAULT_TTL_MS = 60_000;
 
-/** Shows a recipe's chart at work, to XState's inspector or to a function. */
+/** Receives the inspection events of a recipe's chart, as XState's inspector does. */
 export type Inspect = (event: InspectionEvent) => void;
 
 export interface SessionOptions {
@@ -17,7 +17,7 @@ export interface SessionOptions {
   readonly ttlMs?: number | undefined;
   /** A lease that exists already, in place of a new one. */
   readonly lease?: bigint | undefined;
-  /** Closes it. */
+  /** Closes the session when it aborts. */
   readonly signal?: AbortSignal | undefined;
   readonly inspect?: Inspect | undefined;
 }
@@ -36,7 +36,7 @@ export interface Session {
   readonly lost: Promise<Error>;
   /** Aborts when the session ends for any reason. Pass it to work that needs the session. */
   readonly signal: AbortSignal;
-  /** Stops the renewals: the lease and its keys live on for what remains of their time. */
+  /** Stops the renewals: the lease and its keys remain until the TTL has passed. */
   orphan(): void;
   /** Revokes the lease, which deletes its keys. */
   close(): Promise<void>;

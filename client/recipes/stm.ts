@@ -11,7 +11,7 @@ import { bytesOf, kvsOf } from './reads.js';
 import { withTimeout, type WaitOptions } from './wait.js';
 
 /**
- * What holds when it commits. Each includes the next:
+ * The guarantees of a commit, strongest first:
  * - `serializableSnapshot`: all reads are of one revision, and neither what was read nor what is written was changed
  *   since.
  * - `serializable`: all reads are of one revision, and what was read was not changed since.
@@ -42,7 +42,7 @@ export interface Transacted<T> {
   readonly response: TxnResponse;
 }
 
-/** Runs `apply` until it commits. It may run many times: nothing but its reads and writes may have an effect. */
+/** Runs `apply` until it commits. It may run many times, so it must have no other side effects. */
 export function transact<T>(
   client: Client,
   apply: (stm: Stm) => T | Promise<T>,
@@ -85,7 +85,7 @@ type Reads = ReadonlyMap<string, Read>;
 
 const keyName = (key: Bytes): string => toHex(bytesOf(key));
 
-/** All in one transaction, so of one revision. */
+/** Reads the keys in one transaction, so at one revision. */
 async function readAll(client: Client, keys: readonly Bytes[], signal: AbortSignal): Promise<Reads> {
   if (keys.length === 0) return new Map();
   const { responses } = await client.kv

@@ -8,16 +8,16 @@ import { decodeTask, encodeTask, newTask, recordKey, type Task } from './task-re
 import { type WorkerOptions, workOn } from './task-worker.js';
 
 export interface ScheduleOptions extends CallOptions {
-  /** How often it is tried at most; default 3. */
+  /** The maximum number of attempts; default 3. */
   readonly attemptsMax?: number | undefined;
 }
 
 export interface TaskScheduler {
   /** Rejects when there is a task of that name. */
   schedule(name: string, work: unknown, options?: ScheduleOptions): Promise<void>;
-  /** The task now; undefined where there is none. */
+  /** The task's current record; undefined if there is none. */
   task(name: string, options?: CallOptions): Promise<Task | undefined>;
-  /** The task now and after each change, until it is finished or has failed. States in between may be left out. */
+  /** The task now and after each change, until it is finished or has failed. Intermediate states may be skipped. */
   follow(name: string, options?: { readonly signal?: AbortSignal | undefined }): AsyncIterable<Task>;
   /** Runs scheduled tasks until `options.signal` aborts or the session ends. */
   work(session: Session, options: WorkerOptions): Promise<void>;

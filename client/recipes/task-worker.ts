@@ -1,4 +1,4 @@
-/** A worker takes tasks one after the other, each through its chart, for as long as its session lives. */
+/** A worker runs one task at a time, each in its own chart, until its session ends. */
 import { createActor, fromPromise, waitFor } from 'xstate';
 import { type TaskClaim, taskMachine } from '../../machines/client/task.machine.js';
 import { QuorateError } from '../../machines/common/api/errors.js';
@@ -30,7 +30,7 @@ export interface WorkerOptions {
    * Does the work. The signal aborts when the claim may be lost. Effects that must not repeat need the fencing token.
    */
   readonly run: (task: Task, hold: TaskHold) => unknown;
-  /** Ends the worker, after the task that it has. */
+  /** Ends the worker after its current task. */
   readonly signal?: AbortSignal | undefined;
   readonly inspect?: Inspect | undefined;
 }

@@ -6,7 +6,7 @@ import { onAbort } from '../connection/abort-signals.js';
 
 /** How long a call of a recipe may wait. */
 export interface WaitOptions {
-  /** Without one it waits as long as it takes. */
+  /** By default there is no time limit. */
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
 }

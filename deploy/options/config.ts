@@ -1,6 +1,6 @@
 /**
  * Where a value comes from: the flag, else QUORATE_… in the environment, else the file of --config-file, else the
- * default. An empty one is none. A bad one is refused with the flag's name, the value, and what would be right.
+ * default. An empty value is unset. The error for an invalid one has the flag, the value and the valid values.
  */
 import { readConfigFile } from './config-file.js';
 import { bare, readPath } from './spellings.js';
@@ -19,7 +19,7 @@ export interface Option<T> {
 }
 export type Options = Readonly<Record<string, Option<unknown>>>;
 
-/** By the flags' names; undefined where nothing is given and nothing preset. */
+/** By the flags' names; undefined for a flag without a value or a default. */
 export type Values<O extends Options> = {
   readonly [Name in keyof O]: O[Name] extends { readonly kind: Kind<infer T> }
     ? O[Name] extends { readonly preset: unknown }
@@ -37,8 +37,8 @@ export interface Given {
 export const environmentName = (flag: string): string => `QUORATE_${flag.toUpperCase().replaceAll('-', '_')}`;
 
 /**
- * The texts in force, by flag; those of the file only for what `options` knows. A flag that is given empty is in force
- * too: it brings back the default, whatever the environment and the file say.
+ * The effective text of each flag; the file counts only for flags in `options`. An empty flag is effective
+ * too: it restores the default, whatever the environment and the file hold.
  */
 export function collectTexts(options: Options, given: Given): ReadonlyMap<string, Sourced> {
   const fileName = textOf('config-file', given)?.text ?? '';

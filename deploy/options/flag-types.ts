@@ -10,7 +10,7 @@ export interface Kind<T> {
   readonly takes: string;
   /** Never shown, neither in errors nor in a printed command. */
   readonly secret?: (text: string) => boolean;
-  /** What its flag means where it is given without a value. */
+  /** The value of the flag when it is given alone. */
   readonly alone?: string;
   readonly read: (text: string) => T | undefined;
 }
@@ -92,7 +92,7 @@ export const serverUrl: Kind<string> = {
   read: (text) => (isAddress(bare(text)) ? urlIn(text, 'nats') : undefined),
 };
 
-/** Where to listen for HTTP; `127.0.0.1:2381` is one too. */
+/** Where to listen for HTTP; the scheme may be left out. */
 export const listenUrl: Kind<string> = {
   takes: 'a URL such as http://127.0.0.1:2381',
   read: (text) => {
@@ -122,7 +122,7 @@ export const pageUrl: Kind<string> = {
   read: (text) => (/^https?:\/\//i.test(bare(text)) && URL.canParse(bare(text)) ? bare(text) : undefined),
 };
 
-/** A stretch of time, above 0, in milliseconds. */
+/** A duration above 0, in milliseconds. */
 export const duration: Kind<number> = {
   takes: 'a duration above 0 such as 500ms, 2s or 1m',
   read: (text) => readDuration_ms(text) || undefined,

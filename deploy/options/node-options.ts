@@ -185,7 +185,7 @@ function forcedCluster(text = 'false'): Pick<NodeSettings, 'force_new_cluster'> 
   return truth === false ? {} : { force_new_cluster: truth === true ? '' : text };
 }
 
-/** A heartbeat is two ticks, so that its moment is known to half an interval. */
+/** A heartbeat is two ticks, so that timers have a resolution of half its interval. */
 function protocolTime(heartbeat_ms: number, election_ms: number) {
   if (election_ms < 5 * heartbeat_ms) {
     throw new ConfigError(

@@ -12,7 +12,7 @@ export function bare(text: string): string {
 /** Secrets and external names are kept as written, except for a trailing line end. */
 export const withoutLineEnd = (text: string): string => text.replace(/^\uFEFF/, '').replace(/[\r\n]+$/, '');
 
-/** One meaning for several spellings. */
+/** Gives several spellings the same value. */
 const all = <T>(meaning: T, spellings: string): readonly (readonly [string, T])[] =>
   spellings.split(' ').map((spelling) => [spelling, meaning]);
 

@@ -95,7 +95,7 @@ async function versionOf(path: string): Promise<string> {
   throw new ConfigError(`${path} is not a regular file: give a snapshot, or the member/snap/db of a stopped etcd`);
 }
 
-/** Rethrows what is unforeseen. */
+/** Rethrows unexpected errors. */
 function describeFailure(error: unknown, directory: string): readonly [code: number, text: string] {
   const text = errorText(error);
   const { code = '', syscall } = error as NodeJS.ErrnoException;

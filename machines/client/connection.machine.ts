@@ -5,12 +5,12 @@ import { InvariantError } from '../common/base/invariant.js';
 export type ConnectionEvent =
   /** The first connection to a server is established. */
   | { readonly type: 'opened' }
-  /** No server could be reached, or none let us in. */
+  /** No server could be reached, or all refused the connection. */
   | { readonly type: 'refused' }
   /** The connection broke. The client keeps reconnecting. */
   | { readonly type: 'lost' }
   | { readonly type: 'restored' }
-  /** The caller is done with it, or the link gave up for good. */
+  /** The caller closed the client, or the link stopped reconnecting. */
   | { readonly type: 'closed' };
 
 function notProvided(name: string): never {

@@ -32,14 +32,14 @@ export interface ContenderContext {
 }
 
 export type ContenderEvent =
-  /** Lock, try to lock, campaign. */
+  /** Sent by `lock`, `tryLock` and `campaign`. */
   | { readonly type: 'contend'; readonly patient: boolean }
   /** Takes over a key that won earlier, for example before a restart. */
   | { readonly type: 'resume'; readonly position: QueuePosition }
   /** The caller no longer waits. */
   | { readonly type: 'giveUp'; readonly error: Error }
-  /** Unlock, resign. */
+  /** Sent by `unlock` and `resign`. */
   | { readonly type: 'leave' }
-  /** The key was found gone. */
+  /** The key no longer exists. */
   | { readonly type: 'deposed' }
   | { readonly type: 'sessionEnded' };

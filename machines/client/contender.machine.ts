@@ -20,7 +20,7 @@ const base = setup({
     awaitTurn: fromPromise<void, OwnKey>(() => notProvided('awaitTurn')),
     /** Whether its key still exists. A key that was only found counts as won from now on. */
     confirm: fromPromise<boolean, OwnKey>(() => notProvided('confirm')),
-    /** Deletes the own key. */
+    /** Deletes the contender's key. */
     remove: fromPromise<void, QueuePosition>(() => notProvided('remove')),
     /**
      * Deletes its key, retrying while the session lasts, because an abandoned key would block the queue. Keeps a key

@@ -10,16 +10,16 @@ export interface SessionLease {
 
 export interface SessionContext {
   readonly lease: SessionLease | null;
-  /** Why it was lost, could not be opened, or could not be closed in good order. */
+  /** Why it was lost, could not be opened, or could not be closed. */
   readonly failure: Error | null;
 }
 
 export type SessionEvent =
-  /** The lease is gone, or its time has passed without a renewal. */
+  /** The lease is gone, or its TTL has passed without a renewal. */
   | { readonly type: 'lost'; readonly error: Error }
-  /** The caller is done with it and with its keys. */
+  /** The caller revokes the lease, and with it the keys. */
   | { readonly type: 'close' }
-  /** The caller lets the lease live for what remains of its time. */
+  /** The caller stops the renewals, and leaves the lease to expire. */
   | { readonly type: 'orphan' };
 
 const notProvided = (name: string) => (): never => {
@@ -35,7 +35,7 @@ export const sessionMachine = setup({
     open: fromPromise<SessionLease>(notProvided('open')),
     /** Renews the lease until it is stopped; sends `lost` if the lease ends. */
     keepAlive: fromCallback<SessionEvent, SessionLease>(notProvided('keepAlive')),
-    /** Ends the lease; one that is gone already is no failure. */
+    /** Revokes the lease. Succeeds if it has already ended. */
     revoke: fromPromise<void, SessionLease>(notProvided('revoke')),
   },
   actions: {

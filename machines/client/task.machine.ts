@@ -24,7 +24,7 @@ export interface TaskContext {
   readonly refusal: Error | null;
 }
 
-/** The worker's session is over: the claim may be another's. */
+/** The worker's session has ended, so another worker may have claimed the task. */
 export interface TaskEvent {
   readonly type: 'sessionEnded';
 }
@@ -37,9 +37,9 @@ const messageOf = (error: unknown): string => (error instanceof Error ? error.me
 export const taskMachine = setup({
   types: { context: {} as TaskContext, events: {} as TaskEvent },
   actors: {
-    /** Makes the task ours and `Starting`; null where another was faster. */
+    /** Claims the task and marks it `Starting`; null if another worker was faster. */
     claim: fromPromise<TaskClaim | null>(notProvided('claim')),
-    /** Makes it `Running`; false where the claim is gone. */
+    /** Marks it `Running`; false if the claim is gone. */
     begin: fromPromise<boolean, TaskClaim>(notProvided('begin')),
     /** The work itself. */
     run: fromPromise<{ readonly result: unknown }, TaskClaim>(notProvided('run')),

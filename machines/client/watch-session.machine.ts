@@ -3,13 +3,13 @@ import { setup } from 'xstate';
 import { InvariantError } from '../common/base/invariant.js';
 
 export type WatchSessionEvent =
-  /** The first watcher is there. */
+  /** The first watcher was added. */
   | { readonly type: 'wanted' }
-  /** A member took the stream. */
+  /** A member accepted the stream. */
   | { readonly type: 'opened' }
   /** The member, NATS or a numbered message was lost, or no member accepted the stream. */
   | { readonly type: 'lost' }
-  /** It has waited long enough. */
+  /** The back-off has ended. */
   | { readonly type: 'due' }
   /** The last watcher is gone. */
   | { readonly type: 'emptied' }
@@ -22,7 +22,7 @@ function notProvided(name: string): never {
 const base = setup({
   types: { events: {} as WatchSessionEvent },
   actions: {
-    /** Ask a member to take the stream. */
+    /** Open the stream at a member. */
     request: () => notProvided('request'),
     /** Register every watcher that the member does not know yet. */
     greet: () => notProvided('greet'),

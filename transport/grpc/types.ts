@@ -19,7 +19,7 @@ export interface GrpcCall<Peer> {
   sendParts(parts: readonly Uint8Array[]): boolean;
   /** The same, a part in each step. Nothing else may be sent before the last one. */
   sendInSteps(parts: readonly Uint8Array[]): Iterable<boolean>;
-  /** Ends the call; without a status it ended well. */
+  /** Ends the call; without a status it has succeeded. */
   end(status?: GrpcStatus): void;
   /** Nothing more is received until `resume`. */
   pause(): void;
@@ -29,7 +29,7 @@ export interface GrpcCall<Peer> {
 export interface CallListener {
   /** The message may be a view of a read buffer of 64 KiB: copy what is kept for long. */
   received(message: Buffer): void;
-  /** The client takes messages again. */
+  /** The client is reading again, so more can be sent. */
   drained(): void;
   /** The client has closed its sending side. Only for `bidiStream`. */
   finished(): void;

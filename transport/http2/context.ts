@@ -11,9 +11,9 @@ export interface ServerContext {
   readonly heads: Budget;
   readonly unfinished: Budget;
   readonly unsent: ChunkBudget;
-  /** Coarse time, advanced by each sweep. It stops while the process stalls, so no client is blamed for that. */
+  /** Coarse time, advanced by each sweep. It stops while the process stalls, so a stall times no client out. */
   swept_ms: number;
-  /** Gives up responses until `unsent` is within its bound, after the running code has returned. */
+  /** Resets responses until `unsent` is within its bound, after the running code has returned. */
   shed(): void;
   /** Runs a few of these in each turn: ending all calls of a full connection at once would take seconds. */
   abortLater(abort: () => void): void;

@@ -42,7 +42,7 @@ export class FrameReader {
 
   add(chunk: Buffer): void {
     if (this.isStopped) return;
-    // [safety] Never into a buffer that was used before: messages are views of those.
+    // [safety] Buffers are never reused, because messages are views of them.
     this.bytes = this.at === this.bytes.length ? chunk : Buffer.concat([this.bytes.subarray(this.at), chunk]);
     this.at = 0;
     this.read();

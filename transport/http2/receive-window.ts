@@ -1,5 +1,5 @@
 /**
- * The windows in which a client sends. Large messages get theirs in order of arrival, a few at a time: clients
+ * Flow control for received data. Large messages get their windows in order of arrival, a few at a time: clients
  * interleave streams, so a hundred large calls would otherwise all be unfinished at once, and be refused.
  */
 import { DEFAULT_WINDOW, windowFrame } from './frames.js';
@@ -9,7 +9,7 @@ const CONNECTION_WINDOW = 16 * 1024 * 1024;
 
 export class StreamWindow {
   open_bytes = DEFAULT_WINDOW;
-  /** What is still to come of a message that is larger than the window was. */
+  /** The outstanding bytes of a message that did not fit the window. */
   expected_bytes = 0;
   granted_bytes = 0;
 

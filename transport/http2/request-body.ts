@@ -13,7 +13,7 @@ export interface BodyHost {
 
 interface BodyOwner {
   readonly id: number;
-  /** Null once it wants nothing more. */
+  /** Null once the handler needs no more of the body. */
   readonly handler: StreamHandler | null;
   fail(code: number): void;
 }
@@ -40,7 +40,7 @@ export class RequestBody {
     this.window = new StreamWindow(owner.id);
   }
 
-  /** The handler holds part of the request, and only the client keeps the rest from coming. */
+  /** The handler holds part of the request, and is waiting for the client to send the rest. */
   get awaitsClient(): boolean {
     return this.handler_bytes > 0 && !this.isComplete && !this.isPaused && !this.window.awaitsGrant;
   }

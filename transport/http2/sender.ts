@@ -124,7 +124,7 @@ export class Sender {
       if (writer.isFull) break;
       this.takeTurn(stream);
     }
-    // A set that lived on would keep finished streams from being collected: see TransientMap.
+    // A long-lived set would keep finished streams from being collected: see TransientMap.
     if (this.ready.size === 0) this.ready = new Set();
     return writer.take();
   }

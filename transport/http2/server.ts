@@ -19,7 +19,7 @@ export interface Http2ServerOptions {
 export interface Http2Server {
   /** The socket's next bytes must be the client's preface. */
   serve(socket: Duplex, router: Router): void;
-  /** Sends clients away, serves their open requests for up to `grace_ms`, and cuts the connections that are left. */
+  /** Sends GOAWAY, serves the open requests for up to `grace_ms`, and then cuts the remaining connections. */
   close(grace_ms: number): void;
   /** What counts against the bounds across connections. */
   usage(): Usage;
@@ -109,7 +109,7 @@ class Server implements Http2Server, ServerContext {
     this.isShedding = true;
   }
 
-  /** Those that have stood still the longest go first, and among them the largest. */
+  /** The streams that have been stalled the longest are reset first, and among them the largest. */
   private shedNow(): void {
     this.isShedding = false;
     const streams = [...this.connections]

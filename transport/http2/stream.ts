@@ -134,7 +134,7 @@ export class Stream implements Http2Stream, SendingStream {
     this.close(false);
   }
 
-  /** Gives up a finished response or an unfinished request that stands still. An open response may wait for ever. */
+  /** Resets a finished response or an unfinished request that has stalled. An open response has no time limit. */
   sweep(): void {
     const { swept_ms, limits } = this.host.context;
     if (!this.body.awaitsClient) this.received_ms = swept_ms;

@@ -24,9 +24,9 @@ export interface Http2Stream {
   write(bytes: Uint8Array): boolean;
   /** Ends the response. Without `respond` before it, `trailers` is the whole response. */
   end(trailers?: Uint8Array): void;
-  /** Gives the response up: the client gets INTERNAL_ERROR. */
+  /** Abandons the response: the client gets INTERNAL_ERROR. */
   abort(): void;
-  /** Reports to the client that nothing was done, so that it may repeat the request. That must be true. */
+  /** Sends REFUSED_STREAM, so the client may retry. Call it only if the request has had no effect. */
   refuse(): void;
   /** Nothing more is received until `resume`. */
   pause(): void;
@@ -35,7 +35,7 @@ export interface Http2Stream {
   unread(rest: Buffer): void;
   /** States how many received bytes the handler holds now. False: too many, and it must end the stream. */
   hold(bytes: number): boolean;
-  /** A message needs so many further bytes: the window opens that far, once earlier large messages have arrived. */
+  /** Opens the window for this many further bytes of a message, once earlier large messages have arrived. */
   expect(bytes: number): void;
   /** The request counts as under way until `release`, even if it is cancelled. False: too many are; `refuse` it. */
   retain(): boolean;
@@ -48,9 +48,9 @@ export interface StreamHandler {
   received(chunk: Buffer, isLast: boolean): void;
   /** The body is complete. */
   finished(): void;
-  /** The client takes bytes again. */
+  /** The client is reading again, so more can be written. */
   drained(): void;
-  /** The stream went before the handler ended it, maybe some turns ago: by a reset, a limit or its connection. */
+  /** A reset, a limit or a lost connection has closed the stream, possibly some turns ago. */
   aborted(): void;
 }
 

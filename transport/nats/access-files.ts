@@ -1,4 +1,4 @@
-/** Certificates, keys and credentials as people save them, in the form that Node.js and nats.js read. */
+/** Converts certificate, key and credentials files to the forms that Node.js and nats.js accept. */
 import { X509Certificate } from 'node:crypto';
 import { textOfFile } from '../../machines/common/base/file-text.js';
 

@@ -13,7 +13,7 @@ import { atMost } from './waiting.js';
 
 /** NATS's default, and the most that is used. */
 const LINE_BYTES_MAX = 4096;
-/** About the line with which a node connects. */
+/** Roughly the length of a node's CONNECT line. */
 const LINE_BYTES_MIN = 160;
 /** The lengths that are tried. */
 const LENGTHS = [256, 384, 512, 768, 1024, 2048, LINE_BYTES_MAX];

@@ -13,13 +13,13 @@ interface Server {
   readonly hostname: string;
   readonly port: number;
   readonly tlsName: string;
-  /** Another server has named it. */
+  /** It was discovered through another server. */
   readonly gossiped?: boolean;
 }
 
 /** The dials of one connection: the first, and those of its reconnects. */
 export class Dialler {
-  /** Explains a dial that then waited for a greeting in vain. */
+  /** The likely reason if the dial then times out without a greeting. */
   certificateError: unknown;
   /** The name by which a server was last reached. */
   #name = '';

@@ -7,7 +7,7 @@ import { readMemberInfo } from './member-info.js';
 import type { ServingMember } from '../ports/client-api.js';
 
 const ANSWERS_WITHIN_MS = 300;
-/** The shorter wait once a member of this cluster has answered: it found the name free, and others answer as fast. */
+/** The wait after a member of this cluster has answered. It is short, since that member found the name free. */
 const OTHERS_WITHIN_MS = 50;
 
 /** A member that serves under `cluster_name` in a cluster other than `own`; null when none answers in time. */

@@ -3,7 +3,7 @@ import { Events, type NatsConnection, type NatsError, type Status } from 'nats';
 import { secretsIn } from './server-urls.js';
 import type { ConnectionOptions } from './credentials.js';
 
-/** What a leader holds on its connection for clients, with the inbox of a search for other clusters of its name. */
+/** The subscriptions on a leader's client connection, including the inbox for finding other clusters of its name. */
 export const SUBSCRIPTIONS_MAX = 25;
 
 interface DialFailure {
@@ -17,7 +17,7 @@ const refused = (why: string): DialFailure => ({ reason: 'refused', why });
 /** Explains why dialling failed. */
 export function classifyDialError(error: unknown, options: ConnectionOptions): DialFailure {
   const text = error instanceof Error ? error.message : String(error);
-  // Node's own, and nats.js's, which keeps the error beneath in a field of its own.
+  // Node.js puts the code on the error itself; nats.js wraps that error.
   const codes = `${codeOf(error)} ${codeOf((Object(error) as Partial<NatsError>).chainedError)}`;
   if (codes.includes('AUTHORIZATION_VIOLATION')) return refused(`${text}: ${whatWasGiven(options)}`);
   if (/AUTHENTICATION_EXPIRED|ACCOUNT_EXPIRED/.test(codes)) return refused(text);

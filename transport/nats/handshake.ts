@@ -25,7 +25,7 @@ export interface Target {
 export interface Greeted {
   /** Paused. */
   readonly socket: Socket;
-  /** The line `INFO {…}`, and what came with it. */
+  /** The line `INFO {…}`, and any bytes received after it. */
   readonly greeting: Buffer;
 }
 
@@ -97,7 +97,7 @@ async function afterGreeting({ socket, greeting }: Greeted, target: Target): Pro
     if (!tls_required && !tls_available) throw new NatsError('tls', ErrorCode.ServerOptionNotAvailable);
     const refusal = refusalIn(greeting.toString());
     if (refusal !== undefined) throw new Error(refusal);
-    // [safety] Nothing else that came in plain text passes for what came over TLS.
+    // [safety] Further plain-text bytes must not be taken for bytes received over TLS.
     return { socket: await secure(socket, target), greeting: greeting.subarray(0, greeting.indexOf('\r\n') + 2) };
   } catch (error) {
     socket.destroy();

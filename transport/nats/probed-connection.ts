@@ -18,7 +18,7 @@ export interface ProbedOptions {
   readonly name: string;
   /** The subject of its probes. */
   readonly probe_subject: string;
-  /** Silent for so long, it counts as lost and is dialled anew. */
+  /** After this much silence the connection counts as lost, and is replaced. */
   readonly silence_ms: number;
   readonly clock: Clock;
   /** Subscribes on a connection that was just dialled; the one before, if there was one, is gone. */
@@ -48,7 +48,7 @@ export class ProbedConnection {
 
   constructor(private readonly options: ProbedOptions) {}
 
-  /** Resolves when the server knows its subscriptions; rejects when no server lets it in. */
+  /** Resolves when the server has the subscriptions; rejects if no server accepts the connection. */
   async open(): Promise<void> {
     const connection = await connectNats(this.options.connection, this.options.name);
     this.use(connection);

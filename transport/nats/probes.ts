@@ -48,7 +48,7 @@ export class Probes {
     this.stalled_ms = stallMeter(clock, GAP_SHARE_MAX * silence_ms);
   }
 
-  /** Called whenever a probe is due. True if this process stood still since the last time, which is no silence. */
+  /** Called whenever a probe is due. True if this process has stalled since; a stall does not count as silence. */
   noteStall(): boolean {
     const stalled_ms = this.stalled_ms();
     this.awaited_ms = Math.min(this.clock.now_ms(), this.awaited_ms + stalled_ms);

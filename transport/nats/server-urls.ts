@@ -1,7 +1,7 @@
 /** Parses NATS server URLs, and separates the credentials in them. */
 
 interface Address {
-  /** Without anything secret: for nats.js, and for people. */
+  /** The address without credentials, for nats.js and for messages. */
   readonly bare: string;
   readonly tls: boolean;
   readonly user: string;

@@ -9,7 +9,7 @@ export const flushed = (connection: NatsConnection): Promise<void> =>
     throw new LinkError('disconnected', 'the connection to the NATS server was lost', { cause });
   });
 
-/** Resolves when `work` is done, well or not, or after `delay_ms`. */
+/** Resolves when `work` settles, or after `delay_ms`. */
 export async function atMost(clock: Clock, delay_ms: number, work: Promise<unknown>): Promise<void> {
   let timer: unknown;
   const late = new Promise<void>((resolve) => {
