@@ -3,7 +3,7 @@
  * Timers sit on a timing wheel. A renewal only moves the deadline; a timer that fires too early is rescheduled. Each
  * new leader builds this state afresh.
  *
- * A lease never expires early. A client counts the TTL from when it sent the request; the lease ticker counts from a later
+ * A lease never expires early. A client counts the TTL from when it sent the request; the leader counts from a later
  * moment: when the grant was applied, a quorum confirmed a renewal, or this leader began. The last is safe because a
  * checkpoint is never less than the time that remained, and a renewal is answered only once any checkpoint is cleared.
  */

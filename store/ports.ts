@@ -3,17 +3,15 @@
  * test/compliance/. The symbols are injection tokens for the composition root.
  */
 import type {
-  Command,
-  CommandResult,
   HashKvResult,
   KeyValue,
-  CommandBody,
   RangeRequest,
   RangeResult,
   StoreEvent,
   TxnRequest,
   TxnResult,
 } from '../machines/common/api/store-types.js';
+import type { Command, CommandResult, CommandBody } from '../machines/common/api/commands.js';
 import type { QuorateError } from '../machines/common/api/errors.js';
 import type { Lease } from '../machines/common/api/leases.js';
 import type { ClientAddresses } from '../machines/common/api/members.js';

@@ -112,8 +112,7 @@ export const applyActor = (
       const last = applied.at(-1);
       if (last === undefined) return;
       countApplied(vitals.counts, applied);
-      // Answers are sent once the entries are applied, without waiting for the flush. The lease ticker is notified first, so
-      // that it knows a lease before the client can renew it.
+      // Answers do not wait for the flush. The lease ticker comes first, so it knows a lease before its first renewal.
       const leases = applied.flatMap((entry) => entry.leases);
       post(system, 'leaseTicker', { type: 'applied', term: last.term, leases });
       post(system, 'watchHub', { type: 'applied', index: last.index });

@@ -27,8 +27,8 @@ export const compactorActor = fromCallback<CompactorMessage, CompactorInput>(({ 
   const propose = (revision: number, term: Term): void => {
     if (revision <= kv.status.compact_revision) return;
     const done = (outcome: ProposalResult): void => {
-      const decision = outcome.ok ? outcome.entry.result : null;
-      const error = outcome.ok ? decision?.type === 'error' && errorOf(decision.error) : outcome.error;
+      const result = outcome.ok ? outcome.entry.result : null;
+      const error = outcome.ok ? result?.type === 'error' && errorOf(result.error) : outcome.error;
       if (error instanceof Error) logger.warn('automatic compaction failed', { revision, error: error.message });
       else logger.info('compacted', { revision, mode: mode.mode });
     };

@@ -22,7 +22,7 @@ import { limits } from '../../machines/common/limits.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
 import { type LockContext, type Freed, answerWith, transact, type Transacted, type Waiting } from './context.js';
 import { postIfOpen } from '../dispatch.js';
-import { drawLeaseId } from '../requests/normalize-command.js';
+import { drawLeaseId } from '../../machines/common/api/new-leases.js';
 
 /** Resolves once the contender has won. Otherwise throws a QuorateError and leaves no key of its own behind. */
 export async function acquire(

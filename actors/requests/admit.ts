@@ -3,15 +3,15 @@ import { overQuota, refusal, type AdmissionState } from '../../machines/admissio
 import { encodeCommand } from '../../machines/common/formats/codec.js';
 import { errorOf, isError } from '../../machines/common/api/errors.js';
 import { routeOf, validate } from '../../machines/common/api/operations/registry.js';
+import { toCommand } from '../../machines/common/api/commands.js';
 import type { AppliedEntry } from '../../store/ports.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
-import { operationOf, toAnswer } from './responses.js';
+import { toAnswer } from './responses.js';
 import { holdLeases } from '../leases/lease-requests.js';
 import { failIn } from '../dispatch.js';
 import type { ProposalResult } from './messages.js';
 import { isBeyondLog, refuseBeyondLog } from './foreign-writes.js';
 import { addRead, noteShown } from './reads.js';
-import { normalizeCommand } from './normalize-command.js';
 import { admissionStateOf } from './member-state.js';
 import { gatherOnce, gatherWrite, type Group } from './writes.js';
 import { handleAtLeader } from './leader-handlers.js';
@@ -66,7 +66,7 @@ function propose(state: RequestsState, pending: PendingRequest, full: boolean, n
   const { settings, memberState, ports } = state;
   const { failures } = state.reads.of;
   if (full && pending.id === null) throw errorOf('NoSpace');
-  const operation = normalizeCommand(operationOf(pending.request), settings, ports.random);
+  const operation = toCommand(pending.request, state.leaderChoices);
   const command = { request: pending.id, refused: null, operation };
   const data = encodeCommand(command);
   if (data.length > settings.request_bytes_max) throw errorOf('RequestTooLarge');
@@ -76,7 +76,7 @@ function propose(state: RequestsState, pending: PendingRequest, full: boolean, n
   const refused = full ? 'NoSpace' : tooCostly && 'RequestTooLarge';
   const term = pending.term ?? memberState.serving ?? memberState.term;
   const done = (outcome: ProposalResult): void => {
-    const answer = outcome.ok ? answerOfEntry(state, outcome.entry) : outcome;
+    const answer = outcome.ok ? answerOfEntry(state, pending, outcome.entry) : outcome;
     if (!answer.ok && tooCostly && isError(answer.error, 'RequestTooLarge')) failures.fail(pending, tooCostly);
     else answerWrite(state, pending, answer);
   };
@@ -85,8 +85,8 @@ function propose(state: RequestsState, pending: PendingRequest, full: boolean, n
   group.last = gather(state.writes, { timeout_ms: pending.timeout_ms, done }, term, entry, now_ms);
 }
 
-function answerOfEntry(state: RequestsState, entry: AppliedEntry): Answer {
-  const answer = toAnswer(state.cluster, state.self.member.id, entry);
+function answerOfEntry(state: RequestsState, { request }: PendingRequest, entry: AppliedEntry): Answer {
+  const answer = toAnswer(state.cluster, state.self.member.id, request.op, entry);
   noteShown(state.reads, entry.index, answer.ok ? answer.header.revision : 0);
   return answer;
 }

@@ -1,5 +1,5 @@
 /** The messages that the requests actor accepts. */
-import type { CommandBody } from '../../machines/common/api/store-types.js';
+import type { CommandBody } from '../../machines/common/api/commands.js';
 import type { QuorateError } from '../../machines/common/api/errors.js';
 import type { EffectOf, Index, Term } from '../../machines/common/raft-types.js';
 import type { MemberState } from './member-state.js';

@@ -72,6 +72,7 @@ export const requestsActor = fromCallback<RequestsMessage, ActorInput>((actor) =
     ...counters,
     system,
     memberState,
+    leaderChoices: { min_lease_ttl_ms: input.settings.min_lease_ttl_ms, random: input.ports.random },
     writes,
     roundDelay: new RoundDelay(input.ports.clock, () => flushSoon(state)),
     repeats: new Set(),

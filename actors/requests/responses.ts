@@ -1,6 +1,6 @@
-/** Converts requests to log operations, and applied entries and the member's state to answers. */
-import type { Header, CommandBody } from '../../machines/common/api/store-types.js';
-import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
+/** Converts applied entries and the member's state to answers. */
+import type { Header } from '../../machines/common/api/store-types.js';
+import { errorOf, type QuorateError } from '../../machines/common/api/errors.js';
 import { invariant } from '../../machines/common/base/invariant.js';
 import { fillsQuota, type StatusResult, type VitalSigns } from '../../machines/common/api/status.js';
 import {
@@ -12,7 +12,7 @@ import {
   type Term,
 } from '../../machines/common/raft-types.js';
 import type { AppliedEntry } from '../../store/ports.js';
-import type { Answer, Request } from '../../transport/ports/client-api.js';
+import type { Answer, Operation, Result } from '../../transport/ports/client-api.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import { type MemberState, quotaUsed } from './member-state.js';
 
@@ -23,61 +23,16 @@ export function headerOf(cluster: ClusterId, member: MemberId, revision: number,
   return { cluster_id: cluster, member_id: member, revision, raft_term: term, raft_index: index };
 }
 
-/** The log operation of a request that is proposed. */
-export function operationOf(request: Request): CommandBody {
-  switch (request.op) {
-    case 'kv.put':
-      return { type: 'put', put: request.body };
-    case 'kv.delete':
-      return { type: 'delete', delete: request.body };
-    case 'kv.txn':
-      return { type: 'txn', txn: request.body };
-    case 'kv.compact':
-      return { type: 'compact', revision: request.body.revision };
-    case 'lease.grant':
-      return { type: 'lease.grant', grant: request.body };
-    case 'lease.revoke':
-      return { type: 'lease.revoke', id: request.body.id, expired: false };
-    default:
-      throw new QuorateError('Internal', `quorate: ${request.op} changes nothing and is not proposed`);
-  }
-}
-
-export function toAnswer(cluster: ClusterId, member: MemberId, entry: AppliedEntry): Answer {
-  const { result } = entry;
-  invariant(result !== null, 'a command is decided, not passed over', { index: entry.index });
+/** `op` is the operation that proposed the entry. */
+export function toAnswer(cluster: ClusterId, member: MemberId, op: Operation, entry: AppliedEntry): Answer {
+  const { result, term, index } = entry;
+  invariant(result !== null, 'a command has a result', { index });
   if (result.type === 'error') return { ok: false, error: errorOf(result.error) };
-  const header = (revision: number): Header => headerOf(cluster, member, revision, entry.term, entry.index);
-  switch (result.type) {
-    case 'put':
-      return { ok: true, header: header(result.put.revision), result: { op: 'kv.put', body: result.put } };
-    case 'delete':
-      return { ok: true, header: header(result.delete.revision), result: { op: 'kv.delete', body: result.delete } };
-    case 'txn':
-      return { ok: true, header: header(result.txn.revision), result: { op: 'kv.txn', body: result.txn } };
-    case 'compact':
-      return {
-        ok: true,
-        header: header(result.compact.revision),
-        result: { op: 'kv.compact', body: result.compact },
-      };
-    case 'lease.grant':
-      return {
-        ok: true,
-        header: header(result.grant.revision),
-        result: { op: 'lease.grant', body: result.grant },
-      };
-    case 'lease.revoke':
-      return {
-        ok: true,
-        header: header(result.revoke.revision),
-        result: { op: 'lease.revoke', body: result.revoke },
-      };
-    case 'lease.checkpoint':
-      throw new QuorateError('Internal', 'quorate: a checkpoint of leases is asked for by no client');
-    case 'truncated':
-      return { ok: true, header: header(result.revision), truncated: true };
+  if (result.type === 'truncated') {
+    return { ok: true, header: headerOf(cluster, member, result.revision, term, index), truncated: true };
   }
+  const { body } = result;
+  return { ok: true, header: headerOf(cluster, member, body.revision, term, index), result: { op, body } as Result };
 }
 
 /** Why raft did not append: the attempt had no effect, and another member, or a later moment, may take it. */

@@ -8,10 +8,12 @@ import type { MemberState } from './member-state.js';
 import type { RoundDelay } from './round-delay.js';
 import type { Transfers } from './transfers.js';
 import { type Repeats, writesWaiting, type Writes } from './writes.js';
+import type { LeaderChoices } from '../../machines/common/api/operations/operation.js';
 
 export interface RequestsState extends RequestsInput {
   readonly system: System;
   readonly memberState: MemberState;
+  readonly leaderChoices: LeaderChoices;
   readonly writes: Writes;
   readonly roundDelay: RoundDelay;
   readonly repeats: Repeats;

@@ -28,10 +28,10 @@ export const newCounts = (): Counts => ({
 });
 
 export function countApplied(counts: Counts, applied: readonly AppliedEntry[]): void {
-  for (const { executed: decision, leases } of applied) {
-    if (decision?.type === 'put') counts.puts++;
-    else if (decision?.type === 'delete') counts.deletes++;
-    else if (decision?.type === 'txn') countTxn(counts, decision.txn);
+  for (const { executed, leases } of applied) {
+    if (executed?.type === 'put') counts.puts++;
+    else if (executed?.type === 'delete') counts.deletes++;
+    else if (executed?.type === 'txn') countTxn(counts, executed.body);
     for (const { before, after } of leases) {
       if (before === null && after !== null) {
         counts.leases_granted++;

@@ -9,7 +9,7 @@ import type {
   RangeResult,
   TxnResult,
 } from '../../machines/common/api/store-types.js';
-import type { LeaseGrantResult, LeaseTimeToLiveResult } from '../../machines/common/api/leases.js';
+import type { LeaseTimeToLiveResult } from '../../machines/common/api/leases.js';
 import type { StatusResult } from '../../machines/common/api/status.js';
 import type { WatchEvent as WireEvent, WatchResponse as WireResponse } from '../../machines/common/api/watch-types.js';
 import type { ResultBody } from '../../machines/common/api/operations/registry.js';
@@ -37,7 +37,7 @@ export const toHeader = (header: Header): ResponseHeader => ({
   raftIndex: header.raft_index,
 });
 
-export const toGrant = (header: ResponseHeader, { id, ttl_ms }: LeaseGrantResult): GrantResponse => ({
+export const toGrant = (header: ResponseHeader, { id, ttl_ms }: ResultBody<'lease.grant'>): GrantResponse => ({
   header,
   id,
   ttlMs: ttl_ms,

@@ -11,7 +11,7 @@ import { UNCOUNTED } from '../read/read-budget.js';
 import { rangeAt } from '../read/reads.js';
 import { readRecords } from '../read/records.js';
 import type { StoreState } from '../state/store-state.js';
-import { KV_WEIGHT, weightOfKvs } from './recorded-result.js';
+import { KV_WEIGHT, weightOfKvs } from '../../machines/common/formats/kv-results.js';
 
 /** What a pair counts for besides its key and value: about what its other fields take in an answer. */
 const ROW_BYTES = 64;
@@ -19,7 +19,7 @@ const ROW_BYTES = 64;
 const GIVEN_UP = new Error('the answer is given up');
 
 /**
- * [safety] Every member records the same outcome. What is counted does not depend on caches or flushes, and a member
+ * [safety] Every member records the same result. What is counted does not depend on caches or flushes, and a member
  * where nobody waits stops early only once the result is too large to be recorded.
  */
 export class AnswerReader {

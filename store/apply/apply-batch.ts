@@ -1,16 +1,15 @@
 /** Applies a batch of committed entries to the overlay, and collects their changes for the next flush. */
 import { decodeCommand } from '../../machines/common/formats/codec.js';
-import type { Command, CommandResult } from '../../machines/common/api/store-types.js';
+import type { Command, CommandResult } from '../../machines/common/api/commands.js';
 import { limits } from '../../machines/common/limits.js';
 import type { Entry, Index } from '../../machines/common/raft-types.js';
 import { pairBytes } from '../../machines/common/api/sizes.js';
 import { RECORD_WORK, workOfBytes } from '../../machines/common/base/time-slices.js';
 import type { Pending } from '../state/write-batch.js';
 import { AnswerReader } from './answer-reader.js';
-import { applyOperation } from './apply-command.js';
+import { execute } from './handlers.js';
 import { prefetch } from './prefetch.js';
 import { digestOf } from './request-digest.js';
-import { refuse } from './state-overlay.js';
 import { recordResult, truncated } from './recorded-result.js';
 import type { AppliedEntry } from '../ports.js';
 import { UNCOUNTED } from '../read/read-budget.js';
@@ -82,17 +81,14 @@ function commit(state: StoreState, entry: Entry, { result, record, executed }: S
 /** [safety] Checks for a duplicate request before anything reads the state. */
 async function applyCommand(state: StoreState, index: number, command: Command, answer: AnswerReader): Promise<Step> {
   const { overlay, requests, pace } = state;
-  const { request, refused, operation } = command;
+  const { request, operation } = command;
   const digest = request === null ? 0 : digestOf(operation);
   const known = request === null ? null : requests.lookup(request, digest, index, overlay.revision);
   if (known !== null) return { result: known, record: null };
-  const applying = { state, pace, share: UNCOUNTED, answer };
-  // The leader records its refusal in the command, so that every member reaches the same result.
-  const result = refused === null ? await applyOperation(applying, operation) : refuse(overlay, refused);
-  const decision = answer.isGivenUp ? truncated(result) : result;
+  const executed = await execute({ state, pace, share: UNCOUNTED, answer }, command);
+  const result = answer.isGivenUp ? truncated(executed) : executed;
   // A negative number, which only earlier versions logged, cannot be recorded.
-  if (request === null || request.number < 0) return { result: decision, executed: result, record: null };
+  if (request === null || request.number < 0) return { result, executed, record: null };
   const client = clientName(request.client);
-  const record = { index, client, number: request.number, digest, result: recordResult(decision) };
-  return { result: decision, executed: result, record };
+  return { result, executed, record: { index, client, number: request.number, digest, result: recordResult(result) } };
 }

@@ -5,15 +5,16 @@
 import { countBelow, isNul } from '../../machines/common/base/bytes.js';
 import type {
   DeleteRequest,
-  CommandBody,
   PutRequest,
   RangeRequest,
+  TxnOperation,
   TxnRequest,
 } from '../../machines/common/api/store-types.js';
+import type { CommandBody } from '../../machines/common/api/commands.js';
 import { QuorateError } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
 import { workOfBytes } from '../../machines/common/base/time-slices.js';
-import { sortedPutKeys } from '../../machines/common/api/transactions.js';
+import { isKeyOperation, sortedPutKeys } from '../../machines/common/api/transactions.js';
 import type { KeyRange } from '../../machines/common/api/watch-types.js';
 import { needsLastRows, rowsWanted } from '../read/range.js';
 import { keyRange } from '../state/key-index.js';
@@ -28,11 +29,9 @@ const ATTACHMENT_BYTES = 128;
 
 /** The error for a command that would cost too much, or null. */
 export function errorInCost(state: StoreState, operation: CommandBody): QuorateError | null {
-  if (operation.type !== 'put' && operation.type !== 'delete' && operation.type !== 'txn') return null;
-  const estimate = new Estimate(state, operation.type === 'txn' ? operation.txn : null);
-  if (operation.type === 'put') estimate.addPut(operation.put);
-  else if (operation.type === 'delete') estimate.addDelete(operation.delete);
-  else estimate.addTxn(operation.txn);
+  if (!isKeyOperation(operation)) return null;
+  const estimate = new Estimate(state, 'txn' in operation ? operation.txn : null);
+  estimate.add(operation);
   return estimate.error();
 }
 
@@ -52,23 +51,22 @@ class Estimate {
     private readonly txn: TxnRequest | null,
   ) {}
 
-  addTxn({ compare, success, failure }: TxnRequest): void {
+  add(operation: TxnOperation): void {
+    if ('put' in operation) return this.#addPut(operation.put);
+    if ('range' in operation) return this.#addRead(operation.range);
+    if ('delete' in operation) return this.#addDelete(operation.delete);
+    const { compare, success, failure } = operation.txn;
     for (const each of compare) this.#addRange(each, Infinity, 0);
-    for (const operation of [...success, ...failure]) {
-      if ('txn' in operation) this.addTxn(operation.txn);
-      else if ('put' in operation) this.addPut(operation.put);
-      else if ('delete' in operation) this.addDelete(operation.delete);
-      else this.#addRead(operation.range);
-    }
+    for (const each of [...success, ...failure]) this.add(each);
   }
 
-  addDelete(request: DeleteRequest): void {
+  #addDelete(request: DeleteRequest): void {
     const deleted = this.#addRange(request, Infinity, request.prev_kv ? 2 : 1);
     this.#deleted += deleted;
   }
 
-  /** A lease's end is never refused, so the put is that would make it too costly. */
-  addPut({ key, lease, ignore_value }: PutRequest): void {
+  /** A lease's end cannot be refused, so the put that would make it too costly is refused instead. */
+  #addPut({ key, lease, ignore_value }: PutRequest): void {
     if (ignore_value) this.#kept_values++;
     if (lease === 0n) return;
     const { leases, memory_bytes_max } = this.state;

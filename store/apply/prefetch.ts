@@ -1,8 +1,9 @@
 /** Fills the value cache for commands that are about to be applied, so that not each of them waits for the engine. */
 import { decodeCommand } from '../../machines/common/formats/codec.js';
-import type { CommandBody, TxnOperation } from '../../machines/common/api/store-types.js';
+import type { TxnOperation } from '../../machines/common/api/store-types.js';
+import type { CommandBody } from '../../machines/common/api/commands.js';
 import type { Entry } from '../../machines/common/raft-types.js';
-import { forEachOperation } from '../../machines/common/api/transactions.js';
+import { forEachOperation, isKeyOperation } from '../../machines/common/api/transactions.js';
 import { locateOne } from '../read/locate.js';
 import type { Located } from '../read/range.js';
 import { UNCOUNTED } from '../read/read-budget.js';
@@ -41,8 +42,9 @@ function keysRead(operation: CommandBody): readonly Uint8Array[] {
     else if ('put' in each && (each.put.prev_kv || each.put.ignore_value || each.put.ignore_lease))
       keys.push(each.put.key);
   };
-  if (operation.type === 'put' || operation.type === 'delete') add(operation);
-  if (operation.type !== 'txn') return keys;
+  if (!isKeyOperation(operation)) return keys;
+  add(operation);
+  if (!('txn' in operation)) return keys;
   for (const { target, key } of operation.txn.compare) if (target === 'value') keys.push(key);
   forEachOperation(operation.txn, add);
   return keys;

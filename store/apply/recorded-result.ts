@@ -1,44 +1,39 @@
 /**
- * An operation's result as it is recorded, to answer a retry whose first response was lost. A plain put is stored as
+ * A command's result as it is recorded, to answer a retry whose first response was lost. A plain put is stored as
  * its revision and anything else is packed. A result that is too large keeps only its revision, marked truncated.
  */
-import { EMPTY } from '../../machines/common/base/bytes.js';
+import { commandOf, type CommandResult } from '../../machines/common/api/commands.js';
+import { shortName } from '../../machines/common/api/operations/operation.js';
+import { Slab } from '../../machines/common/base/slab.js';
 import { pack, unpack } from '../../machines/common/formats/codec.js';
-import type {
-  CommandResult,
-  KeyValue,
-  OperationResult,
-  PutResult,
-  RangeResult,
-  TxnResult,
-} from '../../machines/common/api/store-types.js';
-import { unreachable } from '../../machines/common/base/invariant.js';
 import { limits } from '../../machines/common/limits.js';
 import type { Revision } from '../../machines/common/raft-types.js';
-import { pairBytes } from '../../machines/common/api/sizes.js';
-import { Slab } from '../../machines/common/base/slab.js';
 
 export type RecordedResult = number | Uint8Array;
 
-/** The overhead of a key-value pair, in addition to its key and value. */
-export const KV_WEIGHT = 32;
+/** Records outlive the log's commands, and in their slab would keep all of them alive. */
+const slab = new Slab();
 
-/** Outcomes outlive the log's commands, and in their slab would keep all of them alive. */
-const outcomes = new Slab();
-
-export function recordResult(decision: CommandResult): RecordedResult {
-  if (decision.type === 'put' && decision.put.prev_kv === null && decision.put.lease === 0n)
-    return decision.put.revision;
-  // [safety] Replicated state: this bound and the weights below are part of command version 1.
-  const kept = weightOf(decision) <= limits.outcome_bytes_max ? decision : truncated(decision);
-  return pack(toPlain(kept), outcomes);
+/** [safety] The packer keeps field names and their order, so both are replicated state, like the bound on the size. */
+export function recordResult(result: CommandResult): RecordedResult {
+  if (result.type === 'put' && result.body.prev_kv === null && result.body.lease === 0n) return result.body.revision;
+  if (!('body' in result)) return pack(result, slab);
+  const { type, body } = result;
+  const format = commandOf(type).result;
+  if (format !== undefined && format.weightOf(body) > limits.outcome_bytes_max) return pack(truncated(result), slab);
+  return pack({ type, [shortName(type)]: format?.toPlain(body) ?? body }, slab);
 }
 
-export function readResult(outcome: RecordedResult): CommandResult {
-  if (typeof outcome === 'number')
-    return { type: 'put', put: { revision: outcome as Revision, prev_kv: null, lease: 0n } };
-  return revive(unpack(outcome), '') as CommandResult;
+export function readResult(recorded: RecordedResult): CommandResult {
+  if (typeof recorded === 'number')
+    return { type: 'put', body: { revision: recorded as Revision, prev_kv: null, lease: 0n } };
+  const stored = revive(unpack(recorded), '') as Record<string, unknown> & Pick<CommandResult, 'type'>;
+  const { type } = stored;
+  return (type === 'error' || type === 'truncated' ? stored : { type, body: stored[shortName(type)] }) as CommandResult;
 }
+
+export const truncated = (result: CommandResult): CommandResult =>
+  'body' in result ? { type: 'truncated', revision: result.body.revision } : result;
 
 /** Numbers above 2^32 come back as bigint; only ids of leases are meant to be. */
 function revive(value: unknown, field: string): unknown {
@@ -46,104 +41,4 @@ function revive(value: unknown, field: string): unknown {
   if (Array.isArray(value)) return value.map((item) => revive(item, field));
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value;
   return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, revive(item, name)]));
-}
-
-/** Plain objects of strings, numbers, bytes and lists: the packer keeps field names, and the order is fixed here. */
-function toPlain(decision: CommandResult): unknown {
-  switch (decision.type) {
-    case 'put':
-      return { type: 'put', put: plainPut(decision.put) };
-    case 'delete':
-      return { type: 'delete', delete: plainDelete(decision.delete) };
-    case 'txn':
-      return { type: 'txn', txn: plainTxn(decision.txn) };
-    case 'compact':
-      return { type: 'compact', compact: { revision: decision.compact.revision } };
-    case 'lease.grant': {
-      const { revision, id, ttl_ms } = decision.grant;
-      return { type: 'lease.grant', grant: { revision, id, ttl_ms } };
-    }
-    case 'lease.revoke':
-      return { type: 'lease.revoke', revoke: { revision: decision.revoke.revision } };
-    case 'lease.checkpoint':
-      return { type: 'lease.checkpoint', revision: decision.revision };
-    case 'error':
-      return { type: 'error', error: decision.error, revision: decision.revision };
-    case 'truncated':
-      return { type: 'truncated', revision: decision.revision };
-    default:
-      return unreachable(decision);
-  }
-}
-
-const plainKv = (kv: KeyValue): unknown => ({
-  key: kv.key,
-  create_revision: kv.create_revision,
-  mod_revision: kv.mod_revision,
-  version: kv.version,
-  value: kv.value.length === 0 ? EMPTY : kv.value,
-  lease: kv.lease,
-});
-const plainPut = (put: PutResult): unknown => ({
-  revision: put.revision,
-  prev_kv: put.prev_kv === null ? null : plainKv(put.prev_kv),
-  lease: put.lease,
-});
-const plainDelete = (result: { revision: number; deleted: number; prev_kvs: readonly KeyValue[] }): unknown => ({
-  revision: result.revision,
-  deleted: result.deleted,
-  prev_kvs: result.prev_kvs.map(plainKv),
-});
-const plainRange = (range: RangeResult): unknown => ({
-  revision: range.revision,
-  kvs: range.kvs.map(plainKv),
-  more: range.more,
-  count: range.count,
-});
-const plainTxn = (txn: TxnResult): unknown => ({
-  revision: txn.revision,
-  succeeded: txn.succeeded,
-  responses: txn.responses.map(plainResult),
-});
-function plainResult(result: OperationResult): unknown {
-  if ('put' in result) return { put: plainPut(result.put) };
-  if ('range' in result) return { range: plainRange(result.range) };
-  if ('delete' in result) return { delete: plainDelete(result.delete) };
-  return { txn: plainTxn(result.txn) };
-}
-
-function weightOf(decision: CommandResult): number {
-  switch (decision.type) {
-    case 'put':
-    case 'delete':
-      return weightOfResult(decision);
-    case 'txn':
-      return weightOfResult(decision);
-    case 'compact':
-    case 'lease.grant':
-    case 'lease.revoke':
-    case 'lease.checkpoint':
-    case 'error':
-    case 'truncated':
-      return KV_WEIGHT;
-    default:
-      return unreachable(decision);
-  }
-}
-
-function weightOfResult(result: OperationResult): number {
-  if ('put' in result) return KV_WEIGHT + (result.put.prev_kv === null ? 0 : weightOfKv(result.put.prev_kv));
-  if ('range' in result) return KV_WEIGHT + weightOfKvs(result.range.kvs);
-  if ('delete' in result) return KV_WEIGHT + weightOfKvs(result.delete.prev_kvs);
-  return result.txn.responses.reduce((sum, response) => sum + weightOfResult(response), KV_WEIGHT);
-}
-
-const weightOfKv = (kv: KeyValue): number => KV_WEIGHT + pairBytes(kv);
-export const weightOfKvs = (kvs: readonly KeyValue[]): number => kvs.reduce((sum, kv) => sum + weightOfKv(kv), 0);
-
-export function truncated(decision: CommandResult): CommandResult {
-  if (decision.type === 'put') return { type: 'truncated', revision: decision.put.revision };
-  if (decision.type === 'delete') return { type: 'truncated', revision: decision.delete.revision };
-  if (decision.type === 'txn') return { type: 'truncated', revision: decision.txn.revision };
-  return decision;
 }

@@ -2,7 +2,8 @@
  * Deduplication by request id: replicated state that makes a write sent twice apply once. A record counts as soon as it
  * is applied. Once outside the window, it is dropped when the flush that covers it is durable.
  */
-import type { CommandResult, RequestId } from '../../machines/common/api/store-types.js';
+import type { RequestId } from '../../machines/common/api/store-types.js';
+import type { CommandResult } from '../../machines/common/api/commands.js';
 import { limits } from '../../machines/common/limits.js';
 import { BytesReader, makeWriter } from '../state/varint.js';
 import { readResult, type RecordedResult } from './recorded-result.js';

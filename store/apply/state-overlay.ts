@@ -3,12 +3,10 @@
  * turns of the event loop. They belong to the next revision, so no read sees them before it is committed.
  */
 import SortedBTree from 'sorted-btree';
-import type { CommandResult, DeleteCause, KeyValue } from '../../machines/common/api/store-types.js';
+import type { DeleteCause, KeyValue } from '../../machines/common/api/store-types.js';
 import type { Lease } from '../../machines/common/api/leases.js';
-import type { ErrorName } from '../../machines/common/api/errors.js';
 import { invariant } from '../../machines/common/base/invariant.js';
 import { limits } from '../../machines/common/limits.js';
-import type { Revision } from '../../machines/common/raft-types.js';
 import { type Pace, RECORD_WORK } from '../../machines/common/base/time-slices.js';
 import { manyFromLatin1 } from '../state/keys.js';
 import type { LeaseTable } from '../state/lease-table.js';
@@ -20,12 +18,6 @@ export interface Committed {
   readonly changes: readonly Change[];
   readonly leases: readonly LeaseChange[];
 }
-
-export const refuse = (overlay: StateOverlay, error: ErrorName): CommandResult => ({
-  type: 'error',
-  error,
-  revision: overlay.revision as Revision,
-});
 
 type SortedKeys = SortedBTree.default<string, undefined>;
 

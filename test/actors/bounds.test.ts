@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createActor } from 'xstate';
-import { operationOf } from '../../actors/requests/responses.js';
 import type { InboundHandlers } from '../../actors/inbound.js';
 import { spaceInLog } from '../../actors/peers/peers.js';
 import type { NodePorts, NodeSettings } from '../../actors/ports.js';
@@ -98,7 +97,11 @@ test('reads that are with the store count as waiting: beyond the bound, another 
 test('a put that just fits is not too large because there is no space for it', () => {
   const request = { op: 'kv.put' as const, body: { ...defaultPut(fromText('a')), value: new Uint8Array(500) } };
   const id = { client: new Uint8Array(16), number: 1, since: index(0) };
-  const request_bytes_max = encodeCommand({ request: id, refused: null, operation: operationOf(request) }).length;
+  const request_bytes_max = encodeCommand({
+    request: id,
+    refused: null,
+    operation: { type: 'put', put: request.body },
+  }).length;
   const ports = {
     clock: { now_ms: () => 0, soon: nothing },
     kv: { status: { revision: 1, db_size_in_use: 0 }, unflushed_bytes: 0 },

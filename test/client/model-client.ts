@@ -9,7 +9,8 @@ import type { KeepAlive } from '../../client/lease-types.js';
 import type { Client, KeyValue, ResponseHeader } from '../../client/types.js';
 import type { EventCause, Watcher, WatchEvent, WatchOptions, WatchResponse } from '../../client/watch-types.js';
 import { fromText, prefixEnd, toHex, toText } from '../../machines/common/base/bytes.js';
-import type { CommandBody, PutRequest, TxnOperation } from '../../machines/common/api/store-types.js';
+import type { PutRequest, TxnOperation } from '../../machines/common/api/store-types.js';
+import type { CommandBody } from '../../machines/common/api/commands.js';
 import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
 import { type ClusterId, index, memberId, term } from '../../machines/common/raft-types.js';
 import type { Request, Result } from '../../transport/ports/client-api.js';
@@ -52,20 +53,20 @@ export function modelCluster(): ModelCluster {
     const { model: next, decision } = step(model, withoutLeases(operation));
     if (decision.type === 'error') throw errorOf(decision.error);
     if (decision.type === 'truncated') throw new Error('the model keeps everything');
-    const puts = putsOf(operation, decision.type !== 'txn' || decision.txn.succeeded);
+    const puts = putsOf(operation, decision.type !== 'txn' || decision.body.succeeded);
     if (puts.some((put) => put.lease !== 0n && !leases.has(put.lease))) throw errorOf('LeaseNotFound');
     model = next;
     for (const put of puts) leaseOfKey.set(toHex(put.key), put.lease);
     for (const wake of [...watchers]) wake();
     switch (decision.type) {
       case 'put':
-        return { op: 'kv.put', body: decision.put };
+        return { op: 'kv.put', body: decision.body };
       case 'delete':
-        return { op: 'kv.delete', body: decision.delete };
+        return { op: 'kv.delete', body: decision.body };
       case 'txn':
-        return { op: 'kv.txn', body: decision.txn };
+        return { op: 'kv.txn', body: decision.body };
       case 'compact':
-        return { op: 'kv.compact', body: decision.compact };
+        return { op: 'kv.compact', body: decision.body };
       case 'lease.grant':
       case 'lease.revoke':
       case 'lease.checkpoint':

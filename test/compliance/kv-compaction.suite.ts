@@ -7,7 +7,7 @@ export function describeCompaction(kvTest: KvTest): void {
   kvTest('B-23 compaction: what is refused, and what stays readable', async ({ run, get, store }) => {
     await run(put('a', '1'), put('a', '2'), put('a', '3'));
     isError(await run(compact(5)), 'FutureRev', 4);
-    assert.deepEqual(await run(compact(3)), { type: 'compact', compact: { revision: 4 } });
+    assert.deepEqual(await run(compact(3)), { type: 'compact', body: { revision: 4 } });
     isError(await run(compact(3)), 'Compacted', 4);
     isError(await run(compact(2)), 'Compacted', 4);
     await store.compacted(3);
@@ -17,7 +17,7 @@ export function describeCompaction(kvTest: KvTest): void {
     isError(await run(txn([], [{ range: rangeRequest('a', { revision: 2 }) }])), 'Compacted', 4);
     assert.deepEqual(
       await run(compact(4)),
-      { type: 'compact', compact: { revision: 4 } },
+      { type: 'compact', body: { revision: 4 } },
       'the current revision is allowed',
     );
     assert.equal(store.status.compact_revision, 4);

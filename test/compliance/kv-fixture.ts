@@ -1,6 +1,7 @@
 /** A revision store on a given engine, with shorthands for requests. */
 import assert from 'node:assert/strict';
-import type { CommandResult, KeyValue, RangeResult } from '../../machines/common/api/store-types.js';
+import type { KeyValue, RangeResult } from '../../machines/common/api/store-types.js';
+import type { CommandResult } from '../../machines/common/api/commands.js';
 import { type ErrorName, errors, QuorateError } from '../../machines/common/api/errors.js';
 import { MvccStore } from '../../store/mvcc.js';
 import type { EngineFactory } from '../../store/engine/ports.js';

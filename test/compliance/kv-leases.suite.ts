@@ -1,12 +1,12 @@
 /** Leases as the replicated state has them: B-51 … B-53 and B-57, and a TTL given on a put. */
 import assert from 'node:assert/strict';
-import type { CommandBody } from '../../machines/common/api/store-types.js';
+import type { CommandBody } from '../../machines/common/api/commands.js';
 import { fromText } from '../../machines/common/base/bytes.js';
 import type { StoreEvent } from '../../machines/common/api/store-types.js';
 import { clusterOf, entryOf, plain, put, putRequest, remove, txn } from '../store/kv-steps.js';
 import { type KvFixture, isError, type KvTest } from './kv-fixture.js';
 
-const grant = (id: bigint, ttl_ms = 60_000): CommandBody => ({ type: 'lease.grant', grant: { id, ttl_ms } });
+const grant = (id: bigint, ttl_ms = 60_000): CommandBody => ({ type: 'lease.grant', id, ttl_ms });
 const revoke = (id: bigint, expired = false): CommandBody => ({ type: 'lease.revoke', id, expired });
 const note = (id: bigint, remaining_ms: number): CommandBody => ({
   type: 'lease.checkpoint',
@@ -32,7 +32,7 @@ const deletedIn = (events: readonly StoreEvent[]): unknown =>
 export function describeLeases(kvTest: KvTest): void {
   kvTest('B-57 a lease is granted once under its id, and takes no revision', async (fixture) => {
     const granted = await fixture.run(grant(7n, 5_000));
-    assert.deepEqual(granted, { type: 'lease.grant', grant: { revision: 1, id: 7n, ttl_ms: 5_000 } });
+    assert.deepEqual(granted, { type: 'lease.grant', body: { revision: 1, id: 7n, ttl_ms: 5_000 } });
     isError(await fixture.run(grant(7n, 9_000)), 'LeaseExist', 1);
     await fixture.run(grant(-(2n ** 63n), 1));
     assert.deepEqual(await leasesOf(fixture), [
@@ -77,7 +77,7 @@ export function describeLeases(kvTest: KvTest): void {
     assert.deepEqual(deletedIn(other?.events ?? []), [['delete', 'kept', 8, 'lease revoked']]);
     isError(await run(revoke(2n)), 'LeaseNotFound', 8);
     await run(grant(3n));
-    assert.deepEqual(await run(revoke(3n)), { type: 'lease.revoke', revoke: { revision: 8 } }, 'without keys: none');
+    assert.deepEqual(await run(revoke(3n)), { type: 'lease.revoke', body: { revision: 8 } }, 'without keys: none');
     assert.deepEqual(await leasesOf(fixture), []);
   });
 
@@ -110,7 +110,7 @@ export function describeLeases(kvTest: KvTest): void {
   kvTest('a TTL on a put makes its lease in the same revision; two puts may share it', async (fixture) => {
     const { run } = fixture;
     const made = await run(put('a', '1', { lease: 5n, ttl_ms: 4_000 }));
-    assert.deepEqual(made, { type: 'put', put: { revision: 2, prev_kv: null, lease: 5n } });
+    assert.deepEqual(made, { type: 'put', body: { revision: 2, prev_kv: null, lease: 5n } });
     isError(await run(put('b', '1', { lease: 5n, ttl_ms: 4_000 })), 'LeaseExist', 2);
     const both = txn([], [{ put: putRequest('c', '1', { lease: 6n, ttl_ms: 1_000 }) }, withOwn('d', 6n)]);
     await run(both);

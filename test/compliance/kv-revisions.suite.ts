@@ -8,7 +8,7 @@ export function describeRevisions(kvTest: KvTest): void {
   kvTest('B-01 a new store is at revision 1, uncompacted; the first write gets 2', async ({ store, run }) => {
     assert.equal(store.status.revision, 1);
     assert.equal(store.status.compact_revision, -1);
-    assert.deepEqual(await run(put('a', '1')), { type: 'put', put: { revision: 2, prev_kv: null, lease: 0n } });
+    assert.deepEqual(await run(put('a', '1')), { type: 'put', body: { revision: 2, prev_kv: null, lease: 0n } });
   });
 
   kvTest('B-02 all changes of one transaction share a revision', async ({ run, rows }) => {
@@ -20,7 +20,7 @@ export function describeRevisions(kvTest: KvTest): void {
   kvTest('B-03 what changes nothing takes no revision; putting the same value does', async ({ run, store }) => {
     assert.deepEqual(plain(await run(remove('a'))), {
       type: 'delete',
-      delete: { revision: 1, deleted: 0, prev_kvs: [] },
+      body: { revision: 1, deleted: 0, prev_kvs: [] },
     });
     await run(txn([], []));
     assert.equal(store.status.revision, 1);
@@ -74,7 +74,7 @@ export function describeRevisions(kvTest: KvTest): void {
     const kept = await run(put('a', '', { ignore_value: true, prev_kv: true }));
     assert.deepEqual(plain(kept), {
       type: 'put',
-      put: {
+      body: {
         revision: 3,
         prev_kv: plain({ ...kv('a', '1'), create_revision: 2, mod_revision: 2, version: 1 }),
         lease: '0n',
@@ -90,8 +90,8 @@ export function describeRevisions(kvTest: KvTest): void {
     await run(put('a', '1'), put('b', '2'), put('c', '3'), put('d', '4'));
     const decision = await run(remove('b', { range_end: 'd', prev_kv: true }));
     assert.ok(decision.type === 'delete');
-    assert.equal(decision.delete.deleted, 2);
-    assert.deepEqual(plain(decision.delete.prev_kvs.map((row) => row.value)), ['2', '3']);
+    assert.equal(decision.body.deleted, 2);
+    assert.deepEqual(plain(decision.body.prev_kvs.map((row) => row.value)), ['2', '3']);
     assert.deepEqual(await rows(), ['a=1@2', 'd=4@5']);
     await run(remove('d', { range_end: 'b' }));
     await run(remove('a', { range_end: ALL }));

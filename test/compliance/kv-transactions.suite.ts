@@ -8,7 +8,7 @@ export function describeTransactions(kvTest: KvTest): void {
   const holds = async ({ run }: KvFixture, ...compares: ReturnType<typeof compare>[]): Promise<boolean> => {
     const decision = await run(txn(compares, []));
     assert.ok(decision.type === 'txn');
-    return decision.txn.succeeded;
+    return decision.body.succeeded;
   };
 
   kvTest('comparisons: each target and result, stored ⟨result⟩ given', async (fixture) => {
@@ -45,7 +45,7 @@ export function describeTransactions(kvTest: KvTest): void {
     const inner = txnRequest([compare('a', 'version', 'equal')], [{ put: putRequest('b', 'absent') }], []);
     const decision = await run(txn([], [{ put: putRequest('a', '1') }, { txn: inner }]));
     assert.ok(decision.type === 'txn');
-    const nested = decision.txn.responses[1];
+    const nested = decision.body.responses[1];
     assert.ok(nested !== undefined && 'txn' in nested);
     assert.equal(nested.txn.succeeded, true);
   });
@@ -58,11 +58,11 @@ export function describeTransactions(kvTest: KvTest): void {
       txn([], [all, { put: putRequest('a', '1') }, all, past, { delete: { ...remove('b').delete } }, all]),
     );
     assert.ok(decision.type === 'txn');
-    const keys = decision.txn.responses.map((response) =>
+    const keys = decision.body.responses.map((response) =>
       'range' in response ? response.range.kvs.map((row) => plain(row.key)).join('') : '-',
     );
     assert.deepEqual(keys, ['b', '-', 'ab', 'b', '-', 'a']);
-    assert.equal(decision.txn.revision, 3, 'B-18');
+    assert.equal(decision.body.revision, 3, 'B-18');
   });
 
   kvTest('B-14 one operation that cannot be done, and nothing is', async ({ run, store }) => {
@@ -88,7 +88,7 @@ export function describeTransactions(kvTest: KvTest): void {
     const decision = await run(
       txn([compare('a', 'version', 'greater')], [{ put: putRequest('a', 'then') }], [{ put: putRequest('a', 'else') }]),
     );
-    assert.ok(decision.type === 'txn' && !decision.txn.succeeded);
+    assert.ok(decision.type === 'txn' && !decision.body.succeeded);
     assert.deepEqual(await rows(), ['a=else@2']);
   });
 

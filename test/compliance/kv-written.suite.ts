@@ -30,7 +30,7 @@ export function describeWritten(kvTest: KvTest): void {
       );
       const last = decisions[2];
       assert.ok(last?.type === 'txn');
-      assert.equal(last.txn.revision, 4, 'apply sees what was applied before it');
+      assert.equal(last.body.revision, 4, 'apply sees what was applied before it');
       assert.deepEqual(await rows(), ['a=1@2']);
       assert.equal(store.status.revision, 2);
       assert.ok(store.unflushed_bytes > 0);
@@ -91,7 +91,7 @@ export function describeWritten(kvTest: KvTest): void {
     assert.equal(again.store.status.keys, 1);
     assert.deepEqual(plain(await again.run(put('b', '2', { prev_kv: true }))), {
       type: 'put',
-      put: { revision: 5, prev_kv: null, lease: '0n' },
+      body: { revision: 5, prev_kv: null, lease: '0n' },
     });
     await again.store.close();
   });

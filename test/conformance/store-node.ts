@@ -2,8 +2,7 @@
  * A node without Raft, in this process: the real client, wire format, client API and revision store, with each request
  * applied at once. What the cases show of it holds whatever replication does.
  */
-import { headerOf, operationOf, toAnswer } from '../../actors/requests/responses.js';
-import { normalizeCommand } from '../../actors/requests/normalize-command.js';
+import { headerOf, toAnswer } from '../../actors/requests/responses.js';
 import { clientOver } from '../../client/client.js';
 import type { Client } from '../../client/types.js';
 import { realClock, realRandom } from '../../deploy/clock.js';
@@ -12,6 +11,7 @@ import { QuorateError } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
 import { type ClusterId, type Entry, index, memberId, term } from '../../machines/common/raft-types.js';
 import { routeOf, validate } from '../../machines/common/api/operations/registry.js';
+import { toCommand } from '../../machines/common/api/commands.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
 import { MemoryClientApi } from '../../transport/memory/client-api.js';
@@ -76,13 +76,13 @@ function nodeOver(store: MvccStore): (asks: readonly PendingRequest[]) => void {
     const data = encodeCommand({
       request: ask.id,
       refused: null,
-      operation: normalizeCommand(operationOf(ask.request), SMALLEST, realRandom),
+      operation: toCommand(ask.request, { ...SMALLEST, random: realRandom }),
     });
     const entry: Entry = { index: index(++applied), term: TERM, kind: 'command', data };
     const [decided] = await store.apply([entry]);
     await store.flush();
     if (decided === undefined) throw new Error('one entry was given and none was decided');
-    const answer = toAnswer(CLUSTER, SELF, decided);
+    const answer = toAnswer(CLUSTER, SELF, ask.request.op, decided);
     if (ask.request.op === 'kv.compact' && ask.request.body.physical && answer.ok) {
       await store.compacted(ask.request.body.revision);
     }

@@ -1,12 +1,12 @@
 /** Random commands, entries and peer messages from a seed, with the numbers at which encodings go wrong. */
 import type {
-  Command,
   Compare,
   PutRequest,
   RangeRequest,
   TxnOperation,
   TxnRequest,
 } from '../../machines/common/api/store-types.js';
+import type { Command } from '../../machines/common/api/commands.js';
 import type {
   Configuration,
   Entry,

@@ -1,7 +1,8 @@
 /** The canonical bytes: they round-trip, they are the same for the same thing, and garbage is refused by name. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import type { Command, CommandBody, PutRequest, TxnRequest } from '../../machines/common/api/store-types.js';
+import type { PutRequest, TxnRequest } from '../../machines/common/api/store-types.js';
+import type { Command, CommandBody } from '../../machines/common/api/commands.js';
 import { InvariantError } from '../../machines/common/base/invariant.js';
 import {
   decodeCommand,
@@ -99,14 +100,14 @@ describe('versions', () => {
   test('[safety] what knows of leases says so, so that such a member stops and does not skip it', () => {
     assert.equal(versionIn({ type: 'put', put: put(1) }), 2);
     assert.equal(versionIn({ type: 'txn', txn: nested(1) }), 2);
-    assert.equal(versionIn({ type: 'lease.grant', grant: { id: 1n, ttl_ms: 2 } }), 2);
+    assert.equal(versionIn({ type: 'lease.grant', id: 1n, ttl_ms: 2 }), 2);
     assert.equal(versionIn({ type: 'lease.revoke', id: 1n, expired: true }), 2);
     assert.equal(versionIn({ type: 'lease.checkpoint', leases: [] }), 2);
   });
 
   test('every word on leases comes back as it was', () => {
     const words: readonly CommandBody[] = [
-      { type: 'lease.grant', grant: { id: -(2n ** 63n), ttl_ms: 9_000_000_000_000 } },
+      { type: 'lease.grant', id: -(2n ** 63n), ttl_ms: 9_000_000_000_000 },
       { type: 'lease.revoke', id: 2n ** 63n - 1n, expired: false },
       { type: 'lease.revoke', id: -1n, expired: true },
       {
@@ -149,7 +150,7 @@ describe('what is not ours is refused', () => {
       [put(key, key, 0, 0), /put.lease: expected a signed number of 64 bits, got 0/],
       [put(key, key, 2n ** 63n, 0), /put.lease/],
       [put(key, key, 0n, 8), /put.flags: 8 has bits/],
-      [pack([1, null, null, [9]]), /operation: expected a put, delete, txn, compact or a word on leases, got 9/],
+      [pack([1, null, null, [9]]), /operation: expected the code of a command, got 9/],
       [pack([1, null, 'NoSuchError', [3, 1]]), /command.refused: expected the name of an error/],
       [pack([1, null, null, [3, 1.5]]), /compact.revision: expected a whole number/],
       [pack([1, [key, 1.5, 0], null, [3, 1]]), /request.number/],

@@ -4,17 +4,18 @@
  */
 import type {
   Compare,
-  CommandResult,
   KeyValue,
-  CommandBody,
   OperationResult,
+  DeleteResult,
   PutRequest,
+  PutResult,
   RangeRequest,
   RangeResult,
   TxnOperation,
   TxnRequest,
   TxnResult,
 } from '../../machines/common/api/store-types.js';
+import type { CommandResult, CommandBody } from '../../machines/common/api/commands.js';
 import type { ErrorName } from '../../machines/common/api/errors.js';
 import type { Revision } from '../../machines/common/raft-types.js';
 
@@ -59,7 +60,7 @@ function execute(
     const revision = model.revision as Revision;
     return {
       model: { ...model, compact_revision: operation.revision },
-      decision: { type: 'compact', compact: { revision } },
+      decision: { type: 'compact', body: { revision } },
     };
   }
   if (isLeaseWord(operation)) throw new Error(`${operation.type} is not this model's`);
@@ -87,19 +88,13 @@ function apply(work: Work, operation: Extract<CommandBody, { type: 'put' | 'dele
   if (operation.type === 'txn') {
     const chosen = choose(work, operation.txn);
     check(work, chosen);
-    return { type: 'txn', txn: run(work, chosen) };
+    return { type: 'txn', body: run(work, chosen) };
   }
   if (operation.type === 'put') {
     checkPut(work, operation.put);
-    return {
-      type: 'put',
-      put: (perform(work, operation) as { put: Extract<CommandResult, { type: 'put' }>['put'] }).put,
-    };
+    return { type: 'put', body: (perform(work, operation) as { put: PutResult }).put };
   }
-  const { delete: result } = perform(work, operation) as {
-    delete: Extract<CommandResult, { type: 'delete' }>['delete'];
-  };
-  return { type: 'delete', delete: result };
+  return { type: 'delete', body: (perform(work, operation) as { delete: DeleteResult }).delete };
 }
 
 /* ---- transactions --------------------------------------------------------------------------------------------- */

@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { decodeCommand } from '../../machines/common/formats/codec.js';
-import type { CommandBody } from '../../machines/common/api/store-types.js';
+import type { CommandBody } from '../../machines/common/api/commands.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
 import { numberKey, requestsPrefix } from '../../store/state/keys.js';
@@ -28,7 +28,7 @@ import {
 } from './kv-steps.js';
 
 const LARGE_ID = 2n ** 62n + 5n;
-const grant = (id: bigint, ttl_ms: number): CommandBody => ({ type: 'lease.grant', grant: { id, ttl_ms } });
+const grant = (id: bigint, ttl_ms: number): CommandBody => ({ type: 'lease.grant', id, ttl_ms });
 const revoke = (id: bigint, expired: boolean): CommandBody => ({ type: 'lease.revoke', id, expired });
 const sorted = { range_end: ALL, limit: 2, sort_order: 'descend', sort_target: 'mod', min_mod_revision: 2 } as const;
 

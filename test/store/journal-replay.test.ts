@@ -1,7 +1,7 @@
 /** Replaying the journal in key order gives the same index as adding each change when it was written. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { CommandBody } from '../../machines/common/api/store-types.js';
+import type { CommandBody } from '../../machines/common/api/commands.js';
 import { applyBatch } from '../../store/apply/apply-batch.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { sweep } from '../../store/state/compaction.js';
@@ -26,7 +26,7 @@ const randomKey = (random: Random): string =>
 function randomWrite(random: Random): CommandBody {
   const [kind, key, id] = [random(100), randomKey(random), BigInt(1 + random(4))];
   const bytes = fromLatin1(key);
-  if (kind < 4) return { type: 'lease.grant', grant: { id, ttl_ms: 5_000 } };
+  if (kind < 4) return { type: 'lease.grant', id, ttl_ms: 5_000 };
   if (kind < 6) return { type: 'lease.revoke', id, expired: kind === 4 };
   if (kind < 9) return remove(bytes, { range_end: fromLatin1(`${key}b`) });
   if (kind < 20) return remove(bytes);

@@ -1,21 +1,22 @@
 /** Shorthands for store tests: requests with defaults, numbered entries, and a clock that never waits. */
+import assert from 'node:assert/strict';
 import { fromText } from '../../machines/common/base/bytes.js';
 import { encodeCommand } from '../../machines/common/formats/codec.js';
 import type {
   Compare,
-  CommandResult,
   DeleteRequest,
-  CommandBody,
   PutRequest,
   RangeRequest,
   RequestId,
   TxnOperation,
   TxnRequest,
 } from '../../machines/common/api/store-types.js';
+import type { CommandResult, CommandBody } from '../../machines/common/api/commands.js';
 import { defaultCompare, defaultPut, defaultRange } from '../../machines/common/api/default-requests.js';
 import type { ErrorName } from '../../machines/common/api/errors.js';
 import type { Clock } from '../../machines/common/base/clock.js';
 import type { ClusterId, Entry, Index, Member, MemberId, Term } from '../../machines/common/raft-types.js';
+import type { LeaderChoices } from '../../machines/common/api/operations/operation.js';
 import type { AppliedEntry, KvStore, FlushResult } from '../../store/ports.js';
 
 const NONE = new Uint8Array(0);
@@ -71,6 +72,10 @@ export const txn = (...given: Parameters<typeof txnRequest>): CommandBody & { ty
   type: 'txn',
   txn: txnRequest(...given),
 });
+
+const notDrawn = (): never => assert.fail('nothing is drawn');
+/** For requests that leave the leader nothing to draw. */
+export const noChoices: LeaderChoices = { min_lease_ttl_ms: 0, random: { below: notDrawn, bytes: notDrawn } };
 
 /** Time that passes by itself: timers fire in the next turns of the event loop. */
 export const eagerClock: Clock = {

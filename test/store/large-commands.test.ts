@@ -1,7 +1,8 @@
 /** Commands that change or read many keys: they are applied in slices, bounded, and seen whole. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { CommandBody, TxnOperation } from '../../machines/common/api/store-types.js';
+import type { TxnOperation } from '../../machines/common/api/store-types.js';
+import type { CommandBody } from '../../machines/common/api/commands.js';
 import { limits } from '../../machines/common/limits.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
@@ -34,7 +35,7 @@ async function filled(count: number, value = 'v', memory_bytes_max?: number) {
   await store.open('store/0');
   const driver = new Driver(store);
   const puts = times(count, (n) => ({ put: putRequest(keyOf(n), value, { lease: LEASE }) }));
-  await driver.run({ type: 'lease.grant', grant: { id: LEASE, ttl_ms: 60_000 } }, txn([], puts));
+  await driver.run({ type: 'lease.grant', id: LEASE, ttl_ms: 60_000 }, txn([], puts));
   const reopen = (): Promise<unknown> => store.close().then(() => store.open('store/0'));
   return { store, driver, reopen };
 }
@@ -105,14 +106,14 @@ test('[safety] a write finds the same keys while a flush moves them from the ove
   ]);
   assert.ok(decision?.type === 'txn');
   const keys = times(count, (n) => (n % 3 === 0 ? [] : [keyOf(n), `${keyOf(n)}+`])).flat();
-  const found = decision.txn.responses.map((each) =>
+  const found = decision.body.responses.map((each) =>
     'range' in each ? [each.range.count, each.range.kvs.map(({ key }) => Buffer.from(key).toString())] : each,
   );
   assert.deepEqual(found, [
     [keys.length, []],
     [keys.length, keys.toReversed().slice(0, 9_000)],
     [keys.length, keys],
-    { delete: { revision: decision.txn.revision, deleted: keys.length, prev_kvs: [] } },
+    { delete: { revision: decision.body.revision, deleted: keys.length, prev_kvs: [] } },
   ]);
 });
 

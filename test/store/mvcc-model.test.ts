@@ -3,7 +3,8 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { CommandBody, RangeRequest } from '../../machines/common/api/store-types.js';
+import type { RangeRequest } from '../../machines/common/api/store-types.js';
+import type { CommandBody } from '../../machines/common/api/commands.js';
 import { QuorateError, errors } from '../../machines/common/api/errors.js';
 import type { Entry } from '../../machines/common/raft-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';

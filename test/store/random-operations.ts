@@ -3,13 +3,13 @@ import type {
   Compare,
   CompareResult,
   CompareTarget,
-  CommandBody,
   RangeRequest,
   SortOrder,
   SortTarget,
   TxnOperation,
   TxnRequest,
 } from '../../machines/common/api/store-types.js';
+import type { CommandBody } from '../../machines/common/api/commands.js';
 import { ALL, compare, deleteRequest, putRequest, rangeRequest } from './kv-steps.js';
 
 /** mulberry32: small, seeded, good enough for choosing. */

@@ -1,7 +1,8 @@
 /** Request ids: at most once always, exactly once within the window. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { CommandBody, RequestId } from '../../machines/common/api/store-types.js';
+import type { RequestId } from '../../machines/common/api/store-types.js';
+import type { CommandBody } from '../../machines/common/api/commands.js';
 import { limits } from '../../machines/common/limits.js';
 import type { Entry, Index, Term } from '../../machines/common/raft-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
@@ -32,7 +33,7 @@ test('a known id with the same command gets the kept decision and does nothing',
   assert.deepEqual(again, first, 'another since is the same request');
   assert.deepEqual(
     fresh,
-    { type: 'put', put: { revision: 3, prev_kv: null, lease: 0n } },
+    { type: 'put', body: { revision: 3, prev_kv: null, lease: 0n } },
     'another client is another request',
   );
 });
@@ -103,8 +104,8 @@ test('outcomes with data are kept whole, longer ones as truncated', async () => 
   for (const step of steps) assert.deepEqual(plain(await driver.run(step)), plain(await driver.run(step)));
   const long = { operation: remove('a', { prev_kv: true }), request: id(4) };
   const decision = await driver.run(long);
-  assert.ok(decision.type === 'delete' && decision.delete.prev_kvs.length === 1);
-  assert.deepEqual(await driver.run(long), { type: 'truncated', revision: decision.delete.revision });
+  assert.ok(decision.type === 'delete' && decision.body.prev_kvs.length === 1);
+  assert.deepEqual(await driver.run(long), { type: 'truncated', revision: decision.body.revision });
 });
 
 test('records survive a crash as far as they were written', async () => {
@@ -117,7 +118,7 @@ test('records survive a crash as far as they were written', async () => {
   assert.deepEqual(await again.driver.run({ operation: put('a', '1', { prev_kv: true }), request: id(1) }), first);
   assert.deepEqual(await again.driver.run({ operation: put('a', '2'), request: id(2) }), {
     type: 'put',
-    put: { revision: 3, prev_kv: null, lease: 0n },
+    body: { revision: 3, prev_kv: null, lease: 0n },
   });
 });
 
@@ -139,7 +140,7 @@ test('the window: the last one remembered, the first one forgotten, and what sin
   assert.deepEqual(expired?.result, { type: 'error', error: 'RequestExpired', revision: 2 });
   // First sent when index 1 had been seen: it cannot be the request that was applied there.
   const [done] = await store.apply([repeat(window + 2, 2)]);
-  assert.deepEqual(done?.result, { type: 'put', put: { revision: 3, prev_kv: null, lease: 0n } });
+  assert.deepEqual(done?.result, { type: 'put', body: { revision: 3, prev_kv: null, lease: 0n } });
   await store.flush();
   const hash = await store.hashState();
   await store.close();
@@ -152,11 +153,11 @@ test('the window: the last one remembered, the first one forgotten, and what sin
 test('a grant repeated with its request id is the same lease, whatever id the next leader drew for it', async () => {
   const { store, driver } = await open();
   const grant = (lease: bigint, ttl_ms = 5_000) =>
-    ({ type: 'lease.grant', grant: { id: lease, ttl_ms } }) as const satisfies CommandBody;
+    ({ type: 'lease.grant', id: lease, ttl_ms }) as const satisfies CommandBody;
   const first = await driver.run({ operation: grant(11n), request: id(1) });
   assert.deepEqual(await driver.run({ operation: grant(22n), request: id(1) }), first);
   const made = await driver.run({ operation: put('a', '1', { lease: 33n, ttl_ms: 900 }), request: id(2) });
-  assert.deepEqual(made, { type: 'put', put: { revision: 2, prev_kv: null, lease: 33n } });
+  assert.deepEqual(made, { type: 'put', body: { revision: 2, prev_kv: null, lease: 33n } });
   assert.deepEqual(await driver.run({ operation: put('a', '1', { lease: 44n, ttl_ms: 900 }), request: id(2) }), made);
   assert.deepEqual(
     Array.from(store.leases.all(), (lease) => lease.id),

@@ -14,7 +14,7 @@ const pinnedBytes = (views: readonly Uint8Array[]): number =>
 test('recorded outcomes keep no commands alive', () => {
   const outcomes = Array.from({ length: 1_000 }, (_, n) => {
     encodeCommand({ request: null, refused: null, operation: put('key', new Uint8Array(2_000)) });
-    return recordResult({ type: 'lease.revoke', revoke: { revision: n as Revision } }) as Uint8Array;
+    return recordResult({ type: 'lease.revoke', body: { revision: n as Revision } }) as Uint8Array;
   });
   assert.ok(pinnedBytes(outcomes) < 200_000);
 });

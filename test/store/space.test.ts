@@ -95,7 +95,7 @@ test("an earlier version's estimate is replaced by a count, while writes go on",
 test('reclaim() leaves what is in use, and nothing of compacted keys', async (t) => {
   const fixture = await openKvFixture(await engines(t));
   const { store, run } = fixture;
-  await run({ type: 'lease.grant', grant: { id: 1n, ttl_ms: 60_000 } });
+  await run({ type: 'lease.grant', id: 1n, ttl_ms: 60_000 });
   await run(...puts(3_000, 1).map(({ put: { key } }) => put(key, '', { lease: 1n })));
   await store.reclaim();
   const full = store.status;

@@ -1,5 +1,4 @@
 /** The types of leases in the replicated state, in the log and in results. */
-import type { Revision } from '../raft-types.js';
 
 /** A lease as the replicated state has it. `remaining_ms` is the last checkpoint, 0 for none. */
 export interface Lease {
@@ -12,22 +11,6 @@ export interface Lease {
 export interface LeaseCheckpoint {
   readonly id: bigint;
   readonly remaining_ms: number;
-}
-
-/** `id` 0: one is drawn. */
-export interface LeaseGrantRequest {
-  readonly id: bigint;
-  readonly ttl_ms: number;
-}
-
-export interface LeaseGrantResult {
-  readonly revision: Revision;
-  readonly id: bigint;
-  readonly ttl_ms: number;
-}
-
-export interface LeaseRevokeResult {
-  readonly revision: Revision;
 }
 
 export interface LeaseTimeToLiveResult {

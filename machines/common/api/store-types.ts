@@ -1,9 +1,7 @@
 /**
- * The store's requests and results, with etcd's field names in snake_case, and the commands that the log carries.
+ * The store's requests and results, with etcd's field names in snake_case.
  * Requests arrive with their defaults filled in, and checked by validation.ts.
  */
-import type { ErrorName } from './errors.js';
-import type { LeaseCheckpoint, LeaseGrantRequest, LeaseGrantResult, LeaseRevokeResult } from './leases.js';
 import type { ClusterId, Configuration, MemberId, Revision } from '../raft-types.js';
 
 /* ---- requests ---------------------------------------------------------------------------------------------------- */
@@ -128,10 +126,6 @@ export type OperationResult =
   | { readonly delete: DeleteResult }
   | { readonly txn: TxnResult };
 
-export interface CompactResult {
-  readonly revision: Revision;
-}
-
 export interface HashKvResult {
   readonly revision: Revision;
   readonly hash: number;
@@ -140,7 +134,7 @@ export interface HashKvResult {
   readonly hash_revision: number;
 }
 
-/* ---- commands ---------------------------------------------------------------------------------------------------- */
+/* ---- the state --------------------------------------------------------------------------------------------------- */
 
 /** Identifies a request: the client's 128 random bits, a number, and the log index it had seen at the first attempt. */
 export interface RequestId {
@@ -148,44 +142,6 @@ export interface RequestId {
   readonly number: number;
   readonly since: number;
 }
-
-/**
- * A change to the state machine. Its outcome depends only on the command and the replicated state
- * (store/apply/apply-command.ts).
- */
-export type CommandBody =
-  | { readonly type: 'put'; readonly put: PutRequest }
-  | { readonly type: 'delete'; readonly delete: DeleteRequest }
-  | { readonly type: 'txn'; readonly txn: TxnRequest }
-  | { readonly type: 'compact'; readonly revision: number }
-  | { readonly type: 'lease.grant'; readonly grant: LeaseGrantRequest }
-  /** `expired`: proposed by the leader, because the lease's time has run out. */
-  | { readonly type: 'lease.revoke'; readonly id: bigint; readonly expired: boolean }
-  /** Proposed by the leader: the remaining time of leases. 0 clears a checkpoint, which restores the full TTL. */
-  | { readonly type: 'lease.checkpoint'; readonly leases: readonly LeaseCheckpoint[] };
-
-export interface Command {
-  readonly request: RequestId | null;
-  /**
-   * [safety] A refusal that the leader decided because it depends on its flags (the quota), or null. The operation is
-   * not carried out and this is its outcome, unless the request id is already known.
-   */
-  readonly refused: ErrorName | null;
-  readonly operation: CommandBody;
-}
-
-/** The outcome of an operation. An `error` is one too: it had no effect, and a repeated request gets it again. */
-export type CommandResult =
-  | { readonly type: 'put'; readonly put: PutResult }
-  | { readonly type: 'delete'; readonly delete: DeleteResult }
-  | { readonly type: 'txn'; readonly txn: TxnResult }
-  | { readonly type: 'compact'; readonly compact: CompactResult }
-  | { readonly type: 'lease.grant'; readonly grant: LeaseGrantResult }
-  | { readonly type: 'lease.revoke'; readonly revoke: LeaseRevokeResult }
-  | { readonly type: 'lease.checkpoint'; readonly revision: Revision }
-  | { readonly type: 'error'; readonly error: ErrorName; readonly revision: Revision }
-  /** Decided before, but its answer was too long to keep: it was applied at `revision`. */
-  | { readonly type: 'truncated'; readonly revision: Revision };
 
 /** Why a key was deleted. */
 export type DeleteCause = 'user' | 'lease expired' | 'lease revoked';

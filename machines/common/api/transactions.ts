@@ -5,6 +5,11 @@ import type { TxnOperation, TxnRequest } from './store-types.js';
 const every = (txn: TxnRequest, holds: (operation: TxnOperation) => boolean): boolean =>
   txn.success.every(holds) && txn.failure.every(holds);
 
+/** Whether a command is a put, a delete or a transaction. These have the shape of a transaction's operations. */
+export const isKeyOperation = <Body extends { readonly type: string }>(
+  body: Body,
+): body is Extract<Body, TxnOperation> => body.type === 'put' || body.type === 'delete' || body.type === 'txn';
+
 /** Both branches hold only ranges, so it is served as a read. As in etcd, any nested transaction is proposed (B-17). */
 export const isReadOnly = (txn: TxnRequest): boolean => every(txn, (operation) => 'range' in operation);
 

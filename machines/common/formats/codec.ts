@@ -4,7 +4,7 @@
 import { Encoder } from '@msgpack/msgpack';
 import { EMPTY, putUint32, takeUint32 } from '../base/bytes.js';
 import { commandFromTuple, commandToTuple } from './command-codec.js';
-import type { Command } from '../api/store-types.js';
+import type { Command } from '../api/commands.js';
 import { invariant } from '../base/invariant.js';
 import { configurationFromTuple, configurationToTuple } from './configuration-codec.js';
 import { messageFromTuple, messageToTuple } from './peer-codec.js';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { createActor, fromCallback, fromTransition, setup } from 'xstate';
 import { toText } from '../../../machines/common/base/bytes.js';
-import type { CommandBody } from '../../../machines/common/api/store-types.js';
+import type { CommandBody } from '../../../machines/common/api/commands.js';
 import type { ClusterId, Index } from '../../../machines/common/raft-types.js';
 import type { WatchCreate, WatchEvent, WatchMessage, WatchRequest } from '../../../machines/common/api/watch-types.js';
 import { newInboundHandlers } from '../../../actors/inbound.js';

@@ -2,7 +2,7 @@
  * The ground truth: the committed entries, replayed by the model. Every member's results, states and local reads are
  * compared with it.
  */
-import type { Command, CommandResult, CommandBody } from '../../../machines/common/api/store-types.js';
+import type { Command, CommandResult, CommandBody } from '../../../machines/common/api/commands.js';
 import { decodeCommand } from '../../../machines/common/formats/codec.js';
 import { toHex } from '../../../machines/common/base/bytes.js';
 import type { Entry } from '../../../machines/common/raft-types.js';
@@ -187,26 +187,7 @@ export function createTruth(now_ms: () => number): Truth {
 function sameForeign(decision: CommandResult, { state, error }: ForeignOutcome): boolean {
   if (decision.type === 'truncated') return true;
   if (decision.type === 'error' || error !== null) return decision.type === 'error' && decision.error === error;
-  return revisionOf(decision) === state.revision;
-}
-
-function revisionOf(decision: Exclude<CommandResult, { type: 'error' | 'truncated' }>): number {
-  switch (decision.type) {
-    case 'put':
-      return decision.put.revision;
-    case 'delete':
-      return decision.delete.revision;
-    case 'txn':
-      return decision.txn.revision;
-    case 'compact':
-      return decision.compact.revision;
-    case 'lease.grant':
-      return decision.grant.revision;
-    case 'lease.revoke':
-      return decision.revoke.revision;
-    case 'lease.checkpoint':
-      return decision.revision;
-  }
+  return decision.body.revision === state.revision;
 }
 
 function madeOf(input: Input, before: State, after: State): number | null | undefined {

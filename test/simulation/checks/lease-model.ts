@@ -3,7 +3,8 @@
  * histories are judged by what it came to (`changes`), so that the checker knows of no lease.
  */
 import { toText } from '../../../machines/common/base/bytes.js';
-import type { Compare, CommandBody, PutRequest, TxnOperation } from '../../../machines/common/api/store-types.js';
+import type { Compare, PutRequest, TxnOperation } from '../../../machines/common/api/store-types.js';
+import type { CommandBody } from '../../../machines/common/api/commands.js';
 import { changeKeys, type KeyChange, type State } from './model.js';
 
 /** Leases that are there, and which key hangs on which. */
@@ -54,7 +55,7 @@ export function stepForeign(state: State, held: Held, operation: CommandBody): F
       return run(state, held, succeeded ? operation.txn.success : operation.txn.failure, succeeded);
     }
     case 'lease.grant': {
-      const lease = String(operation.grant.id);
+      const lease = String(operation.id);
       if (held.leases.has(lease)) return nothing(state, 'LeaseExist');
       held.leases.add(lease);
       return nothing(state, null);

@@ -1,8 +1,6 @@
 /** Converts the model's operations to requests, and results to the model's outputs. */
 import { EMPTY, fromText, NUL, toHex, toText } from '../../../machines/common/base/bytes.js';
 import type {
-  Command,
-  CommandResult,
   KeyValue,
   OperationResult,
   PutRequest,
@@ -10,6 +8,7 @@ import type {
   RequestId,
   TxnRequest,
 } from '../../../machines/common/api/store-types.js';
+import type { Command, CommandResult } from '../../../machines/common/api/commands.js';
 import { errors, type QuorateError } from '../../../machines/common/api/errors.js';
 import { defaultCompare, defaultPut, defaultRange } from '../../../machines/common/api/default-requests.js';
 import { isOutcome } from '../../../client/connection/retry-policy.js';
@@ -139,13 +138,13 @@ function inputOfTxn(txn: TxnRequest): Input {
 export function outputOfDecision(input: Input, decision: CommandResult): Output | null {
   switch (decision.type) {
     case 'put':
-      return { type: 'done', revision: decision.put.revision };
+      return { type: 'done', revision: decision.body.revision };
     case 'delete':
-      return outputOf(input, { op: 'kv.delete', body: decision.delete });
+      return outputOf(input, { op: 'kv.delete', body: decision.body });
     case 'txn':
-      return outputOf(input, { op: 'kv.txn', body: decision.txn });
+      return outputOf(input, { op: 'kv.txn', body: decision.body });
     case 'compact':
-      return { type: 'done', revision: decision.compact.revision };
+      return { type: 'done', revision: decision.body.revision };
     case 'error':
       if (decision.error === 'Compacted') return { type: 'error', name: 'compacted' };
       return decision.error === 'FutureRev' ? { type: 'error', name: 'future' } : null;

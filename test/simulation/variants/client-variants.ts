@@ -6,12 +6,14 @@ import { clientOver } from '../../../client/client.js';
 import type { Random } from '../../../machines/common/base/clock.js';
 import { encodeCommand } from '../../../machines/common/formats/codec.js';
 import { index, memberId, revision, term, type ClusterId } from '../../../machines/common/raft-types.js';
+import { toCommand } from '../../../machines/common/api/commands.js';
 import type { Answer } from '../../../transport/ports/client-api.js';
-import { operationOf, toAnswer } from '../../../actors/requests/responses.js';
+import { toAnswer } from '../../../actors/requests/responses.js';
 import { manualClock, sameChance } from '../../client/manual-clock.js';
 import { scriptedLink, type Sent } from '../../client/scripted-link.js';
 import { must, SimulationFailure } from '../checks/failure.js';
 import { playCutResponse } from './scripted-watches.js';
+import { noChoices } from '../../store/kv-steps.js';
 
 export interface ClientVariant {
   readonly level: 'client';
@@ -83,9 +85,11 @@ function createDecider(kv: MvccStore): (sent: Sent) => Promise<void> {
       const at = { index: index(last), term: term(1) };
       const reads = request.op === 'kv.range';
       const id = client === null ? null : { client, number, since };
-      const data = reads ? null : encodeCommand({ request: id, refused: null, operation: operationOf(request) });
+      const data = reads
+        ? null
+        : encodeCommand({ request: id, refused: null, operation: toCommand(request, noChoices) });
       const [entry] = await kv.apply([data === null ? { ...at, kind: 'empty' } : { ...at, kind: 'command', data }]);
-      const decided = entry?.result ? toAnswer(1n as ClusterId, memberId(1n), entry) : null;
+      const decided = entry?.result ? toAnswer(1n as ClusterId, memberId(1n), request.op, entry) : null;
       answers.push({ number, answer: decided ?? emptyRange(last) });
     }
     sent.answer(answers, true);

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { CommandBody } from '../../../machines/common/api/store-types.js';
+import type { CommandBody } from '../../../machines/common/api/commands.js';
 import type { Index, Term } from '../../../machines/common/raft-types.js';
 import { CheckedEngineFactory } from '../../../store/engine/checked-engine.js';
 import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
@@ -21,7 +21,7 @@ import { clusterOf, compact, eagerClock, memberOf, put, remove, txn } from '../k
 import { makeRandom, randomOperation } from '../random-operations.js';
 import { changesOf, exportBytes, MemoryTarget, readBolt, readContents, withHash, workedExample } from './files.js';
 
-const grant = (id: bigint, ttl_ms = 600_000): CommandBody => ({ type: 'lease.grant', grant: { id, ttl_ms } });
+const grant = (id: bigint, ttl_ms = 600_000): CommandBody => ({ type: 'lease.grant', id, ttl_ms });
 const revoke = (id: bigint): CommandBody => ({ type: 'lease.revoke', id, expired: true });
 const fresh = (): Promise<KvFixture> => openKvFixture(new MemoryEngineFactory());
 const puts = (length: number, value: string): CommandBody[] => Array.from({ length }, (_, n) => put(`k${n}`, value));

@@ -1,7 +1,13 @@
-/** The key-value operations. Those that a transaction can contain have hand-written codecs, for speed. */
+/** The key-value operations and commands. Those that a transaction can contain have hand-written codecs, for speed. */
+import { integer } from '../../formats/decode-checks.js';
+import { deleteTuple, kind, putTuple, txnTuple } from '../../formats/kv-codec.js';
+import { digestOperation } from '../../formats/kv-digest.js';
+import { deleteResult, putResult, txnResult } from '../../formats/kv-results.js';
+import { withNewLease, withNewLeases } from '../new-leases.js';
 import { putCost, txnCost } from '../sizes.js';
-import { isReadOnly, isSerializable } from '../transactions.js';
+import { isReadOnly, isSerializable, makesLease } from '../transactions.js';
 import { validateKey, validatePut, validateTxn } from '../validation.js';
+import { command, tupleOf } from './command.js';
 import { field } from './field.js';
 import { deleteRequest, putRequest, rangeRequest, txnRequest } from './kv-request-codec.js';
 import { deleteResponse, putResponse, rangeResponse, txnResponse } from './kv-response-codec.js';
@@ -27,6 +33,7 @@ export const kvOperations = [
     effect: 'write',
     batched: true,
     validate: validatePut,
+    toCommand: (put, leader) => ({ type: 'put', put: withNewLease(put, leader) }),
     quotaCost: putCost,
     metric: 'Put',
   }),
@@ -38,6 +45,7 @@ export const kvOperations = [
     effect: 'write',
     batched: true,
     validate: validateKey,
+    toCommand: (request) => ({ type: 'delete', delete: request }),
     metric: 'DeleteRange',
   }),
   operation('kv.txn', {
@@ -51,6 +59,7 @@ export const kvOperations = [
     effect: 'write',
     batched: true,
     validate: (txn, { txn_ops_max }) => validateTxn(txn, txn_ops_max),
+    toCommand: (txn, leader) => ({ type: 'txn', txn: withNewLeases(txn, leader) }),
     quotaCost: txnCost,
     metric: 'Txn',
   }),
@@ -65,6 +74,7 @@ export const kvOperations = [
     route: 'propose',
     effect: 'write',
     batched: true,
+    toCommand: ({ revision }) => ({ type: 'compact', revision }),
     metric: 'Compaction',
   }),
   operation('kv.history', {
@@ -90,5 +100,28 @@ export const kvOperations = [
     effect: 'read',
     batched: true,
     validate: validateKey,
+  }),
+] as const;
+
+export const kvCommands = [
+  command('put', {
+    tuple: putTuple,
+    format: 2,
+    formatOf: ({ put }) => (put.ttl_ms > 0 ? 2 : 1),
+    digest: digestOperation,
+    result: putResult,
+  }),
+  command('delete', { tuple: deleteTuple, format: 1, digest: digestOperation, result: deleteResult }),
+  command('txn', {
+    tuple: txnTuple,
+    format: 2,
+    formatOf: ({ txn }) => (makesLease(txn) ? 2 : 1),
+    digest: digestOperation,
+    result: txnResult,
+  }),
+  command('compact', {
+    tuple: tupleOf([kind.compact], 'compact', { revision: integer }),
+    format: 1,
+    digest: ({ revision }, digest) => digest.number(4).number(revision),
   }),
 ] as const;

@@ -1,5 +1,9 @@
-/** The lease operations. */
+/** The lease operations and commands. */
+import { count, flag, list, signed64, type Tuple, tuple } from '../../formats/decode-checks.js';
+import type { LeaseCheckpoint } from '../leases.js';
+import { newLease } from '../new-leases.js';
 import { validateTtl } from '../validation.js';
+import { command, tupleOf } from './command.js';
 import { always, field } from './field.js';
 import { grantedTtl, leaseIds, listedLease, renewedLeases, requestedTtl, timeToLiveResponse } from './lease-fields.js';
 import { message } from './message.js';
@@ -20,6 +24,7 @@ export const leaseOperations = [
     effect: 'write',
     batched: true,
     validate: validateTtl,
+    toCommand: ({ id, ttl_ms }, leader) => ({ type: 'lease.grant', ...newLease(id, ttl_ms, leader) }),
     quotaCost: () => LEASE_COST_BYTES,
     metric: 'LeaseGrant',
   }),
@@ -30,6 +35,7 @@ export const leaseOperations = [
     route: 'propose',
     effect: 'write',
     batched: true,
+    toCommand: ({ id }) => ({ type: 'lease.revoke', id, expired: false }),
     metric: 'LeaseRevoke',
     grpc: { service: 'Lease', method: 'LeaseRevoke' },
   }),
@@ -60,3 +66,39 @@ export const leaseOperations = [
     effect: 'read',
   }),
 ] as const;
+
+/** The first number in the code of a lease command. */
+const LEASE = 5;
+
+export const leaseCommands = [
+  command('lease.grant', {
+    tuple: tupleOf([LEASE, 0], 'lease', { id: signed64, ttl_ms: count }),
+    format: 2,
+    digest: ({ ttl_ms }, digest) => digest.number(6).number(ttl_ms),
+  }),
+  command('lease.revoke', {
+    // `expired`: proposed by the leader, because the lease's time has run out.
+    tuple: tupleOf([LEASE, 1], 'lease', { id: signed64, expired: flag }),
+    format: 2,
+    digest: ({ id }, digest) => digest.number(7).bigint(id),
+  }),
+  // Proposed by the leader: the remaining time of leases. 0 clears a checkpoint, which restores the full TTL.
+  command('lease.checkpoint', {
+    tuple: {
+      code: [LEASE, 2],
+      fromTuple: readCheckpoints,
+      toTuple: ({ leases }) => [LEASE, 2, leases.map(({ id, remaining_ms }) => [id, remaining_ms])],
+    },
+    format: 2,
+    // It never has a request id.
+    digest: (_, digest) => digest.number(8),
+  }),
+] as const;
+
+function readCheckpoints(values: Tuple): { readonly leases: readonly LeaseCheckpoint[] } {
+  const leases = list(tuple(values, 3, 'lease checkpoint')[2], 'lease checkpoint').map((each) => {
+    const [id, remaining_ms] = tuple(each, 2, 'lease checkpoint');
+    return { id: signed64(id, 'lease.id'), remaining_ms: count(remaining_ms, 'lease.remaining_ms') };
+  });
+  return { leases };
+}

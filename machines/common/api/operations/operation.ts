@@ -1,6 +1,7 @@
 /** The declaration of an operation: all that the layers need to know of it. See docs/adding-an-operation.md. */
 import type { ErrorName } from '../errors.js';
 import { message, type RequestCodec, type ResponseCodec, type Shape, type TypeOf } from './message.js';
+import type { Random } from '../../base/clock.js';
 
 /** How a node serves a request. */
 export type Route =
@@ -21,6 +22,12 @@ export interface ValidationSettings {
   readonly txn_ops_max: number;
 }
 
+/** The leader's flags and randomness. They go into a command before it is logged, so every member applies it alike. */
+export interface LeaderChoices {
+  readonly min_lease_ttl_ms: number;
+  readonly random: Random;
+}
+
 /** A unary method of etcd's API that only renames the operation's fields. It is served over gRPC and as JSON. */
 export interface GrpcMethod {
   readonly service: 'KV' | 'Lease' | 'Cluster' | 'Maintenance' | 'Auth';
@@ -31,7 +38,7 @@ export interface GrpcMethod {
   readonly header?: 'withoutRevision' | 'none';
 }
 
-interface Behaviour<Body> {
+interface Behaviour<Body, Command> {
   /** Which members subscribe to `<cluster>.<name>`: the leader, or all that know a leader. */
   readonly servedBy: 'leader' | 'member';
   /**
@@ -45,6 +52,8 @@ interface Behaviour<Body> {
   readonly attempt_ms?: number;
   /** The error in a request that can be seen without any state. */
   validate?(body: Body, settings: ValidationSettings): ErrorName | null;
+  /** The command that is logged for it on the route `propose`. */
+  toCommand?(body: Body, leader: LeaderChoices): Command;
   /** The bytes that it counts for against the storage quota (B-75). */
   quotaCost?(body: Body): number;
   /** The `type` label of its request metrics, if etcd has one. The default is the operation's name. */
@@ -57,7 +66,8 @@ export interface Declaration<
   Body = unknown,
   Result = unknown,
   R extends Route = Route,
-> extends Behaviour<Body> {
+  Command = unknown,
+> extends Behaviour<Body, Command> {
   readonly name: Name;
   readonly request: RequestCodec<Body>;
   readonly response: ResponseCodec<Result>;
@@ -79,14 +89,15 @@ export function operation<
   Request extends Shape | RequestCodec<unknown>,
   Response extends Shape | ResponseCodec<unknown>,
   R extends Route,
+  const Command = never,
 >(
   name: Name,
-  declared: Behaviour<RequestType<Request>> & {
+  declared: Behaviour<RequestType<Request>, Command> & {
     readonly request: Request;
     readonly response: Response;
     readonly route: R | ((body: RequestType<Request>) => R);
   },
-): Declaration<Name, RequestType<Request>, ResponseType<Response>, R> {
+): Declaration<Name, RequestType<Request>, ResponseType<Response>, R, Command> {
   const { request, response, route } = declared;
   return {
     ...declared,

@@ -1,8 +1,8 @@
 /** All declared operations, and the types that are derived from their declarations. */
 import { errorOf, type QuorateError } from '../errors.js';
 import { clusterOperations } from './cluster.js';
-import { kvOperations } from './kv.js';
-import { leaseOperations } from './lease.js';
+import { kvCommands, kvOperations } from './kv.js';
+import { leaseCommands, leaseOperations } from './lease.js';
 import { lockOperations } from './lock.js';
 import { maintenanceOperations } from './maintenance.js';
 import type { Declaration, Route, ValidationSettings } from './operation.js';
@@ -19,6 +19,8 @@ export const declarations = [
   ...snapshotOperations,
   ...watchOperations,
 ] as const;
+
+export const commandDeclarations = [...kvCommands, ...leaseCommands] as const;
 
 type ByName = { [Each in (typeof declarations)[number] as Each['name']]: Each };
 

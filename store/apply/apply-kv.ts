@@ -1,13 +1,8 @@
-/**
- * The state machine: applies one command to the overlay and returns its result, with no other side effect.
- * [safety] Its changes depend only on the command and the replicated state: no flag, no clock, no randomness.
- */
+/** Applies puts, deletes, transactions and compactions to the overlay. */
 import type {
-  CommandResult,
   DeleteRequest,
   DeleteResult,
   KeyValue,
-  CommandBody,
   OperationResult,
   PutRequest,
   PutResult,
@@ -17,12 +12,12 @@ import type {
 } from '../../machines/common/api/store-types.js';
 import type { ErrorName } from '../../machines/common/api/errors.js';
 import { EMPTY } from '../../machines/common/base/bytes.js';
-import { unreachable } from '../../machines/common/base/invariant.js';
 import type { Revision } from '../../machines/common/raft-types.js';
 import { RECORD_WORK } from '../../machines/common/base/time-slices.js';
+import type { CommandResponse } from '../../machines/common/api/commands.js';
 import type { AnswerReader } from './answer-reader.js';
-import { applyCheckpoint, applyGrant, applyRevoke, errorInLease, makeOwnLease } from './apply-lease.js';
-import { type StateOverlay, refuse } from './state-overlay.js';
+import { errorInLease, makeOwnLease } from './apply-lease.js';
+import type { StateOverlay } from './state-overlay.js';
 import { keyRange } from '../state/key-index.js';
 import { toLatin1 } from '../state/keys.js';
 import { allHold } from '../read/compare.js';
@@ -35,43 +30,21 @@ export interface Applying extends Reading {
   readonly answer: AnswerReader;
 }
 
-/** Leaves the operation's changes in the overlay, for the caller to commit. After an error there are none. */
-export async function applyOperation(applying: Applying, operation: CommandBody): Promise<CommandResult> {
-  const { overlay } = applying.state;
-  switch (operation.type) {
-    case 'put': {
-      const error = checkPut(applying, operation.put);
-      return error === null ? { type: 'put', put: await executePut(applying, operation.put) } : refuse(overlay, error);
-    }
-    case 'delete':
-      return { type: 'delete', delete: await executeDelete(applying, operation.delete) };
-    case 'txn':
-      return applyTxn(applying, operation.txn);
-    case 'compact':
-      return applyCompact(overlay, operation.revision);
-    case 'lease.grant':
-      return applyGrant(overlay, operation.grant);
-    case 'lease.revoke':
-      return applyRevoke(applying.state, operation.id, operation.expired);
-    case 'lease.checkpoint':
-      return applyCheckpoint(overlay, operation.leases);
-    default:
-      return unreachable(operation);
-  }
-}
-
 /** Compaction is logical here (B-23): from now on nothing before `revision` is read. */
-function applyCompact(overlay: StateOverlay, revision: number): CommandResult {
-  if (revision <= overlay.compact_revision) return refuse(overlay, 'Compacted');
-  if (revision > overlay.revision) return refuse(overlay, 'FutureRev');
+export function applyCompact(overlay: StateOverlay, revision: number): CommandResponse<'compact'> | ErrorName {
+  if (revision <= overlay.compact_revision) return 'Compacted';
+  if (revision > overlay.revision) return 'FutureRev';
   overlay.compact_revision = revision;
-  return { type: 'compact', compact: { revision: overlay.revision as Revision } };
+  return { revision: overlay.revision as Revision };
 }
 
 /* ---- one operation -------------------------------------------------------------------------------------------- */
 
+export const applyPut = (applying: Applying, put: PutRequest): Promise<PutResult> | ErrorName =>
+  checkPut(applying, put) ?? executePut(applying, put);
+
 function checkPut({ state }: Applying, put: PutRequest): ErrorName | null {
-  const error = errorInLease(state.overlay, put);
+  const error = errorInLease(state, put);
   if (error !== null) return error;
   const keepsOld = put.ignore_value || put.ignore_lease;
   return keepsOld && locateOne(state, toLatin1(put.key), Infinity) === undefined ? 'KeyNotFound' : null;
@@ -88,7 +61,7 @@ async function executePut(applying: Applying, put: PutRequest): Promise<PutResul
   const [old] = keepsOld && located ? await readRecords(applying, [located], true) : [];
   const [prev_kv = null] = put.prev_kv && located ? await answer.previous([located]) : [];
   const main = overlay.revision + 1;
-  const lease = makeOwnLease(overlay, put);
+  const lease = makeOwnLease(state, put);
   overlay.put(key, {
     key: put.key,
     create_revision: before?.create_revision ?? main,
@@ -100,7 +73,7 @@ async function executePut(applying: Applying, put: PutRequest): Promise<PutResul
   return { revision: main as Revision, prev_kv, lease };
 }
 
-async function executeDelete(applying: Applying, request: DeleteRequest): Promise<DeleteResult> {
+export async function applyDelete(applying: Applying, request: DeleteRequest): Promise<DeleteResult> {
   const { state, answer } = applying;
   const { overlay } = state;
   const range = keyRange(request.key, request.range_end);
@@ -127,11 +100,9 @@ interface Path {
 
 type Step = Exclude<TxnOperation, { txn: TxnRequest }> | { readonly path: Path };
 
-async function applyTxn(applying: Applying, txn: TxnRequest): Promise<CommandResult> {
+export async function applyTxn(applying: Applying, txn: TxnRequest): Promise<TxnResult | ErrorName> {
   const path = await choosePath(applying, txn);
-  const error = checkPath(applying, path);
-  if (error !== null) return refuse(applying.state.overlay, error);
-  return { type: 'txn', txn: await executePath(applying, path) };
+  return checkPath(applying, path) ?? (await executePath(applying, path));
 }
 
 async function choosePath(applying: Applying, txn: TxnRequest): Promise<Path> {
@@ -166,7 +137,7 @@ async function executePath(applying: Applying, path: Path): Promise<TxnResult> {
     await applying.pace(2 * RECORD_WORK);
     if ('path' in step) responses.push({ txn: await executePath(applying, step.path) });
     else if ('put' in step) responses.push({ put: await executePut(applying, step.put) });
-    else if ('delete' in step) responses.push({ delete: await executeDelete(applying, step.delete) });
+    else if ('delete' in step) responses.push({ delete: await applyDelete(applying, step.delete) });
     else responses.push({ range: await applying.answer.range(step.range) });
   }
   return { revision: applying.state.overlay.visibleRevision as Revision, succeeded: path.succeeded, responses };

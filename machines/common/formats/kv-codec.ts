@@ -25,24 +25,42 @@ import {
   signed64,
   word,
 } from './decode-checks.js';
+import type { TupleCodec } from '../api/operations/command.js';
 
 const sortOrders: readonly SortOrder[] = ['none', 'ascend', 'descend'];
 const sortTargets: readonly SortTarget[] = ['key', 'version', 'create', 'mod', 'value'];
 const compareResults: readonly CompareResult[] = ['equal', 'greater', 'less', 'not_equal'];
 const compareTargets: readonly CompareTarget[] = ['version', 'create', 'mod', 'value', 'lease'];
-/** The first value of an operation's row, also within a transaction. */
-export const operationKinds = { put: 0, delete: 1, txn: 2, compact: 3, range: 4, lease: 5 } as const;
-const kind = operationKinds;
+/** The first value of an operation's tuple, also within a transaction. */
+export const kind = { put: 0, delete: 1, txn: 2, compact: 3, range: 4 } as const;
 const bit = (set: boolean, mask: number): number => (set ? mask : 0);
 
+export const putTuple: TupleCodec<{ readonly put: PutRequest }> = {
+  code: [kind.put],
+  toTuple: ({ put }) => putToTuple(put),
+  fromTuple: (values) => ({ put: putFromTuple(values) }),
+};
+
+export const deleteTuple: TupleCodec<{ readonly delete: DeleteRequest }> = {
+  code: [kind.delete],
+  toTuple: (fields) => deleteToTuple(fields.delete),
+  fromTuple: (values) => ({ delete: deleteFromTuple(values) }),
+};
+
+export const txnTuple: TupleCodec<{ readonly txn: TxnRequest }> = {
+  code: [kind.txn],
+  toTuple: ({ txn }) => txnToTuple(txn, 1),
+  fromTuple: (values) => ({ txn: txnFromTuple(values, 1) }),
+};
+
 /** A put that makes its own lease has a sixth value; all others are as they were in version 1. */
-export function putToTuple(put: PutRequest): Tuple {
+function putToTuple(put: PutRequest): Tuple {
   const flags = bit(put.prev_kv, 1) | bit(put.ignore_value, 2) | bit(put.ignore_lease, 4);
   const head = [kind.put, put.key, put.value, put.lease, flags];
   return put.ttl_ms === 0 ? head : [...head, put.ttl_ms];
 }
 
-export function putFromTuple(value: Tuple): PutRequest {
+function putFromTuple(value: Tuple): PutRequest {
   const [, key, stored, lease, flags, ttl_ms] = tuple(value, value.length === 6 ? 6 : 5, 'put');
   const bits = flagsOf(flags, 7, 'put.flags');
   return {
@@ -56,14 +74,14 @@ export function putFromTuple(value: Tuple): PutRequest {
   };
 }
 
-export const deleteToTuple = (request: DeleteRequest): Tuple => [
+const deleteToTuple = (request: DeleteRequest): Tuple => [
   kind.delete,
   request.key,
   request.range_end,
   bit(request.prev_kv, 1),
 ];
 
-export function deleteFromTuple(value: Tuple): DeleteRequest {
+function deleteFromTuple(value: Tuple): DeleteRequest {
   const [, key, range_end, flags] = tuple(value, 4, 'delete');
   return {
     key: bytes(key, 'delete.key'),
@@ -72,13 +90,13 @@ export function deleteFromTuple(value: Tuple): DeleteRequest {
   };
 }
 
-export function txnToTuple(txn: TxnRequest, depth: number): Tuple {
+function txnToTuple(txn: TxnRequest, depth: number): Tuple {
   invariant(depth <= limits.txn_depth_max, 'a transaction is nested no deeper than was validated', { depth });
   const operations = (list: readonly TxnOperation[]): Tuple => list.map((one) => txnOperationToTuple(one, depth));
   return [kind.txn, txn.compare.map(compareToTuple), operations(txn.success), operations(txn.failure)];
 }
 
-export function txnFromTuple(value: Tuple, depth: number): TxnRequest {
+function txnFromTuple(value: Tuple, depth: number): TxnRequest {
   if (depth > limits.txn_depth_max) throw new DecodeError(`txn: nested deeper than ${limits.txn_depth_max}`);
   const [, compare, success, failure] = tuple(value, 4, 'txn');
   return {

@@ -1,0 +1,70 @@
+/** The commands that the log carries, and their results. The types are derived from the declarations. */
+import type { Revision } from '../raft-types.js';
+import type { ErrorName } from './errors.js';
+import type { CommandDeclaration } from './operations/command.js';
+import type { LeaderChoices } from './operations/operation.js';
+import { commandDeclarations, declarations, type Operation, type Request } from './operations/registry.js';
+import type { RequestId } from './store-types.js';
+import { invariant } from '../base/invariant.js';
+
+type ByType = { [Each in (typeof commandDeclarations)[number] as Each['type']]: Each };
+
+export type CommandType = keyof ByType;
+
+/** A change to the state machine. Its result depends only on it and on the replicated state. */
+export type CommandBody<Type extends CommandType = CommandType> = {
+  [Each in Type]: { readonly type: Each } & ReturnType<ByType[Each]['tuple']['fromTuple']>;
+}[Type];
+
+export interface Command {
+  readonly request: RequestId | null;
+  /**
+   * [safety] A refusal that the leader decided because it depends on its flags (the quota), or null. The operation is
+   * not carried out and this is its result, unless the request id is already known.
+   */
+  readonly refused: ErrorName | null;
+  readonly operation: CommandBody;
+}
+
+type Responses = {
+  [Each in (typeof declarations)[number] as ReturnType<NonNullable<Each['toCommand']>>['type']]: ReturnType<
+    Each['response']['readResponse']
+  >;
+};
+
+/** What a command's handler returns: the response of the operation that proposes it, if there is one. */
+export type CommandResponse<Type extends CommandType> = { readonly revision: Revision } & (Type extends keyof Responses
+  ? Responses[Type]
+  : unknown);
+
+export type CommandResult =
+  | { [Type in CommandType]: { readonly type: Type; readonly body: CommandResponse<Type> } }[CommandType]
+  /** It had no effect, and a repeated request gets the error again. */
+  | { readonly type: 'error'; readonly error: ErrorName; readonly revision: Revision }
+  /** It was applied at `revision`, but its result is too large to keep. */
+  | { readonly type: 'truncated'; readonly revision: Revision };
+
+const byType = new Map<CommandType, CommandDeclaration>(commandDeclarations.map((each) => [each.type, each]));
+
+export const commandOf = (type: CommandType): CommandDeclaration => byType.get(type) as CommandDeclaration;
+
+/** The newest log format that this build knows. */
+export const LOG_FORMAT = Math.max(...commandDeclarations.map(({ format }) => format));
+
+/** The log format that a member must know to read this command. */
+export function formatOf(body: CommandBody): number {
+  const declared = commandOf(body.type);
+  return declared.formatOf?.(body) ?? declared.format;
+}
+
+/** Typed so that a `toCommand` that returns no declared command does not compile. */
+const byOperation = new Map<Operation, { toCommand?(body: unknown, leader: LeaderChoices): CommandBody }>(
+  declarations.map((each) => [each.name, each]),
+);
+
+/** For a request whose route is `propose`. */
+export function toCommand({ op, body }: Request, leader: LeaderChoices): CommandBody {
+  const command = byOperation.get(op)?.toCommand?.(body, leader);
+  invariant(command !== undefined, 'a proposed operation has a command', { op });
+  return command;
+}
