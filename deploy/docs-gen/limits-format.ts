@@ -1,11 +1,6 @@
 /** Writes limits and their descriptions as a Markdown table. */
 
-export interface LimitDescription {
-  readonly bounds: string;
-  /** What happens at the limit. */
-  readonly then: string;
-  readonly flag?: string;
-}
+export type LimitDescription = readonly [appliesTo: string, atTheLimit?: string, flag?: string];
 
 /** The table's headings, by the first limit below each. */
 const headings: Readonly<Record<string, string>> = {
@@ -28,10 +23,10 @@ export function table(
   values: Readonly<Record<string, number>>,
 ): string {
   const lines = Object.entries(values).map(([name, value]) => {
-    const { bounds, then, flag } = rows[name] ?? { bounds: '', then: '' };
+    const [appliesTo = '', atTheLimit = '', flag] = rows[name] ?? [];
     const heading = name in headings ? `| **${headings[name]}** | | | |\n` : '';
     const shownFlag = flag === undefined ? '' : ` (\`${flag}\`)`;
-    return `${heading}| \`${name}\`${shownFlag} | ${inUnits(name, value)} | ${bounds} | ${then} |`;
+    return `${heading}| \`${name}\`${shownFlag} | ${inUnits(name, value)} | ${appliesTo} | ${atTheLimit} |`;
   });
   return ['| limit | value | applies to | at the limit |', '|---|---:|---|---|', ...lines].join('\n');
 }
