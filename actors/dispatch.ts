@@ -1,7 +1,7 @@
 /** Sends messages to a node's actors, and routes each of Raft's effects to the actors that carry it out. */
 import type { EventObject } from 'xstate';
 import { invariant, unreachable } from '../machines/common/base/invariant.js';
-import type { Effect, ProposalId } from '../machines/common/raft-types.js';
+import type { Effect, Envelope, ProposalId } from '../machines/common/raft-types.js';
 import type { Address, MessagesByActor } from './addresses.js';
 
 /** The part of XState's actor system that is needed to send messages. */
@@ -12,7 +12,7 @@ export interface System {
 /** Sends a message. Throws if the actor is missing, where XState would silently deliver it to the sender. */
 export function post<A extends Address>(system: System, to: A, message: MessagesByActor[A]): void {
   const actor = system.get(to);
-  invariant(actor !== undefined, 'a letter is posted to a room that is open', { to, letter: message.type });
+  invariant(actor !== undefined, 'the receiving actor is running', { to, message: message.type });
   actor.send(message);
 }
 
@@ -30,6 +30,13 @@ export const failIn =
 /** The id of every membership change, of which one is proposed at a time. No write has it. */
 export const CHANGE_PROPOSAL = -1 as ProposalId;
 
+/** Sends Raft's messages: those for other members to the peers actor, and then this member's own back to Raft. */
+export function deliver(system: System, envelopes: readonly Envelope[]): void {
+  const messages = envelopes.filter((envelope) => envelope.to !== 'self');
+  if (messages.length > 0) post(system, 'peers', { type: 'send', messages });
+  for (const { to, message } of envelopes) if (to === 'self') post(system, 'raft', message);
+}
+
 /** Sends a Raft effect to the actors that carry it out. */
 export function dispatch(system: System, effect: Effect): void {
   switch (effect.type) {
@@ -37,7 +44,7 @@ export function dispatch(system: System, effect: Effect): void {
     case 'trimLog':
       return post(system, 'log', { type: 'add', items: [effect] });
     case 'send':
-      return post(system, 'peers', effect);
+      return deliver(system, effect.messages);
     case 'apply':
       return post(system, 'apply', { type: 'add', items: [effect] });
     case 'confirmAppended':

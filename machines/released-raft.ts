@@ -86,7 +86,7 @@ const chartNames = {
   cancelRead: 'voidRead',
   handleReadIndexResponse: 'hearReadIndex',
   rejectNotLeader: 'refuseNotLeader',
-  rejectStaleTerm: 'refuseStaleTerm',
+  rejectStaleProposal: 'refuseStaleTerm',
   rejectDuringTransfer: 'refuseHandingOver',
   rejectOverLimit: 'refuseTooMany',
   rejectConfChange: 'refuseChange',

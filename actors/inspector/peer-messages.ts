@@ -1,6 +1,7 @@
 /** Picks the messages between members out of the messages between actors. */
 import type { PeerMessageReport } from '../../machines/common/api/inspection.js';
-import type { Envelope, MemberId, PeerMessage } from '../../machines/common/raft-types.js';
+import type { MemberId, PeerMessage } from '../../machines/common/raft-types.js';
+import type { Outgoing } from '../peers/commit-notices.js';
 
 interface ObservedMessage {
   readonly way: PeerMessageReport['way'];
@@ -15,9 +16,7 @@ export function peerMessagesOf(
   event: { readonly type: string },
 ): readonly ObservedMessage[] {
   if (systemId === 'peers' && event.type === 'send' && 'messages' in event) {
-    return (event.messages as readonly Envelope[]).flatMap(({ to, message }) =>
-      to === 'self' ? [] : [{ way: 'sent', peer: to, message }],
-    );
+    return (event.messages as readonly Outgoing[]).map(({ to, message }) => ({ way: 'sent', peer: to, message }));
   }
   if (systemId !== 'raft' || !('from' in event) || event.from === self) return [];
   const message = event as PeerMessage;

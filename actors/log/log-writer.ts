@@ -2,7 +2,7 @@
 import type { EffectOf, Entry, Envelope } from '../../machines/common/raft-types.js';
 import type { LogStore } from '../../store/ports.js';
 import { groupCommitActor } from './group-commit.js';
-import { post } from '../dispatch.js';
+import { deliver, post } from '../dispatch.js';
 import type { LogJob } from './messages.js';
 import type { RuntimeStats } from '../ports.js';
 import { timed } from '../stats/metric-counters.js';
@@ -17,7 +17,7 @@ export const logWriterActor = (log: LogStore, vitals: RuntimeStats) =>
     written: (system, jobs) => {
       // [safety] Messages that depend on the write are sent only here, after it is durable.
       const envelopes = jobs.flatMap((job): readonly Envelope[] => (job.type === 'persist' ? job.messages : []));
-      if (envelopes.length > 0) post(system, 'peers', { type: 'send', messages: envelopes });
+      deliver(system, envelopes);
       for (const job of jobs) {
         if (job.type !== 'install') continue;
         const { mark, stateDirectory } = job;

@@ -30,7 +30,7 @@ export class WaitingReports {
     private readonly clock: Clock,
   ) {}
 
-  announced({ leader, term }: EffectOf<'reportStatus'>): void {
+  statusChanged({ leader, term }: EffectOf<'reportStatus'>): void {
     const message = { type: 'readIndex', from: this.self, term, id: WATCHING } as const;
     this.#report = leader === null || leader === this.self ? null : { to: leader, message };
     this.#sent_ms = -Infinity;
@@ -47,9 +47,9 @@ export class WaitingReports {
 
 export interface Notices {
   /** Returns the messages to send now. Raft tolerates the loss of any message, and so its delay. */
-  sift(envelopes: readonly Outgoing[]): readonly Outgoing[];
+  takeSendable(envelopes: readonly Outgoing[]): readonly Outgoing[];
   /** The member has watchers. This holds for two intervals. */
-  noteWatching(member: MemberId): void;
+  markWatching(member: MemberId): void;
   close(): void;
 }
 
@@ -77,7 +77,7 @@ export function holdNotices(clock: Clock, send: (envelopes: readonly Outgoing[])
   };
 
   return {
-    sift: (envelopes) => {
+    takeSendable: (envelopes) => {
       const leaving: Outgoing[] = [];
       for (const envelope of envelopes) {
         const { to, message } = envelope;
@@ -93,7 +93,7 @@ export function holdNotices(clock: Clock, send: (envelopes: readonly Outgoing[])
       }
       return leaving;
     },
-    noteWatching: (member) => {
+    markWatching: (member) => {
       watchingUntil_ms.set(member, clock.now_ms() + 2 * WATCHING_INTERVAL_MS);
       release([member]);
     },

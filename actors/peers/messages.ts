@@ -1,9 +1,11 @@
 /** The messages that the peers actor accepts. */
 import type { EffectOf, MemberId } from '../../machines/common/raft-types.js';
+import type { Outgoing } from './commit-notices.js';
 import type { Tick } from '../tick.js';
 
 export type PeersMessage =
-  | EffectOf<'send' | 'reportStatus'>
+  | { readonly type: 'send'; readonly messages: readonly Outgoing[] }
+  | EffectOf<'reportStatus'>
   /** All members whose removal is committed. */
   | { readonly type: 'removed'; readonly ids: readonly MemberId[] }
   /** Watchers or serializable reads here wait for the leader's commit index. */

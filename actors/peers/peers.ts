@@ -1,13 +1,10 @@
-/**
- * The actor between Raft and the peer transport: sends Raft's messages, also to itself, and passes on those received.
- */
+/** The actor between Raft and the peer transport: sends Raft's messages, and passes on those received. */
 import { fromCallback } from 'xstate';
 import { limits } from '../../machines/common/limits.js';
 import {
   type ClusterId,
   type Configuration,
   type EffectOf,
-  type Envelope,
   type Member,
   type MemberId,
   type PeerMessage,
@@ -48,7 +45,7 @@ export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, inp
 
   const notices = holdNotices(ports.clock, (envelopes) => ports.peers.send(envelopes));
   const send = (envelopes: readonly Outgoing[]): void => {
-    const leaving = notices.sift(envelopes);
+    const leaving = notices.takeSendable(envelopes);
     if (leaving.length > 0) ports.peers.send(leaving);
   };
   const waiting = new WaitingReports(input.self.member.id, ports.clock);
@@ -67,11 +64,11 @@ export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, inp
   receive((message) => {
     switch (message.type) {
       case 'send':
-        return send(deliverOwn(system, message.messages));
+        return send(message.messages);
       case 'waiting':
         return send(waiting.take());
       case 'reportStatus':
-        waiting.announced(message);
+        waiting.statusChanged(message);
         if (message.configuration !== known.configuration) {
           known.configuration = message.configuration;
           ports.peers.join(cluster, known.configuration);
@@ -113,7 +110,7 @@ function handlersOf(
     message: (message) => {
       // [safety] A removed member disturbs nobody, whatever its term.
       if (known.removed.has(message.from)) return;
-      if (message.type === 'readIndex' && message.id === WATCHING) notices.noteWatching(message.from);
+      if (message.type === 'readIndex' && message.id === WATCHING) notices.markWatching(message.from);
       else if (hasCapacity(message)) post(system, 'raft', message);
     },
     bootstrap: (from, message) => {
@@ -140,16 +137,6 @@ function handlersOf(
       if (reason !== 'not a member' || findMember(known.configuration, self.member.id)) logDropped(reason, from);
     },
   };
-}
-
-/** Delivers the messages to this member, and returns the others. */
-function deliverOwn(system: System, envelopes: readonly Envelope[]): readonly Outgoing[] {
-  const out: Outgoing[] = [];
-  for (const envelope of envelopes) {
-    if (envelope.to === 'self') post(system, 'raft', envelope.message);
-    else out.push(envelope);
-  }
-  return out;
 }
 
 /** A member that missed the bootstrap learns of it from any member that did not. */

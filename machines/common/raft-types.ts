@@ -1,6 +1,6 @@
 /**
- * The Raft types that all layers share: terms, indexes, members, log entries, peer messages, the chart's events (in the
- * past tense) and its effects (in the imperative).
+ * The Raft types that all layers share: terms, indexes, members, log entries, peer messages, and the chart's events
+ * and effects.
  */
 
 declare const unit: unique symbol;
@@ -11,7 +11,7 @@ type Id<Name extends string> = bigint & { readonly [unit]: Name };
 export type Term = Count<'Term'>;
 /** A position in the log. Entries start at 1; 0 is "before the log". */
 export type Index = Count<'Index'>;
-/** The main part of an MVCC revision (B-01, B-02). A new store is at 1. */
+/** The main part of an MVCC revision. A new store is at 1. */
 export type Revision = Count<'Revision'>;
 /** Numbers the quorum rounds of one leader; never reused within its term. */
 export type Round = Count<'Round'>;
@@ -34,7 +34,7 @@ export const index = (n: number): Index => n as Index;
 export const revision = (n: number): Revision => n as Revision;
 export const memberId = (n: bigint): MemberId => n as MemberId;
 
-/** An entry's position. Two logs with the same mark hold the same entries up to it (Raft §5.3, Log Matching). */
+/** An entry's position. Two logs with the same position hold the same entries up to it (Raft §5.3, Log Matching). */
 export interface LogPosition {
   readonly index: Index;
   readonly term: Term;
@@ -77,8 +77,8 @@ export interface ConfigurationAt {
 }
 
 /**
- * One entry of the log. `command` carries a command of the store in its canonical bytes (codec/codec.ts); `empty` is the
- * entry with which a leader opens its term (Raft §8); `configuration` changes the membership.
+ * One entry of the log. `command` carries a command of the store in its canonical bytes; `empty` is the
+ * no-op entry with which a leader begins its term (Raft §8); `configuration` changes the membership.
  */
 export type Entry =
   | { readonly index: Index; readonly term: Term; readonly kind: 'empty' }
@@ -90,7 +90,7 @@ export type Entry =
       readonly configuration: Configuration;
     };
 
-/** Raft's persistent state (Raft, figure 2). `commit` only saves work after a restart. */
+/** Raft's persistent state (Raft, figure 2). `commitIndex` only saves work after a restart. */
 export interface HardState {
   readonly currentTerm: Term;
   readonly votedFor: MemberId | null;
@@ -110,7 +110,7 @@ export interface SnapshotOffer extends SnapshotMark {
 
 /** A read-only, synchronous view of the durable log (store/log/raft-log.ts). Never holds what is not yet on disk. */
 export interface LogView {
-  /** The mark before the first entry held: the end of the trimmed part, or of an installed snapshot. */
+  /** The position before the first entry held: the end of the trimmed part, or of an installed snapshot. */
   readonly start: SnapshotMark;
   /** Index of the last durable entry; `start.index` when the log is empty. */
   readonly last: Index;
@@ -122,27 +122,27 @@ export interface LogView {
   slice(from: Index, to: Index, bytes_max: number): readonly Entry[];
 }
 
-/* ---- what members say to each other ------------------------------------------------------------------------------ */
+/* ---- messages between members ------------------------------------------------------------------------------------ */
 
 interface FromPeer {
   readonly from: MemberId;
   readonly term: Term;
 }
 
-/** Would you vote for me in `term`? Changes nothing at either end (thesis §9.6). `term` is the sender's next term. */
+/** Asks whether the receiver would vote in `term`, the sender's next term. Changes no state (thesis §9.6). */
 export interface PreVote extends FromPeer {
   readonly type: 'preVote';
   readonly lastLog: LogPosition;
   /** Counts the sender's campaigns since it started. An answer repeats it. */
   readonly campaign: number;
 }
-/** If granted, `term` repeats the request's. If refused, it is the sender's own. */
+/** If granted, `term` repeats the request's. If rejected, it is the sender's own. */
 export interface PreVoteResponse extends FromPeer {
   readonly type: 'preVoteResponse';
   readonly campaign: number;
   readonly voteGranted: boolean;
 }
-/** RequestVote (Raft §5.2). `transfer`: the leader itself asked for this campaign (thesis §3.10). */
+/** RequestVote (Raft §5.2). `leaderTransfer`: the leader itself asked for this campaign (thesis §3.10). */
 export interface RequestVote extends FromPeer {
   readonly type: 'requestVote';
   readonly lastLog: LogPosition;
@@ -161,7 +161,7 @@ export interface AppendEntries extends FromPeer {
   readonly entries: readonly Entry[];
   readonly leaderCommit: Index;
 }
-/** All entries up to `upTo` match the leader's and are durable. */
+/** All entries up to `matchIndex` match the leader's and are durable. */
 export interface AppendEntriesResponse extends FromPeer {
   readonly type: 'appendEntriesResponse';
   readonly matchIndex: Index;
@@ -176,7 +176,7 @@ export interface AppendEntriesRejection extends FromPeer {
   readonly hint: LogPosition;
   readonly needsSnapshot: boolean;
 }
-/** The leader's heartbeat. `commit` is at most the index that this follower has acknowledged in this term. */
+/** The leader's heartbeat. `leaderCommit` is at most the index that this follower has acknowledged in this term. */
 export interface Heartbeat extends FromPeer {
   readonly type: 'heartbeat';
   readonly leaderCommit: Index;
@@ -230,8 +230,8 @@ export type PeerMessage =
   | TimeoutNow;
 
 /**
- * The log's answer to its own raft: everything up to `end` is durable, and so is the hard state of `term`.
- * [safety] Raft ignores one made in an earlier term, or whose `end` is not what the log holds at that index now.
+ * The log writer's report: everything up to `lastLog` is persisted, and so is the hard state of `term`.
+ * [safety] Raft ignores one made in an earlier term, or whose `lastLog` is not what the log holds at that index now.
  */
 export interface LogPersisted {
   readonly type: 'log.persisted';
@@ -277,28 +277,28 @@ export type RaftEvent =
       readonly id: ProposalId;
       readonly term: Term;
       readonly change: ConfigurationChange;
-      /** The index of the configuration on which the change was decided. It is refused on any other. */
+      /** The index of the configuration on which the change was decided. It is rejected on any other. */
       readonly base?: Index;
       /** The history of the new configuration. By default it is kept as it is. */
       readonly history?: ChangeHistory;
     }
   /** Reads that share one id. */
   | { readonly type: 'clientRead'; readonly id: ReadId }
-  /** Hand leadership to `target`, or to the most up-to-date voter. */
+  /** Transfer leadership to `target`, or to the most up-to-date voter. */
   | { readonly type: 'transferLeadership'; readonly target: MemberId | null }
-  /** The state database is durable up to `index`. */
+  /** The state machine is on disk up to `index`. */
   | { readonly type: 'state.flushed'; readonly index: Index }
   /** The snapshot actor has a consistent stream ready for `to`. */
   | { readonly type: 'snapshot.prepared'; readonly to: MemberId; readonly snapshot: SnapshotOffer }
   /** The stream for `to` ended without being installed: the follower is gone, or never pulled it. */
   | { readonly type: 'snapshot.dropped'; readonly to: MemberId }
-  /** The offered snapshot is installed and synced; the log now starts at `mark` (or kept what follows it). */
+  /** The offered snapshot is installed and synced; the log now starts at `lastIncluded` (or kept what follows it). */
   | { readonly type: 'snapshot.installed'; readonly lastIncluded: SnapshotMark }
   /** Fetching or installing the offered snapshot failed. */
   | { readonly type: 'snapshot.failed'; readonly index: Index; readonly reason: string }
   /** This member has known no leader since it started. */
   | { readonly type: 'discoverLeader' }
-  /** A connection of this node has been silent for an election timeout, or works again. */
+  /** A connection of this node has been down for an election timeout, or works again. */
   | { readonly type: 'link.down'; readonly link: 'client' | 'bulk' }
   | { readonly type: 'link.up'; readonly link: 'client' | 'bulk' };
 
@@ -335,7 +335,7 @@ export type RejectionReason =
 export type Effect =
   /**
    * Write hard state and entries with one sync; entries replace whatever the log holds from their first index on.
-   * [safety] The messages in `then` depend on this write, and are sent only once it is durable.
+   * [safety] `messages` depend on this write, and are sent only once it is durable.
    */
   | {
       readonly type: 'persist';
@@ -384,7 +384,7 @@ export type Effect =
    * the same.
    */
   | { readonly type: 'abandonSnapshot' }
-  /** The log before and at `mark` is no longer needed: a synced state covers it. */
+  /** The log before and at `lastIncluded` is no longer needed: a synced state covers it. */
   | { readonly type: 'trimLog'; readonly lastIncluded: SnapshotMark }
   /** This member is no longer part of the cluster. */
   | { readonly type: 'leaveCluster' };

@@ -2,7 +2,7 @@
 import { invariant, LostDataError } from '../common/base/invariant.js';
 import type { Effect, Entry, EventOf, Index, LogPosition, MemberId } from '../common/raft-types.js';
 import { index } from '../common/raft-types.js';
-import type { Handler, Outcome, RaftContext } from './context.js';
+import type { Handler, Step, RaftContext } from './context.js';
 import { followedBy, updated } from './update.js';
 import { commitTo, persist } from './commit.js';
 import { configurationsAfter } from './membership.js';
@@ -42,32 +42,32 @@ export const acceptEntriesBy =
   (choose: typeof newEntries): Handler<EventOf<'appendEntries'>> =>
   (c, event) => {
     const entries = choose(c, event);
-    const matched = index(Math.max(event.prevLog.index + event.entries.length, c.hardState.commitIndex));
-    const first = takeEntries(c, entries, leaderContact(c, event.from));
+    const matchIndex = index(Math.max(event.prevLog.index + event.entries.length, c.hardState.commitIndex));
+    const first = appendToLog(c, entries, leaderContact(c, event.from));
     const after = updated(c, first);
     const ack = {
       to: event.from,
-      message: { type: 'appendEntriesResponse', from: c.self, term: c.hardState.currentTerm, matchIndex: matched },
+      message: { type: 'appendEntriesResponse', from: c.self, term: c.hardState.currentTerm, matchIndex },
     } as const;
     const out: Effect[] =
-      entries.length === 0 && matched <= c.persistedIndex
+      entries.length === 0 && matchIndex <= c.persistedIndex
         ? [{ type: 'send', messages: [ack] }]
         : [persist(after, entries, [ack])];
-    return followedBy(c, { next: first, out }, (then) => commitFrom(then, event.leaderCommit, matched));
+    return followedBy(c, { next: first, out }, (then) => commitFrom(then, event.leaderCommit, matchIndex));
   };
 export const acceptEntries = acceptEntriesBy(newEntries);
 
 /** [safety] Follows the leader's commit index only as far as this append proved that the logs match. */
-const commitFrom = (c: RaftContext, theirs: Index, matched: Index): Outcome =>
-  commitTo(c, index(Math.max(c.hardState.commitIndex, Math.min(theirs, matched))));
+const commitFrom = (c: RaftContext, leaderCommit: Index, matchIndex: Index): Step =>
+  commitTo(c, index(Math.max(c.hardState.commitIndex, Math.min(leaderCommit, matchIndex))));
 
-function takeEntries(c: RaftContext, entries: readonly Entry[], next: Partial<RaftContext>): Partial<RaftContext> {
+function appendToLog(c: RaftContext, entries: readonly Entry[], next: Partial<RaftContext>): Partial<RaftContext> {
   const from = entries[0]?.index;
   if (from === undefined) return next;
   invariant(from > c.hardState.commitIndex && from > c.lastApplied, 'an applied entry never changes', {
     from,
     commit: c.hardState.commitIndex,
-    handed: c.lastApplied,
+    lastApplied: c.lastApplied,
   });
   return {
     ...next,
@@ -77,24 +77,24 @@ function takeEntries(c: RaftContext, entries: readonly Entry[], next: Partial<Ra
   };
 }
 
-/** The consistency check failed: the refusal carries a hint of where the logs may match. */
+/** The consistency check failed: the rejection carries a hint of where the logs may match. */
 export const rejectEntries: Handler<EventOf<'appendEntries'>> = (c, event) => ({
   next: leaderContact(c, event.from),
-  out: [refusal(c, event, hintFor(c, event.prevLog), false)],
+  out: [rejection(c, event, hintFor(c, event.prevLog), false)],
 });
 
-/** This member has lost its state, so it refuses the append and requests a snapshot. */
+/** This member has lost its state, so it rejects the append and requests a snapshot. */
 export const requestSnapshot: Handler<EventOf<'appendEntries'>> = (c, event) => ({
   next: leaderContact(c, event.from),
-  out: [refusal(c, event, lastPosition(c), true)],
+  out: [rejection(c, event, lastPosition(c), true)],
 });
 
-function hintFor(c: RaftContext, previous: LogPosition): LogPosition {
-  if (previous.index > lastIndex(c)) return lastPosition(c);
-  return findConflictByTerm(c, index(previous.index - 1), previous.term);
+function hintFor(c: RaftContext, prevLog: LogPosition): LogPosition {
+  if (prevLog.index > lastIndex(c)) return lastPosition(c);
+  return findConflictByTerm(c, index(prevLog.index - 1), prevLog.term);
 }
 
-const refusal = (
+const rejection = (
   c: RaftContext,
   event: Pick<EventOf<'appendEntries'>, 'from' | 'prevLog'>,
   hint: LogPosition,
@@ -121,27 +121,27 @@ export const handleHeartbeat: Handler<EventOf<'heartbeat'>> = (c, event) => {
   const lost = 'what this member acknowledged is in its log (or its directory is an older copy, or its disk lost it)';
   if (event.leaderCommit > lastIndex(c))
     throw new LostDataError(lost, { acknowledged: event.leaderCommit, last: lastIndex(c) });
-  return followedBy(c, { next: leaderContact(c, event.from), out: [answerTo(c, event)] }, (then) =>
+  return followedBy(c, { next: leaderContact(c, event.from), out: [heartbeatResponse(c, event)] }, (then) =>
     commitTo(then, index(Math.max(c.hardState.commitIndex, event.leaderCommit))),
   );
 };
 
 /**
  * Answers a heartbeat but leaves the commit index alone, because the snapshot being installed will be compared with it.
- * A member that has lost its state requests a snapshot at every heartbeat: an idle cluster sends no append to refuse.
+ * A member that has lost its state requests a snapshot at every heartbeat: an idle cluster sends no append to reject.
  */
 export const handleHeartbeatWithoutCommit: Handler<EventOf<'heartbeat'>> = (c, event) => ({
   next: leaderContact(c, event.from),
   out:
     c.needsSnapshot && c.incomingSnapshot === null
-      ? [answerTo(c, event), snapshotRequest(c, event.from)]
-      : [answerTo(c, event)],
+      ? [heartbeatResponse(c, event), snapshotRequest(c, event.from)]
+      : [heartbeatResponse(c, event)],
 });
 
 const snapshotRequest = (c: RaftContext, to: MemberId): Effect =>
-  refusal(c, { from: to, prevLog: lastPosition(c) }, lastPosition(c), true);
+  rejection(c, { from: to, prevLog: lastPosition(c) }, lastPosition(c), true);
 
-const answerTo = (c: RaftContext, event: EventOf<'heartbeat'>): Effect => ({
+const heartbeatResponse = (c: RaftContext, event: EventOf<'heartbeat'>): Effect => ({
   type: 'send',
   messages: [
     {

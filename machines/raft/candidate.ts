@@ -17,7 +17,7 @@ const leaderDiscovered = [
   { target: '#raft.follower', actions: ['recognizeLeader', 'reprocessEvent'] },
 ] as const;
 
-/** Shared by both states: reads are refused, and a message from a leader of this term ends the campaign. */
+/** Shared by both states: reads are rejected, and a message from a leader of this term ends the campaign. */
 const campaigning = {
   ...notLeading,
   ...notInstalling,

@@ -3,25 +3,25 @@ import { invariant } from '../common/base/invariant.js';
 import { limits } from '../common/limits.js';
 import type { Effect, Entry, EventOf, Index, Envelope, MemberId } from '../common/raft-types.js';
 import { index } from '../common/raft-types.js';
-import type { Handler, Outcome, RaftContext } from './context.js';
-import { apply_bytes_max, nothing } from './context.js';
+import type { Handler, Step, RaftContext } from './context.js';
+import { nothing } from './context.js';
 import { updated } from './update.js';
 import { configurationAt, isLearner } from './membership.js';
 import type { Progress } from './progress.js';
 import { quorumMatch } from './quorum.js';
-import { lastPosition, released, termAt } from './unstable-log.js';
+import { lastPosition, stableTo, termAt } from './unstable-log.js';
 
 /**
- * The effect that writes the hard state and `entries`, and sends `then` once they are durable.
+ * The effect that writes the hard state and `entries`, and sends `messages` once they are durable.
  * [safety] Every write, even of the hard state alone, reports the log's end in the current term. So no progress is lost
  * when a newer term invalidates an earlier report.
  */
-export const persist = (c: RaftContext, entries: readonly Entry[], then: readonly Envelope[]): Effect => ({
+export const persist = (c: RaftContext, entries: readonly Entry[], messages: readonly Envelope[]): Effect => ({
   type: 'persist',
   hardState: c.hardState,
   entries,
   messages: [
-    ...then,
+    ...messages,
     { to: 'self', message: { type: 'log.persisted', term: c.hardState.currentTerm, lastLog: lastPosition(c) } },
   ],
 });
@@ -33,10 +33,10 @@ export const persist = (c: RaftContext, entries: readonly Entry[], then: readonl
 export const isWriteCurrent = (c: RaftContext, event: EventOf<'log.persisted'>): boolean =>
   event.term === c.hardState.currentTerm && termAt(c, event.lastLog.index) === event.lastLog.term;
 
-/** Advances the durable index to the end of a completed write, and drops those entries from the unstable tail. */
+/** Advances the persisted index to the end of a completed write, and drops those entries from the unstable log. */
 export const advancePersistedIndex: Handler<EventOf<'log.persisted'>> = (c, event) => {
   if (event.lastLog.index <= c.persistedIndex) return nothing;
-  const next = { persistedIndex: event.lastLog.index, unstable: released(c.unstable, event.lastLog.index) };
+  const next = { persistedIndex: event.lastLog.index, unstable: stableTo(c.unstable, event.lastLog.index) };
   return emitApply(c, next);
 };
 
@@ -44,34 +44,37 @@ export const advancePersistedIndex: Handler<EventOf<'log.persisted'>> = (c, even
  * Commits the entries that a quorum has stored.
  * [safety] Only an entry of the current term is committed by counting replicas (Raft §5.4.2, figure 8).
  */
-export const advanceCommitIndex = (c: RaftContext): Outcome => {
+export const advanceCommitIndex = (c: RaftContext): Step => {
   const held = quorumMatch(c);
   if (held <= c.hardState.commitIndex || termAt(c, held) !== c.hardState.currentTerm) return nothing;
   return commitTo(c, held);
 };
 
 /** Advances the commit index and emits the entries that can now be applied. */
-export function commitTo(c: RaftContext, commit: Index): Outcome {
-  invariant(commit >= c.hardState.commitIndex, 'commit never goes back', { commit, before: c.hardState.commitIndex });
-  invariant(commit <= lastPosition(c).index, 'what is committed is in the log', {
-    commit,
+export function commitTo(c: RaftContext, commitIndex: Index): Step {
+  invariant(commitIndex >= c.hardState.commitIndex, 'commit never goes back', {
+    commitIndex,
+    before: c.hardState.commitIndex,
+  });
+  invariant(commitIndex <= lastPosition(c).index, 'what is committed is in the log', {
+    commitIndex,
     last: lastPosition(c).index,
   });
-  if (commit === c.hardState.commitIndex) return nothing;
-  return emitApply(c, { hardState: { ...c.hardState, commitIndex: commit }, ...stillUncommitted(c, commit) });
+  if (commitIndex === c.hardState.commitIndex) return nothing;
+  return emitApply(c, { hardState: { ...c.hardState, commitIndex }, ...stillUncommitted(c, commitIndex) });
 }
 
-function stillUncommitted(c: RaftContext, commit: Index): Partial<RaftContext> {
+function stillUncommitted(c: RaftContext, commitIndex: Index): Partial<RaftContext> {
   if (c.uncommitted.length === 0) return {};
-  const uncommitted = c.uncommitted.filter((part) => part.last > commit);
+  const uncommitted = c.uncommitted.filter((part) => part.last > commitIndex);
   return { uncommitted, uncommitted_bytes: uncommitted.reduce((sum, part) => sum + part.bytes, 0) };
 }
 
 /**
  * Sends committed entries to the state machine, in order, each once.
- * [safety] Stops at this member's durable index: the state must not run ahead of the log.
+ * [safety] Stops at this member's persisted index: the state must not run ahead of the log.
  */
-function emitApply(c: RaftContext, next: Partial<RaftContext>): Outcome {
+function emitApply(c: RaftContext, next: Partial<RaftContext>): Step {
   const after = updated(c, next);
   // [safety] Nothing is applied to a lost state: it lacks the earlier entries.
   if (after.needsSnapshot) return { next, out: [] };
@@ -79,30 +82,24 @@ function emitApply(c: RaftContext, next: Partial<RaftContext>): Outcome {
   // The log was cut at a snapshot that covers these entries, and `snapshot.installed` has not arrived yet.
   if (after.incomingSnapshot !== null && after.lastApplied < after.log.start.index) return { next, out: [] };
   const out: Effect[] = [];
-  let sentUpTo = after.lastApplied;
-  while (sentUpTo < limit) {
-    const entries = after.log.slice(index(sentUpTo + 1), index(limit), apply_bytes_max);
+  let lastApplied = after.lastApplied;
+  while (lastApplied < limit) {
+    const entries = after.log.slice(index(lastApplied + 1), index(limit), limits.bytes_per_append_max);
+    const first = entries[0]?.index;
     const last = entries[entries.length - 1];
-    invariant(
-      last !== undefined && entries[0]?.index === sentUpTo + 1,
-      'entries are applied in order, without a hole',
-      {
-        handed: sentUpTo,
-        limit,
-        first: entries[0]?.index,
-      },
-    );
+    const isNext = last !== undefined && first === lastApplied + 1;
+    invariant(isNext, 'entries are applied in order, without a hole', { lastApplied, limit, first });
     out.push({ type: 'apply', entries });
-    sentUpTo = last.index;
+    lastApplied = last.index;
   }
-  return { next: sentUpTo === after.lastApplied ? next : { ...next, lastApplied: sentUpTo }, out };
+  return { next: lastApplied === after.lastApplied ? next : { ...next, lastApplied }, out };
 }
 
 /** Emits the entries that were already committed when the member started or installed a snapshot. */
-export const applyCommitted = (c: RaftContext): Outcome => emitApply(c, {});
+export const applyCommitted = (c: RaftContext): Step => emitApply(c, {});
 
 /**
- * Records that the state is durable up to `event.index`, and trims the log if it has grown too long.
+ * Records that the state is flushed up to `event.index`, and trims the log if it has grown too long.
  * [safety] The log is trimmed only below that index. Entries that an active follower needs are kept, up to a limit.
  */
 export const advanceFlushedIndex: Handler<EventOf<'state.flushed'>> = (c, event) => {
@@ -155,9 +152,9 @@ function stillNeeded(c: RaftContext, held: number): number {
  * the log's bytes limit that. A learner may also answer late while it applies them.
  */
 function isAwaited(c: RaftContext, id: MemberId, progress: Progress, mayWait: boolean): boolean {
-  const silent_timeouts = (c.ticks - progress.active_tick) / c.settings.election_ticks;
-  if (progress.matchIndex > 0 && isLearner(c, id)) return silent_timeouts < lagging_log_factor;
-  return silent_timeouts < 1 && (mayWait || progress.snapshotInstalled === true);
+  const inactive_timeouts = (c.ticks - progress.active_tick) / c.settings.election_ticks;
+  if (progress.matchIndex > 0 && isLearner(c, id)) return inactive_timeouts < lagging_log_factor;
+  return inactive_timeouts < 1 && (mayWait || progress.snapshotInstalled === true);
 }
 
 /** Whether `bytes` more would exceed the limit on uncommitted entries. A single batch is always admitted. */

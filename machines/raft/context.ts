@@ -1,5 +1,4 @@
 /** The state of a Raft member (the chart's input and context), and the signature that all handlers share. */
-import { limits } from '../common/limits.js';
 import { invariant } from '../common/base/invariant.js';
 import type {
   Cause,
@@ -7,6 +6,7 @@ import type {
   ConfigurationAt,
   Effect,
   Entry,
+  Envelope,
   HardState,
   Index,
   LogView,
@@ -34,11 +34,11 @@ export interface RaftInput {
   readonly log: LogView;
   /** The membership at the log's start first, then each configuration entry in the log. */
   readonly configurations: readonly ConfigurationAt[];
-  /** The state database is durable up to here. */
+  /** The state machine is on disk up to here. */
   readonly flushedIndex: Index;
   /** Seeds the randomized election timeout. */
   readonly seed: number;
-  /** The log begins after applied + 1, or the state is gone: fetch a snapshot before promising anything. */
+  /** The state is lost, or older than the log's start: a snapshot is installed before any entry is acknowledged. */
   readonly needsSnapshot: boolean;
   /** Campaigns are numbered from here on, so that no number is reused after a restart (default 0). */
   readonly campaign?: number;
@@ -51,7 +51,7 @@ export interface Unstable {
   readonly entries: readonly Entry[];
 }
 
-/** A read that waits for a heartbeat round: local (`from` is this member) or relayed by another member. */
+/** A read that waits for a heartbeat round: local (`from` is this member) or forwarded by another member. */
 export interface PendingRead {
   readonly id: ReadId;
   readonly from: MemberId;
@@ -62,7 +62,7 @@ interface ReadRound {
   readonly index: Index;
   readonly reads: readonly PendingRead[];
 }
-/** A read that this member relayed to its leader, and the tick at which it did. */
+/** A read that this member forwarded to its leader, and the tick at which it did. */
 interface ForwardedRead {
   readonly id: ReadId;
   readonly tick: number;
@@ -83,11 +83,10 @@ export interface StallCheck {
   readonly match_tick: number;
 }
 
-/** A leadership transfer in progress. */
-interface Transfer {
+/** The member to which leadership is being transferred. */
+interface Transferee {
   readonly id: MemberId;
   readonly deadline_tick: number;
-  /** `timeoutNow` (the thesis's TimeoutNow) was sent to the target. */
   readonly timeoutNowSent: boolean;
 }
 
@@ -102,6 +101,7 @@ export interface RaftContext {
   readonly persistedIndex: Index;
   /** The last index sent to the state machine in an `apply` effect. */
   readonly lastApplied: Index;
+  /** The state machine is on disk up to here. */
   readonly flushedIndex: Index;
   /** The index of the last `trimLog` effect. */
   readonly trimmedIndex: Index;
@@ -118,7 +118,7 @@ export interface RaftContext {
   readonly timeout_ticks: number;
   readonly randomState: number;
   readonly leader: MemberId | null;
-  /** The connections that are down: `door` carries client requests, `bulk` entries and snapshots. */
+  /** The connections that are down: `client` carries client requests, `bulk` entries and snapshots. */
   readonly linksDown: ReadonlySet<'client' | 'bulk'>;
   /** The last log position of each member that requested a pre-vote since this member last knew a leader. */
   readonly preCandidates: ReadonlyMap<MemberId, LogPosition>;
@@ -131,14 +131,14 @@ export interface RaftContext {
 
   /** The replication progress of each other member, while this one leads. */
   readonly progress: ReadonlyMap<MemberId, Progress>;
-  /** The index of the empty entry that this leader appended at the start of its term. */
+  /** The index of the no-op entry that this leader appended at the start of its term. */
   readonly noOpIndex: Index;
   /** This leader is serving client requests. */
   readonly isServing: boolean;
   readonly uncommitted: readonly UncommittedPart[];
   readonly uncommitted_bytes: number;
   readonly stallCheck: StallCheck;
-  readonly leaderTransferee: Transfer | null;
+  readonly leaderTransferee: Transferee | null;
   /** The most up-to-date active voter at the moment this member stepped down. */
   readonly successor: MemberId | null;
 
@@ -164,36 +164,43 @@ interface Status {
 }
 
 /** A handler's result: the context fields that change, and the effects to carry out. */
-export interface Outcome {
+export interface Step {
   readonly next: Partial<RaftContext>;
   readonly out: readonly Effect[];
 }
-export type Handler<E> = (context: RaftContext, event: E) => Outcome;
+export type Handler<E> = (context: RaftContext, event: E) => Step;
 
-export const nothing: Outcome = { next: {}, out: [] };
+export const nothing: Step = { next: {}, out: [] };
+
+/** The step that only sends these messages. */
+export const send = (...messages: readonly Envelope[]): Step => ({ next: {}, out: [{ type: 'send', messages }] });
 
 export function initialContext(input: RaftInput): RaftContext {
-  const { self, settings, log, hardState, configurations, flushedIndex: applied, needsSnapshot: behind } = input;
+  const { self, settings, log, hardState, configurations, flushedIndex, needsSnapshot } = input;
   // An applied entry was committed, even if the hard state on disk does not record that yet.
-  const commit = index(Math.max(hardState.commitIndex, log.start.index, behind ? 0 : applied));
-  invariant(commit <= log.last, 'what was committed is in the log', { commit, last: log.last });
+  const commitIndex = index(Math.max(hardState.commitIndex, log.start.index, needsSnapshot ? 0 : flushedIndex));
+  invariant(commitIndex <= log.last, 'what was committed is in the log', { commitIndex, last: log.last });
   invariant(configurations.length > 0, 'the membership at the start of the log is known', { configurations });
-  invariant(behind || applied >= log.start.index, 'a state that the log does not reach is fetched, not assumed', {
-    applied,
-    start: log.start.index,
-  });
+  invariant(
+    needsSnapshot || flushedIndex >= log.start.index,
+    'a state that the log does not reach is fetched, not assumed',
+    {
+      flushedIndex,
+      start: log.start.index,
+    },
+  );
   return {
     self,
     settings,
     log,
-    hardState: { ...hardState, commitIndex: commit },
+    hardState: { ...hardState, commitIndex },
     unstable: { first: index(log.last + 1), entries: [] },
     persistedIndex: log.last,
-    lastApplied: behind ? commit : applied,
-    flushedIndex: applied,
+    lastApplied: needsSnapshot ? commitIndex : flushedIndex,
+    flushedIndex,
     trimmedIndex: log.start.index,
     configurations,
-    needsSnapshot: behind,
+    needsSnapshot,
     ticks: 0,
     election_reset_tick: 0,
     leader_contact_tick: 0,
@@ -224,6 +231,3 @@ export function initialContext(input: RaftInput): RaftContext {
 
 /** The approximate size of an entry on the wire. */
 export const entryBytes = (entry: Entry): number => (entry.kind === 'command' ? entry.data.length + 32 : 128);
-
-/** The bytes that one `apply` effect carries at most (always at least one entry). */
-export const apply_bytes_max = limits.bytes_per_append_max;

@@ -3,8 +3,8 @@ import { invariant } from '../common/base/invariant.js';
 import type { Effect, EventOf, Envelope, MemberId, PeerMessage, ReadId, Round } from '../common/raft-types.js';
 import { term } from '../common/raft-types.js';
 import { drawTimeout } from './election-timeout.js';
-import type { Handler, Outcome, RaftContext } from './context.js';
-import { because, nothing } from './context.js';
+import type { Handler, Step, RaftContext } from './context.js';
+import { because, nothing, send } from './context.js';
 import { followedBy, updated } from './update.js';
 import { persist } from './commit.js';
 import { activeConfiguration, isVoter, hasOtherVoters } from './membership.js';
@@ -12,9 +12,11 @@ import { isUpToDate, lastPosition } from './unstable-log.js';
 
 /* ---- time -------------------------------------------------------------------------------------------------------- */
 
+/** Ticks since the election timer was reset. */
+export const electionElapsed = (c: RaftContext): number => c.ticks - c.election_reset_tick;
+
 /** Guards run before the tick is counted, hence the + 1. */
-export const electionTimeoutElapsed = (c: RaftContext): boolean =>
-  c.ticks + 1 - c.election_reset_tick >= c.timeout_ticks;
+export const electionTimeoutElapsed = (c: RaftContext): boolean => electionElapsed(c) + 1 >= c.timeout_ticks;
 
 /** A voter campaigns unless a connection that a leader needs is down: it would only have to step down again. */
 export const mayCampaign = (c: RaftContext): boolean =>
@@ -22,13 +24,13 @@ export const mayCampaign = (c: RaftContext): boolean =>
 
 /** The leader was in contact within an election timeout, so a vote request would only disrupt it (thesis §4.2.3). */
 export const hasLeaderContact = (c: RaftContext): boolean =>
-  c.leader !== null && c.ticks - c.election_reset_tick < c.settings.election_ticks;
+  c.leader !== null && electionElapsed(c) < c.settings.election_ticks;
 
-export const tickElection = (c: RaftContext): Outcome =>
+export const tickElection = (c: RaftContext): Step =>
   followedBy(c, { next: { ticks: c.ticks + 1 }, out: [] }, cancelOverdueReads);
 
-/** Cancels relayed reads that have waited for an election timeout: the request or its response was lost. */
-function cancelOverdueReads(c: RaftContext): Outcome {
+/** Cancels forwarded reads that have waited for an election timeout: the request or its response was lost. */
+function cancelOverdueReads(c: RaftContext): Step {
   const first = c.forwardedReads[0];
   if (first === undefined || c.ticks - first.tick < c.settings.election_ticks) return nothing;
   const late = c.forwardedReads.filter((read) => c.ticks - read.tick >= c.settings.election_ticks);
@@ -38,15 +40,15 @@ function cancelOverdueReads(c: RaftContext): Outcome {
   };
 }
 
-/** Forgets the leader and cancels the reads that were relayed to it. */
-export const forgetLeader = (c: RaftContext): Outcome => {
+/** Forgets the leader and cancels the reads that were forwarded to it. */
+export const forgetLeader = (c: RaftContext): Step => {
   const ids: readonly ReadId[] = c.forwardedReads.map((read) => read.id);
   const next: Partial<RaftContext> = { leader: null, forwardedReads: [], preCandidates: new Map() };
   return { next, out: ids.length === 0 ? [] : [{ type: 'cancelReads', ids }] };
 };
 
 /** Restarts the election timer with a new random timeout. */
-export const resetElectionTimer = (c: RaftContext): Outcome => ({
+export const resetElectionTimer = (c: RaftContext): Step => ({
   next: { ...newElectionTimer(c), cause: because('electionTimeout') },
   out: [],
 });
@@ -71,11 +73,11 @@ export const olderTerm = (c: RaftContext, event: object): boolean =>
   fromPeer(event) && event.term < c.hardState.currentTerm;
 
 /**
- * Adopts a newer term, with no vote cast, and persists it before promising anything in it.
+ * Adopts a newer term, with no vote cast, and persists it before any vote or acknowledgement in it.
  * A snapshot download is abandoned: the old leader closes its streams when its term ends, so the download would time
  * out and delay the next leader's offer.
  */
-export const updateTerm = (c: RaftContext, event: object): Outcome => {
+export const updateTerm = (c: RaftContext, event: object): Step => {
   invariant(newerTerm(c, event), 'term never goes back', { own: c.hardState.currentTerm, event });
   const { term: newer, from } = event as PeerMessage;
   const cause = because('newerTerm', from);
@@ -89,8 +91,8 @@ export type PeerRequest = EventOf<
   'preVote' | 'requestVote' | 'appendEntries' | 'heartbeat' | 'installSnapshot' | 'readIndex'
 >;
 
-/** Refuses a request. The response carries this member's term, so a sender in an older term steps down. */
-export const rejectOlderTerm: Handler<PeerRequest> = (c, event) =>
+/** Rejects a request. The response carries this member's term, so a sender in an older term steps down. */
+export const rejectRequest: Handler<PeerRequest> = (c, event) =>
   send({ to: event.from, message: rejectionOf(c, event) });
 
 function rejectionOf(c: RaftContext, event: PeerRequest): PeerMessage {
@@ -123,15 +125,10 @@ function rejectionOf(c: RaftContext, event: PeerRequest): PeerMessage {
   }
 }
 
-export const send = (...envelopes: readonly Envelope[]): Outcome => ({
-  next: {},
-  out: [{ type: 'send', messages: envelopes }],
-});
-
 /* ---- campaigns --------------------------------------------------------------------------------------------------- */
 
 /** Requests pre-votes. No member changes its term or its vote yet. */
-export const becomePreCandidate = (c: RaftContext): Outcome => {
+export const becomePreCandidate = (c: RaftContext): Step => {
   const next: Partial<RaftContext> = {
     ...newElectionTimer(c),
     leader: null,
@@ -145,16 +142,15 @@ export const becomePreCandidate = (c: RaftContext): Outcome => {
 
 export function requestPreVotes(c: RaftContext, campaign: number): readonly Effect[] {
   const request = { type: 'preVote', from: c.self, term: term(c.hardState.currentTerm + 1), campaign } as const;
-  const envelopes = otherVoters(c).map((to): Envelope => ({ to, message: { ...request, lastLog: lastPosition(c) } }));
-  return envelopes.length === 0 ? [] : [{ type: 'send', messages: envelopes }];
+  const messages = otherVoters(c).map((to): Envelope => ({ to, message: { ...request, lastLog: lastPosition(c) } }));
+  return messages.length === 0 ? [] : [{ type: 'send', messages }];
 }
 
 /**
  * Increments the term, votes for itself and requests the other votes.
- * [safety] The requests, like its own vote, are sent after the write: they promise the term, the vote and the log's
- * end.
+ * [safety] The requests, like its own vote, are sent after the write: they state the term, the vote and the log's end.
  */
-export const becomeCandidate = (c: RaftContext): Outcome => {
+export const becomeCandidate = (c: RaftContext): Step => {
   const campaign = c.campaign + 1;
   const hardState = { ...c.hardState, currentTerm: term(c.hardState.currentTerm + 1), votedFor: c.self };
   const cause = c.isTransferCampaign ? c.cause : because('preVoteWon');
@@ -167,14 +163,14 @@ export const becomeCandidate = (c: RaftContext): Outcome => {
     cause,
   };
   const own = { from: c.self, term: hardState.currentTerm, campaign };
-  const envelopes: Envelope[] = [{ to: 'self', message: { type: 'requestVoteResponse', ...own, voteGranted: true } }];
+  const messages: Envelope[] = [{ to: 'self', message: { type: 'requestVoteResponse', ...own, voteGranted: true } }];
   for (const to of otherVoters(c)) {
-    envelopes.push({
+    messages.push({
       to,
       message: { type: 'requestVote', ...own, lastLog: lastPosition(c), leaderTransfer: c.isTransferCampaign },
     });
   }
-  return { next, out: [persist(updated(c, next), [], envelopes)] };
+  return { next, out: [persist(updated(c, next), [], messages)] };
 };
 
 export const otherVoters = (c: RaftContext): readonly MemberId[] =>

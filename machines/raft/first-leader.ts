@@ -5,12 +5,12 @@
  * The campaign is an ordinary one, with a pre-vote first, so safety does not depend on this shortcut.
  */
 import type { EventOf, LogPosition, MemberId } from '../common/raft-types.js';
-import type { Handler, Outcome, RaftContext } from './context.js';
+import type { Handler, Step, RaftContext } from './context.js';
 import { requestPreVotes, mayCampaign, otherVoters } from './election.js';
 import { isUpToDate, lastPosition } from './unstable-log.js';
 
 /** [safety] The probe carries a finished or unused campaign number, so its responses never count as votes. */
-export const probeForLeader = (c: RaftContext): Outcome => ({ next: {}, out: requestPreVotes(c, c.campaign) });
+export const probeForLeader = (c: RaftContext): Step => ({ next: {}, out: requestPreVotes(c, c.campaign) });
 
 export const recordPreCandidate: Handler<EventOf<'preVote'>> = (c, event) => ({
   next: { preCandidates: new Map(c.preCandidates).set(event.from, event.lastLog) },

@@ -6,7 +6,7 @@ import {
   newerTerm,
   notInstalling,
   notLeading,
-  offers,
+  onInstallSnapshot,
   updateTermOnly,
   onPreVote,
   checkTerm,
@@ -59,7 +59,7 @@ export const follower = raft.createStateConfig({
       },
     },
     following: {
-      description: 'Knows the leader of its term: accepts its entries, relays reads to it, ignores rival candidates.',
+      description: 'Knows the leader of its term: accepts its entries, forwards reads to it, ignores rival candidates.',
       always: automaticTransitions,
       on: {
         tick: [
@@ -90,7 +90,7 @@ export const follower = raft.createStateConfig({
         'Fetches a snapshot or waits for one: acknowledges nothing, but votes. Leads without a state if no other can.',
       on: {
         ...whileInstalling,
-        ...offers,
+        ...onInstallSnapshot,
         tick: [
           { guard: 'mustCampaignWithoutState', target: '#raft.preCandidate', actions: 'tickElection' },
           ...whileInstalling.tick,

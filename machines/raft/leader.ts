@@ -13,7 +13,9 @@ import {
 } from './shared-transitions.js';
 import { raft } from './setup.js';
 
-const confirms = { guard: 'leadershipConfirmed', actions: 'answerReads' } as const;
+const answerConfirmedReads = { guard: 'leadershipConfirmed', actions: 'answerReads' } as const;
+const staleProposal = { guard: 'proposedInOtherTerm', actions: 'rejectStaleProposal' } as const;
+const rejectDuringTransfer = [staleProposal, { actions: 'rejectDuringTransfer' }] as const;
 
 export const leader = raft.createStateConfig({
   description: 'Orders the entries of its term: takes proposals, replicates them, commits what a quorum holds.',
@@ -39,11 +41,11 @@ export const leader = raft.createStateConfig({
       { actions: 'ignored' },
     ],
     propose: [
-      { guard: 'proposedInOtherTerm', actions: 'rejectStaleTerm' },
+      staleProposal,
       { guard: 'exceedsUncommittedLimit', actions: 'rejectOverLimit' },
       { actions: 'appendProposals' },
     ],
-    proposeConfChange: [{ guard: 'proposedInOtherTerm', actions: 'rejectStaleTerm' }, { actions: 'rejectConfChange' }],
+    proposeConfChange: [staleProposal, { actions: 'rejectConfChange' }],
     appendEntriesResponse: [
       ...checkResponseTerm,
       { actions: ['advanceMatchIndex', 'advanceCommitIndex', 'sendAppendEntries'] },
@@ -66,7 +68,7 @@ export const leader = raft.createStateConfig({
   },
   states: {
     committingNoOp: {
-      description: 'Its first entry is not committed: it cannot serve reads or change the membership yet.',
+      description: 'The no-op entry of its term is not committed: it cannot serve reads or change the membership yet.',
       always: [
         { guard: 'needsSnapshot', target: 'replicatingOnly' },
         { guard: 'noOpCommitted', target: 'serving', actions: 'startServing' },
@@ -79,22 +81,16 @@ export const leader = raft.createStateConfig({
         { guard: 'intactVoterCaughtUp', target: '#raft.follower', actions: 'transferToSuccessor' },
         { guard: 'voterNeedsTrimmedEntries', target: '#raft.follower' },
       ],
-      on: {
-        propose: [{ guard: 'proposedInOtherTerm', actions: 'rejectStaleTerm' }, { actions: 'rejectDuringTransfer' }],
-        proposeConfChange: [
-          { guard: 'proposedInOtherTerm', actions: 'rejectStaleTerm' },
-          { actions: 'rejectDuringTransfer' },
-        ],
-      },
+      on: { propose: rejectDuringTransfer, proposeConfChange: rejectDuringTransfer },
     },
     serving: {
       description: 'Serves proposals, reads and membership changes.',
-      always: confirms,
+      always: answerConfirmedReads,
       on: {
         clientRead: { actions: 'queueClientRead' },
         readIndex: [...checkTerm, { actions: 'queueForwardedRead' }],
         proposeConfChange: [
-          { guard: 'proposedInOtherTerm', actions: 'rejectStaleTerm' },
+          staleProposal,
           { guard: 'confChangeNotAllowed', actions: 'rejectConfChange' },
           { actions: 'appendConfChange' },
         ],
@@ -105,18 +101,15 @@ export const leader = raft.createStateConfig({
       },
     },
     transferringLeadership: {
-      description: 'Refuses new proposals; asks its successor to campaign once that holds the whole log.',
+      description: 'Rejects new proposals; sends timeoutNow once the transferee has the whole log.',
       always: [
         { guard: 'transferTimedOut', target: 'serving', actions: 'abortTransfer' },
         { guard: 'transfereeCaughtUp', actions: 'sendTimeoutNow' },
-        confirms,
+        answerConfirmedReads,
       ],
       on: {
-        propose: [{ guard: 'proposedInOtherTerm', actions: 'rejectStaleTerm' }, { actions: 'rejectDuringTransfer' }],
-        proposeConfChange: [
-          { guard: 'proposedInOtherTerm', actions: 'rejectStaleTerm' },
-          { actions: 'rejectDuringTransfer' },
-        ],
+        propose: rejectDuringTransfer,
+        proposeConfChange: rejectDuringTransfer,
         clientRead: { actions: 'queueClientRead' },
         readIndex: [...checkTerm, { actions: 'queueForwardedRead' }],
       },

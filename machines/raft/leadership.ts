@@ -2,8 +2,9 @@
 import { limits } from '../common/limits.js';
 import type { Effect, Entry, EventOf, Envelope, MemberId, Round } from '../common/raft-types.js';
 import { index } from '../common/raft-types.js';
-import type { Handler, StallCheck, Outcome, RaftContext } from './context.js';
-import { because, entryBytes, nothing } from './context.js';
+import type { Handler, StallCheck, Step, RaftContext } from './context.js';
+import { because, entryBytes, nothing, send } from './context.js';
+import { electionElapsed } from './election.js';
 import { followedBy, updated } from './update.js';
 import { isVoter, hasOtherVoters, activeConfiguration } from './membership.js';
 import { isRecentlyActive, isQuorum, isQuorumActive } from './quorum.js';
@@ -11,13 +12,13 @@ import { acknowledgedCommit, sendRound, cancelLeaderReads } from './read-index.j
 import { appendAsLeader, progressOfMembers } from './replication.js';
 import { lastIndex } from './unstable-log.js';
 
-/** Begins the term with an empty entry: committing it commits all earlier entries (Raft §8). */
-export const becomeLeader = (c: RaftContext): Outcome => {
-  const opened = index(lastIndex(c) + 1);
+/** Begins the term with a no-op entry: committing it commits all earlier entries (Raft §8). */
+export const becomeLeader = (c: RaftContext): Step => {
+  const noOpIndex = index(lastIndex(c) + 1);
   const next: Partial<RaftContext> = {
     leader: c.self,
     election_reset_tick: c.ticks,
-    noOpIndex: opened,
+    noOpIndex,
     isServing: false,
     uncommitted: [],
     uncommitted_bytes: 0,
@@ -30,14 +31,14 @@ export const becomeLeader = (c: RaftContext): Outcome => {
   };
   const after = updated(c, next);
   const progress = progressOfMembers(after);
-  const entry: Entry = { index: opened, term: c.hardState.currentTerm, kind: 'empty' };
-  const movement: StallCheck = {
+  const entry: Entry = { index: noOpIndex, term: c.hardState.currentTerm, kind: 'empty' };
+  const stallCheck: StallCheck = {
     persistedIndex: c.persistedIndex,
     persisted_tick: c.ticks,
     matchSum: -1,
     match_tick: c.ticks,
   };
-  return followedBy(c, { next: { ...next, progress, stallCheck: movement }, out: [] }, (then) =>
+  return followedBy(c, { next: { ...next, progress, stallCheck }, out: [] }, (then) =>
     appendAsLeader(then, [entry], entryBytes(entry), []),
   );
 };
@@ -45,13 +46,13 @@ export const becomeLeader = (c: RaftContext): Outcome => {
 /** The first entry of this term is committed: from now on read indexes are valid and the membership may change. */
 export const noOpCommitted = (c: RaftContext): boolean => c.hardState.commitIndex >= c.noOpIndex;
 
-export const startServing = (c: RaftContext): Outcome => ({
+export const startServing = (c: RaftContext): Step => ({
   next: { isServing: true },
   out: [{ type: 'startServing', term: c.hardState.currentTerm }],
 });
 
 /** Ends all leader work: stops serving clients, cancels pending reads and closes snapshot streams. */
-export const stepDown = (c: RaftContext): Outcome => {
+export const stepDown = (c: RaftContext): Step => {
   const out: Effect[] = [];
   if (c.isServing) out.push({ type: 'stopServing', term: c.hardState.currentTerm });
   out.push(...cancelLeaderReads(c));
@@ -77,9 +78,9 @@ export const stepDown = (c: RaftContext): Outcome => {
 /* ---- ticks ------------------------------------------------------------------------------------------------------- */
 
 export const heartbeatTimeoutElapsed = (c: RaftContext): boolean =>
-  (c.ticks + 1 - c.election_reset_tick) % c.settings.heartbeat_ticks === 0;
+  (electionElapsed(c) + 1) % c.settings.heartbeat_ticks === 0;
 
-export const tickHeartbeat = (c: RaftContext): Outcome => {
+export const tickHeartbeat = (c: RaftContext): Step => {
   const ticks = c.ticks + 1;
   return { next: { ticks, stallCheck: nextStallCheck(updated(c, { ticks })) }, out: [] };
 };
@@ -87,7 +88,7 @@ export const tickHeartbeat = (c: RaftContext): Outcome => {
 /** Each heartbeat starts a new round, so it also retries a read round whose messages were lost. */
 export const sendHeartbeatsWith =
   (commitFor: typeof acknowledgedCommit) =>
-  (c: RaftContext): Outcome =>
+  (c: RaftContext): Step =>
     followedBy(c, tickHeartbeat(c), (then) => sendRound(then, commitFor));
 export const sendHeartbeats = sendHeartbeatsWith(acknowledgedCommit);
 
@@ -95,12 +96,12 @@ export const sendHeartbeats = sendHeartbeatsWith(acknowledgedCommit);
 function nextStallCheck(c: RaftContext): StallCheck {
   const before = c.stallCheck;
   const writing = c.unstable.entries.length > 0 && c.persistedIndex === before.persistedIndex;
-  const sum = towardsCommit(c);
-  const waiting = lastIndex(c) > c.hardState.commitIndex && sum === before.matchSum && quorumCouldMove(c);
+  const matchSum = towardsCommit(c);
+  const waiting = lastIndex(c) > c.hardState.commitIndex && matchSum === before.matchSum && quorumCouldMove(c);
   return {
     persistedIndex: c.persistedIndex,
     persisted_tick: writing ? before.persisted_tick : c.ticks,
-    matchSum: sum,
+    matchSum,
     match_tick: waiting ? before.match_tick : c.ticks,
   };
 }
@@ -111,12 +112,12 @@ function nextStallCheck(c: RaftContext): StallCheck {
  */
 function towardsCommit(c: RaftContext): number {
   const next = Math.max(c.hardState.commitIndex + 1, c.noOpIndex);
-  let sum = next;
+  let matchSum = next;
   for (const { id } of activeConfiguration(c).voters) {
     const held = id === c.self ? c.persistedIndex : (c.progress.get(id)?.matchIndex ?? 0);
-    sum += Math.min(held, next);
+    matchSum += Math.min(held, next);
   }
-  return sum;
+  return matchSum;
 }
 
 /** Whether a quorum is active and not busy with a snapshot. Inactive members are left to `quorumLost`. */
@@ -146,12 +147,12 @@ export const isStalled = (c: RaftContext): boolean => {
 };
 
 /** After stepping down, asks the best successor to campaign at once. */
-export const transferToSuccessor = (c: RaftContext): Outcome => {
+export const transferToSuccessor = (c: RaftContext): Step => {
   if (c.successor === null) return nothing;
-  return { next: {}, out: [{ type: 'send', messages: [invitation(c, c.successor)] }] };
+  return send(timeoutNow(c, c.successor));
 };
 
-const invitation = (c: RaftContext, to: MemberId): Envelope => ({
+const timeoutNow = (c: RaftContext, to: MemberId): Envelope => ({
   to,
   message: { type: 'timeoutNow', from: c.self, term: c.hardState.currentTerm },
 });
@@ -169,16 +170,16 @@ function bestSuccessor(c: RaftContext): MemberId | undefined {
 
 /* ---- transfer (thesis §3.10) ------------------------------------------------------------------------------------- */
 
-const targetOf = (c: RaftContext, event: EventOf<'transferLeadership'>): MemberId | undefined =>
+const transfereeOf = (c: RaftContext, event: EventOf<'transferLeadership'>): MemberId | undefined =>
   event.target === null ? bestSuccessor(c) : event.target;
 
 export const canTransfer = (c: RaftContext, event: EventOf<'transferLeadership'>): boolean => {
-  const target = targetOf(c, event);
+  const target = transfereeOf(c, event);
   return target !== undefined && target !== c.self && isVoter(c, target);
 };
 
 export const startTransfer: Handler<EventOf<'transferLeadership'>> = (c, event) => {
-  const target = targetOf(c, event);
+  const target = transfereeOf(c, event);
   if (target === undefined) return nothing;
   const timeout_ticks = Math.min(c.settings.election_ticks, limits.transfer_ticks_max);
   return {
@@ -187,21 +188,21 @@ export const startTransfer: Handler<EventOf<'transferLeadership'>> = (c, event) 
   };
 };
 
-/** The target has the entire log and has not been invited to campaign yet. */
+/** The target has the entire log and has not been sent `timeoutNow` yet. */
 export const transfereeCaughtUp = (c: RaftContext): boolean =>
   c.leaderTransferee !== null &&
   !c.leaderTransferee.timeoutNowSent &&
   c.progress.get(c.leaderTransferee.id)?.matchIndex === lastIndex(c);
 
-export const sendTimeoutNow = (c: RaftContext): Outcome => {
+export const sendTimeoutNow = (c: RaftContext): Step => {
   if (c.leaderTransferee === null) return nothing;
   return {
     next: { leaderTransferee: { ...c.leaderTransferee, timeoutNowSent: true } },
-    out: [{ type: 'send', messages: [invitation(c, c.leaderTransferee.id)] }],
+    out: [{ type: 'send', messages: [timeoutNow(c, c.leaderTransferee.id)] }],
   };
 };
 
 export const transferTimedOut = (c: RaftContext): boolean =>
   c.leaderTransferee === null || c.ticks >= c.leaderTransferee.deadline_tick;
 
-export const abortTransfer = (_c: RaftContext): Outcome => ({ next: { leaderTransferee: null }, out: [] });
+export const abortTransfer = (_c: RaftContext): Step => ({ next: { leaderTransferee: null }, out: [] });

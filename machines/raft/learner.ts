@@ -5,7 +5,7 @@ import {
   newerTermInPlace,
   notInstalling,
   notLeading,
-  offers,
+  onInstallSnapshot,
   onPreVote,
   checkTermInPlace,
   onRequestVoteInPlace,
@@ -57,7 +57,7 @@ export const learner = raft.createStateConfig({
         'Fetches and installs a snapshot, or waits for an offer; acknowledges no entry meanwhile, but votes.',
       on: {
         ...whileInstalling,
-        ...offers,
+        ...onInstallSnapshot,
         'snapshot.installed': { target: 'replicating', actions: 'restoreSnapshot' },
         'snapshot.failed': { target: 'replicating', actions: 'reportSnapshotFailure' },
       },

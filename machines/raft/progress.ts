@@ -10,13 +10,13 @@ interface Inflight {
 }
 
 /**
- * probing: one append at a time until it is known where the logs agree.
- * streaming: appends leave without waiting, within a window.
- * snapshotting: the log no longer reaches the member; it installs a snapshot (`offer`: null until it is prepared).
+ * probe: one append at a time until it is known where the logs agree.
+ * replicate: appends leave without waiting, within a window.
+ * snapshot: the member needs entries that were trimmed, so it gets a snapshot (`pendingSnapshot`, once prepared).
  */
 export interface Progress {
   readonly state: 'probe' | 'replicate' | 'snapshot';
-  /** The last index acknowledged in this term: durable at the member and equal to this log. 0 ≤ match < next. */
+  /** The last index acknowledged in this term: durable at the member and equal to this log. Below `nextIndex`. */
   readonly matchIndex: Index;
   /** The next index to send. */
   readonly nextIndex: Index;
@@ -24,7 +24,7 @@ export interface Progress {
   readonly bytes_in_flight: number;
   /** A probe is in flight. */
   readonly probeSent: boolean;
-  /** The tick of the last probe, the last ack that advanced `match`, or the first append in flight. */
+  /** The tick of the last probe, the last ack that advanced `matchIndex`, or the first append in flight. */
   readonly advanced_tick: number;
   /** The tick of the member's last response. */
   readonly active_tick: number;
@@ -37,10 +37,10 @@ export interface Progress {
   readonly snapshotInstalled?: true;
 }
 
-export const initialProgress = (next: Index, tick: number): Progress => ({
+export const initialProgress = (nextIndex: Index, tick: number): Progress => ({
   state: 'probe',
   matchIndex: index(0),
-  nextIndex: next,
+  nextIndex,
   inflights: [],
   bytes_in_flight: 0,
   probeSent: false,
@@ -65,49 +65,49 @@ export function hasCapacity(progress: Progress): boolean {
 /** Records that an append up to `last` was sent. */
 export function sent(progress: Progress, last: Index, bytes: number, commit: Index, tick: number): Progress {
   const sentCommit = index(Math.max(progress.sentCommit, Math.min(commit, last)));
-  if (progress.state === 'probe') return { ...progress, probeSent: true, advanced_tick: tick, sentCommit: sentCommit };
-  if (last < progress.nextIndex) return { ...progress, sentCommit: sentCommit };
+  if (progress.state === 'probe') return { ...progress, probeSent: true, advanced_tick: tick, sentCommit };
+  if (last < progress.nextIndex) return { ...progress, sentCommit };
   return {
     ...progress,
     nextIndex: index(last + 1),
     inflights: [...progress.inflights, { last, bytes }],
     bytes_in_flight: progress.bytes_in_flight + bytes,
     advanced_tick: progress.inflights.length === 0 ? tick : progress.advanced_tick,
-    sentCommit: sentCommit,
+    sentCommit,
   };
 }
 
-/** Everything up to `upTo` is durable at that member. A repeated or late acknowledgement changes nothing. */
-export function accepted(progress: Progress, upTo: Index, tick: number): Progress {
+/** Everything up to `matchIndex` is durable at that member. A repeated or late acknowledgement changes nothing. */
+export function acknowledged(progress: Progress, matchIndex: Index, tick: number): Progress {
   if (progress.state !== 'replicate') {
-    if (upTo < progress.matchIndex) return progress;
-    return { ...stream(progress, upTo), advanced_tick: tick };
+    if (matchIndex < progress.matchIndex) return progress;
+    return { ...becomeReplicate(progress, matchIndex), advanced_tick: tick };
   }
-  if (upTo <= progress.matchIndex) return progress;
-  const firstUnacknowledged = progress.inflights.findIndex((flight) => flight.last > upTo);
-  const flights = firstUnacknowledged < 0 ? [] : progress.inflights.slice(firstUnacknowledged);
+  if (matchIndex <= progress.matchIndex) return progress;
+  const firstUnacknowledged = progress.inflights.findIndex((inflight) => inflight.last > matchIndex);
+  const inflights = firstUnacknowledged < 0 ? [] : progress.inflights.slice(firstUnacknowledged);
   let bytes_in_flight = 0;
-  for (const flight of flights) bytes_in_flight += flight.bytes;
-  const next = index(Math.max(progress.nextIndex, upTo + 1));
-  return { ...progress, matchIndex: upTo, nextIndex: next, inflights: flights, bytes_in_flight, advanced_tick: tick };
+  for (const inflight of inflights) bytes_in_flight += inflight.bytes;
+  const nextIndex = index(Math.max(progress.nextIndex, matchIndex + 1));
+  return { ...progress, matchIndex, nextIndex, inflights, bytes_in_flight, advanced_tick: tick };
 }
 
-const stream = (progress: Progress, match: Index): Progress => ({
+const becomeReplicate = (progress: Progress, matchIndex: Index): Progress => ({
   ...progress,
   state: 'replicate',
-  matchIndex: match,
-  nextIndex: index(match + 1),
+  matchIndex,
+  nextIndex: index(matchIndex + 1),
   inflights: [],
   bytes_in_flight: 0,
   probeSent: false,
   pendingSnapshot: null,
 });
 
-/** Back to one append at a time, from `next` on; the window is forgotten. */
-export const probe = (progress: Progress, next: Index, tick: number): Progress => ({
+/** Back to one append at a time, from `nextIndex` on; the window is forgotten. */
+export const becomeProbe = (progress: Progress, nextIndex: Index, tick: number): Progress => ({
   ...progress,
   state: 'probe',
-  nextIndex: index(Math.max(next, progress.matchIndex + 1)),
+  nextIndex: index(Math.max(nextIndex, progress.matchIndex + 1)),
   inflights: [],
   bytes_in_flight: 0,
   probeSent: false,
@@ -115,7 +115,7 @@ export const probe = (progress: Progress, next: Index, tick: number): Progress =
   pendingSnapshot: null,
 });
 
-export const snapshotting = (progress: Progress, tick: number): Progress => ({
+export const becomeSnapshot = (progress: Progress, tick: number): Progress => ({
   ...progress,
   state: 'snapshot',
   inflights: [],

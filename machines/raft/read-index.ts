@@ -1,10 +1,9 @@
-/** ReadIndex (thesis §6.4): waiting reads share one heartbeat round, and a follower relays its reads to the leader. */
+/** ReadIndex (thesis §6.4): waiting reads share one heartbeat round, and followers forward theirs to the leader. */
 import { invariant } from '../common/base/invariant.js';
 import type { Effect, EventOf, Index, Envelope, MemberId, ReadId, Round } from '../common/raft-types.js';
-import type { Handler, Outcome, PendingRead, RaftContext } from './context.js';
-import { nothing } from './context.js';
+import type { Handler, Step, PendingRead, RaftContext } from './context.js';
+import { nothing, send } from './context.js';
 import { followedBy, updated } from './update.js';
-import { send } from './election.js';
 import { isQuorum } from './quorum.js';
 import { activeConfiguration } from './membership.js';
 import type { Progress } from './progress.js';
@@ -12,7 +11,8 @@ import { index } from '../common/raft-types.js';
 
 /* ---- at the leader ----------------------------------------------------------------------------------------------- */
 
-export const queueClientRead: Handler<EventOf<'clientRead'>> = (c, event) => gather(c, { id: event.id, from: c.self });
+export const queueClientRead: Handler<EventOf<'clientRead'>> = (c, event) =>
+  queueRead(c, { id: event.id, from: c.self });
 
 /**
  * [safety] A request in this term proves that its sender still followed this leader after the reads began. If the two
@@ -21,23 +21,23 @@ export const queueClientRead: Handler<EventOf<'clientRead'>> = (c, event) => gat
 export const queueForwardedRead: Handler<EventOf<'readIndex'>> = (c, event) => {
   const { id, from } = event;
   if (isQuorum(activeConfiguration(c), (member) => member === c.self || member === from)) {
-    return send(answerTo(c, from, id, c.hardState.commitIndex));
+    return send(readIndexResponse(c, from, id, c.hardState.commitIndex));
   }
-  return gather(c, { id, from });
+  return queueRead(c, { id, from });
 };
 
-/** One round is in flight at most; reads that come meanwhile gather for the next. */
-function gather(c: RaftContext, read: PendingRead): Outcome {
-  const readsWaiting = [...c.queuedReads, read];
-  if (c.readRound !== null) return { next: { queuedReads: readsWaiting }, out: [] };
-  return startRound(updated(c, { queuedReads: readsWaiting }));
+/** One round is in flight at most; reads that come meanwhile are queued for the next. */
+function queueRead(c: RaftContext, read: PendingRead): Step {
+  const queuedReads = [...c.queuedReads, read];
+  if (c.readRound !== null) return { next: { queuedReads }, out: [] };
+  return startRound(updated(c, { queuedReads }));
 }
 
 /** [safety] A round confirms only reads that arrived before it was sent. They get the commit index of that moment. */
-function startRound(c: RaftContext): Outcome {
+function startRound(c: RaftContext): Step {
   const round = (c.round + 1) as Round;
-  const reading = { round, index: c.hardState.commitIndex, reads: c.queuedReads };
-  const next: Partial<RaftContext> = { readRound: reading, queuedReads: [] };
+  const readRound = { round, index: c.hardState.commitIndex, reads: c.queuedReads };
+  const next: Partial<RaftContext> = { readRound, queuedReads: [] };
   return followedBy(c, { next, out: [] }, (then) => sendRound(then, acknowledgedCommit));
 }
 
@@ -45,17 +45,17 @@ function startRound(c: RaftContext): Outcome {
  * Sends every member a heartbeat with a new round number.
  * [safety] Its commit index is capped at the member's match index, because messages may be reordered.
  */
-export function sendRound(c: RaftContext, commitFor: typeof acknowledgedCommit): Outcome {
+export function sendRound(c: RaftContext, commitFor: typeof acknowledgedCommit): Step {
   const round = (c.round + 1) as Round;
-  const envelopes: Envelope[] = [];
+  const messages: Envelope[] = [];
   for (const [to, progress] of c.progress) {
-    const commit = commitFor(c, progress);
-    envelopes.push({
+    const leaderCommit = commitFor(c, progress);
+    messages.push({
       to,
-      message: { type: 'heartbeat', from: c.self, term: c.hardState.currentTerm, leaderCommit: commit, round },
+      message: { type: 'heartbeat', from: c.self, term: c.hardState.currentTerm, leaderCommit, round },
     });
   }
-  return { next: { round }, out: envelopes.length === 0 ? [] : [{ type: 'send', messages: envelopes }] };
+  return { next: { round }, out: messages.length === 0 ? [] : [{ type: 'send', messages }] };
 }
 
 export const acknowledgedCommit = (c: RaftContext, progress: Progress): Index =>
@@ -66,43 +66,45 @@ export const acknowledgedCommit = (c: RaftContext, progress: Progress): Index =>
  * its responses are duplicated or reordered.
  */
 export function leadershipConfirmed(c: RaftContext): boolean {
-  const { readRound: reading } = c;
-  if (reading === null) return false;
-  return isQuorum(activeConfiguration(c), (id) => id === c.self || (c.progress.get(id)?.round ?? 0) >= reading.round);
+  const { readRound } = c;
+  if (readRound === null) return false;
+  return isQuorum(activeConfiguration(c), (id) => id === c.self || (c.progress.get(id)?.round ?? 0) >= readRound.round);
 }
 
-export const answerReads = (c: RaftContext): Outcome => {
-  const { readRound: reading } = c;
-  if (reading === null) return nothing;
+export const answerReads = (c: RaftContext): Step => {
+  const { readRound } = c;
+  if (readRound === null) return nothing;
   const out: Effect[] = [];
-  const envelopes: Envelope[] = [];
-  for (const { id, from } of reading.reads) {
-    if (from === c.self) out.push({ type: 'answerRead', id, index: reading.index });
-    else envelopes.push(answerTo(c, from, id, reading.index));
+  const messages: Envelope[] = [];
+  for (const { id, from } of readRound.reads) {
+    if (from === c.self) out.push({ type: 'answerRead', id, index: readRound.index });
+    else messages.push(readIndexResponse(c, from, id, readRound.index));
   }
-  if (envelopes.length > 0) out.push({ type: 'send', messages: envelopes });
-  const answered: Outcome = { next: { readRound: null }, out };
+  if (messages.length > 0) out.push({ type: 'send', messages });
+  const answered: Step = { next: { readRound: null }, out };
   if (c.queuedReads.length === 0) return answered;
   return followedBy(c, answered, startRound);
 };
 
-const answerTo = (c: RaftContext, to: MemberId, id: ReadId, at: Index | null): Envelope => ({
+const readIndexResponse = (c: RaftContext, to: MemberId, id: ReadId, at: Index | null): Envelope => ({
   to,
   message: { type: 'readIndexResponse', from: c.self, term: c.hardState.currentTerm, id, index: at },
 });
 
 /** This member has no read index to give: it is not the leader, or is not serving yet. */
 export const rejectReadIndex: Handler<EventOf<'readIndex'>> = (c, event) =>
-  send(answerTo(c, event.from, event.id, null));
+  send(readIndexResponse(c, event.from, event.id, null));
 
 /** Cancels the pending reads of a leader that steps down. */
 export function cancelLeaderReads(c: RaftContext): readonly Effect[] {
   const pending = [...(c.readRound?.reads ?? []), ...c.queuedReads];
   const ids = pending.filter((read) => read.from === c.self).map((read) => read.id);
-  const envelopes = pending.filter((read) => read.from !== c.self).map((read) => answerTo(c, read.from, read.id, null));
+  const messages = pending
+    .filter((read) => read.from !== c.self)
+    .map((read) => readIndexResponse(c, read.from, read.id, null));
   const out: Effect[] = [];
   if (ids.length > 0) out.push({ type: 'cancelReads', ids });
-  if (envelopes.length > 0) out.push({ type: 'send', messages: envelopes });
+  if (messages.length > 0) out.push({ type: 'send', messages });
   return out;
 }
 
@@ -113,7 +115,7 @@ export const cancelRead: Handler<EventOf<'clientRead'>> = (_c, event) => ({
   out: [{ type: 'cancelReads', ids: [event.id] }],
 });
 
-/** Relays a read to the leader. Read ids are never reused, so a late response cannot match another read. */
+/** Forwards a read to the leader. Read ids are never reused, so a late response cannot match another read. */
 export const forwardRead: Handler<EventOf<'clientRead'>> = (c, event) => {
   invariant(c.leader !== null, 'a read is relayed to a leader that is known', { event });
   const message = { type: 'readIndex', from: c.self, term: c.hardState.currentTerm, id: event.id } as const;

@@ -2,13 +2,22 @@
 import { invariant } from '../common/base/invariant.js';
 import type { Effect, Entry, EventOf, Index, Envelope, MemberId, Proposal } from '../common/raft-types.js';
 import { index } from '../common/raft-types.js';
-import type { Handler, Outcome, RaftContext } from './context.js';
+import type { Handler, Step, RaftContext } from './context.js';
 import { entryBytes, nothing } from './context.js';
 import { followedBy, updated } from './update.js';
 import { persist } from './commit.js';
 import { applyChange, configurationsAfter, activeConfiguration } from './membership.js';
 import type { Progress } from './progress.js';
-import { accepted, initialProgress, hasCapacity, markActive, overdue, probe, sent, snapshotting } from './progress.js';
+import {
+  acknowledged,
+  initialProgress,
+  hasCapacity,
+  markActive,
+  overdue,
+  becomeProbe,
+  sent,
+  becomeSnapshot,
+} from './progress.js';
 import { appended, findConflictByTerm, lastIndex, sliceForAppend, termAt } from './unstable-log.js';
 
 /* ---- proposals --------------------------------------------------------------------------------------------------- */
@@ -44,7 +53,7 @@ export function appendAsLeader(
   entries: readonly Entry[],
   bytes: number,
   before: readonly Effect[],
-): Outcome {
+): Step {
   const last = entries[entries.length - 1];
   invariant(last !== undefined && entries[0]?.index === lastIndex(c) + 1, 'a leader only appends to its log', {
     first: entries[0]?.index,
@@ -59,8 +68,8 @@ export function appendAsLeader(
       ? {}
       : { configurations, progress: progressOfMembers(updated(c, { configurations })) }),
   };
-  const outcome = followedBy(c, { next, out: before }, sendAppendEntries);
-  return { next: outcome.next, out: [...outcome.out, persist(updated(c, next), entries, [])] };
+  const result = followedBy(c, { next, out: before }, sendAppendEntries);
+  return { next: result.next, out: [...result.out, persist(updated(c, next), entries, [])] };
 }
 
 /** The progress of every other member of the active configuration. Existing records are kept. */
@@ -76,7 +85,7 @@ export function progressOfMembers(c: RaftContext): ReadonlyMap<MemberId, Progres
 
 export const rejectAs =
   (reason: 'notLeader' | 'staleTerm' | 'transferringLeadership' | 'tooManyUncommitted' | 'changeInProgress') =>
-  (_c: RaftContext, event: EventOf<'propose'> | EventOf<'proposeConfChange'>): Outcome => {
+  (_c: RaftContext, event: EventOf<'propose'> | EventOf<'proposeConfChange'>): Step => {
     const ids = event.type === 'propose' ? event.batch.map(({ id }) => id) : [event.id];
     return ids.length === 0 ? nothing : { next: {}, out: [{ type: 'rejectProposals', ids, reason }] };
   };
@@ -84,19 +93,19 @@ export const rejectAs =
 /* ---- appends ----------------------------------------------------------------------------------------------------- */
 
 /** Sends each member the entries that its window allows, or just the commit index if it has them all. */
-export function sendAppendEntries(c: RaftContext): Outcome {
-  const envelopes: Envelope[] = [];
+export function sendAppendEntries(c: RaftContext): Step {
+  const messages: Envelope[] = [];
   const out: Effect[] = [];
   let changed: Map<MemberId, Progress> | undefined;
   const slices = new Map<Index, readonly Entry[]>();
   for (const [id, progress] of c.progress) {
-    const after = fillWindow(c, id, progress, envelopes, out, slices);
+    const after = fillWindow(c, id, progress, messages, out, slices);
     if (after === progress) continue;
     changed ??= new Map(c.progress);
     changed.set(id, after);
   }
   if (changed === undefined) return nothing;
-  if (envelopes.length > 0) out.push({ type: 'send', messages: envelopes });
+  if (messages.length > 0) out.push({ type: 'send', messages });
   return { next: { progress: changed }, out };
 }
 
@@ -105,42 +114,45 @@ function fillWindow(
   c: RaftContext,
   id: MemberId,
   before: Progress,
-  envelopes: Envelope[],
+  messages: Envelope[],
   out: Effect[],
   slices: Map<Index, readonly Entry[]>,
 ): Progress {
   let progress = before;
   while (hasCapacity(progress)) {
-    const previous = index(progress.nextIndex - 1);
-    const previousTerm = termAt(c, previous);
-    if (previousTerm === undefined) {
+    const prevLogIndex = index(progress.nextIndex - 1);
+    const prevLogTerm = termAt(c, prevLogIndex);
+    if (prevLogTerm === undefined) {
       // Without a state there is nothing to make a snapshot of.
       if (c.needsSnapshot) return progress;
       out.push({ type: 'prepareSnapshot', to: id });
-      return snapshotting(progress, c.ticks);
+      return becomeSnapshot(progress, c.ticks);
     }
     const entries = slices.get(progress.nextIndex) ?? sliceForAppend(c, progress.nextIndex);
     slices.set(progress.nextIndex, entries);
     if (entries.length === 0 && progress.state === 'replicate' && !needsCommitIndex(c, progress)) return progress;
-    envelopes.push({
+    messages.push({
       to: id,
       message: {
         type: 'appendEntries',
         from: c.self,
         term: c.hardState.currentTerm,
-        prevLog: { index: previous, term: previousTerm },
+        prevLog: { index: prevLogIndex, term: prevLogTerm },
         entries,
         leaderCommit: c.hardState.commitIndex,
       },
     });
     let bytes = 0;
     for (const entry of entries) bytes += entryBytes(entry);
-    progress = sent(progress, index(previous + entries.length), bytes, c.hardState.commitIndex, c.ticks);
+    progress = sent(progress, index(prevLogIndex + entries.length), bytes, c.hardState.commitIndex, c.ticks);
   }
   return progress;
 }
 
-/** A member that is caught up and has nothing in flight learns of a commit at once, not at the next heartbeat. */
+/**
+ * A member that is caught up and has nothing in flight is sent an empty append with the new commit index. A node holds
+ * it back briefly, in case an append with entries follows (actors/peers/commit-notices.ts).
+ */
 const needsCommitIndex = (c: RaftContext, progress: Progress): boolean =>
   progress.inflights.length === 0 && progress.sentCommit < Math.min(c.hardState.commitIndex, progress.matchIndex);
 
@@ -150,7 +162,7 @@ export function withProgress(c: RaftContext, id: MemberId, progress: Progress): 
   return { progress: new Map(c.progress).set(id, progress) };
 }
 
-/** Records that the member's log is durable up to `upTo`. */
+/** Records that the member's log is durable up to `matchIndex`. */
 export const advanceMatchIndex: Handler<EventOf<'appendEntriesResponse'>> = (c, event) => {
   const progress = c.progress.get(event.from);
   if (progress === undefined) return nothing;
@@ -160,10 +172,10 @@ export const advanceMatchIndex: Handler<EventOf<'appendEntriesResponse'>> = (c, 
   });
   const active = markActive(progress, c.ticks);
   if (progress.state !== 'snapshot')
-    return { next: withProgress(c, event.from, accepted(active, event.matchIndex, c.ticks)), out: [] };
+    return { next: withProgress(c, event.from, acknowledged(active, event.matchIndex, c.ticks)), out: [] };
   if (event.matchIndex < c.log.start.index) return { next: withProgress(c, event.from, active), out: [] };
   return {
-    next: withProgress(c, event.from, { ...accepted(active, event.matchIndex, c.ticks), snapshotInstalled: true }),
+    next: withProgress(c, event.from, { ...acknowledged(active, event.matchIndex, c.ticks), snapshotInstalled: true }),
     out: [{ type: 'dropSnapshot', to: event.from }],
   };
 };
@@ -176,7 +188,7 @@ export const decrementNextIndex: Handler<EventOf<'appendEntriesRejection'>> = (c
   if (progress.state === 'snapshot') return { next: withProgress(c, event.from, active), out: [] };
   if (event.needsSnapshot) {
     return {
-      next: withProgress(c, event.from, snapshotting(active, c.ticks)),
+      next: withProgress(c, event.from, becomeSnapshot(active, c.ticks)),
       out: c.needsSnapshot ? [] : [{ type: 'prepareSnapshot', to: event.from }],
     };
   }
@@ -189,7 +201,11 @@ export const decrementNextIndex: Handler<EventOf<'appendEntriesRejection'>> = (c
   const beyondLog = hint.index < c.log.start.index; // Only a snapshot reaches that far back.
   const agreed = beyondLog ? hint.index : findConflictByTerm(c, hint.index, hint.term).index;
   const next = index(Math.min(agreed + 1, event.prevLogIndex));
-  return followedBy(c, { next: withProgress(c, event.from, probe(active, next, c.ticks)), out: [] }, sendAppendEntries);
+  return followedBy(
+    c,
+    { next: withProgress(c, event.from, becomeProbe(active, next, c.ticks)), out: [] },
+    sendAppendEntries,
+  );
 };
 
 /** Marks the member as active, and resends an append or snapshot offer that is overdue. */
@@ -202,7 +218,7 @@ export const handleHeartbeatResponse: Handler<EventOf<'heartbeatResponse'>> = (c
   const active = { ...progress, active_tick: c.ticks, round };
   const late = overdue(progress, c.ticks, c.settings.heartbeat_ticks);
   if (late && (progress.state === 'probe' || progress.inflights.length > 0)) {
-    const again = probe(
+    const again = becomeProbe(
       active,
       index(progress.state === 'probe' ? progress.nextIndex : progress.matchIndex + 1),
       c.ticks,

@@ -1,11 +1,8 @@
-/**
- * Binds every action and guard name in the chart to its handler. They are public API; docs/reading-raft.md maps the
- * less obvious ones to Raft's terms.
- */
+/** Binds every action and guard name in the chart to its handler. The names are public API. */
 import { assign, setup } from 'xstate';
 import { invariant } from '../common/base/invariant.js';
 import type { Effect, EventOf, RaftEvent, RaftEventType, Role } from '../common/raft-types.js';
-import type { Handler, Outcome, RaftContext, RaftInput } from './context.js';
+import type { Handler, Step, RaftContext, RaftInput } from './context.js';
 import { because, nothing } from './context.js';
 import * as status from './status.js';
 import * as election from './election.js';
@@ -67,9 +64,9 @@ export const handlerOf = (action: object | undefined): Handler<RaftEvent> | unde
 /** Turns a pure handler into an action: one `assign` and at most one `ready`. */
 export function step<T extends RaftEventType>(handler: Handler<EventOf<T>>) {
   const checked: Handler<RaftEvent> = (context, event) => {
-    const outcome = handler(context, event as EventOf<T>);
-    checkStep(context, outcome.next);
-    return outcome;
+    const result = handler(context, event as EventOf<T>);
+    checkStep(context, result.next);
+    return result;
   };
   const action = base.enqueueActions(({ context, event, enqueue }) => {
     const { next, out } = checked(context, event);
@@ -82,16 +79,16 @@ export function step<T extends RaftEventType>(handler: Handler<EventOf<T>>) {
 
 const reportAs = (role: Role) => step((c) => status.reportAs(c, role));
 
-const leaveCluster = (): Outcome => ({ next: { cause: because('removalCommitted') }, out: [{ type: 'leaveCluster' }] });
-const recordConfChange = (): Outcome => ({ next: { cause: because('membershipChanged') }, out: [] });
+const leaveCluster = (): Step => ({ next: { cause: because('removalCommitted') }, out: [{ type: 'leaveCluster' }] });
+const recordConfChange = (): Step => ({ next: { cause: because('membershipChanged') }, out: [] });
 const markLinkDown: Handler<EventOf<'link.down'>> = (c, event) => ({
   next: { linksDown: new Set(c.linksDown).add(event.link) },
   out: [],
 });
 const markLinkUp: Handler<EventOf<'link.up'>> = (c, event) => {
-  const silent = new Set(c.linksDown);
-  silent.delete(event.link);
-  return { next: { linksDown: silent }, out: [] };
+  const linksDown = new Set(c.linksDown);
+  linksDown.delete(event.link);
+  return { next: { linksDown }, out: [] };
 };
 const failOnSecondLeader: Handler<RaftEvent> = (c, event) => {
   invariant(false, 'a term has one leader', { term: c.hardState.currentTerm, event });
@@ -120,12 +117,11 @@ export const raft = base.extend({
     markStatusChanged: step(status.markStatusChanged),
     tickElection: step(election.tickElection),
     updateTerm: step(election.updateTerm),
-    rejectOlderTerm: step<election.PeerRequest['type']>(election.rejectOlderTerm),
+    rejectOlderTerm: step<election.PeerRequest['type']>(election.rejectRequest),
     advancePersistedIndex: step<'log.persisted'>(commit.advancePersistedIndex),
     advanceFlushedIndex: step<'state.flushed'>(commit.advanceFlushedIndex),
     applyCommitted: step(commit.applyCommitted),
     markLinkDown: step<'link.down'>(markLinkDown),
-    /** A connection that was down works again. */
     markLinkUp: step<'link.up'>(markLinkUp),
     discardSnapshot: step<'snapshot.prepared'>(snapshots.discardSnapshot),
     leaveCluster: step(leaveCluster),
@@ -141,7 +137,7 @@ export const raft = base.extend({
     recognizeLeader: step<'appendEntries' | 'heartbeat' | 'installSnapshot'>(election.recognizeLeader),
     countVote: step<'requestVoteResponse' | 'preVoteResponse'>(election.countVote),
     grantVote: step<'requestVote'>(election.grantVote),
-    rejectVote: step<'requestVote' | 'preVote'>(election.rejectOlderTerm),
+    rejectVote: step<'requestVote' | 'preVote'>(election.rejectRequest),
     grantPreVote: step<'preVote'>(election.grantPreVote),
     /* following */
     followLeader: step<'appendEntries' | 'heartbeat' | 'installSnapshot'>(appendEntries.followLeader),
@@ -185,9 +181,9 @@ export const raft = base.extend({
     forwardRead: step<'clientRead'>(readIndex.forwardRead),
     cancelRead: step<'clientRead'>(readIndex.cancelRead),
     handleReadIndexResponse: step<'readIndexResponse'>(readIndex.handleReadIndexResponse),
-    /* refusals */
+    /* rejections */
     rejectNotLeader: step<'propose' | 'proposeConfChange'>(replication.rejectAs('notLeader')),
-    rejectStaleTerm: step<'propose' | 'proposeConfChange'>(replication.rejectAs('staleTerm')),
+    rejectStaleProposal: step<'propose' | 'proposeConfChange'>(replication.rejectAs('staleTerm')),
     rejectDuringTransfer: step<'propose' | 'proposeConfChange'>(replication.rejectAs('transferringLeadership')),
     rejectOverLimit: step<'propose'>(replication.rejectAs('tooManyUncommitted')),
     rejectConfChange: step<'proposeConfChange'>(replication.rejectAs('changeInProgress')),

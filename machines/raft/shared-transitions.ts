@@ -2,7 +2,7 @@
 
 /**
  * The term check for requests (Raft §5.1). On a newer term the member adopts it, becomes a leaderless follower and
- * handles the message again in the same macrostep. On an older term it refuses, and its own term stops the sender.
+ * handles the message again in the same macrostep. On an older term it rejects, and its own term stops the sender.
  */
 export const newerTerm = {
   guard: 'newerTerm',
@@ -23,7 +23,7 @@ export const checkResponseTerm = [newerResponse, olderResponse] as const;
 /** For a message that the state does not expect: a newer term is adopted, the rest is ignored. */
 export const updateTermOnly = [newerResponse, { actions: 'ignored' }] as const;
 
-/** The `…InPlace` variants adopt a newer term without leaving the state (learning, installing). */
+/** The `…InPlace` variants adopt a newer term without leaving the state (a learner, or installing a snapshot). */
 export const newerTermInPlace = {
   guard: 'newerTerm',
   actions: ['forgetLeader', 'updateTerm', 'reprocessEvent'],
@@ -41,7 +41,7 @@ export const anyRole = {
   discoverLeader: { actions: 'ignored' },
 } as const;
 
-/** A member that does not lead refuses proposals and drops late events meant for a leader. */
+/** A member that does not lead rejects proposals and drops late events meant for a leader. */
 export const notLeading = {
   ...anyRole,
   'log.persisted': [{ guard: 'isWriteCurrent', actions: 'advancePersistedIndex' }, { actions: 'ignored' }],
@@ -66,7 +66,7 @@ export const lateForCandidate = {
   preVoteResponse: updateTermOnly,
 } as const;
 
-/** Both kinds of late response, and an invitation to campaign, in states that outlast a term. */
+/** Both kinds of late response, and `timeoutNow`, in states that outlast a term. */
 export const lateInPlace = {
   appendEntriesResponse: updateTermOnlyInPlace,
   appendEntriesRejection: updateTermOnlyInPlace,
@@ -84,7 +84,7 @@ export const notInstalling = {
 } as const;
 
 /** Accepts a useful snapshot offer unless one is being installed. Either way it counts as contact with the leader. */
-export const offers = {
+export const onInstallSnapshot = {
   installSnapshot: [
     ...checkTermInPlace,
     { guard: 'canInstallSnapshot', actions: 'fetchSnapshot' },
@@ -118,7 +118,7 @@ export const onRequestVoteInPlace = [
  * would have no quorum if its leader died meanwhile.
  *
  * It does not campaign while another member can lead. If its log is too short, it lacks committed entries and a quorum
- * would refuse it. If it has lost its state it could win, but could neither read nor apply; a follower does so only as
+ * would reject it. If it has lost its state it could win, but could neither read nor apply; a follower does so only as
  * a last resort, to pass its log on.
  */
 export const whileInstalling = {

@@ -2,13 +2,12 @@
 import { invariant } from '../common/base/invariant.js';
 import type { Effect, EventOf, Envelope } from '../common/raft-types.js';
 import { index, term } from '../common/raft-types.js';
-import type { Handler, Outcome, RaftContext } from './context.js';
-import { nothing } from './context.js';
+import type { Handler, Step, RaftContext } from './context.js';
+import { nothing, send } from './context.js';
 import { followedBy, updated } from './update.js';
-import { send } from './election.js';
 import { leaderContact } from './append-entries.js';
 import { applyCommitted, persist } from './commit.js';
-import { probe } from './progress.js';
+import { becomeProbe } from './progress.js';
 import { withProgress } from './replication.js';
 
 /* ---- at the leader ----------------------------------------------------------------------------------------------- */
@@ -39,7 +38,7 @@ export const abortSnapshot: Handler<EventOf<'snapshot.dropped'>> = (c, event) =>
   const progress = c.progress.get(event.to);
   if (progress?.state !== 'snapshot') return nothing;
   return {
-    next: withProgress(c, event.to, { ...probe(progress, progress.nextIndex, c.ticks), probeSent: true }),
+    next: withProgress(c, event.to, { ...becomeProbe(progress, progress.nextIndex, c.ticks), probeSent: true }),
     out: [],
   };
 };
@@ -47,7 +46,7 @@ export const abortSnapshot: Handler<EventOf<'snapshot.dropped'>> = (c, event) =>
 export const handleSnapshotRejection: Handler<EventOf<'installSnapshotRejection'>> = (c, event) => {
   const progress = c.progress.get(event.from);
   if (progress?.state !== 'snapshot' || progress.pendingSnapshot?.index !== event.index) return nothing;
-  const known = { ...probe(progress, progress.nextIndex, c.ticks), probeSent: true, active_tick: c.ticks };
+  const known = { ...becomeProbe(progress, progress.nextIndex, c.ticks), probeSent: true, active_tick: c.ticks };
   return { next: withProgress(c, event.from, known), out: [{ type: 'dropSnapshot', to: event.from }] };
 };
 
@@ -72,11 +71,11 @@ export const skipSnapshot: Handler<EventOf<'installSnapshot'>> = (c, event) => (
 export const rejectSnapshot: Handler<EventOf<'installSnapshot'>> = (c, event) => {
   const reason = `the log here begins after index ${c.log.start.index}`;
   const own = { from: c.self, term: c.hardState.currentTerm };
-  const refusal = send({
+  const rejection = send({
     to: event.from,
     message: { type: 'installSnapshotRejection', ...own, index: event.snapshot.index, reason },
   });
-  return { next: leaderContact(c, event.from), out: refusal.out };
+  return { next: leaderContact(c, event.from), out: rejection.out };
 };
 
 /** Acknowledges the entries that are committed and durable here: they match every leader's log. */
@@ -87,31 +86,30 @@ function acknowledgeCommitted(c: RaftContext): readonly Effect[] {
   return [{ type: 'send', messages: [{ to: c.leader, message }] }];
 }
 
-/** Continues from an installed snapshot. The state has already been replaced and the log cut at its mark. */
+/** Continues from an installed snapshot. The state has already been replaced and the log cut at its last entry. */
 export const restoreSnapshot: Handler<EventOf<'snapshot.installed'>> = (c, event) => {
-  const { lastIncluded: mark } = event;
+  const { lastIncluded } = event;
   const { log } = c;
   const done = { incomingSnapshot: null };
-  if (mark.index <= c.hardState.commitIndex && !c.needsSnapshot) return { next: done, out: acknowledgeCommitted(c) };
-  invariant(log.start.index === mark.index && log.termAt(mark.index) === mark.term, 'the log begins at the snapshot', {
-    mark,
-    start: log.start,
-  });
-  const later = c.configurations.filter((entry) => entry.index > mark.index && entry.index <= log.last);
-  const commit = index(Math.max(c.hardState.commitIndex, mark.index));
+  if (lastIncluded.index <= c.hardState.commitIndex && !c.needsSnapshot)
+    return { next: done, out: acknowledgeCommitted(c) };
+  const isCut = log.start.index === lastIncluded.index && log.termAt(lastIncluded.index) === lastIncluded.term;
+  invariant(isCut, 'the log begins at the snapshot', { lastIncluded, start: log.start });
+  const later = c.configurations.filter((entry) => entry.index > lastIncluded.index && entry.index <= log.last);
+  const commitIndex = index(Math.max(c.hardState.commitIndex, lastIncluded.index));
   const next: Partial<RaftContext> = {
     ...done,
     needsSnapshot: false,
-    hardState: { ...c.hardState, currentTerm: term(Math.max(c.hardState.currentTerm, mark.term)), commitIndex: commit },
+    hardState: { ...c.hardState, currentTerm: term(Math.max(c.hardState.currentTerm, lastIncluded.term)), commitIndex },
     unstable: { first: index(log.last + 1), entries: [] },
     persistedIndex: log.last,
-    lastApplied: mark.index,
-    flushedIndex: mark.index,
-    trimmedIndex: mark.index,
-    configurations: [{ index: mark.index, configuration: mark.configuration }, ...later],
+    lastApplied: lastIncluded.index,
+    flushedIndex: lastIncluded.index,
+    trimmedIndex: lastIncluded.index,
+    configurations: [{ index: lastIncluded.index, configuration: lastIncluded.configuration }, ...later],
   };
   const after = updated(c, next);
-  const kept: Outcome = { next, out: [persist(after, [], acknowledgement(after))] };
+  const kept: Step = { next, out: [persist(after, [], acknowledgement(after))] };
   return followedBy(c, kept, applyCommitted);
 };
 
@@ -121,7 +119,7 @@ function acknowledgement(c: RaftContext): readonly Envelope[] {
 }
 
 /** The snapshot could not be fetched or was damaged. The leader will probe again, and offer another if needed. */
-export const reportSnapshotFailure: Handler<EventOf<'snapshot.failed'>> = (c, event): Outcome => {
+export const reportSnapshotFailure: Handler<EventOf<'snapshot.failed'>> = (c, event): Step => {
   const next = { incomingSnapshot: null };
   if (c.leader === null) return { next, out: [] };
   const { index: at, reason } = event;
@@ -132,8 +130,8 @@ export const reportSnapshotFailure: Handler<EventOf<'snapshot.failed'>> = (c, ev
     index: at,
     reason,
   } as const;
-  const refusal = send({ to: c.leader, message });
-  return { next, out: refusal.out };
+  const rejection = send({ to: c.leader, message });
+  return { next, out: rejection.out };
 };
 
 export const noIncomingSnapshot = (c: RaftContext): boolean => c.incomingSnapshot === null;

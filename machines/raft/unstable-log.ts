@@ -1,8 +1,8 @@
 /**
- * The log as Raft sees it: a view of the stored entries, overlaid by a tail of unstable (not yet durable) ones.
+ * The log as Raft sees it: a view of the stored entries, overlaid by the unstable (not yet persisted) ones.
  *
- *   view:  start ── 5 6 7 8 9          a conflict at 7 was truncated, its replacement is not yet on disk:
- *   tail:               7'8'           first = 7, so 7 and 8 come from the tail and the view's 9 does not count
+ *   stored:   start ── 5 6 7 8 9          a conflict at 7 was truncated, its replacement is not yet on disk:
+ *   unstable:              7'8'           first = 7, so 7' and 8' replace 7 and 8, and the stored 9 does not count
  */
 import { invariant } from '../common/base/invariant.js';
 import { limits } from '../common/limits.js';
@@ -35,7 +35,11 @@ export function lastPosition(c: Pick<RaftContext, 'log' | 'unstable' | 'incoming
 
 function positionAt(c: Log, at: Index): LogPosition {
   const found = termAt(c, at);
-  invariant(found !== undefined, 'a mark lies within the log', { at, start: c.log.start.index, last: lastIndex(c) });
+  invariant(found !== undefined, 'a position lies within the log', {
+    at,
+    start: c.log.start.index,
+    last: lastIndex(c),
+  });
   return { index: at, term: found };
 }
 
@@ -57,7 +61,7 @@ export function sliceForAppend(c: Log, from: Index): readonly Entry[] {
   return c.unstable.entries.slice(begin, end);
 }
 
-/** The tail after appending `entries`, which replace it from their first index on. */
+/** The unstable entries after appending `entries`, which replace them from their first index on. */
 export function appended(c: Log, entries: readonly Entry[]): Unstable {
   const from = entries[0]?.index;
   if (from === undefined) return c.unstable;
@@ -68,11 +72,11 @@ export function appended(c: Log, entries: readonly Entry[]): Unstable {
   return { first: c.unstable.first, entries: before.concat(entries) };
 }
 
-/** The tail without the entries up to `upTo`, which are durable now. */
-export function released(tail: Unstable, upTo: Index): Unstable {
-  if (upTo < tail.first) return tail;
-  const kept = upTo + 1 - tail.first;
-  return { first: index(upTo + 1), entries: kept >= tail.entries.length ? [] : tail.entries.slice(kept) };
+/** The unstable entries without those up to `upTo`, which are persisted now. */
+export function stableTo(unstable: Unstable, upTo: Index): Unstable {
+  if (upTo < unstable.first) return unstable;
+  const kept = upTo + 1 - unstable.first;
+  return { first: index(upTo + 1), entries: kept >= unstable.entries.length ? [] : unstable.entries.slice(kept) };
 }
 
 /** Whether a log that ends at `theirs` is at least as up-to-date as this one (Raft §5.4.1). */
@@ -81,12 +85,12 @@ export function isUpToDate(c: Parameters<typeof lastPosition>[0], theirs: LogPos
   return theirs.term > own.term || (theirs.term === own.term && theirs.index >= own.index);
 }
 
-/** The last mark at or before `at` whose term is at most `most`: where two logs may still agree (Raft §5.3). */
-export function findConflictByTerm(c: Log, at: Index, most: Term): LogPosition {
+/** The last position at or before `at` whose term is at most `maxTerm`: where two logs may still agree (Raft §5.3). */
+export function findConflictByTerm(c: Log, at: Index, maxTerm: Term): LogPosition {
   let candidate = index(Math.min(at, lastIndex(c)));
   for (; candidate > c.log.start.index; candidate = index(candidate - 1)) {
     const found = termAt(c, candidate);
-    if (found !== undefined && found <= most) return { index: candidate, term: found };
+    if (found !== undefined && found <= maxTerm) return { index: candidate, term: found };
   }
   return { index: c.log.start.index, term: term(c.log.start.term) };
 }

@@ -1,5 +1,5 @@
 /** Applies a handler's changes to the context, and chains handlers. */
-import { nothing, type Outcome, type RaftContext } from './context.js';
+import { nothing, type Step, type RaftContext } from './context.js';
 
 /** `{ ...c, ...next }`, but a literal gives every context one layout, which V8 copies and reads much faster. */
 export function updated(c: RaftContext, next: Partial<RaftContext>): RaftContext {
@@ -46,7 +46,7 @@ export function updated(c: RaftContext, next: Partial<RaftContext>): RaftContext
 }
 
 /** Chains two handlers: the second sees the context as the first left it. */
-export function followedBy(context: RaftContext, first: Outcome, second: (c: RaftContext) => Outcome): Outcome {
+export function followedBy(context: RaftContext, first: Step, second: (c: RaftContext) => Step): Step {
   const then = second(updated(context, first.next));
   if (then === nothing) return first;
   return { next: Object.assign({}, first.next, then.next), out: [...first.out, ...then.out] };

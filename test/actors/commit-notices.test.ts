@@ -28,16 +28,16 @@ function openNotices() {
 
 test('an append with entries takes the place of the notice that waits, for its own member only', () => {
   const { notices, sent, fire } = openNotices();
-  assert.deepEqual(notices.sift([append(2n, 5, 0), append(3n, 5, 0)]), []);
+  assert.deepEqual(notices.takeSendable([append(2n, 5, 0), append(3n, 5, 0)]), []);
   const carrying = append(2n, 6, 1);
-  assert.deepEqual(notices.sift([carrying]), [carrying]);
+  assert.deepEqual(notices.takeSendable([carrying]), [carrying]);
   fire();
   assert.deepEqual(sent, [append(3n, 5, 0)]);
 });
 
 test('of several notices the last one leaves, once', () => {
   const { notices, sent, fire } = openNotices();
-  for (const commit of [5, 6, 7]) assert.deepEqual(notices.sift([append(2n, commit, 0)]), []);
+  for (const commit of [5, 6, 7]) assert.deepEqual(notices.takeSendable([append(2n, commit, 0)]), []);
   fire();
   fire();
   assert.deepEqual(sent, [append(2n, 7, 0)]);
@@ -50,35 +50,35 @@ test('everything else leaves at once, in its order', () => {
     message: { type: 'appendEntriesResponse', from: memberId(1n), term: term(1), matchIndex: index(8) },
   };
   const messages = [accepted, append(2n, 5, 1), accepted];
-  assert.deepEqual(notices.sift(messages), messages);
+  assert.deepEqual(notices.takeSendable(messages), messages);
 });
 
 test('a read index takes along the notice that its read would wait for', () => {
   const { notices, sent, fire } = openNotices();
-  notices.sift([append(2n, 5, 0), append(3n, 5, 0)]);
+  notices.takeSendable([append(2n, 5, 0), append(3n, 5, 0)]);
   const answer: Outgoing = {
     to: memberId(2n),
     message: { type: 'readIndexResponse', from: memberId(1n), term: term(1), id: 1 as ReadId, index: index(5) },
   };
-  assert.deepEqual(notices.sift([answer]), [append(2n, 5, 0), answer]);
+  assert.deepEqual(notices.takeSendable([answer]), [append(2n, 5, 0), answer]);
   fire();
   assert.deepEqual(sent, [append(3n, 5, 0)]);
 });
 
 test('a member gets its notices at once for as long as it reports watchers', () => {
   const { notices, sent, clock } = openNotices();
-  notices.sift([append(2n, 5, 0)]);
-  notices.noteWatching(memberId(2n));
+  notices.takeSendable([append(2n, 5, 0)]);
+  notices.markWatching(memberId(2n));
   assert.deepEqual(sent, [append(2n, 5, 0)]);
-  assert.deepEqual(notices.sift([append(2n, 6, 0), append(3n, 6, 0)]), [append(2n, 6, 0)]);
+  assert.deepEqual(notices.takeSendable([append(2n, 6, 0), append(3n, 6, 0)]), [append(2n, 6, 0)]);
   clock.now_ms = () => 2 * WATCHING_INTERVAL_MS;
-  assert.deepEqual(notices.sift([append(2n, 7, 0)]), []);
+  assert.deepEqual(notices.takeSendable([append(2n, 7, 0)]), []);
 });
 
 test('a member reports that it waits once an interval, at once to a new leader, and never to itself or nobody', () => {
   let now_ms = 0;
   const reports = new WaitingReports(memberId(1n), { now_ms: () => now_ms } as Clock);
-  const announce = (leader: bigint | null) => reports.announced({ leader, term: 1 } as never);
+  const announce = (leader: bigint | null) => reports.statusChanged({ leader, term: 1 } as never);
   const take = () => reports.take().map(({ to }) => to);
   announce(2n);
   assert.deepEqual([take(), take()], [[2n], []]);

@@ -145,13 +145,12 @@ export const refusedInNames: ReadonlyMap<string, string> = new Map([
   ['life', 'lifecycle'],
 ]);
 
-/** Users' programs rely on these: they belong to the exported Raft chart and to the inspection feed. */
-export const releasedNames: ReadonlySet<string> = new Set([
-  ...['letters', 'doorOpen', 'openDoor', 'closeDoor'],
-  ...['hearAgain', 'hearAnswer', 'hearHeartbeat', 'hearHeartbeatOnly', 'hearOfferRefused', 'hearReadIndex'],
-  ...['askForSnapshot'],
-  ...['letter', 'life'],
-]);
+/** Users' programs rely on these names of properties, which are allowed only in the files that keep them. */
+export const releasedNames: readonly { readonly files: RegExp; readonly names: readonly string[] }[] = [
+  { files: /^test\/machines\/released-raft\.test\.ts$/, names: ['doorOpen'] },
+  // The inspection feed.
+  { files: /inspect/, names: ['letter', 'life'] },
+];
 
 /** Begun by a command of their own (package.json, deploy/bin) or by users of the package. */
 export const entrances: readonly RegExp[] = [

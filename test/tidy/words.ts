@@ -19,10 +19,11 @@ const adviceFor = (text: string, refused: ReadonlyMap<string, string>): readonly
 
 export function refusedNames(source: Source): readonly Finding[] {
   const refused = source.path.startsWith('test/') ? refusedWords : new Map([...refusedWords, ...refusedInNames]);
+  const released = releasedNames.flatMap(({ files, names }) => (files.test(source.path) ? names : []));
   const found: Finding[] = [];
   const seen = new Set<string>();
   visitAll(source, (node) => {
-    if (!ts.isMemberName(node) || seen.has(node.text) || (isProperty(node) && releasedNames.has(node.text))) return;
+    if (!ts.isMemberName(node) || seen.has(node.text) || (isProperty(node) && released.includes(node.text))) return;
     seen.add(node.text);
     found.push(...adviceFor(node.text, refused).map((advice): Finding => [lineOf(source, node), advice]));
   });

@@ -7,17 +7,17 @@ import {
   type ReadId,
   type Round,
 } from '../../../machines/common/raft-types.js';
-import type { Handler, Outcome, RaftContext } from '../../../machines/raft/context.js';
+import type { Handler, Step, RaftContext } from '../../../machines/raft/context.js';
 import { commitTo } from '../../../machines/raft/commit.js';
 import { quorumMatch } from '../../../machines/raft/quorum.js';
 import { handleReadIndexResponse, forwardRead } from '../../../machines/raft/read-index.js';
 import { advanceMatchIndex, withProgress } from '../../../machines/raft/replication.js';
 import { termAt } from '../../../machines/raft/unstable-log.js';
 
-export const nothing: Outcome = { next: {}, out: [] };
+export const nothing: Step = { next: {}, out: [] };
 
 /** The messages that should wait for a write are sent at once, if `which` selects them. */
-export const early = (outcome: Outcome, which: (message: Envelope) => boolean): Outcome => ({
+export const early = (outcome: Step, which: (message: Envelope) => boolean): Step => ({
   next: outcome.next,
   out: outcome.out.flatMap((effect): readonly Effect[] => {
     if (effect.type !== 'persist') return [effect];
@@ -32,7 +32,7 @@ export const early = (outcome: Outcome, which: (message: Envelope) => boolean): 
 
 export const toOthers = (message: Envelope): boolean => message.to !== 'self';
 
-export function countTwice(c: RaftContext, event: EventOf<'appendEntriesResponse'>): Outcome {
+export function countTwice(c: RaftContext, event: EventOf<'appendEntriesResponse'>): Step {
   const row = c.progress.get(event.from);
   const outcome = advanceMatchIndex(c, event);
   if (row === undefined || event.matchIndex > row.matchIndex) return outcome;
@@ -46,7 +46,7 @@ export function countTwice(c: RaftContext, event: EventOf<'appendEntriesResponse
   };
 }
 
-export function applyFromTail(c: RaftContext): Outcome {
+export function applyFromTail(c: RaftContext): Step {
   const held = quorumMatch(c);
   if (held <= c.hardState.commitIndex || termAt(c, held) !== c.hardState.currentTerm) return nothing;
   const entries = [
@@ -72,7 +72,7 @@ export function acknowledgeAtOnce(
   c: RaftContext,
   event: EventOf<'installSnapshot'>,
   fetchSnapshot: Handler<EventOf<'installSnapshot'>>,
-): Outcome {
+): Step {
   const { next, out } = fetchSnapshot(c, event);
   const upTo = event.snapshot.index;
   const message = {
@@ -85,20 +85,20 @@ export function acknowledgeAtOnce(
 }
 
 /** Commits whatever a quorum holds, of any term. */
-export function commitAnyTerm(c: RaftContext): Outcome {
+export function commitAnyTerm(c: RaftContext): Step {
   const held = quorumMatch(c);
   return held > c.hardState.commitIndex ? commitTo(c, held) : nothing;
 }
 
 /** Grants a read index with only the requester's confirmation that this member still leads. */
-export const answerAtOnce = (c: RaftContext, { id, from }: EventOf<'readIndex'>): Outcome => {
+export const answerAtOnce = (c: RaftContext, { id, from }: EventOf<'readIndex'>): Step => {
   const { currentTerm: term, commitIndex: commit } = c.hardState;
   const message = { type: 'readIndexResponse', from: c.self, term, id, index: commit } as const;
   return { next: {}, out: [{ type: 'send', messages: [{ to: from, message }] }] };
 };
 
 /** Answers to heartbeats carry this round, whatever term they are in. */
-export const withRound = ({ next, out }: Outcome, round: Round): Outcome => ({
+export const withRound = ({ next, out }: Step, round: Round): Step => ({
   next,
   out: out.map((effect) => {
     if (effect.type !== 'send') return effect;
@@ -115,7 +115,7 @@ export const withRound = ({ next, out }: Outcome, round: Round): Outcome => ({
 const fewIds = 2;
 
 /** A read is relayed under an id that many have had before it. */
-export function relayUnderFewIds(c: RaftContext, event: EventOf<'clientRead'>): Outcome {
+export function relayUnderFewIds(c: RaftContext, event: EventOf<'clientRead'>): Step {
   const { next, out } = forwardRead(c, event);
   const rename = (message: Envelope): Envelope =>
     message.to === 'self' || message.message.type !== 'readIndex'
@@ -128,7 +128,7 @@ export function relayUnderFewIds(c: RaftContext, event: EventOf<'clientRead'>): 
 }
 
 /** An answer is for whichever open read has its id. */
-export function receiveUnderFewIds(c: RaftContext, event: EventOf<'readIndexResponse'>): Outcome {
+export function receiveUnderFewIds(c: RaftContext, event: EventOf<'readIndexResponse'>): Step {
   const open = c.forwardedReads.find((read) => read.id % fewIds === event.id);
   return open === undefined ? nothing : handleReadIndexResponse(c, { ...event, id: open.id });
 }

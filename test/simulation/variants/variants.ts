@@ -164,7 +164,7 @@ export const raftVariants: readonly RaftVariant[] = [
       machine: raftChart.provide({
         actions: {
           rejectOlderTerm: step<election.PeerRequest['type']>((c, event) => {
-            const answer = election.rejectOlderTerm(c, event);
+            const answer = election.rejectRequest(c, event);
             return event.type === 'heartbeat' ? withRound(answer, event.round) : answer;
           }),
         },
