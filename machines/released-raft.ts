@@ -288,7 +288,7 @@ export const raftMachine = createMachine(
   {
     actions: mapFields(actions, (name, action) => [releasedName(name), releasedAction(action)]),
     guards: mapFields(guards, (name, guard) => [releasedName(name), releasedGuard(guard)]),
-  } as never,
+  },
 ) as unknown as ReleasedMachine;
 
 /* ---- the same translation of types ------------------------------------------------------------------------------- */

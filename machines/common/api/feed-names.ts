@@ -23,7 +23,7 @@ export const releasedMessages = {
   readIndex: { type: 'readIndex.asked' },
   readIndexResponse: { type: 'readIndex.answered' },
   timeoutNow: { type: 'campaign.asked' },
-  // No messages between members, but the page follows a put through a released member by them.
+  // These two stay within a member. The page needs them to trace a put through a released one.
   propose: { type: 'proposed' },
   'log.persisted': { type: 'log.kept', lastLog: 'end' },
 } as const satisfies Partial<Record<RaftEventType, Names>>;

@@ -37,9 +37,9 @@ const types = new Map<unknown, PeerMessage['type']>(
 
 export const indexOf = (value: unknown, what: string): Index => count(value, what) as Index;
 export const termOf = (value: unknown, what: string): Term => count(value, what) as Term;
-const markToTuple = (mark: LogPosition): Tuple => [mark.index, mark.term];
+const positionToTuple = ({ index, term }: LogPosition): Tuple => [index, term];
 
-function markFromTuple(value: unknown, what: string): LogPosition {
+function positionFromTuple(value: unknown, what: string): LogPosition {
   const [at, of] = tuple(value, 2, what);
   return { index: indexOf(at, what), term: termOf(of, what) };
 }
@@ -70,18 +70,18 @@ export function messageToTuple(message: PeerMessage, encodeEntry: (entry: Entry)
 function bodyOf(message: PeerMessage, encodeEntry: (entry: Entry) => Uint8Array): Tuple {
   switch (message.type) {
     case 'preVote':
-      return [markToTuple(message.lastLog), message.campaign];
+      return [positionToTuple(message.lastLog), message.campaign];
     case 'requestVote':
-      return [markToTuple(message.lastLog), message.campaign, message.leaderTransfer];
+      return [positionToTuple(message.lastLog), message.campaign, message.leaderTransfer];
     case 'preVoteResponse':
     case 'requestVoteResponse':
       return [message.campaign, message.voteGranted];
     case 'appendEntries':
-      return [markToTuple(message.prevLog), message.leaderCommit, message.entries.map(encodeEntry)];
+      return [positionToTuple(message.prevLog), message.leaderCommit, message.entries.map(encodeEntry)];
     case 'appendEntriesResponse':
       return [message.matchIndex];
     case 'appendEntriesRejection':
-      return [message.prevLogIndex, markToTuple(message.hint), message.needsSnapshot];
+      return [message.prevLogIndex, positionToTuple(message.hint), message.needsSnapshot];
     case 'heartbeat':
       return [message.leaderCommit, message.round];
     case 'heartbeatResponse':
@@ -112,47 +112,35 @@ export function messageFromTuple(value: unknown, decodeEntry: (bytes: Uint8Array
   const body = (length: number): Tuple => tuple(values, length + 3, type);
   switch (type) {
     case 'preVote':
-      body(2);
-      return { type, from, term, lastLog: markFromTuple(a, `${type}.last`), campaign: count(b, `${type}.campaign`) };
     case 'requestVote': {
-      body(3);
-      const last = markFromTuple(a, `${type}.last`);
-      return {
-        type,
-        from,
-        term,
-        lastLog: last,
-        campaign: count(b, `${type}.campaign`),
-        leaderTransfer: flag(c, `${type}.transfer`),
-      };
+      body(type === 'preVote' ? 2 : 3);
+      const [lastLog, campaign] = [positionFromTuple(a, `${type}.lastLog`), count(b, `${type}.campaign`)];
+      if (type === 'preVote') return { type, from, term, lastLog, campaign };
+      return { type, from, term, lastLog, campaign, leaderTransfer: flag(c, `${type}.leaderTransfer`) };
     }
     case 'preVoteResponse':
     case 'requestVoteResponse':
       body(2);
-      return { type, from, term, campaign: count(a, `${type}.campaign`), voteGranted: flag(b, `${type}.granted`) };
+      return { type, from, term, campaign: count(a, `${type}.campaign`), voteGranted: flag(b, `${type}.voteGranted`) };
     case 'appendEntries': {
       body(3);
-      const previous = markFromTuple(a, `${type}.previous`);
+      const prevLog = positionFromTuple(a, `${type}.prevLog`);
       const entries = list(c, `${type}.entries`).map((entry) => decodeEntry(bytes(entry, `${type}.entry`)));
-      return { type, from, term, prevLog: previous, leaderCommit: indexOf(b, `${type}.commit`), entries };
+      return { type, from, term, prevLog, leaderCommit: indexOf(b, `${type}.leaderCommit`), entries };
     }
     case 'appendEntriesResponse':
       body(1);
-      return { type, from, term, matchIndex: indexOf(a, `${type}.upTo`) };
+      return { type, from, term, matchIndex: indexOf(a, `${type}.matchIndex`) };
     case 'appendEntriesRejection': {
       body(3);
-      const [previous, hint] = [indexOf(a, `${type}.previous`), markFromTuple(b, `${type}.hint`)];
-      return { type, from, term, prevLogIndex: previous, hint, needsSnapshot: flag(c, `${type}.needsSnapshot`) };
+      const [prevLogIndex, hint] = [indexOf(a, `${type}.prevLogIndex`), positionFromTuple(b, `${type}.hint`)];
+      return { type, from, term, prevLogIndex, hint, needsSnapshot: flag(c, `${type}.needsSnapshot`) };
     }
-    case 'heartbeat':
+    case 'heartbeat': {
       body(2);
-      return {
-        type,
-        from,
-        term,
-        leaderCommit: indexOf(a, `${type}.commit`),
-        round: count(b, `${type}.round`) as Round,
-      };
+      const leaderCommit = indexOf(a, `${type}.leaderCommit`);
+      return { type, from, term, leaderCommit, round: count(b, `${type}.round`) as Round };
+    }
     case 'heartbeatResponse':
       body(1);
       return { type, from, term, round: count(a, `${type}.round`) as Round };

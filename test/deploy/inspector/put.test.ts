@@ -72,6 +72,14 @@ describe('a put', () => {
     assert.equal(traceOfPut(reported(way), { term: 4, index: 59 }), undefined);
   });
 
+  // Would be red if the page knew only the events of released members, which the other tests use.
+  test('is found by the events of the running chart', () => {
+    const running = way
+      .with(1, event(100, 'propose', { term: 4, batch: [{ id: 2 }] }))
+      .with(6, event(103, 'log.persisted', { term: 4, lastLog: { index: 58 } }));
+    assert.deepEqual(traceOfPut(reported(running), put), traceOfPut(reported(way), put));
+  });
+
   // Would be red if a long batch, of which only the beginning is reported, hid the entries at its end.
   test('is found at the end of a batch that was shortened', () => {
     const many = [{ index: 50 }, '… 99 more'];

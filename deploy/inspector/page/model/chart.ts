@@ -212,7 +212,7 @@ export function valueText(value: StateValue | undefined): string {
 /** The outermost state's name. */
 export const topOf = (value: StateValue | undefined): string => valueText(value).split(/[.\s]/)[0] ?? '';
 
-/** "tick, if campaignDue". */
+/** "tick, if shouldCampaign". */
 export function labelText({ from, guard, events }: EdgeLabel): string {
   const text = eventsText(events);
   const when = guard === '' ? text || 'at once' : [text, `if ${guard}`].filter((part) => part !== '').join(', ');

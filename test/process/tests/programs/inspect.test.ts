@@ -108,6 +108,10 @@ test('a leader that is killed: another chart goes follower, preCandidate, candid
     events.filter((event) => event.type === 'quorate.letter' && event.message.type === 'vote.answered'),
   );
   assert.ok(granted.length > 0, 'the vote is among the messages between members');
+  for (const event of granted) {
+    const fields = event.type === 'quorate.letter' ? Object.keys(event.message).sort() : [];
+    assert.deepEqual(fields, ['campaign', 'from', 'granted', 'term', 'type'], 'the released fields');
+  }
   for (const each of looks) each.close();
   await cluster.start(leader);
 });
