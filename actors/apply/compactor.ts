@@ -13,7 +13,7 @@ import type { CompactorMessage } from './messages.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 
 export interface CompactorInput {
-  readonly ports: NodePorts;
+  readonly ports: Pick<NodePorts, 'kv' | 'clock' | 'logger'>;
   readonly settings: NodeSettings;
 }
 

@@ -15,7 +15,7 @@ import type { HashCheckMessage } from './messages.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 
 export interface HashCheckInput {
-  readonly ports: NodePorts;
+  readonly ports: Pick<NodePorts, 'kv' | 'peers' | 'clock' | 'logger'>;
   readonly settings: NodeSettings;
   readonly self: Self;
   readonly configuration: Configuration;

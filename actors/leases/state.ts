@@ -8,7 +8,7 @@ import type { ProposalResult } from '../requests/messages.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 
 export interface LeaseTickerInput {
-  readonly ports: NodePorts;
+  readonly ports: Pick<NodePorts, 'kv' | 'clock' | 'vitals'>;
   readonly settings: NodeSettings;
 }
 

@@ -10,7 +10,7 @@ import { post, type System } from '../dispatch.js';
 import type { NodePorts } from '../ports.js';
 
 export interface LockServiceInput {
-  readonly ports: NodePorts;
+  readonly ports: Pick<NodePorts, 'kv' | 'clock' | 'random'>;
 }
 
 export type Succeeded = Extract<Answer, { readonly ok: true }>;

@@ -11,7 +11,11 @@ const PACED_BYTES_PER_SECOND = 20 * 1024 * 1024;
 const PACED_LOG_BYTES_MAX = 3 * limits.log_bytes_before_trim;
 
 /** A voter or a replacement gets its snapshot at full speed: until it has it, the cluster survives fewer failures. */
-export function paced(source: SnapshotSource, to: MemberId, { clock, log }: NodePorts): SnapshotSource {
+export function paced(
+  source: SnapshotSource,
+  to: MemberId,
+  { clock, log }: Pick<NodePorts, 'clock' | 'log'>,
+): SnapshotSource {
   const { configuration } = source.mark;
   if (hasVoter(configuration, to) || findMember(configuration, to)?.replaces !== undefined) return source;
   let lastIndex = log.last;

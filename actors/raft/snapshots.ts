@@ -12,7 +12,7 @@ import type { NodePorts } from '../ports.js';
 import { paced } from './snapshot-pace.js';
 
 export interface SnapshotInput {
-  readonly ports: NodePorts;
+  readonly ports: Pick<NodePorts, 'kv' | 'snapshots' | 'log' | 'peers' | 'clock' | 'random' | 'logger'>;
   readonly cluster: ClusterId;
   readonly cluster_name: string;
 }

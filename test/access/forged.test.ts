@@ -6,7 +6,7 @@ import { before, test } from 'node:test';
 import { connect as connectRaw } from 'nats';
 import type { NatsConnection } from 'nats';
 import { op } from '../../client/index.js';
-import { index, term } from '../../machines/common/raft-types.js';
+import { index, term, type Round } from '../../machines/common/raft-types.js';
 import type { ClusterId, Epoch, Member, MemberId, PeerMessage } from '../../machines/common/raft-types.js';
 import { createFrameAuth, setMembership } from '../../transport/peers/frame-auth.js';
 import { sealBootstrap, sealMessages, sealPiece, sealPull } from '../../transport/peers/frame-sealing.js';
@@ -53,7 +53,7 @@ function forgeries(key: Uint8Array | null): readonly Captured[] {
     setMembership(gate, clusterId, { voters: members, learners: [] });
     const ahead = { from: from.id, term: term(1_000) };
     const messages: readonly PeerMessage[] = [
-      { type: 'heartbeat', ...ahead, leaderCommit: index(1_000_000), round: 1 as never },
+      { type: 'heartbeat', ...ahead, leaderCommit: index(1_000_000), round: 1 as Round },
       { type: 'timeoutNow', ...ahead },
     ];
     const pack = createFramePacker(from.id, 1_000_000 as Epoch, key);

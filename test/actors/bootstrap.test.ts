@@ -1,40 +1,33 @@
 /** Coming into a cluster: which answers a founder counts. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { newInboundHandlers } from '../../actors/inbound.js';
 import { join } from '../../actors/bootstrap.js';
-import type { NodePorts, NodeSettings } from '../../actors/ports.js';
-import type { Epoch } from '../../machines/common/raft-types.js';
+import type { ClusterId } from '../../machines/common/raft-types.js';
 import type { LogState } from '../../store/ports.js';
 import type { BootstrapMessage } from '../../transport/ports/peers.js';
 import { memberOf } from '../store/kv-steps.js';
+import { startedAt, testInput, testPorts, testSettings } from './test-ports.js';
 
 test('an answer to a data directory that is gone is no answer to the one that took its name', async () => {
   const names = ['n1', 'n2', 'n3'];
   const asked: number[] = [];
   let bootstraps = 0;
-  const nothing = (): undefined => undefined;
-  const ports = {
-    clock: { setTimeout: nothing, clearTimeout: nothing, now_ms: () => 0 },
-    logger: { info: nothing, warn: nothing, error: nothing },
-    random: { below: (_from: number, to: number) => to - 7 },
-    log: { bootstrap: () => Promise.resolve({ cluster: 9n, bootstraps: ++bootstraps }) },
+  const empty: LogState = { ...startedAt(0), cluster: null, stateDirectory: 'store/0', configurations: [] };
+  const bootstrap = (): Promise<LogState> => {
+    bootstraps++;
+    return Promise.resolve({ ...empty, cluster: 9n as ClusterId });
+  };
+  const ports = testPorts({
+    random: { below: (_from, to) => to - 7 },
+    log: { bootstrap },
     peers: {
       sendBootstrap: (_to: string, message: BootstrapMessage) =>
         void (message.type === 'birth.asked' && asked.push(message.round)),
     },
-  } as unknown as NodePorts;
-  const inbound = newInboundHandlers(ports, nothing);
-  const joined = join(
-    {
-      ports,
-      settings: { initial_members: names } as unknown as NodeSettings,
-      self: { member: memberOf(1n, 'n1'), cluster_name: 'c', epoch: 1 as Epoch },
-      state: { cluster: null } as LogState,
-      inbound,
-    },
-    new AbortController().signal,
-  );
+  });
+  const input = testInput(ports, testSettings({ initial_members: names }));
+  const { inbound } = input;
+  const joined = join({ ...input, state: empty }, new AbortController().signal);
   await new Promise(setImmediate);
   const receive = (round: number): void => {
     const answer = { type: 'birth.answered', round, members: names, cluster: null } as const;

@@ -2,55 +2,26 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createActor } from 'xstate';
-import type { InboundHandlers } from '../../actors/inbound.js';
 import { spaceInLog } from '../../actors/peers/peers.js';
 import type { NodePorts, NodeSettings } from '../../actors/ports.js';
 import { requestsActor } from '../../actors/requests/requests.js';
 import { fromText } from '../../machines/common/base/bytes.js';
 import { encodeCommand } from '../../machines/common/formats/codec.js';
-import type { RangeRequest } from '../../machines/common/api/store-types.js';
+import type { RangeRequest, RangeResult } from '../../machines/common/api/store-types.js';
 import { limits } from '../../machines/common/limits.js';
 import { defaultPut } from '../../machines/common/api/default-requests.js';
-import {
-  type ClusterId,
-  index,
-  type LogPosition,
-  type Member,
-  memberId,
-  type Term,
-} from '../../machines/common/raft-types.js';
+import { index, type LogPosition, memberId, revision, type Term } from '../../machines/common/raft-types.js';
 import { ANONYMOUS } from '../../machines/common/api/principal.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
-import type { Self } from '../../transport/ports/peers.js';
-import { stillVitals } from '../../deploy/testing/simulated/still-vitals.js';
 import { rangeRequest } from '../store/kv-steps.js';
+import { storeAt, testInput, testPorts, testSettings } from './test-ports.js';
+import { manualClock } from '../client/manual-clock.js';
 
 const nothing = (): undefined => undefined;
-const cluster = 1n as ClusterId;
-const member: Member = { id: memberId(1n), name: 'n1' };
 
 /** The requests actor alone. */
 function startRequests(ports: NodePorts, more: Partial<NodeSettings> = {}) {
-  const self = { member, cluster_name: 'c', epoch: 1 } as unknown as Self;
-  const settings = { request_bytes_max: 1_000, txn_ops_max: 1, ...more } as NodeSettings;
-  const inbound: InboundHandlers = {
-    peers: null,
-    clientApi: null,
-    watching: null,
-    inspecting: null,
-    isInspected: null,
-    drill: null,
-    drills: false,
-    watches: null,
-    stats: null,
-    isLearner: false,
-    steppedDown: null,
-    refused: { note: nothing, tick: nothing },
-    failed: { note: () => undefined, tick: () => undefined },
-    misdirected: { note: nothing, tick: nothing },
-    leaderKnown: nothing,
-  };
-  const input = { ports, settings, self, inbound, cluster, applied: index(0), committed: index(0) };
+  const input = testInput(ports, testSettings({ request_bytes_max: 1_000, txn_ops_max: 1, ...more }));
   const actor = createActor(requestsActor, { input: { ...input, awaited: { has: () => true } } });
   actor.start();
   return actor;
@@ -58,15 +29,10 @@ function startRequests(ports: NodePorts, more: Partial<NodeSettings> = {}) {
 
 test('reads that are with the store count as waiting: beyond the bound, another is refused', async () => {
   let answerAll = nothing;
-  const stuck = new Promise(
-    (resolve) => (answerAll = () => void resolve({ revision: 1, kvs: [], more: false, count: 0 })),
+  const stuck = new Promise<RangeResult>(
+    (resolve) => (answerAll = () => void resolve({ revision: revision(1), kvs: [], more: false, count: 0 })),
   );
-  const ports = {
-    clock: { now_ms: () => 0, soon: nothing },
-    kv: { rangeCached: () => null, range: () => stuck, status: { revision: 1, db_size_in_use: 0 } },
-    clientApi: {},
-    vitals: stillVitals,
-  } as unknown as NodePorts;
+  const ports = testPorts({ kv: { ...storeAt(1), rangeCached: () => null, range: () => stuck } });
   const actor = startRequests(ports);
 
   const answers: Answer[] = [];
@@ -102,13 +68,12 @@ test('a put that just fits is not too large because there is no space for it', (
     refused: null,
     operation: { type: 'put', put: request.body },
   }).length;
-  const ports = {
-    clock: { now_ms: () => 0, soon: nothing },
-    kv: { status: { revision: 1, db_size_in_use: 0 }, unflushed_bytes: 0 },
-    log: { last: 0 },
+  const ports = testPorts({
+    kv: storeAt(1),
+    log: { last: index(0) },
     clientApi: { lead: nothing },
-    vitals: stillVitals,
-  } as unknown as NodePorts;
+    clock: { ...manualClock(), soon: nothing },
+  });
   const actor = startRequests(ports, { request_bytes_max, quota_bytes: 1 });
   const term = 1 as Term;
   actor.send({ type: 'startServing', term });
@@ -128,9 +93,14 @@ test('a put that just fits is not too large because there is no space for it', (
 
 test('a log that its state does not keep up with takes no more entries, says so once, and goes on when it can', () => {
   const warned: string[] = [];
-  const log = { bytes: limits.log_bytes_max };
+  let bytes: number = limits.log_bytes_max;
+  const log = {
+    get bytes() {
+      return bytes;
+    },
+  };
   const logger = { warn: (what: string) => void warned.push(what) };
-  const hasCapacity = spaceInLog({ log, logger } as unknown as NodePorts);
+  const hasCapacity = spaceInLog(testPorts({ log, logger }));
   const previous: LogPosition = { index: index(1), term: 1 as Term };
   const append = (count: number): boolean => {
     const entry = (n: number) => ({ index: index(2 + n), term: 1 as Term, kind: 'empty' }) as const;
@@ -146,11 +116,11 @@ test('a log that its state does not keep up with takes no more entries, says so 
     });
   };
   assert.ok(append(1), 'at the bound it still takes them');
-  log.bytes = limits.log_bytes_max + 1;
+  bytes = limits.log_bytes_max + 1;
   assert.ok(!append(1));
   assert.ok(!append(1));
   assert.equal(warned.length, 1);
   assert.ok(append(0), 'one without entries is accepted');
-  log.bytes = 0;
+  bytes = 0;
   assert.ok(append(1));
 });

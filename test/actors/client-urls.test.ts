@@ -5,7 +5,8 @@ import { gossipClientUrls, reportedUrls } from '../../actors/peers/client-urls.j
 import { limits } from '../../machines/common/limits.js';
 import type { Configuration, Epoch, MemberId } from '../../machines/common/raft-types.js';
 import type { ClientAddresses, PeerTransport } from '../../transport/ports/peers.js';
-import { memberOf } from '../store/kv-steps.js';
+import { eagerClock, memberOf } from '../store/kv-steps.js';
+import { testPorts } from './test-ports.js';
 
 const members = [1n, 2n, 3n].map((id) => memberOf(id, `n${id}`));
 const [one, two, three] = members.map(({ id }) => id) as [MemberId, MemberId, MemberId];
@@ -26,7 +27,7 @@ function begin() {
   };
   const identity = { addresses: [], keepAddresses: () => Promise.resolve() };
   const addresses = gossipClientUrls({
-    ports: { peers: peers as PeerTransport, clock: { now_ms: () => 0 }, identity } as never,
+    ports: testPorts({ peers, identity, clock: eagerClock }),
     settings: { client_urls: ['http://one'], peer_urls: [] },
     self: { member: { id: one, name: 'n1' }, epoch: 2 as Epoch },
     configuration: all,

@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { holdNotices, type Outgoing, WaitingReports, WATCHING_INTERVAL_MS } from '../../actors/peers/commit-notices.js';
-import type { Clock } from '../../machines/common/base/clock.js';
 import { type AppendEntries, index, memberId, type ReadId, term } from '../../machines/common/raft-types.js';
+import { manualClock } from '../client/manual-clock.js';
+import { statusReport } from './test-ports.js';
 
 const append = (to: bigint, commit: number, entries: number): Outgoing => {
   const message: AppendEntries = {
@@ -17,13 +18,12 @@ const append = (to: bigint, commit: number, entries: number): Outgoing => {
   return { to: memberId(to), message };
 };
 
-/** Notices on a clock whose timers fire when the test says so. */
+/** `fire` lets time pass beyond that for which a notice is held. */
 function openNotices() {
-  const timers: (() => void)[] = [];
   const sent: Outgoing[] = [];
-  const clock = { now_ms: () => 0, setTimeout: (run: () => void) => timers.push(run), clearTimeout: () => undefined };
-  const notices = holdNotices(clock as unknown as Clock, (messages) => void sent.push(...messages));
-  return { notices, sent, clock, fire: () => timers.splice(0).forEach((run) => run()) };
+  const clock = manualClock();
+  const notices = holdNotices(clock, (messages) => void sent.push(...messages));
+  return { notices, sent, clock, fire: () => clock.stall(100) };
 }
 
 test('an append with entries takes the place of the notice that waits, for its own member only', () => {
@@ -71,18 +71,19 @@ test('a member gets its notices at once for as long as it reports watchers', () 
   notices.markWatching(memberId(2n));
   assert.deepEqual(sent, [append(2n, 5, 0)]);
   assert.deepEqual(notices.takeSendable([append(2n, 6, 0), append(3n, 6, 0)]), [append(2n, 6, 0)]);
-  clock.now_ms = () => 2 * WATCHING_INTERVAL_MS;
+  clock.stall(2 * WATCHING_INTERVAL_MS);
   assert.deepEqual(notices.takeSendable([append(2n, 7, 0)]), []);
 });
 
 test('a member reports that it waits once an interval, at once to a new leader, and never to itself or nobody', () => {
-  let now_ms = 0;
-  const reports = new WaitingReports(memberId(1n), { now_ms: () => now_ms } as Clock);
-  const announce = (leader: bigint | null) => reports.statusChanged({ leader, term: 1 } as never);
+  const clock = manualClock();
+  const reports = new WaitingReports(memberId(1n), clock);
+  const announce = (leader: bigint | null) =>
+    reports.statusChanged(statusReport({ leader: leader === null ? null : memberId(leader) }));
   const take = () => reports.take().map(({ to }) => to);
   announce(2n);
   assert.deepEqual([take(), take()], [[2n], []]);
-  now_ms += WATCHING_INTERVAL_MS;
+  clock.stall(WATCHING_INTERVAL_MS);
   assert.deepEqual(take(), [2n]);
   announce(3n);
   assert.deepEqual(take(), [3n]);

@@ -2,15 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createLogThrottle } from '../../actors/stats/log-throttle.js';
-import type { Clock } from '../../machines/common/base/clock.js';
+import { manualClock } from '../client/manual-clock.js';
 
 function throttleAt() {
-  let now = 1_000_000;
   const reported: string[] = [];
-  const clock = { now_ms: () => now } as Partial<Clock> as Clock;
+  const clock = manualClock();
   const throttle = createLogThrottle(clock, (reason, times) => reported.push(`${times} ${reason}`));
   const later = (delay_ms: number): void => {
-    now += delay_ms;
+    clock.stall(delay_ms);
     throttle.tick();
   };
   return { tally: throttle, told: reported, later };

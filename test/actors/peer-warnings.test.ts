@@ -3,14 +3,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { logDroppedFrames } from '../../actors/peers/warnings.js';
 import type { Logger } from '../../actors/ports.js';
-import type { Clock } from '../../machines/common/base/clock.js';
+import { manualClock } from '../client/manual-clock.js';
 
 test('of two processes of one name the members say that only the later one is heard, once', () => {
   const logged: string[] = [];
   const record = (what: string, facts: unknown): void => void logged.push(`${what} ${JSON.stringify(facts)}`);
   const logger: Logger = { info: record, warn: record, error: record };
-  const clock = { now_ms: () => 1_000_000 } as Partial<Clock> as Clock;
-  const logDropped = logDroppedFrames({ logger, clock }, 'n1');
+  const logDropped = logDroppedFrames({ logger, clock: manualClock() }, 'n1');
   for (let frame = 0; frame < 100; frame++) logDropped('epoch', 'n3');
   assert.equal(logged.length, 1);
   assert.match(logged[0] ?? '', /^peer frame dropped .*another process was started as n3 after its sender/);

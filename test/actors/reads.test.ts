@@ -3,35 +3,30 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createLogThrottle } from '../../actors/stats/log-throttle.js';
 import { initialState } from '../../actors/requests/member-state.js';
-import { addRead, openReads, type Reads, serveApplied, serveFlushed } from '../../actors/requests/reads.js';
+import { addRead, serveApplied, serveFlushed } from '../../actors/requests/reads.js';
 import { trackFailures } from '../../actors/requests/failures.js';
-import { stillVitals } from '../../deploy/testing/simulated/still-vitals.js';
 import type { RangeRequest } from '../../machines/common/api/store-types.js';
-import { index } from '../../machines/common/raft-types.js';
+import { index, memberId } from '../../machines/common/raft-types.js';
 import { ANONYMOUS } from '../../machines/common/api/principal.js';
-import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
-import { MvccStore } from '../../store/mvcc.js';
 import { DamagedStateError } from '../../store/errors.js';
 import type { Answer } from '../../transport/ports/client-api.js';
-import { bytesOf, Driver, eagerClock, memberOf, put, rangeRequest } from '../store/kv-steps.js';
+import { bytesOf, Driver, eagerClock, put, rangeRequest } from '../store/kv-steps.js';
+import { statusReport, testPorts, testReads } from './test-ports.js';
 
 async function openMember() {
-  const kv = new MvccStore(new MemoryEngineFactory(), eagerClock);
+  const ports = testPorts({ clock: eagerClock });
+  const { kv } = ports;
   await kv.open('store/0');
   const driver = new Driver(kv);
   const counts = { flushes: 0, reports: 0 };
   const failures = { logged: [] as string[], fatal: [] as unknown[] };
   const log = createLogThrottle<unknown>(eagerClock, (error) => failures.logged.push(String(error)));
-  const reads = openReads({
+  const reads = testReads(ports, {
     failures: trackFailures(log, (error) => failures.fatal.push(error)),
-    self: { epoch: 1, member: memberOf(1n, 'n1') },
-    applied: 0,
-    committed: 0,
-    ports: { kv, vitals: stillVitals },
-    memberState: { ...initialState(), announcement: { leader: 2n } },
+    memberState: { ...initialState(), announcement: statusReport({ leader: memberId(2n) }) },
     system: { get: () => ({ send: () => counts.reports++ }) },
     requestFlush: () => counts.flushes++,
-  } as unknown as Reads['of']);
+  });
   return {
     counts,
     kv,

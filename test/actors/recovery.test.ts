@@ -3,20 +3,18 @@ import 'reflect-metadata';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { recover } from '../../actors/recovery.js';
-import type { NodePorts, NodeSettings } from '../../actors/ports.js';
-import { memberId } from '../../machines/common/raft-types.js';
+import type { NodePorts } from '../../actors/ports.js';
+import { index } from '../../machines/common/raft-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
-import { FileIdentity } from '../../store/identity.js';
 import { numberKey } from '../../store/state/keys.js';
-import { MvccStore } from '../../store/mvcc.js';
 import { DamagedStateError } from '../../store/errors.js';
-import { RaftLog } from '../../store/log/raft-log.js';
-import { StateDirectories } from '../../store/snapshot/state-directories.js';
-import { eagerClock, entryOf, put } from '../store/kv-steps.js';
-import { hardState, mark, members, small } from '../store/log/log-support.js';
+import { eagerClock, entryOf, memberOf, put } from '../store/kv-steps.js';
+import { hardState, mark } from '../store/log/log-support.js';
 import { memoryDisk } from '../store/engine/memory-disk.js';
+import { testPorts, testSettings } from './test-ports.js';
 
-const settings = { name: 'n1', cluster_name: 'quorate' } as NodeSettings;
+const settings = testSettings();
+const members = [1n, 2n, 3n].map((id) => memberOf(id, `n${id}`));
 const HOUR_MS = 3_600_000;
 
 function machine() {
@@ -27,17 +25,9 @@ function machine() {
   const time = { wall_ms: 0 };
   const logged: string[] = [];
   const record = (what: string): void => void logged.push(what);
-  const start = (): NodePorts => {
-    const lock = { acquire: () => Promise.resolve(), release: () => Promise.resolve() };
-    return {
-      identity: new FileIdentity(disk, lock, () => memberId(members[0]?.id ?? 1n)),
-      log: new RaftLog(disk, small),
-      kv: new MvccStore(engines, eagerClock),
-      snapshots: new StateDirectories(disk, engines),
-      clock: { ...eagerClock, wall_ms: () => time.wall_ms },
-      logger: { info: record, warn: record, error: record },
-    } as unknown as NodePorts;
-  };
+  const clock = { ...eagerClock, wall_ms: () => time.wall_ms };
+  const start = (): NodePorts =>
+    testPorts({ clock, logger: { info: record, warn: record, error: record } }, { disk, engines });
   const stop = async ({ kv, log }: NodePorts): Promise<void> => {
     await kv.close();
     await log.close();
@@ -57,9 +47,9 @@ async function livedIn(voters: typeof members, trimmed: boolean) {
   const ports = made.start();
   await recover(ports, settings, null);
   await ports.log.bootstrap({ cluster_name: 'quorate', members: voters });
-  const entries = [2, 3, 4].map((index) => entryOf(index, put(`k${index}`, 'v')));
+  const entries = [2, 3, 4].map((at) => entryOf(at, put(`k${at}`, 'v')));
   await ports.log.write({ hardState: hardState(1, 4), entries });
-  for (const entry of ports.log.slice(1 as never, 4 as never, 1e9)) {
+  for (const entry of ports.log.slice(index(1), index(4), 1e9)) {
     await ports.kv.apply([entry]);
     await ports.kv.flush();
   }
@@ -75,7 +65,7 @@ test('[safety] a state that the log holds is built anew from it, whatever the nu
   const { applied, state } = await recover(ports, settings, null);
   assert.deepEqual([applied, state.stateDirectory], [0, 'store/1']);
   assert.deepEqual(await engines.list('store'), ['0', '1']);
-  await ports.kv.apply(ports.log.slice(1 as never, 4 as never, 1e9));
+  await ports.kv.apply(ports.log.slice(index(1), index(4), 1e9));
   await ports.kv.flush();
   await stop(ports);
   const again = start();

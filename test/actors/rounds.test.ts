@@ -1,7 +1,7 @@
 /** Which writes share a round of raft, and which reads wait with them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { addRead, openReads, type Reads, takeReads } from '../../actors/requests/reads.js';
+import { addRead, takeReads } from '../../actors/requests/reads.js';
 import {
   answerWrites,
   gatherWrite,
@@ -17,6 +17,7 @@ import { ANONYMOUS } from '../../machines/common/api/principal.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 import { stillVitals } from '../../deploy/testing/simulated/still-vitals.js';
 import { rangeRequest } from '../store/kv-steps.js';
+import { testPorts, testReads } from './test-ports.js';
 
 const ignored = { timeout_ms: 1_000, done: () => undefined };
 const gather = (writes: Writes, count: number, inTerm: Term): void => {
@@ -75,7 +76,7 @@ test('[safety] a read that came behind a write in one message does not leave bef
   const answer = (): void => undefined;
   const request = { op: 'kv.range', body: rangeRequest('a') } as const;
   const submit: PendingRequest = { request, principal: ANONYMOUS, id: null, timeout_ms: 1_000, term: null, answer };
-  const reads = openReads({ self: { epoch: 1 }, applied: index(0), committed: index(0) } as unknown as Reads['of']);
+  const reads = testReads(testPorts());
   const writes = openWrites(stillVitals.counts);
   const behind: Group = { last: gatherWrite(writes, ignored, term(1), new Uint8Array(1), 0) };
   addRead(reads, submit, 'readIndex', 0, behind);

@@ -2,9 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { paced } from '../../actors/raft/snapshot-pace.js';
-import type { NodePorts } from '../../actors/ports.js';
 import { index, memberId, term } from '../../machines/common/raft-types.js';
+import { testPorts } from './test-ports.js';
 import { memberOf } from '../store/kv-steps.js';
+import { manualClock } from '../client/manual-clock.js';
 
 const configuration = {
   voters: [memberOf(1n, 'voter')],
@@ -13,21 +14,29 @@ const configuration = {
 
 /** The time that four pieces take on a clock that only timers move. */
 async function waited_ms(to: bigint, writesPerPiece: number, log_bytes = 0): Promise<number> {
-  let now_ms = 0;
-  const setTimeout = (fn: () => void, delay_ms: number): void => {
-    now_ms += delay_ms;
-    fn();
+  const clock = manualClock();
+  let waited = 0;
+  const setTimeout = (run: () => void, delay_ms: number): void => {
+    waited += delay_ms;
+    clock.stall(delay_ms);
+    run();
   };
-  const ports = { clock: { now_ms: () => now_ms, setTimeout }, log: { last: 7, bytes: log_bytes } };
+  let last = index(7);
+  const log = {
+    bytes: log_bytes,
+    get last() {
+      return last;
+    },
+  };
   const piece = new Uint8Array(256 * 1024);
   const mark = { index: index(7), term: term(1), configuration };
   const plain = { mark, size_bytes: 0, next: () => Promise.resolve(piece), close: () => Promise.resolve() };
-  const source = paced(plain, memberId(to), ports as unknown as NodePorts);
+  const source = paced(plain, memberId(to), testPorts({ clock: { ...clock, setTimeout }, log }));
   for (let number = 0; number < 4; number++) {
-    ports.log.last += writesPerPiece;
+    last = index(last + writesPerPiece);
     assert.equal(await source.next(), piece);
   }
-  return now_ms;
+  return waited;
 }
 
 test('a snapshot is paced only for a new member, while clients write and the log is short', async () => {

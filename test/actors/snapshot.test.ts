@@ -4,11 +4,11 @@ import { test } from 'node:test';
 import { createActor, fromCallback, setup } from 'xstate';
 import { post, type System } from '../../actors/dispatch.js';
 import type { MessagesByActor } from '../../actors/addresses.js';
-import type { NodePorts } from '../../actors/ports.js';
 import { snapshotActor } from '../../actors/raft/snapshots.js';
-import type { Index, MemberId, Term } from '../../machines/common/raft-types.js';
+import type { ClusterId, Index, MemberId, Term } from '../../machines/common/raft-types.js';
 import { DiskError } from '../../store/errors.js';
 import { eagerClock, memberOf } from '../store/kv-steps.js';
+import { testPorts } from './test-ports.js';
 
 const snapshot = {
   index: 7 as Index,
@@ -22,17 +22,14 @@ const snapshot = {
 function installWith(
   failure: Error,
 ): Promise<{ readonly reported: MessagesByActor['raft'] } | { readonly ended: unknown }> {
-  const ports = {
-    clock: eagerClock,
-    logger: { info: () => undefined, warn: () => undefined, error: () => undefined },
-    snapshots: { receive: () => Promise.reject(failure), sweep: () => Promise.resolve() },
-  } as unknown as NodePorts;
+  const snapshots = { receive: () => Promise.reject(failure), sweep: () => Promise.resolve() };
+  const ports = testPorts({ clock: eagerClock, snapshots });
   return new Promise((resolve) => {
     const raft = fromCallback<MessagesByActor['raft']>(({ receive }) => receive((reported) => resolve({ reported })));
     const actors = setup({ actors: { raft, snapshot: snapshotActor } }).createMachine({
       invoke: [
         { src: 'raft', systemId: 'raft' },
-        { src: 'snapshot', systemId: 'snapshot', input: { ports, cluster: 9n as never, cluster_name: 'c' } },
+        { src: 'snapshot', systemId: 'snapshot', input: { ports, cluster: 9n as ClusterId, cluster_name: 'c' } },
       ],
     });
     const actor = createActor(actors);

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { System } from '../../actors/dispatch.js';
-import type { Reads } from '../../actors/requests/reads.js';
 import { initialState } from '../../actors/requests/member-state.js';
 import {
   beginTransfers,
@@ -15,6 +14,7 @@ import { limits } from '../../machines/common/limits.js';
 import { index, type MemberId, memberId, type Role, term } from '../../machines/common/raft-types.js';
 import { ANONYMOUS } from '../../machines/common/api/principal.js';
 import type { Answer } from '../../transport/ports/client-api.js';
+import { statusReport, storeAt, testPorts, testReads } from './test-ports.js';
 
 const [own, other, third, learner] = [1n, 2n, 3n, 4n].map(memberId) as [MemberId, MemberId, MemberId, MemberId];
 const named = (id: MemberId) => ({ id, name: `n${id}` });
@@ -27,19 +27,11 @@ function leading() {
   const memberState = initialState();
   const announce = (role: Role, leader: MemberId | null): void => {
     memberState.role = role;
-    memberState.announcement = {
-      type: 'reportStatus',
-      role,
-      cause: null,
-      term: term(2),
-      leader,
-      configuration,
-    } as never;
+    memberState.announcement = statusReport({ role, term: term(2), leader, configuration });
   };
   announce('leader', own);
   memberState.serving = term(2);
-  const of = { self: { member: { id: own } }, memberState, cluster: 9n, ports: { kv: { status: { revision: 7 } } } };
-  const reads = { of, applied: index(5), header: null } as unknown as Reads;
+  const reads = testReads(testPorts({ kv: storeAt(7) }), { memberState, applied: index(5) });
   const system: System = { get: () => ({ send: (message) => void posted.push(message) }) };
   const transfers = openTransfers(system, reads);
   const submit = (target: MemberId, timeout_ms = 60_000): void => {

@@ -14,6 +14,7 @@ import {
   type PeerMessage,
   type SnapshotOffer,
   term,
+  type Round,
 } from '../../machines/common/raft-types.js';
 import type { BootstrapMessage, ClientAddresses, PeerHandlers, PeerTransport } from '../../transport/ports/peers.js';
 
@@ -37,7 +38,7 @@ const heartbeat = (from: Member, round = 1): PeerMessage => ({
   from: from.id,
   term: term(3),
   leaderCommit: index(7),
-  round: round as never,
+  round: round as Round,
 });
 const accepted = (from: Member): PeerMessage => ({
   type: 'appendEntriesResponse',

@@ -9,7 +9,7 @@ import { realClock, realRandom } from '../../deploy/clock.js';
 import { encodeCommand } from '../../machines/common/formats/codec.js';
 import { QuorateError } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
-import { type ClusterId, type Entry, index, memberId, term } from '../../machines/common/raft-types.js';
+import { type ClusterId, type Entry, index, memberId, term, type Epoch } from '../../machines/common/raft-types.js';
 import { routeOf, validate } from '../../machines/common/api/operations/registry.js';
 import { toCommand } from '../../machines/common/api/commands.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
@@ -40,7 +40,7 @@ export async function openStoreNode(): Promise<{ readonly client: Client; readon
   const network = new MemoryNetwork({ clock: realClock });
   const clientApi = new MemoryClientApi(network, realClock);
   const node = nodeOver(store);
-  const self = { member: { id: SELF, name: 'n1' }, cluster_name: 'quorate', epoch: 1 as never };
+  const self = { member: { id: SELF, name: 'n1' }, cluster_name: 'quorate', epoch: 1 as Epoch };
   const watching = (): never => {
     throw new Error('nobody watches here');
   };

@@ -4,7 +4,6 @@ import { createServer } from 'node:http';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { newCounts } from '../../actors/stats/metric-counters.js';
 import type { NodeStats } from '../../actors/stats/node-stats.js';
-import type { NodeSettings } from '../../actors/ports.js';
 import { createExposition, allMetrics } from '../../deploy/metrics/exposition.js';
 import { createHealth } from '../../deploy/metrics/health.js';
 import { answerPage } from '../../deploy/metrics/pages.js';
@@ -18,8 +17,9 @@ import { memberId } from '../../machines/common/raft-types.js';
 import { createClientApiCounter } from '../../transport/client-api/metrics.js';
 import { kindOf, type Answer, type PendingRequest, type Request } from '../../transport/ports/client-api.js';
 import { stillSigns } from '../../deploy/testing/simulated/still-vitals.js';
+import { testSettings } from '../actors/test-ports.js';
 
-const settings = { election_ticks: 20, tick_ms: 50, quota_bytes: 1_000, version: '1.2.3' } as NodeSettings;
+const settings = testSettings({ election_ticks: 20, tick_ms: 50, quota_bytes: 1_000, version: '1.2.3' });
 
 const wellFacts = {
   status: {

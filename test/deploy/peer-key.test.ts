@@ -4,9 +4,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import type { Logger, NodeSettings } from '../../actors/ports.js';
 import { readPeerKey } from '../../deploy/options/peer-key.js';
 import { newAuthority } from '../access/certificates.js';
+import { silentLogger, testSettings } from '../actors/test-ports.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-peer-key-'));
 after(() => rmSync(directory, { recursive: true }));
@@ -16,8 +16,8 @@ function keyOf(content: string | Buffer): readonly [string, number] {
   const file = join(directory, 'peer.key');
   writeFileSync(file, content);
   const warnings: string[] = [];
-  const logger = { warn: (what: string) => void warnings.push(what) } as unknown as Logger;
-  const settings = { cluster_name: 'quorate', initial_members: ['a', 'b'] } as unknown as NodeSettings;
+  const logger = { ...silentLogger, warn: (what: string) => void warnings.push(what) };
+  const settings = testSettings({ initial_members: ['a', 'b'] });
   return [Buffer.from(readPeerKey(file, settings, logger) ?? []).toString('hex', 0, 8), warnings.length];
 }
 

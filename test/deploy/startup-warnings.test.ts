@@ -7,12 +7,13 @@ import { test } from 'node:test';
 import type { Logger } from '../../actors/ports.js';
 import { serveOptions } from '../../deploy/options/node-options.js';
 import { warnOfEmptyConfig, warnOfVariables } from '../../deploy/serve/startup-warnings.js';
+import { silentLogger } from '../actors/test-ports.js';
 
 const flags = Object.keys(serveOptions);
 
 function warningsOf(check: (logger: Logger) => void): readonly unknown[] {
   const warnings: unknown[] = [];
-  check({ warn: (_what: string, facts: unknown) => void warnings.push(facts) } as unknown as Logger);
+  check({ ...silentLogger, warn: (_what, facts) => void warnings.push(facts) });
   return warnings;
 }
 

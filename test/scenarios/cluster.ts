@@ -11,6 +11,7 @@ import type {
   PeerMessage,
   RaftEvent,
   SnapshotMark,
+  ProposalId,
 } from '../../machines/common/raft-types.js';
 import { index, memberId, term } from '../../machines/common/raft-types.js';
 import { playRaft, type RaftMachine } from '../machines/raft/player.js';
@@ -126,7 +127,10 @@ export class Cluster {
 
   propose(id: MemberId, texts: readonly string[], inTerm?: number): void {
     const { actor } = this.node(id);
-    const batch = texts.map((text) => ({ id: ++this.lastProposal as never, data: new TextEncoder().encode(text) }));
+    const batch = texts.map((text) => ({
+      id: ++this.lastProposal as ProposalId,
+      data: new TextEncoder().encode(text),
+    }));
     const accepted = inTerm === undefined ? actor?.getSnapshot().context.hardState.currentTerm : term(inTerm);
     if (accepted === undefined) return;
     this.send(id, { type: 'propose', term: accepted, batch }, `is proposed ${texts.join(' ')}`);
@@ -138,7 +142,7 @@ export class Cluster {
     const change =
       type === 'promote' || type === 'remove' ? { type, member: who } : { type, member: { id: who, name: `n${who}` } };
     const inTerm = actor.getSnapshot().context.hardState.currentTerm;
-    const proposal = ++this.lastProposal as never;
+    const proposal = ++this.lastProposal as ProposalId;
     this.send(id, { type: 'proposeConfChange', id: proposal, term: inTerm, change }, `is asked to ${type} ${who}`);
   }
 

@@ -2,7 +2,7 @@
  * Runs a scenario: blocks of commands, `----`, and the expected output. `UPDATE=1` rewrites the expected output; read
  * and understand it before committing it.
  */
-import type { Configuration, Entry, MemberId } from '../../machines/common/raft-types.js';
+import type { Configuration, Entry, MemberId, ReadId } from '../../machines/common/raft-types.js';
 import { index, memberId, term } from '../../machines/common/raft-types.js';
 import { raftChart } from '../../machines/raft/raft.machine.js';
 import type { RaftMachine } from '../machines/raft/player.js';
@@ -239,7 +239,7 @@ const verbs: Readonly<Record<string, (scene: Scene, words: Words) => void>> = {
     );
   },
   read({ cluster }, { plain: [node = '', id = ''] }) {
-    cluster.send(asId(node), { type: 'clientRead', id: Number(id) as never }, `is asked read ${id}`);
+    cluster.send(asId(node), { type: 'clientRead', id: Number(id) as ReadId }, `is asked read ${id}`);
   },
   transfer({ cluster }, { plain: [node = '', target] }) {
     const to = target === undefined ? null : asId(target);

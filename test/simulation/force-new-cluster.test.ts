@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { NodePorts } from '../../actors/ports.js';
 import { hex16 } from '../../machines/common/base/bytes.js';
-import { replace } from './checks/committed-log.js';
+import { replace } from '../model/replace.js';
 import type { ClusterMember, ClusterTwist } from './engine/cluster.js';
 import {
   loseMajority,

@@ -8,7 +8,7 @@ import { createIncarnation } from '../../deploy/testing/simulated/incarnation.js
 import { MemoryLink } from '../../transport/memory/link.js';
 import type { ClientLink, LinkMessage } from '../../transport/ports/link.js';
 import { decodeWatchMessage } from '../../transport/wire/watch-responses.js';
-import { replace } from './checks/committed-log.js';
+import { replace } from '../model/replace.js';
 import { createHistory } from './checks/history.js';
 import { judgeWatched } from './checks/watch-check.js';
 import { clients } from './engine/client-api.js';

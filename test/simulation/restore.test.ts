@@ -6,7 +6,7 @@ import { defaultPut } from '../../machines/common/api/default-requests.js';
 import { ANONYMOUS } from '../../machines/common/api/principal.js';
 import type { Disk } from '../../store/engine/ports.js';
 import type { Answer } from '../../transport/ports/client-api.js';
-import { replace } from './checks/committed-log.js';
+import { replace } from '../model/replace.js';
 import type { ClusterMember } from './engine/cluster.js';
 import { createIncarnation } from '../../deploy/testing/simulated/incarnation.js';
 import { raftOf } from './members/machines.js';

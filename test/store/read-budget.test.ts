@@ -6,7 +6,7 @@ import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
 import { FEW_KEYS, makeReadBudget, type Share } from '../../store/read/read-budget.js';
 import type { Engine } from '../../store/engine/ports.js';
-import { replace } from '../simulation/checks/committed-log.js';
+import { replace } from '../model/replace.js';
 import { ALL, Driver, eagerClock, put, rangeRequest } from './kv-steps.js';
 
 /** Lets everything go on that can. */

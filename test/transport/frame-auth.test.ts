@@ -8,6 +8,7 @@ import {
   memberId,
   type PeerMessage,
   term,
+  type Round,
 } from '../../machines/common/raft-types.js';
 import { createFrameAuth, setMembership, openFrame } from '../../transport/peers/frame-auth.js';
 import { sealBootstrap, sealMessages } from '../../transport/peers/frame-sealing.js';
@@ -31,7 +32,7 @@ const message: PeerMessage = {
   from: alice.id,
   term: term(2),
   leaderCommit: index(1),
-  round: 1 as never,
+  round: 1 as Round,
 };
 
 test('[safety] one changed, missing or added byte keeps a signed frame out and leaves no trace', () => {

@@ -5,7 +5,15 @@ import { after, afterEach, before, test } from 'node:test';
 import { connect } from 'nats';
 import { pause, realClock } from '../../deploy/clock.js';
 import type { Header } from '../../machines/common/api/store-types.js';
-import { type ClusterId, type Epoch, index, memberId, revision, term } from '../../machines/common/raft-types.js';
+import {
+  type ClusterId,
+  type Epoch,
+  index,
+  memberId,
+  revision,
+  term,
+  type Round,
+} from '../../machines/common/raft-types.js';
 import type { ClientLink } from '../../transport/ports/link.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 import type { PeerTransport } from '../../transport/ports/peers.js';
@@ -162,7 +170,7 @@ test('while the server is gone requests say so at once, and nothing stale arrive
       from: alice.id,
       term: term(1),
       leaderCommit: index(0),
-      round: round as never,
+      round: round as Round,
     },
   });
   a.send([heartbeat(1)]);

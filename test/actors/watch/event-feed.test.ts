@@ -2,13 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createActor } from 'xstate';
-import { eventFeedActor, type EventFeedInput } from '../../../actors/watch/event-feed.js';
+import { eventFeedActor } from '../../../actors/watch/event-feed.js';
 import type { EventFeedMessage } from '../../../actors/watch/messages.js';
-import type { NodePorts, NodeSettings } from '../../../actors/ports.js';
 import { fromText } from '../../../machines/common/base/bytes.js';
 import { limits } from '../../../machines/common/limits.js';
 import { index, revision, type Term } from '../../../machines/common/raft-types.js';
 import type { FeedBeat, FeedEvent } from '../../../transport/ports/client-api.js';
+import { startedAt, storeAt, testPorts, testSettings } from '../test-ports.js';
+import { manualClock } from '../../client/manual-clock.js';
 
 /** The actor, with a client API whose publishing can fail. */
 function startActor(event_feed = true, commit = 0) {
@@ -29,16 +30,11 @@ function startActor(event_feed = true, commit = 0) {
     },
   };
   const turns: (() => void)[] = [];
-  const kv = { status: { revision: revision(10) } };
-  const ports = {
-    clientApi: { feed },
-    clock: { now_ms: () => 0, soon: (work: () => void) => turns.push(work) },
-    kv,
-  } as unknown as NodePorts;
-  const raft = { flushedIndex: 0, hardState: { commitIndex: commit } } as EventFeedInput['raft'];
+  const clock = { ...manualClock(), now_ms: () => 0, soon: (work: () => void) => turns.push(work) };
+  const ports = testPorts({ clientApi: { feed }, clock, kv: storeAt(10) });
   const actor = createActor(eventFeedActor, {
     systemId: 'eventFeed',
-    input: { ports, raft, settings: { event_feed } as NodeSettings },
+    input: { ports, raft: startedAt(commit), settings: testSettings({ event_feed }) },
   });
   actor.start();
   const send = (message: EventFeedMessage): void => actor.send(message);

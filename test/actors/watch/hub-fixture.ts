@@ -3,19 +3,16 @@ import assert from 'node:assert/strict';
 import { createActor, fromCallback, fromTransition, setup } from 'xstate';
 import { toText } from '../../../machines/common/base/bytes.js';
 import type { CommandBody } from '../../../machines/common/api/commands.js';
-import type { ClusterId, Index } from '../../../machines/common/raft-types.js';
+import type { Index } from '../../../machines/common/raft-types.js';
 import type { WatchCreate, WatchEvent, WatchMessage, WatchRequest } from '../../../machines/common/api/watch-types.js';
-import { newInboundHandlers } from '../../../actors/inbound.js';
 import { post, type System } from '../../../actors/dispatch.js';
 import type { WatchHubMessage } from '../../../actors/watch/messages.js';
-import type { NodePorts, NodeSettings } from '../../../actors/ports.js';
 import { watchHubActor } from '../../../actors/watch/watch-hub.js';
-import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
-import { MvccStore } from '../../../store/mvcc.js';
 import { defaultWatch } from '../../../machines/common/api/default-requests.js';
 import { ANONYMOUS } from '../../../machines/common/api/principal.js';
 import type { WatchStream } from '../../../transport/ports/client-api.js';
-import { bytesOf, Driver, eagerClock, memberOf } from '../../store/kv-steps.js';
+import { bytesOf, Driver, eagerClock } from '../../store/kv-steps.js';
+import { startedAt, testInput, testPorts, testSettings } from '../test-ports.js';
 
 /** An event of this key cannot be encoded. */
 export const UNENCODABLE = 'unencodable';
@@ -32,23 +29,13 @@ export const create = (given: Partial<WatchCreate> = {}): WatchCreate => ({
 
 /** `commit`: what the member knew to be committed when it started. */
 export async function openHub(commit = 0) {
-  const kv = new MvccStore(new MemoryEngineFactory(), eagerClock);
+  let now_ms = 0;
+  const ports = testPorts({ clock: { ...eagerClock, now_ms: () => now_ms } });
+  const { kv } = ports;
   await kv.open('store/0');
   const driver = new Driver(kv);
-  let now_ms = 0;
-  const clock = { ...eagerClock, now_ms: () => now_ms };
-  const ports = { kv, clock, logger: { warn: () => undefined } } as unknown as NodePorts;
-  const settings = { watch_progress_ms: 5_000 } as unknown as NodeSettings;
-  const self = { member: memberOf(1n, 'n1'), cluster_name: 'c', epoch: 1 };
-  const inbound = newInboundHandlers(ports, () => undefined);
-  const input = {
-    ports,
-    settings,
-    self,
-    inbound,
-    cluster: 1n as ClusterId,
-    raft: { flushedIndex: 0, hardState: { commitIndex: commit } },
-  };
+  const input = { ...testInput(ports, testSettings({ watch_progress_ms: 5_000 })), raft: startedAt(commit) };
+  const { inbound } = input;
   let flushRequested = 0;
   const state = fromCallback(({ receive }) => receive(() => void flushRequested++));
   const shown: number[] = [];
@@ -62,7 +49,7 @@ export async function openHub(commit = 0) {
       { src: 'raft', systemId: 'raft' },
       { src: 'requests', systemId: 'requests' },
       { src: 'state', systemId: 'state' },
-      { src: 'watchHub', systemId: 'watchHub', input: input as never },
+      { src: 'watchHub', systemId: 'watchHub', input },
     ],
   });
   const actor = createActor(actors);

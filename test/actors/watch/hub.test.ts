@@ -1,12 +1,12 @@
 /** The watch hub on a real store, with a recorded stream: windows, catching up, replaced states. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { WatchHubMessage } from '../../../actors/watch/messages.js';
 import { errors } from '../../../machines/common/api/errors.js';
 import { limits } from '../../../machines/common/limits.js';
 import type { Index } from '../../../machines/common/raft-types.js';
 import { bytesOf, compact, put, remove } from '../../store/kv-steps.js';
 import { create, openHub } from './hub-fixture.js';
+import { statusReport, testSelf } from '../test-ports.js';
 
 test('a full window keeps the revision and not the events; acknowledged, they come from the store', async () => {
   const hub = await openHub();
@@ -305,9 +305,7 @@ test('a watcher that reads the past in parts is sent the revision of the store',
 test('B-40 a learner takes no watcher, on a new stream or on one of before', async () => {
   const hub = await openHub();
   const watch = hub.open(create());
-  const configuration = { voters: [], learners: [{ id: 1n, name: 'n1' }] };
-  const announcement = { type: 'reportStatus', term: 1, role: 'learner', leader: null, configuration };
-  hub.deliver(announcement as unknown as WatchHubMessage);
+  hub.deliver(statusReport({ role: 'learner', configuration: { voters: [], learners: [testSelf.member] } }));
   watch.pending({ type: 'create', create: { ...create(), watch_id: 7 } });
   const [refusal] = watch.said.at(-1)?.responses ?? [];
   const text = 'etcdserver: rpc not supported for learner';

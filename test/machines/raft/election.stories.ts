@@ -1,6 +1,6 @@
 /** Elections, event by event (Raft §5.2, §5.4.1; thesis §9.6). */
 import assert from 'node:assert/strict';
-import { index, term } from '../../../machines/common/raft-types.js';
+import { index, term, type MemberId, type Round } from '../../../machines/common/raft-types.js';
 import { effectsOf, members, n1, n2, n3, n4, promised, sent, storybook } from './stage.js';
 
 const { story, stories } = storybook();
@@ -85,13 +85,13 @@ story('requests for votes wait for the write of the own vote', ({ raftOn }) => {
 });
 
 story('answers to another campaign, repeated answers and strangers make no quorum', ({ raftOn }) => {
-  const raft = raftOn({ configuration: members([n1, n2, n3, n4, 5n as never]) });
+  const raft = raftOn({ configuration: members([n1, n2, n3, n4, 5n as MemberId]) });
   raft.campaign();
   const grant = { type: 'preVoteResponse', term: term(2), voteGranted: true } as const;
   raft.send({ ...grant, from: n3, campaign: 0 });
   raft.send({ ...grant, from: n2, campaign: 1 });
   raft.send({ ...grant, from: n2, campaign: 1 });
-  raft.send({ ...grant, from: 9n as never, campaign: 1 });
+  raft.send({ ...grant, from: 9n as MemberId, campaign: 1 });
   assert.equal(raft.role, 'preCandidate');
   raft.send({ ...grant, from: n4, campaign: 1 });
   assert.equal(raft.role, 'candidate');
@@ -111,7 +111,7 @@ story(
   'a newer term in any message makes a follower of every role, and is persisted before anything is sent in it',
   ({ leaderOn }) => {
     const raft = leaderOn();
-    const effects = raft.send({ type: 'heartbeatResponse', from: n2, term: term(7), round: 0 as never });
+    const effects = raft.send({ type: 'heartbeatResponse', from: n2, term: term(7), round: 0 as Round });
     assert.equal(raft.state, 'follower.leaderless');
     assert.deepEqual(effectsOf(effects, 'persist')[0]?.hardState, { currentTerm: 7, votedFor: null, commitIndex: 2 });
     assert.equal(effectsOf(effects, 'stopServing')[0]?.term, 2);
@@ -128,7 +128,7 @@ story(
     );
     assert.equal(refused?.type, 'appendEntriesRejection');
     assert.equal(refused?.term, 4);
-    const [answered] = sent(raft.send({ type: 'heartbeat', ...late, leaderCommit: index(1), round: 1 as never }));
+    const [answered] = sent(raft.send({ type: 'heartbeat', ...late, leaderCommit: index(1), round: 1 as Round }));
     assert.equal(answered?.term, 4);
     assert.deepEqual(raft.send({ type: 'appendEntriesResponse', ...late, matchIndex: index(1) }), []);
   },
@@ -136,7 +136,7 @@ story(
 
 story('two leaders of one term are a broken invariant, not a choice', ({ leaderOn }) => {
   const raft = leaderOn();
-  raft.send({ type: 'heartbeat', from: n2, term: term(2), leaderCommit: index(1), round: 1 as never });
+  raft.send({ type: 'heartbeat', from: n2, term: term(2), leaderCommit: index(1), round: 1 as Round });
   assert.match(String(raft.error), /a term has one leader/);
 });
 

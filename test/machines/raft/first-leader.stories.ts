@@ -1,6 +1,6 @@
 /** Members that start together: none waits for an election timeout, and one campaigns. */
 import assert from 'node:assert/strict';
-import type { MemberId } from '../../../machines/common/raft-types.js';
+import type { MemberId, Round } from '../../../machines/common/raft-types.js';
 import { index, term } from '../../../machines/common/raft-types.js';
 import { members, n1, n2, n3, sent, storybook } from './stage.js';
 import type { Stage } from './stage.js';
@@ -70,9 +70,9 @@ story('of equal logs that of a greater id waits for the other', ({ raftOn }) => 
 story('what was asked before a leader was known says nothing once it is lost', ({ raftOn }) => {
   const raft = raftOn();
   seeks(raft, n2);
-  raft.send({ type: 'heartbeat', from: n2, term: term(1), leaderCommit: index(0), round: 1 as never });
+  raft.send({ type: 'heartbeat', from: n2, term: term(1), leaderCommit: index(0), round: 1 as Round });
   assert.deepEqual(raft.send({ type: 'discoverLeader' }), [], 'it has found one');
-  raft.send({ type: 'heartbeatResponse', from: n2, term: term(2), round: 0 as never });
+  raft.send({ type: 'heartbeatResponse', from: n2, term: term(2), round: 0 as Round });
   assert.equal(raft.state, 'follower.leaderless');
   seeks(raft, n3);
   assert.equal(raft.role, 'follower');

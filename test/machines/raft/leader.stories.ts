@@ -1,6 +1,6 @@
 /** Leading, event by event: reads, check quorum, handing over, membership, snapshots. */
 import assert from 'node:assert/strict';
-import type { ProposalId, ReadId, Round } from '../../../machines/common/raft-types.js';
+import type { ProposalId, ReadId, Round, MemberId } from '../../../machines/common/raft-types.js';
 import { index, term } from '../../../machines/common/raft-types.js';
 import { createActor } from 'xstate';
 import { command, effectsOf, members, n1, n2, n3, n4, promised, sent, storybook } from './stage.js';
@@ -67,14 +67,14 @@ story('who asks for a read index confirms the leader: of three nobody else is as
     ['heartbeat', 'heartbeat'],
     'a learner confirms nobody',
   );
-  const raft = stages.leaderOn({ configuration: members([n1, n2, n3, n4, 5n as never]) });
+  const raft = stages.leaderOn({ configuration: members([n1, n2, n3, n4, 5n as MemberId]) });
   assert.ok(sent(raft.send(question)).every(({ type }) => type === 'heartbeat'));
   raft.send(answer(n2, raft.context.round));
   assert.deepEqual(sent(raft.send(answer(n4, raft.context.round))), [given]);
 });
 
 story('one member that answers twice is no quorum of five', ({ leaderOn }) => {
-  const raft = leaderOn({ configuration: members([n1, n2, n3, n4, 5n as never]) });
+  const raft = leaderOn({ configuration: members([n1, n2, n3, n4, 5n as MemberId]) });
   raft.send(read(1));
   const round = raft.context.round;
   assert.deepEqual(answered(raft.send(answer(n2, round))), []);
@@ -83,7 +83,7 @@ story('one member that answers twice is no quorum of five', ({ leaderOn }) => {
 });
 
 story('an older answer that comes after a newer one takes nothing back', ({ leaderOn }) => {
-  const raft = leaderOn({ configuration: members([n1, n2, n3, n4, 5n as never]) });
+  const raft = leaderOn({ configuration: members([n1, n2, n3, n4, 5n as MemberId]) });
   raft.send(read(1));
   const { round } = raft.context;
   raft.send(answer(n2, round));

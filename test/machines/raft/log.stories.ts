@@ -1,6 +1,6 @@
 /** The log, event by event: appends, own durability, commit, apply, trim (Raft §5.3, §5.4). */
 import assert from 'node:assert/strict';
-import type { Entry, ProposalId } from '../../../machines/common/raft-types.js';
+import type { Entry, ProposalId, MemberId, Round } from '../../../machines/common/raft-types.js';
 import { index, term } from '../../../machines/common/raft-types.js';
 import { limits } from '../../../machines/common/limits.js';
 import { lastIndex } from '../../../machines/raft/unstable-log.js';
@@ -96,7 +96,7 @@ story(
     raft.send(append(1, mark(1, 1), [command(2, 1)]));
     assert.deepEqual(raft.send({ type: 'log.persisted', term: term(1), lastLog: mark(2, 9) }), []);
     assert.equal(raft.context.persistedIndex, 1);
-    raft.send({ type: 'heartbeat', from: n2, term: term(2), leaderCommit: index(0), round: 1 as never });
+    raft.send({ type: 'heartbeat', from: n2, term: term(2), leaderCommit: index(0), round: 1 as Round });
     raft.send({ type: 'log.persisted', term: term(1), lastLog: mark(2, 1) });
     assert.equal(raft.context.persistedIndex, 1, 'reported in an older term');
     raft.write();
@@ -117,7 +117,7 @@ story('a batch is one write and one append for each follower; ids are confirmed 
 });
 
 story('commit needs a quorum of distinct voters, each counted for what is durable there', ({ leaderOn }) => {
-  const raft = leaderOn({ configuration: members([n1, n2, n3, n4, 5n as never]) });
+  const raft = leaderOn({ configuration: members([n1, n2, n3, n4, 5n as MemberId]) });
   raft.send(proposed(2, 1));
   const before = raft.context.hardState.commitIndex;
   raft.send(accepted(n2, 2, 3));

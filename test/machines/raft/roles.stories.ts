@@ -1,6 +1,6 @@
 /** What only some states do: learners, members that install a snapshot, candidates, leaders that leave. */
 import assert from 'node:assert/strict';
-import type { Entry, EventOf, ProposalId, ReadId, Round } from '../../../machines/common/raft-types.js';
+import type { Entry, EventOf, ProposalId, ReadId, Round, MemberId } from '../../../machines/common/raft-types.js';
 import { index, term } from '../../../machines/common/raft-types.js';
 import { effectsOf, members, n1, n2, n3, promised, sent, storybook } from './stage.js';
 import type { Stage, Stages } from './stage.js';
@@ -332,7 +332,7 @@ story('a successor that does not catch up in time is given up, and the leader se
 
 story('leadership is handed to another voter, or to nobody', (stages) => {
   const configuration = members([n1, n2], [n3]);
-  for (const target of [n1, n3, 9n as never]) {
+  for (const target of [n1, n3, 9n as MemberId]) {
     const stage = stages.leaderOn({ configuration });
     assert.deepEqual(stage.send({ type: 'transferLeadership', target }), []);
     assert.equal(stage.state, 'leader.serving', `${target}`);

@@ -10,6 +10,7 @@ import type {
   PeerMessage,
   RaftEvent,
   Role,
+  Round,
 } from '../../../machines/common/raft-types.js';
 import { index, memberId, term } from '../../../machines/common/raft-types.js';
 import type { RaftContext } from '../../../machines/raft/context.js';
@@ -187,7 +188,7 @@ function followerOn(machine: RaftMachine, options: StageOptions): Stage {
     from: n2,
     term: stage.context.hardState.currentTerm,
     leaderCommit: index(0),
-    round: 1 as never,
+    round: 1 as Round,
   });
   stage.take();
   return stage;

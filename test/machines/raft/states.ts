@@ -1,5 +1,5 @@
 /** One stage for every state of the chart: its own term is 4, n2 leads where a leader is known, n3 is a rival. */
-import type { EventOf, MemberId, PeerMessage, ReadId, Round } from '../../../machines/common/raft-types.js';
+import type { EventOf, MemberId, PeerMessage, ReadId, Round, ProposalId } from '../../../machines/common/raft-types.js';
 import { index, term } from '../../../machines/common/raft-types.js';
 import { lastIndex } from '../../../machines/raft/unstable-log.js';
 import { command, members, n1, n2, n3 } from './stage.js';
@@ -75,7 +75,7 @@ function serving(stages: Stages): Stage {
   const stage = settling(stages);
   stage.write();
   stage.send({ type: 'appendEntriesResponse', from: n2, term: term(4), matchIndex: index(5) });
-  stage.send({ type: 'propose', term: term(4), batch: [{ id: 1 as never, data: Uint8Array.of(1) }] });
+  stage.send({ type: 'propose', term: term(4), batch: [{ id: 1 as ProposalId, data: Uint8Array.of(1) }] });
   const refused = { from: n3, term: term(4), prevLogIndex: index(4), hint: mark(1, 1), needsSnapshot: true };
   stage.send({ type: 'appendEntriesRejection', ...refused });
   stage.send({ type: 'snapshot.prepared', to: n3, snapshot: { ...snapshot, ...mark(4, 3) } });

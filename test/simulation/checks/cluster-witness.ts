@@ -5,7 +5,7 @@ import type { NodePorts } from '../../../actors/ports.js';
 import type { LogState } from '../../../store/ports.js';
 import type { RaftChecks, Witness } from './raft-checks.js';
 import { must } from './failure.js';
-import { replace } from './committed-log.js';
+import { replace } from '../../model/replace.js';
 
 export interface ClusterWitness extends Witness {
   /** The ports of one incarnation, watched. `judge` runs a check and keeps what it found. */

@@ -7,6 +7,7 @@ import { decodeCommand } from '../../../machines/common/formats/codec.js';
 import { toHex } from '../../../machines/common/base/bytes.js';
 import type { Entry } from '../../../machines/common/raft-types.js';
 import type { AppliedEntry, KvStore } from '../../../store/ports.js';
+import { replace } from '../../model/replace.js';
 import { must } from './failure.js';
 import type { LocalRead } from './history.js';
 import { type ForeignOutcome, isForeign, nothingHeld, stepForeign } from './lease-model.js';
@@ -193,20 +194,6 @@ function sameForeign(decision: CommandResult, { state, error }: ForeignOutcome):
 function madeOf(input: Input, before: State, after: State): number | null | undefined {
   if (before === after) return null;
   return input.type === 'compact' ? undefined : after.revision;
-}
-
-/** An object with some methods replaced; the others keep their `this`. What is no method is read when asked for. */
-export function replace<T extends object>(original: T, changes: Partial<T>): T {
-  const result = Object.defineProperties({}, Object.getOwnPropertyDescriptors(changes)) as T;
-  for (let part: object = original; part !== Object.prototype; part = Object.getPrototypeOf(part) as object) {
-    for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(part))) {
-      if (Object.hasOwn(result, name) || name === 'constructor') continue;
-      if (typeof value === 'function')
-        Object.defineProperty(result, name, { value: (value as () => unknown).bind(original) });
-      else Object.defineProperty(result, name, { get: () => original[name as keyof T] });
-    }
-  }
-  return result;
 }
 
 const requestKey = ({ request }: Command): string | null =>

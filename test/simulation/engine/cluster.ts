@@ -29,7 +29,8 @@ import { createIncarnation, type Incarnation } from '../../../deploy/testing/sim
 import { createChance } from '../../../deploy/testing/simulated/random.js';
 import { createNetwork, type Network } from '../faults/network.js';
 import { createRaftChecks, type RaftChecks } from '../checks/raft-checks.js';
-import { createTruth, replace, type Truth } from '../checks/committed-log.js';
+import { createTruth, type Truth } from '../checks/committed-log.js';
+import { replace } from '../../model/replace.js';
 import { createWorld, type World } from '../../../deploy/testing/simulated/world.js';
 import type { changeMachine } from '../../../machines/members/change.machine.js';
 import type { Ending } from '../../../machines/node-lifecycle.machine.js';

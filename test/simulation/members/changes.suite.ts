@@ -7,7 +7,7 @@ import { memberId } from '../../../machines/common/raft-types.js';
 import { ANONYMOUS } from '../../../machines/common/api/principal.js';
 import { DamagedError, RemovedError } from '../../../store/errors.js';
 import type { Answer } from '../../../transport/ports/client-api.js';
-import { replace } from '../checks/committed-log.js';
+import { replace } from '../../model/replace.js';
 import type { ClusterTwist } from '../engine/cluster.js';
 import { announced, volunteer } from './machines.js';
 import { type Scene, scripted } from './scene.js';

@@ -6,7 +6,7 @@ import { hex16 } from '../../../machines/common/base/bytes.js';
 import { index, memberId, term } from '../../../machines/common/raft-types.js';
 import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
 import { LOG_DIRECTORY } from '../../../store/log/log-segments.js';
-import { replace } from '../checks/committed-log.js';
+import { replace } from '../../model/replace.js';
 import { must } from '../checks/failure.js';
 import { postToRaft } from '../engine/cluster-script.js';
 import type { ClusterMember, ClusterTwist } from '../engine/cluster.js';

@@ -6,7 +6,7 @@ import type { Configuration, Member, MemberId, PeerMessage } from '../../../mach
 import { changeMachine } from '../../../machines/members/change.machine.js';
 import { type ChangeProposal, decide, type Decision } from '../../../machines/members/policy.js';
 import type { Intent, View } from '../../../machines/members/types.js';
-import { replace } from '../checks/committed-log.js';
+import { replace } from '../../model/replace.js';
 import type { ClusterTwist } from '../engine/cluster.js';
 
 export const deciding =

@@ -11,7 +11,7 @@ import { decodeSegmentHead, LOG_DIRECTORY } from '../../../store/log/log-segment
 import type { AppliedEntry, KvStore, LogStore } from '../../../store/ports.js';
 import type { Disk, Engine, EngineFactory, EngineWrite } from '../../../store/engine/ports.js';
 import type { Answer, PendingRequest, ClientApi, ClientApiHandlers } from '../../../transport/ports/client-api.js';
-import { replace } from '../checks/committed-log.js';
+import { replace } from '../../model/replace.js';
 
 /** The log's files are written and never synced. */
 export const unsyncedLog = (disk: Disk): Disk =>

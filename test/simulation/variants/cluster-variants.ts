@@ -48,7 +48,7 @@ import {
   playWiped,
   type Script,
 } from './scripted-variants.js';
-import { replace } from '../checks/committed-log.js';
+import { replace } from '../../model/replace.js';
 
 export interface ClusterVariant {
   readonly level: 'cluster';

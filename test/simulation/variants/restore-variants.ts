@@ -4,7 +4,7 @@ import { hex16 } from '../../../machines/common/base/bytes.js';
 import type { Disk } from '../../../store/engine/ports.js';
 import { type ImportSource, importState } from '../../../store/restore/import-state.js';
 import { restoreDirectory } from '../../../store/restore/restore-directory.js';
-import { replace } from '../checks/committed-log.js';
+import { replace } from '../../model/replace.js';
 import { must } from '../checks/failure.js';
 import type { ClusterMember, ClusterTwist } from '../engine/cluster.js';
 import { createIncarnation } from '../../../deploy/testing/simulated/incarnation.js';

@@ -60,7 +60,7 @@ const playLateAnswers =
 export const playLateAnswer = playLateAnswers(false);
 export const playEarlierIncarnation = playLateAnswers(true);
 
-/** A member is killed in a flush, after the first write to its engine: whatever that holds, it must be a whole state. */
+/** A member is killed after the first engine write of a flush, which must have left a whole state. */
 export const playKilledFlush: Script = (seed, twist) =>
   playCluster(seed, twist, async (stage) => {
     const { cluster } = stage;

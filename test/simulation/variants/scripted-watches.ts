@@ -15,7 +15,7 @@ import { onlyTwoHaveIt, playCluster, type Stage, trimBeyond } from '../engine/cl
 import { clients } from '../engine/client-api.js';
 import { must, type SimulationFailure } from '../checks/failure.js';
 import { createIncarnation } from '../../../deploy/testing/simulated/incarnation.js';
-import { replace } from '../checks/committed-log.js';
+import { replace } from '../../model/replace.js';
 import { judgeWatched } from '../checks/watch-check.js';
 
 const everything = Uint8Array.of(0);

@@ -7,7 +7,7 @@ import type { ClusterTwist, IncarnationTwist } from '../engine/cluster.js';
 import type { ClusterVariant } from './cluster-variants.js';
 import { playLeaderReturns, playRenewalAfterPause } from './scripted-leases.js';
 import { playSwitched } from './scripted-watches.js';
-import { replace } from '../checks/committed-log.js';
+import { replace } from '../../model/replace.js';
 
 const withKv = (change: (kv: KvStore) => Partial<KvStore>): IncarnationTwist => ({
   ports: (ports) => ({ ...ports, kv: replace(ports.kv, change(ports.kv)) }),

@@ -3,7 +3,7 @@ import type { NodePorts, NodeSettings } from '../../../actors/ports.js';
 import { clientOver } from '../../../client/client.js';
 import { hex16 } from '../../../machines/common/base/bytes.js';
 import { MemoryLink } from '../../../transport/memory/link.js';
-import { replace } from '../checks/committed-log.js';
+import { replace } from '../../model/replace.js';
 import { must } from '../checks/failure.js';
 import { clients } from '../engine/client-api.js';
 import { playCluster, type Stage } from '../engine/cluster-script.js';

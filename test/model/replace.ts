@@ -1,0 +1,15 @@
+/** Changes a real part in a few places, for a test. */
+
+/** An object with some methods replaced; the others keep their `this`. What is no method is read when asked for. */
+export function replace<T extends object>(original: T, changes: Partial<T>): T {
+  const result = Object.defineProperties({}, Object.getOwnPropertyDescriptors(changes)) as T;
+  for (let part: object = original; part !== Object.prototype; part = Object.getPrototypeOf(part) as object) {
+    for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(part))) {
+      if (Object.hasOwn(result, name) || name === 'constructor') continue;
+      if (typeof value === 'function')
+        Object.defineProperty(result, name, { value: (value as () => unknown).bind(original) });
+      else Object.defineProperty(result, name, { get: () => original[name as keyof T] });
+    }
+  }
+  return result;
+}
