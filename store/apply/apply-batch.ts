@@ -2,7 +2,7 @@
 import { decodeCommand } from '../../machines/common/formats/codec.js';
 import type { Command, CommandResult } from '../../machines/common/api/commands.js';
 import { limits } from '../../machines/common/limits.js';
-import type { Entry, Index } from '../../machines/common/raft-types.js';
+import type { Entry, Index, Revision } from '../../machines/common/raft-types.js';
 import { pairBytes } from '../../machines/common/api/sizes.js';
 import { RECORD_WORK, workOfBytes } from '../../machines/common/base/time-slices.js';
 import type { Pending } from '../state/write-batch.js';
@@ -55,17 +55,15 @@ export async function applyBatch(
 
 /** [safety] In one step, the entry's revision becomes the applied one and a part of the next flush. */
 function commit(state: StoreState, entry: Entry, { result, record, executed }: Step, pending: Pending): AppliedEntry {
-  const { changes, leases } = state.overlay.commit();
+  const changes = state.overlay.commit();
+  const leases = state.leases.changes;
+  if (record !== null) state.requests.add(record);
+  for (const table of state.tables) table.commit(entry.index);
   // The first change counts without its overhead, so a single put weighs no more than its entry.
   let bytes = -limits.key_memory_bytes;
   for (const change of changes) {
     pending.changes.push(change);
     bytes += limits.key_memory_bytes + pairBytes(change.kv);
-  }
-  for (const change of leases) pending.leases.push(change);
-  if (record !== null) {
-    state.requests.add(record);
-    pending.records.push(record);
   }
   if (entry.kind === 'configuration')
     pending.configuration = { index: entry.index, configuration: entry.configuration };
@@ -83,7 +81,7 @@ async function applyCommand(state: StoreState, index: number, command: Command, 
   const { overlay, requests, pace } = state;
   const { request, operation } = command;
   const digest = request === null ? 0 : digestOf(operation);
-  const known = request === null ? null : requests.lookup(request, digest, index, overlay.revision);
+  const known = request === null ? null : requests.lookup(request, digest, index, overlay.revision as Revision);
   if (known !== null) return { result: known, record: null };
   const executed = await execute({ state, pace, share: UNCOUNTED, answer }, command);
   const result = answer.isGivenUp ? truncated(executed) : executed;

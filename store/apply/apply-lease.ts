@@ -9,7 +9,7 @@ import type { StoreState } from '../state/store-state.js';
 export function applyGrant(state: StoreState, id: bigint, ttl_ms: number): CommandResponse<'lease.grant'> | ErrorName {
   const { overlay, leases } = state;
   if (leases.get(id) !== undefined) return 'LeaseExist';
-  overlay.setLease(id, { id, ttl_ms, remaining_ms: 0 });
+  leases.set(id, { id, ttl_ms, remaining_ms: 0 });
   return { revision: overlay.revision as Revision, id, ttl_ms };
 }
 
@@ -18,7 +18,7 @@ export async function applyRevoke({ overlay, leases, pace }: StoreState, id: big
   if (leases.get(id) === undefined) return 'LeaseNotFound';
   const cause = expired ? 'lease expired' : 'lease revoked';
   for (const keys of leases.keysOf(id)) await overlay.delete(keys, cause, pace);
-  overlay.setLease(id, null);
+  leases.set(id, null);
   return { revision: overlay.visibleRevision as Revision };
 }
 
@@ -26,7 +26,7 @@ export async function applyRevoke({ overlay, leases, pace }: StoreState, id: big
 export function applyCheckpoint({ overlay, leases }: StoreState, checkpoints: readonly LeaseCheckpoint[]) {
   for (const { id, remaining_ms } of checkpoints) {
     const lease = leases.get(id);
-    if (lease !== undefined) overlay.setLease(id, { ...lease, remaining_ms });
+    if (lease !== undefined) leases.set(id, { ...lease, remaining_ms });
   }
   return { revision: overlay.revision as Revision };
 }
@@ -38,8 +38,8 @@ export function errorInLease({ leases }: StoreState, { lease, ttl_ms }: PutReque
 }
 
 /** Creates the lease of a put with a TTL. Two puts of one transaction that name the same lease share it. */
-export function makeOwnLease({ leases, overlay }: StoreState, { lease, ttl_ms }: PutRequest): bigint {
+export function makeOwnLease({ leases }: StoreState, { lease, ttl_ms }: PutRequest): bigint {
   if (ttl_ms === 0) return 0n;
-  if (leases.get(lease) === undefined) overlay.setLease(lease, { id: lease, ttl_ms, remaining_ms: 0 });
+  if (leases.get(lease) === undefined) leases.set(lease, { id: lease, ttl_ms, remaining_ms: 0 });
   return lease;
 }

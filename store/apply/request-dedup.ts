@@ -5,10 +5,14 @@
 import type { RequestId } from '../../machines/common/api/store-types.js';
 import type { CommandResult } from '../../machines/common/api/commands.js';
 import { limits } from '../../machines/common/limits.js';
+import { EMPTY } from '../../machines/common/base/bytes.js';
+import type { Revision } from '../../machines/common/raft-types.js';
 import { BytesReader, makeWriter } from '../state/varint.js';
 import { readResult, type RecordedResult } from './recorded-result.js';
-import { toLatin1 } from '../state/keys.js';
+import { numberKey, numberOfKey, prefixRange, requestsPrefix, toLatin1 } from '../state/keys.js';
 import { ClientRequests } from './client-requests.js';
+import type { Engine, EnginePair, EngineWrite } from '../engine/ports.js';
+import { PAGE_BYTES, type Pages, type ReplicatedTable, ROW_BYTES, type TableFlush } from '../state/replicated-table.js';
 
 /** [safety] Replicated state, not a flag: this length is part of command version 1. */
 const WINDOW = limits.request_window_entries;
@@ -21,22 +25,6 @@ export interface RequestRecord {
   readonly number: number;
   readonly digest: number;
   readonly result: RecordedResult;
-}
-
-/** The recorded result of a request, or null if it is new and must be applied. */
-export type Answer = CommandResult | null;
-
-export interface RequestTable {
-  /** The answer for a request met at log index `index`; `error` decisions carry the store's `revision`. */
-  lookup(request: RequestId, digest: number, index: number, revision: number): Answer;
-  add(record: RequestRecord): void;
-  /** Drops the records that no entry after `applied` can look up. */
-  trim(applied: number): void;
-  /** The records up to `applied` that a later entry could look up, oldest first. */
-  remembered(applied: number): Iterable<RequestRecord>;
-  readonly size: number;
-  /** About what the records take when they are stored. */
-  readonly bytes: number;
 }
 
 /** Records with an index at or below it are forgotten by the entry at `index`. */
@@ -57,73 +45,95 @@ const NUMBERS_BYTES = 16;
 const storedBytes = ({ client, result }: RequestRecord): number =>
   NUMBERS_BYTES + client.length + (typeof result === 'number' ? 0 : result.length);
 
-export function makeRequestTable(): RequestTable {
-  const clients = new Map<string, ClientRequests<RequestRecord>>();
-  /** The first `dropped` slots are empty. */
-  let order: (RequestRecord | undefined)[] = [];
-  let dropped = 0;
-  let bytes = 0;
+export class RequestTable implements ReplicatedTable {
+  readonly #clients = new Map<string, ClientRequests<RequestRecord>>();
+  /** Oldest first. The first `#dropped` slots are empty. */
+  #order: (RequestRecord | undefined)[] = [];
+  #dropped = 0;
+  #record_bytes = 0;
+  /** Its rows in the engine, oldest first, by the index that each ends at. */
+  readonly #rows: number[] = [];
 
-  const forget = (record: RequestRecord): void => {
-    const numbers = clients.get(record.client);
-    numbers?.remove(record);
-    bytes -= storedBytes(record);
-    if (numbers?.isEmpty) clients.delete(record.client);
-  };
+  get bytes(): number {
+    return this.#record_bytes + this.#rows.length * ROW_BYTES;
+  }
 
-  return {
-    get size() {
-      return order.length - dropped;
-    },
-    get bytes() {
-      return bytes;
-    },
-    lookup(request, digest, index, revision) {
-      const oldest = oldestForgotten(index);
-      const known = clients.get(clientName(request.client))?.get(request.number);
-      const error = (name: 'RequestIdReused' | 'RequestExpired'): CommandResult =>
-        ({ type: 'error', error: name, revision }) as CommandResult;
-      if (known !== undefined && known.index > oldest) {
-        return known.digest === digest ? readResult(known.result) : error('RequestIdReused');
+  /** The result for a request met at log index `index`, or null if it is new and must be applied. */
+  lookup(request: RequestId, digest: number, index: number, revision: Revision): CommandResult | null {
+    const oldest = oldestForgotten(index);
+    const known = this.#clients.get(clientName(request.client))?.get(request.number);
+    if (known !== undefined && known.index > oldest) {
+      return known.digest === digest ? readResult(known.result) : { type: 'error', error: 'RequestIdReused', revision };
+    }
+    // [safety] A request first sent before the window began may have been applied and forgotten.
+    return request.since < oldest ? { type: 'error', error: 'RequestExpired', revision } : null;
+  }
+
+  add(record: RequestRecord): void {
+    let numbers = this.#clients.get(record.client);
+    if (numbers === undefined) this.#clients.set(record.client, (numbers = new ClientRequests()));
+    numbers.add(record);
+    this.#order.push(record);
+    this.#record_bytes += storedBytes(record);
+  }
+
+  async load(engine: Engine, index: number): Promise<void> {
+    const oldest = oldestForgotten(index);
+    for await (const rows of engine.iterate(...prefixRange(requestsPrefix), PAGE_BYTES)) {
+      for (const [key, row] of rows) {
+        this.#rows.push(numberOfKey(key));
+        for (const record of decodeRecords(row)) if (record.index > oldest) this.add(record);
       }
-      // [safety] A request first sent before the window began may have been applied and forgotten.
-      return request.since < oldest ? error('RequestExpired') : null;
-    },
-    add(record) {
-      let numbers = clients.get(record.client);
-      if (numbers === undefined) {
-        numbers = new ClientRequests();
-        clients.set(record.client, numbers);
-      }
-      numbers.add(record);
-      order.push(record);
-      bytes += storedBytes(record);
-    },
-    trim(applied) {
-      const oldest = oldestForgotten(applied);
-      while (dropped < order.length && (order[dropped] as RequestRecord).index <= oldest) {
-        forget(order[dropped] as RequestRecord);
-        order[dropped++] = undefined;
-      }
-      if (dropped < 1024 || dropped < order.length / 2) return;
-      order = order.slice(dropped);
-      dropped = 0;
-    },
-    *remembered(applied) {
-      const oldest = oldestForgotten(applied);
-      for (let i = dropped; i < order.length; i++) {
-        const record = order[i] as RequestRecord;
-        if (record.index > applied) return;
-        if (record.index > oldest) yield record;
-      }
-    },
-  };
+    }
+  }
+
+  commit(): void {
+    // A record names its entry itself.
+  }
+
+  flush(index: number): TableFlush {
+    const oldest = oldestForgotten(index);
+    const kept = this.#rows.findIndex((to) => to > oldest);
+    const records = this.#between(this.#rows.at(-1) ?? 0, index);
+    const forgotten = this.#rows.splice(0, kept < 0 ? this.#rows.length : kept);
+    const writes = forgotten.map((to): EngineWrite => ({ type: 'delete', key: numberKey(requestsPrefix, to) }));
+    if (records.length > 0) {
+      writes.push({ type: 'put', key: numberKey(requestsPrefix, index), value: encodeRecords(records) });
+      this.#rows.push(index);
+    }
+    return { writes, done: () => this.#forget(oldest) };
+  }
+
+  /** The records, and not the rows: these end where this member happened to flush. */
+  hashed(_engine: Engine, index: number): readonly Pages[] {
+    const page: EnginePair[] = [[EMPTY, encodeRecords(this.#between(oldestForgotten(index), index))]];
+    return [[page]];
+  }
+
+  /** The records of the entries after `after`, up to `last`. */
+  #between(after: number, last: number): readonly RequestRecord[] {
+    const end = (index: number): number => this.#order.findLastIndex((each) => (each?.index ?? 0) <= index) + 1;
+    return this.#order.slice(end(after), end(last)) as RequestRecord[];
+  }
+
+  #forget(oldest: number): void {
+    for (let record; (record = this.#order[this.#dropped]) !== undefined && record.index <= oldest; ) {
+      const numbers = this.#clients.get(record.client);
+      numbers?.remove(record);
+      if (numbers?.isEmpty) this.#clients.delete(record.client);
+      this.#record_bytes -= storedBytes(record);
+      this.#order[this.#dropped++] = undefined;
+    }
+    if (this.#dropped < 1024 || this.#dropped < this.#order.length / 2) return;
+    this.#order = this.#order.slice(this.#dropped);
+    this.#dropped = 0;
+  }
 }
 
 const writer = makeWriter();
 
 /** Many records in one row. */
-export function encodeRecords(records: Iterable<RequestRecord>): Buffer {
+function encodeRecords(records: Iterable<RequestRecord>): Buffer {
   for (const record of records) {
     writer.number(record.index);
     writer.latin1(record.client);
@@ -140,8 +150,8 @@ export function encodeRecords(records: Iterable<RequestRecord>): Buffer {
   return writer.take();
 }
 
-/** The outcomes are views of `row`: its records are forgotten at about the same time. */
-export function* decodeRecords(row: Uint8Array): Iterable<RequestRecord> {
+/** The results are views of `row`: its records are forgotten at about the same time. */
+function* decodeRecords(row: Uint8Array): Iterable<RequestRecord> {
   const reader = new BytesReader(row);
   while (!reader.done) {
     const index = reader.number();

@@ -4,20 +4,12 @@
  */
 import SortedBTree from 'sorted-btree';
 import type { DeleteCause, KeyValue } from '../../machines/common/api/store-types.js';
-import type { Lease } from '../../machines/common/api/leases.js';
 import { invariant } from '../../machines/common/base/invariant.js';
 import { limits } from '../../machines/common/limits.js';
 import { type Pace, RECORD_WORK } from '../../machines/common/base/time-slices.js';
 import { manyFromLatin1 } from '../state/keys.js';
 import type { LeaseTable } from '../state/lease-table.js';
-import type { LeaseChange } from '../ports.js';
 import { type Change, tombstoneOf } from '../state/revision-record.js';
-
-/** What one command changed. */
-export interface Committed {
-  readonly changes: readonly Change[];
-  readonly leases: readonly LeaseChange[];
-}
 
 type SortedKeys = SortedBTree.default<string, undefined>;
 
@@ -33,7 +25,6 @@ export class StateOverlay {
   compact_revision: number;
   /** The current command's changes so far. */
   changes: Change[] = [];
-  #leaseChanges: LeaseChange[] = [];
   /** Oldest first. Most keys have one change, which then needs no list. */
   #byKey = new Map<string, Change | Change[]>();
   /** Keys are sorted only when a range needs them. */
@@ -41,7 +32,7 @@ export class StateOverlay {
   #unsorted: string[] = [];
 
   constructor(
-    readonly leases: LeaseTable,
+    private readonly leases: LeaseTable,
     flushed: Pick<StateOverlay, 'revision' | 'compact_revision'>,
   ) {
     this.revision = flushed.revision;
@@ -101,18 +92,11 @@ export class StateOverlay {
     if (known === undefined) this.#unsorted.push(key);
   }
 
-  /** Makes, changes or ends a lease. */
-  setLease(id: bigint, after: Lease | null): void {
-    this.#leaseChanges.push({ id, before: this.leases.get(id) ?? null, after });
-    this.leases.set(id, after);
-  }
-
   /** Ends the current command and returns its changes. */
-  commit(): Committed {
-    const done = { changes: this.changes, leases: this.#leaseChanges };
+  commit(): readonly Change[] {
+    const done = this.changes;
     this.revision = this.visibleRevision;
     this.changes = [];
-    this.#leaseChanges = [];
     return done;
   }
 

@@ -1,6 +1,8 @@
 /** Converts the store's rows to etcd's entries, bytes to bytes, in the buffer of the page that they go into. */
 import type { TreeWriter } from '../bolt/tree-writer.js';
 import { DamagedStateError } from '../errors.js';
+import { leasePrefix, prefixRange } from '../state/keys.js';
+import type { Tables } from '../state/store-state.js';
 import { recordLayout } from '../state/revision-record.js';
 import { kvTags, leaseTags, readNumber, readUint32, REVISION_KEY_BYTES, SEPARATOR, TOMBSTONE_MARK } from './layout.js';
 import { writeField } from './protobuf.js';
@@ -8,6 +10,21 @@ import { writeField } from './protobuf.js';
 /** More than an entry needs for its bbolt key, tags, lengths and numbers. */
 const OVERHEAD_BYTES_MAX = 80;
 const UINT32 = 2 ** 32;
+
+/** The rows of a table that make up one of etcd's buckets. */
+export interface TableBucket {
+  readonly name: string;
+  readonly range: readonly [from: Uint8Array, to: Uint8Array];
+  /** How many the engine must hold. */
+  readonly count: number;
+  readonly put: (tree: TreeWriter, row: Uint8Array, value: Uint8Array) => void;
+}
+
+/** As flushed now. etcd has no place for request records. */
+export const bucketsOf = ({ leases }: Tables): Record<keyof Tables, readonly TableBucket[]> => ({
+  requests: [],
+  leases: [{ name: 'lease', range: prefixRange(leasePrefix), count: leases.flushed_size, put: putLease }],
+});
 
 /** Writes the big-endian 64-bit number at `from` as a field. A negative one needs no special care. */
 const copyField = (bytes: Buffer, at: number, tag: number, source: Uint8Array, from: number): number =>
@@ -64,7 +81,7 @@ function moveField(bytes: Buffer, at: number, tag: number, from: number, to: num
 }
 
 /** `row` is `l <id:8>`, and `times` is `ttl:8 | remaining:8` in milliseconds. */
-export function putLease(tree: TreeWriter, row: Uint8Array, times: Uint8Array): void {
+function putLease(tree: TreeWriter, row: Uint8Array, times: Uint8Array): void {
   if (row.length !== 9 || times.length !== 16) refuseRow(row, 'a lease');
   const start = tree.reserve(OVERHEAD_BYTES_MAX);
   const { bytes } = tree;

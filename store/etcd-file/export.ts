@@ -12,11 +12,11 @@ import { holdLaterSweeps } from '../state/compaction.js';
 import type { Mark } from '../state/index-journal.js';
 import { countFrom, isAliveAt, isNewestAt } from '../state/key-history.js';
 import { FIRST_KEY, PAST_LAST_KEY } from '../state/key-index.js';
-import { leasePrefix, prefixRange, revisionPrefix } from '../state/keys.js';
+import { prefixRange, revisionPrefix } from '../state/keys.js';
 import { keyOfRecord } from '../state/revision-record.js';
 import type { StoreState } from '../state/store-state.js';
 import { ExportFile } from './export-file.js';
-import { checkChange, putChange, putLease } from './export-rows.js';
+import { bucketsOf, checkChange, putChange, type TableBucket } from './export-rows.js';
 import { compactionMarks, encodeRevisionKey, readNumber, readUint32 } from './layout.js';
 
 /** The rows of one slice. */
@@ -25,6 +25,8 @@ const SLICE_BYTES = 256 * 1024;
 const GROWTH_BYTES = 32;
 
 type Rows = AsyncIterator<readonly EnginePair[], unknown>;
+
+type Bucket = TableBucket & { readonly rows: Rows };
 
 /** The state at one instant. */
 interface View {
@@ -35,13 +37,13 @@ interface View {
   /** Whether the rows are free of what the compaction removes. */
   readonly isSwept: boolean;
   readonly changeRows: Rows;
-  readonly leaseRows: Rows;
+  readonly buckets: readonly Bucket[];
   /** Until this is called, the key index has all that the view's compaction keeps. */
   readonly releaseIndex: () => void;
 }
 
 export async function exportState(state: StoreState, clock: Clock, target: ExportTarget): Promise<ExportResult> {
-  // [safety] Serialized with writes, so that keys, leases and marks describe the same state.
+  // [safety] Serialized with writes, so that keys, tables and marks describe the same state.
   const view = await state.inTurn(async () => takeView(state));
   const { mark, keys, leases } = view;
   const { revision, compact_revision } = mark;
@@ -49,11 +51,11 @@ export async function exportState(state: StoreState, clock: Clock, target: Expor
   try {
     const changes = await countChanges(view, clock, file);
     checkCount('records', await copyChanges(view, file), changes);
-    checkCount('leases', await copyLeases(view, file), leases);
+    for (const bucket of view.buckets) await copyBucket(state, bucket, file);
   } finally {
     view.releaseIndex();
     // A failure here must not hide the one that ended the export.
-    await Promise.allSettled([view.changeRows, view.leaseRows].map(async (rows) => rows.return?.()));
+    await Promise.allSettled([view.changeRows, ...view.buckets.map(({ rows }) => rows)].map(async (rows) => rows.return?.()));
   }
   // [safety] Without the marks, etcd answers reads of compacted revisions, and forgets a jump of the revision.
   for (const name of compact_revision < 0 ? [] : compactionMarks) {
@@ -66,14 +68,16 @@ export async function exportState(state: StoreState, clock: Clock, target: Expor
 function takeView(state: StoreState): View {
   checkOpen(state);
   const { engine, flushed } = state;
+  const rowsIn = (range: TableBucket['range']): Rows => engine.iterate(...range, SLICE_BYTES)[Symbol.asyncIterator]();
+  const buckets = Object.values(bucketsOf(state)).flat();
   return {
     state,
     mark: flushed,
     keys: state.index.alive,
-    leases: state.flushed_leases,
+    leases: state.leases.flushed_size,
     isSwept: state.finished_compaction >= flushed.compact_revision,
-    changeRows: engine.iterate(...prefixRange(revisionPrefix), SLICE_BYTES)[Symbol.asyncIterator](),
-    leaseRows: engine.iterate(...prefixRange(leasePrefix), SLICE_BYTES)[Symbol.asyncIterator](),
+    changeRows: rowsIn(prefixRange(revisionPrefix)),
+    buckets: buckets.map((bucket) => ({ ...bucket, rows: rowsIn(bucket.range) })),
     releaseIndex: holdLaterSweeps(state),
   };
 }
@@ -148,13 +152,13 @@ function isKept({ state, mark }: View, main: number, sub: number, record: Uint8A
   return history !== undefined && isNewestAt(history, mark.compact_revision, main, sub);
 }
 
-async function copyLeases({ state, leaseRows }: View, file: ExportFile): Promise<number> {
-  const tree = file.database.bucket('lease');
+async function copyBucket(state: StoreState, { name, rows, count, put }: Bucket, file: ExportFile): Promise<void> {
+  const tree = file.database.bucket(name);
   let copied = 0;
-  const copy = (row: Uint8Array, times: Uint8Array): void => {
-    putLease(tree, row, times);
+  const copy = (row: Uint8Array, value: Uint8Array): void => {
+    put(tree, row, value);
     copied++;
   };
-  while (await visitSlice(state, leaseRows, copy)) await file.step('writing');
-  return copied;
+  while (await visitSlice(state, rows, copy)) await file.step('writing');
+  checkCount(`${name}s`, copied, count);
 }

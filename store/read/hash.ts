@@ -4,9 +4,7 @@ import type { HashKvResult, StoredConfiguration } from '../../machines/common/ap
 import type { Index, Revision } from '../../machines/common/raft-types.js';
 import { isNewestAt } from '../state/key-history.js';
 import {
-  attachmentPrefix,
   journalPrefix,
-  leasePrefix,
   numberKey,
   numberOfKey,
   partOfKey,
@@ -14,16 +12,13 @@ import {
   revisionPrefix,
 } from '../state/keys.js';
 import type { Mark } from '../state/index-journal.js';
-import type { EnginePair } from '../engine/ports.js';
+import type { Pages } from '../state/replicated-table.js';
 import { resolveRevision } from './reads.js';
-import { encodeRecords } from '../apply/request-dedup.js';
 import { keyOfRecord } from '../state/revision-record.js';
 import { encodeStoredConfiguration, type StoreState } from '../state/store-state.js';
 
 /** Not 0, which etcd's tools take for "no hash"; an empty store has a hash too. */
 const EMPTY = crc32c(revisionPrefix);
-
-type Pages = AsyncIterable<readonly EnginePair[]>;
 
 export async function hashKv(state: StoreState, requested: number): Promise<HashKvResult> {
   for (;;) {
@@ -42,25 +37,22 @@ export async function hashState(state: StoreState): Promise<{ readonly applied: 
     // Serialized with writes, so that the iterators and the mark describe the same state.
     const taken = await state.inTurn(async () => ({
       mark: state.flushed,
-      hash: hashRest(state.flushed, state.configuration, encodeRecords(state.requests.remembered(state.flushed.index))),
-      leases: [
-        state.engine.iterate(...prefixRange(leasePrefix)),
-        state.engine.iterate(...prefixRange(attachmentPrefix)),
-      ],
+      hash: hashRest(state.flushed, state.configuration),
+      tables: state.tables.flatMap((table) => table.hashed(state.engine, state.flushed.index)),
       pages: state.engine.iterate(...prefixRange(revisionPrefix)),
     }));
     const { index, revision, compact_revision } = taken.mark;
     let start = taken.hash;
-    for (const pages of taken.leases) start = await hashPairs(pages, start);
+    for (const pages of taken.tables) start = await hashPairs(pages, start);
     const hash = await hashRecords(state, taken.pages, compact_revision, revision, start);
     if (state.flushed.compact_revision === compact_revision) return { applied: index as Index, hash };
   }
 }
 
-function hashRest(mark: Mark, configuration: StoredConfiguration, requests: Uint8Array): number {
+function hashRest(mark: Mark, configuration: StoredConfiguration): number {
   const numbers = [mark.index, mark.term, mark.revision, mark.compact_revision + 1];
   const start = numbers.reduce((hash, number) => crc32c(numberKey(journalPrefix, number), hash), 0);
-  return crc32c(requests, crc32c(encodeStoredConfiguration(configuration), start));
+  return crc32c(encodeStoredConfiguration(configuration), start);
 }
 
 async function hashPairs(pages: Pages, start: number): Promise<number> {

@@ -9,12 +9,13 @@ import type { Engine, EngineWrite } from '../engine/ports.js';
 import { EMPTY_MARK, type Mark, page } from '../state/index-journal.js';
 import { isDeleted, locationAt, type RevisionLocation } from '../state/key-history.js';
 import { numberPartKey, pagePrefix, toLatin1 } from '../state/keys.js';
-import { leaseWrite, moveWrites } from '../state/lease-table.js';
-import { newLeaseIds } from '../state/rebase.js';
+import { moveWrites } from '../state/lease-table.js';
+import { withNewIds } from '../state/rebase.js';
 import { decodeRecord, encodeRecord, revisionKey } from '../state/revision-record.js';
-import { type Base, baseKey, EMPTY_BASE, encodeJson } from '../state/store-state.js';
+import { type Base, baseKey, EMPTY_BASE, encodeJson, newTables } from '../state/store-state.js';
 import { BulkWriter } from './bulk-writer.js';
 import { ChangeList } from './change-list.js';
+import type { ReplicatedTable } from '../state/replicated-table.js';
 
 export type ImportSource = Pick<EtcdFile, 'sha256' | 'revision' | 'compact_revision' | 'leases' | 'history'>;
 
@@ -48,14 +49,17 @@ export async function importState(
 ): Promise<Imported> {
   const digest = createHash('sha256').update(`${file.sha256} ${revision_jump}`).digest('hex').slice(0, 32);
   const stored = new Map(Array.from(file.leases(), (lease) => [lease.id, lease]));
-  const leases = revision_jump > 0 ? withNewIds(stored, digest) : stored;
+  const leases = revision_jump > 0 ? withNewIds(stored.values(), digest) : stored;
   const writer = new BulkWriter(engine, step);
   const state: Import = { writer, changes: new ChangeList(), leases, attached: new Map() };
   try {
     const counts = await writeHistory(state, file);
     const { keys, detached, ...pages } = await writeKeys(state, engine);
-    for (const after of leases.values()) {
-      if (writer.add(leaseWrite({ id: after.id, before: null, after }))) await writer.send();
+    const tables = newTables();
+    for (const lease of leases.values()) tables.leases.set(lease.id, lease);
+    for (const table of Object.values<ReplicatedTable>(tables)) {
+      table.commit(0);
+      for (const write of table.flush(0).writes) if (writer.add(write)) await writer.send();
     }
     const revision = file.revision + revision_jump;
     // [safety] Clients may have seen revisions that the file lacks. None of them is ever given another meaning.
@@ -67,12 +71,6 @@ export async function importState(
   } finally {
     await writer.idle();
   }
-}
-
-/** Each gets its full TTL, because it may have been renewed after the file was saved. */
-function withNewIds(leases: ReadonlyMap<bigint, Lease>, seed: string): ReadonlyMap<bigint, Lease> {
-  const ids = newLeaseIds({ all: () => leases.values(), get: (id) => leases.get(id) }, seed);
-  return new Map(Array.from(leases, ([id, lease]) => [id, { ...lease, id: ids.get(id) as bigint, remaining_ms: 0 }]));
 }
 
 /** Records that count as compacted are written too: the node's compaction removes them. */

@@ -7,29 +7,15 @@
 import SortedBTree from 'sorted-btree';
 import type { Lease } from '../../machines/common/api/leases.js';
 import { invariant } from '../../machines/common/base/invariant.js';
-import { attachmentPrefix, fromLatin1, leaseKey, leasePrefix, prefixRange } from './keys.js';
+import { asBuffer, attachmentPrefix, fromLatin1, leaseKey, leasePrefix, prefixRange, readLatin1 } from './keys.js';
 import type { LeaseChange } from '../ports.js';
-import type { Engine, EngineWrite } from '../engine/ports.js';
+import type { Engine, EnginePair, EngineWrite } from '../engine/ports.js';
+import { PAGE_BYTES, type Pages, type ReplicatedTable, ROW_BYTES, type TableFlush } from './replicated-table.js';
 
 /** A key that went from one lease to another; 0 is none. */
 export interface Move {
   readonly from: bigint;
   readonly to: bigint;
-}
-
-export interface LeaseTable {
-  get(id: bigint): Lease | undefined;
-  /** 0 for none. */
-  leaseOf(key: string): bigint;
-  /** In order, in slices, as they are at the call. */
-  keysOf(id: bigint): Iterable<readonly string[]>;
-  countOf(id: bigint): number;
-  all(): Iterable<Lease>;
-  readonly size: number;
-  /** The bytes of all attached keys, with `overhead` for each. */
-  attachedBytes(overhead: number): number;
-  set(id: bigint, lease: Lease | null): void;
-  move(key: string, to: bigint): void;
 }
 
 // The package is CommonJS: its class is the `default` of what Node gives as default.
@@ -49,59 +35,98 @@ function* slicesOf(keys: Iterable<string>): Iterable<readonly string[]> {
   if (slice.length > 0) yield slice;
 }
 
-function makeLeaseTable(): LeaseTable {
-  const leases = new Map<bigint, Lease>();
-  const byKey = new Map<string, bigint>();
+export class LeaseTable implements ReplicatedTable {
+  /** Those of the entry that is being applied. */
+  changes: LeaseChange[] = [];
+  /** The number of leases in the engine. */
+  flushed_size = 0;
+  readonly #unflushed: { readonly index: number; readonly changes: readonly LeaseChange[] }[] = [];
+  readonly #leases = new Map<bigint, Lease>();
+  readonly #byKey = new Map<string, bigint>();
   /** Kept sorted: sorting a large lease's keys on demand would block the event loop. */
-  const byLease = new Map<bigint, Tree<string, undefined>>();
-  let key_bytes = 0;
-  return {
-    get: (id) => leases.get(id),
-    leaseOf: (key) => (byKey.size === 0 ? 0n : (byKey.get(key) ?? 0n)),
-    // A clone shares its nodes until one of the two is changed.
-    keysOf: (id) => slicesOf(byLease.get(id)?.clone().keys() ?? []),
-    countOf: (id) => byLease.get(id)?.size ?? 0,
-    all: () => leases.values(),
-    get size() {
-      return leases.size;
-    },
-    attachedBytes: (overhead) => key_bytes + byKey.size * overhead,
-    set(id, lease) {
-      if (lease === null) leases.delete(id);
-      else leases.set(id, lease);
-    },
-    move(key, to) {
-      const from = byKey.get(key);
-      if (from !== undefined) {
-        key_bytes -= key.length;
-        const keys = byLease.get(from);
-        keys?.delete(key);
-        if (keys?.size === 0) byLease.delete(from);
-      }
-      if (to === 0n) {
-        byKey.delete(key);
-        return;
-      }
-      key_bytes += key.length;
-      byKey.set(key, to);
-      const keys = byLease.get(to);
-      if (keys === undefined) byLease.set(to, new BTree([[key, undefined]], order));
-      else keys.set(key, undefined);
-    },
-  };
+  readonly #byLease = new Map<bigint, Tree<string, undefined>>();
+  #key_bytes = 0;
+
+  readonly get = (id: bigint): Lease | undefined => this.#leases.get(id);
+  readonly all = (): Iterable<Lease> => this.#leases.values();
+  /** 0 for none. */
+  readonly leaseOf = (key: string): bigint => (this.#byKey.size === 0 ? 0n : (this.#byKey.get(key) ?? 0n));
+  /** In order, in slices, as they are at the call: a clone shares its nodes until one of the two is changed. */
+  readonly keysOf = (id: bigint) => slicesOf(this.#byLease.get(id)?.clone().keys() ?? []);
+  readonly countOf = (id: bigint): number => this.#byLease.get(id)?.size ?? 0;
+  /** The bytes of all attached keys, with `overhead` for each. */
+  readonly attachedBytes = (overhead: number): number => this.#key_bytes + this.#byKey.size * overhead;
+
+  get size(): number {
+    return this.#leases.size;
+  }
+
+  get bytes(): number {
+    return this.size * (LEASE_BYTES + ROW_BYTES) + this.attachedBytes(ROW_BYTES);
+  }
+
+  /** Makes, changes or ends a lease. */
+  set(id: bigint, after: Lease | null): void {
+    this.changes.push({ id, before: this.get(id) ?? null, after });
+    if (after === null) this.#leases.delete(id);
+    else this.#leases.set(id, after);
+  }
+
+  /** The attachment is flushed with the key's change (`moveWrites`), because one command may move very many. */
+  move(key: string, to: bigint): void {
+    const from = this.#byKey.get(key);
+    if (from !== undefined) {
+      this.#key_bytes -= key.length;
+      const keys = this.#byLease.get(from);
+      keys?.delete(key);
+      if (keys?.size === 0) this.#byLease.delete(from);
+    }
+    if (to === 0n) return void this.#byKey.delete(key);
+    this.#key_bytes += key.length;
+    this.#byKey.set(key, to);
+    const keys = this.#byLease.get(to);
+    if (keys === undefined) this.#byLease.set(to, new BTree([[key, undefined]], order));
+    else keys.set(key, undefined);
+  }
+
+  async load(engine: Engine): Promise<void> {
+    for await (const rows of engine.iterate(...prefixRange(leasePrefix), PAGE_BYTES)) {
+      for (const lease of rows.map(decodeLease)) this.#leases.set(lease.id, lease);
+    }
+    this.flushed_size = this.size;
+    for await (const rows of engine.iterate(...prefixRange(attachmentPrefix), PAGE_BYTES)) {
+      for (const [key] of rows) this.move(readLatin1(key, 9, key.length), asBuffer(key).readBigInt64BE(1));
+    }
+  }
+
+  commit(index: number): void {
+    if (this.changes.length > 0) this.#unflushed.push({ index, changes: this.changes });
+    this.changes = [];
+  }
+
+  flush(index: number): TableFlush {
+    const entries = this.#unflushed.splice(0, this.#unflushed.findLastIndex((each) => each.index <= index) + 1);
+    const changes = entries.flatMap((each) => each.changes);
+    const growth = changes.reduce((sum, { before, after }) => sum + Number(!before) - Number(!after), 0);
+    return { writes: changes.map(leaseWrite), done: () => void (this.flushed_size += growth) };
+  }
+
+  hashed(engine: Engine): readonly Pages[] {
+    return [engine.iterate(...prefixRange(leasePrefix)), engine.iterate(...prefixRange(attachmentPrefix))];
+  }
 }
 
-const ROW_BYTES = 16;
+const LEASE_BYTES = 16;
 /** An engine may take an empty value for none. */
 const ATTACHED = Buffer.from([1]);
 
 const attachmentKey = (id: bigint, key: string): Buffer =>
   Buffer.concat([leaseKey(attachmentPrefix, id), fromLatin1(key)]);
 
-export function leaseWrite({ id, after }: LeaseChange): EngineWrite {
+function leaseWrite({ id, after }: LeaseChange): EngineWrite {
   const key = leaseKey(leasePrefix, id);
   if (after === null) return { type: 'delete', key };
-  const value = Buffer.allocUnsafe(ROW_BYTES);
+  const value = Buffer.allocUnsafe(LEASE_BYTES);
   value.writeBigUInt64BE(BigInt(after.ttl_ms), 0);
   value.writeBigUInt64BE(BigInt(after.remaining_ms), 8);
   return { type: 'put', key, value };
@@ -112,25 +137,8 @@ export function* moveWrites(key: string, { from, to }: Move): Iterable<EngineWri
   if (to !== 0n) yield { type: 'put', key: attachmentKey(to, key), value: ATTACHED };
 }
 
-export async function loadLeases(engine: Engine, page_bytes: number): Promise<LeaseTable> {
-  const table = makeLeaseTable();
-  for await (const rows of engine.iterate(...prefixRange(leasePrefix), page_bytes)) {
-    for (const [key, row] of rows) {
-      const lease = decodeLease(key, row);
-      table.set(lease.id, lease);
-    }
-  }
-  for await (const rows of engine.iterate(...prefixRange(attachmentPrefix), page_bytes)) {
-    for (const [key] of rows) {
-      const bytes = Buffer.from(key.buffer, key.byteOffset, key.byteLength);
-      table.move(bytes.toString('latin1', 9), bytes.readBigInt64BE(1));
-    }
-  }
-  return table;
-}
-
-function decodeLease(key: Uint8Array, row: Uint8Array): Lease {
-  invariant(key.length === 9 && row.length === ROW_BYTES, 'a stored lease is an id and two numbers', {
+function decodeLease([key, row]: EnginePair): Lease {
+  invariant(key.length === 9 && row.length === LEASE_BYTES, 'a stored lease is an id and two numbers', {
     key: key.length,
     row: row.length,
   });

@@ -2,16 +2,16 @@
 import { createHash } from 'node:crypto';
 import type { Clock } from '../../machines/common/base/clock.js';
 import { invariant } from '../../machines/common/base/invariant.js';
+import type { Lease } from '../../machines/common/api/leases.js';
 import type { Rebase } from '../ports.js';
 import type { Engine, EngineWrite } from '../engine/ports.js';
 import { numberOfKey, partOfKey, prefixRange, revisionPrefix, toLatin1 } from './keys.js';
-import { type LeaseTable, moveWrites } from './lease-table.js';
+import { moveWrites } from './lease-table.js';
 import { recoverState } from './recovery.js';
 import { decodeRecord, encodeRecord } from './revision-record.js';
 import type { StoreState } from './store-state.js';
 import { emptyPending, writeBatch } from './write-batch.js';
-
-const PAGE_BYTES = 1024 * 1024;
+import { PAGE_BYTES } from './replicated-table.js';
 
 export async function rebaseState(
   engine: Engine,
@@ -34,14 +34,14 @@ export async function rebaseState(
     configuration: { index, configuration },
   };
   if (revision_jump > 0 && state.leases.size > 0) {
-    const ids = newLeaseIds(state.leases, String(cluster));
-    await reattachKeys(state, ids);
-    for (const before of state.leases.all()) {
-      // The full TTL, because a renewal may be among the lost entries.
-      const after = { ...before, id: ids.get(before.id) as bigint, remaining_ms: 0 };
-      pending.leases.push({ id: before.id, before, after: null }, { id: after.id, before: null, after });
+    const renamed = withNewIds(state.leases.all(), String(cluster));
+    await reattachKeys(state, renamed);
+    for (const [id, lease] of renamed) {
+      state.leases.set(id, null);
+      state.leases.set(lease.id, lease);
     }
   }
+  for (const table of state.tables) table.commit(index);
   await writeBatch(state, pending);
 }
 
@@ -49,24 +49,25 @@ export async function rebaseState(
  * [safety] A lease may have ended in the lost entries, so its holder must not be able to renew it. The new ids depend
  * only on the state and the seed: members that rebase the same state agree.
  */
-export function newLeaseIds(leases: Pick<LeaseTable, 'all' | 'get'>, seed: string): ReadonlyMap<bigint, bigint> {
-  const ids = new Map<bigint, bigint>();
+export function withNewIds(leases: Iterable<Lease>, seed: string): ReadonlyMap<bigint, Lease> {
+  const byOldId = new Map(Array.from(leases, (lease) => [lease.id, lease]));
   let next = BigInt(createHash('sha256').update(seed).digest().readUIntBE(0, 6)) + 2n ** 48n;
-  for (const { id } of leases.all()) {
-    while (leases.get(next) !== undefined) next++;
-    ids.set(id, next++);
+  for (const [id, { ttl_ms }] of byOldId) {
+    while (byOldId.has(next)) next++;
+    // The full TTL, because a renewal may be among the lost entries.
+    byOldId.set(id, { id: next++, ttl_ms, remaining_ms: 0 });
   }
-  return ids;
+  return byOldId;
 }
 
-async function reattachKeys({ engine, leases }: StoreState, ids: ReadonlyMap<bigint, bigint>): Promise<void> {
+async function reattachKeys({ engine, leases }: StoreState, renamed: ReadonlyMap<bigint, Lease>): Promise<void> {
   for await (const rows of engine.iterate(...prefixRange(revisionPrefix), PAGE_BYTES)) {
     const writes: EngineWrite[] = [];
     for (const [row, record] of rows) {
       const main = numberOfKey(row);
       const kv = decodeRecord(record, main);
       const key = toLatin1(kv.key);
-      const lease = ids.get(kv.lease);
+      const lease = renamed.get(kv.lease)?.id;
       if (lease === undefined || leases.leaseOf(key) !== kv.lease) continue;
       const value = encodeRecord({ key, main, sub: partOfKey(row), tombstone: false, kv: { ...kv, lease } });
       writes.push({ type: 'put', key: row, value }, ...moveWrites(key, { from: kv.lease, to: lease }));

@@ -1,5 +1,5 @@
 /**
- * Opens a state: loads the key index from its pages and journal, the request records and the leases, but no values.
+ * Opens a state: loads the key index from its pages and journal, and the replicated tables, but no values.
  * [safety] The chain of applied indexes must be unbroken from the base to its end; otherwise the state is damaged.
  */
 import { limits } from '../../machines/common/limits.js';
@@ -11,16 +11,13 @@ import { type KeyIndex, makeIndexLoader } from './key-index.js';
 import {
   journalPrefix,
   numberKey,
-  numberOfKey,
   numberPartKey,
   pagePrefix,
   prefixRange,
-  requestsPrefix,
 } from './keys.js';
-import { loadLeases } from './lease-table.js';
+import { PAGE_BYTES, type ReplicatedTable } from './replicated-table.js';
 import { DamagedStateError, DirectoryError } from '../errors.js';
 import type { Engine } from '../engine/ports.js';
-import { decodeRecords, makeRequestTable, oldestForgotten, type RequestTable } from '../apply/request-dedup.js';
 import {
   type Base,
   baseKey,
@@ -29,7 +26,8 @@ import {
   decodeJson,
   decodeStoredConfiguration,
   EMPTY_BASE,
-  makeTurns,
+  makeQueue,
+  newTables,
   NOT_CONFIGURED,
   type StoreState,
 } from './store-state.js';
@@ -37,8 +35,6 @@ import { makeReadBudget } from '../read/read-budget.js';
 import { makeValueCache } from './value-cache.js';
 import { RangeCache } from './range-cache.js';
 import { readCompactionRow } from './usage.js';
-
-const PAGE_BYTES = 1024 * 1024;
 
 export async function recoverState(
   engine: Engine,
@@ -48,10 +44,10 @@ export async function recoverState(
   const [baseRow, configurationRow, compactionRow] = await engine.getMany([baseKey, configurationKey, compactionKey]);
   const base = baseRow === undefined ? EMPTY_BASE : readBase(baseRow);
   const index = await loadPages(engine, base);
-  const { written, journal_bytes } = await replayJournal(engine, base, index);
-  const requests = makeRequestTable();
-  const request_rows = await loadRequests(engine, written.index, requests);
-  const leases = await loadLeases(engine, PAGE_BYTES);
+  const { flushed, journal_bytes } = await replayJournal(engine, base, index);
+  const named = newTables();
+  const tables: readonly ReplicatedTable[] = Object.values(named);
+  for (const table of tables) await table.load(engine, flushed.index);
   const cache = makeValueCache(limits.value_cache_bytes);
   const budget = makeReadBudget(clock, {
     read_bytes_max: limits.read_bytes_max,
@@ -59,27 +55,25 @@ export async function recoverState(
     request_memory_bytes_max: memory_bytes_max,
   });
   return {
+    ...named,
+    tables,
     engine,
     index,
-    overlay: new StateOverlay(leases, written),
+    overlay: new StateOverlay(named.leases, flushed),
     pace: makePace(clock),
     memory_bytes_max,
-    leases,
-    applied_index: written.index,
-    requests,
+    applied_index: flushed.index,
     cache,
     ranges: new RangeCache(index, cache, limits.range_cache_bytes),
     budget,
     fetches: new Map(),
     fetch_count: 0,
-    ...readCompactionRow(compactionRow, written),
+    ...readCompactionRow(compactionRow, flushed),
     configuration: configurationRow === undefined ? NOT_CONFIGURED : decodeStoredConfiguration(configurationRow),
     base,
     journal_bytes,
-    request_rows,
-    flushed_leases: leases.size,
     sweepHolds: new Set(),
-    inTurn: makeTurns(),
+    inTurn: makeQueue(),
     closed: false,
   };
 }
@@ -111,37 +105,25 @@ async function replayJournal(
   engine: Engine,
   base: Base,
   index: KeyIndex,
-): Promise<{ readonly written: Mark; readonly journal_bytes: number }> {
+): Promise<{ readonly flushed: Mark; readonly journal_bytes: number }> {
   const replay = new JournalReplay(index);
-  let written = base.mark;
+  let flushed = base.mark;
   let journal_bytes = 0;
   // Rows at and before the base may be left over; they are in the pages.
   const from = numberKey(journalPrefix, base.mark.index + 1);
   for await (const rows of engine.iterate(from, prefixRange(journalPrefix)[1], PAGE_BYTES)) {
     for (const [, row] of rows) {
       const link = replay.add(row);
-      if (link.from !== written.index) {
+      if (link.from !== flushed.index) {
         throw new DamagedStateError(
-          `store: batches are lost: the one to ${link.mark.index} follows ${link.from}, we are at ${written.index}`,
+          `store: batches are lost: the one to ${link.mark.index} follows ${link.from}, we are at ${flushed.index}`,
         );
       }
-      written = link.mark;
+      flushed = link.mark;
       journal_bytes += row.length;
     }
   }
   replay.flush();
-  if (written.index >= base.pages_to) return { written, journal_bytes };
-  throw new DamagedStateError(`store: the state ends at ${written.index}, but it was once at ${base.pages_to}`);
-}
-
-async function loadRequests(engine: Engine, applied: number, requests: RequestTable): Promise<number[]> {
-  const kept: number[] = [];
-  const oldest = oldestForgotten(applied);
-  for await (const rows of engine.iterate(...prefixRange(requestsPrefix), PAGE_BYTES)) {
-    for (const [key, row] of rows) {
-      kept.push(numberOfKey(key));
-      for (const record of decodeRecords(row)) if (record.index > oldest) requests.add(record);
-    }
-  }
-  return kept;
+  if (flushed.index >= base.pages_to) return { flushed, journal_bytes };
+  throw new DamagedStateError(`store: the state ends at ${flushed.index}, but it was once at ${base.pages_to}`);
 }

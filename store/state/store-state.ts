@@ -8,12 +8,13 @@ import type { StateOverlay } from '../apply/state-overlay.js';
 import { EMPTY_MARK, type Mark } from './index-journal.js';
 import type { KeyIndex } from './key-index.js';
 import { nameKey } from './keys.js';
-import type { LeaseTable } from './lease-table.js';
+import { LeaseTable } from './lease-table.js';
 import type { Engine } from '../engine/ports.js';
 import type { ReadBudget } from '../read/read-budget.js';
-import type { RequestTable } from '../apply/request-dedup.js';
+import { RequestTable } from '../apply/request-dedup.js';
 import type { ValueCache } from './value-cache.js';
 import type { RangeCache } from './range-cache.js';
+import type { ReplicatedTable } from './replicated-table.js';
 
 /** Where the chain begins: everything up to `mark` is in the pages of `generation`. */
 export interface Base {
@@ -34,7 +35,15 @@ export const EMPTY_BASE: Base = {
   pages_to: 0,
 };
 
-export interface StoreState {
+/** The replicated tables. [safety] The state's hash takes them in this order, so a new one goes last. */
+export const newTables = () =>
+  ({ requests: new RequestTable(), leases: new LeaseTable() }) as const satisfies Record<string, ReplicatedTable>;
+
+export type Tables = ReturnType<typeof newTables>;
+
+export interface StoreState extends Tables {
+  /** All of `Tables`. They show what is applied, flushed or not. */
+  readonly tables: readonly ReplicatedTable[];
   readonly engine: Engine;
   readonly index: KeyIndex;
   readonly overlay: StateOverlay;
@@ -44,9 +53,6 @@ export interface StoreState {
   readonly memory_bytes_max: number;
   /** The last entry applied, flushed or not. */
   applied_index: number;
-  readonly requests: RequestTable;
-  /** The leases as applied, including changes that are not flushed yet. */
-  readonly leases: LeaseTable;
   readonly cache: ValueCache;
   readonly ranges: RangeCache;
   readonly budget: ReadBudget;
@@ -54,27 +60,23 @@ export interface StoreState {
   readonly fetches: Map<string, Promise<readonly KeyValue[]>>;
   /** How often records were fetched from the engine. */
   fetch_count: number;
-  /** The state as written: durable and visible. */
+  /** The flushed state: durable and visible. */
   flushed: Mark;
   configuration: StoredConfiguration;
   base: Base;
   journal_bytes: number;
-  /** Rows of request records in the engine, oldest first, by the applied index each ends at. */
-  request_rows: number[];
-  /** Leases in the engine. */
-  flushed_leases: number;
   /** While one is here, no sweep begins for a compaction after its revision. */
   readonly sweepHolds: Set<{ readonly revision: number }>;
   /** The compaction whose physical work is done. */
   finished_compaction: number;
-  /** False while the counts of records in `written` are an earlier version's estimates. */
+  /** False while the counts of records in `flushed` are an earlier version's estimates. */
   is_counted: boolean;
   /** Serializes engine writes, and any work that needs the engine and memory to agree. */
   readonly inTurn: <T>(work: () => Promise<T>) => Promise<T>;
   closed: boolean;
 }
 
-export function makeTurns(): StoreState['inTurn'] {
+export function makeQueue(): StoreState['inTurn'] {
   let last: Promise<unknown> = Promise.resolve();
   return (work) => {
     const mine = last.then(work);

@@ -3,22 +3,19 @@ import type { Engine, EngineWrite } from '../engine/ports.js';
 import type { Mark } from './index-journal.js';
 import { prefixRange, revisionPrefix } from './keys.js';
 import { compactionKey, decodeJson, encodeJson, type StoreState } from './store-state.js';
+import { ROW_BYTES } from './replicated-table.js';
 
 export type RecordCounts = Pick<Mark, 'records' | 'record_bytes'>;
 
-/** About what a row takes in the engine beside its value: key, checksum, lengths, and its share of a filter. */
-const ROW_BYTES = 22;
-const LEASE_BYTES = 16 + ROW_BYTES;
 /** Rows are read in portions of about this size. */
 const READ_BYTES = 1024 * 1024;
 const FIRST_READ_ROWS = 8;
 const READ_ROWS_MAX = 256;
 
-export function bytesInUse({ flushed, base, journal_bytes, requests, request_rows, leases }: StoreState): number {
+export function bytesInUse({ flushed, base, journal_bytes, tables }: StoreState): number {
   const records = flushed.record_bytes + flushed.records * ROW_BYTES;
   const index = base.page_bytes + journal_bytes;
-  const requestIds = requests.bytes + request_rows.length * ROW_BYTES;
-  return records + index + requestIds + leases.size * LEASE_BYTES + leases.attachedBytes(ROW_BYTES);
+  return tables.reduce((sum, { bytes }) => sum + bytes, records + index);
 }
 
 /** Counts those of the records that exist: a sweep that is repeated after a restart names deleted ones too. */

@@ -4,18 +4,16 @@ import type { Revision } from '../../machines/common/raft-types.js';
 import { pairBytes } from '../../machines/common/api/sizes.js';
 import { RECORD_WORK, workOfBytes } from '../../machines/common/base/time-slices.js';
 import { encodeChanges, encodeLink, type Mark } from './index-journal.js';
-import { journalPrefix, numberKey, requestsPrefix } from './keys.js';
-import { leaseWrite, moveWrites } from './lease-table.js';
-import type { LeaseChange, FlushResult } from '../ports.js';
+import { journalPrefix, numberKey } from './keys.js';
+import { moveWrites } from './lease-table.js';
+import type { FlushResult } from '../ports.js';
 import type { EngineWrite } from '../engine/ports.js';
-import { encodeRecords, oldestForgotten, type RequestRecord } from '../apply/request-dedup.js';
+import type { TableFlush } from './replicated-table.js';
 import { type Change, encodeRecord, eventOf, revisionKey } from './revision-record.js';
 import { configurationKey, encodeStoredConfiguration, type StoreState } from './store-state.js';
 
 export interface Pending {
   readonly changes: Change[];
-  readonly leases: LeaseChange[];
-  readonly records: RequestRecord[];
   /** The last entry applied; index 0 when there is none. */
   index: number;
   term: number;
@@ -27,8 +25,6 @@ export interface Pending {
 
 export const emptyPending = (): Pending => ({
   changes: [],
-  leases: [],
-  records: [],
   index: 0,
   term: 0,
   revision: 0,
@@ -55,13 +51,15 @@ async function* slicesOf({ pace }: StoreState, changes: readonly Change[]): Asyn
 export interface WrittenBatch {
   readonly mark: Mark;
   readonly journal_bytes: number;
+  readonly tables: readonly TableFlush[];
 }
 
-/** [safety] One synced batch: data, link, request records; all of it or none of it. Call it in turn. */
+/** [safety] One synced batch: data, link, tables; all of it or none of it. Call it in turn. */
 export async function writeBatch(state: StoreState, pending: Pending): Promise<WrittenBatch> {
   const { index, term, revision, compact_revision, changes } = pending;
   const { records, record_bytes } = state.flushed;
   const mark = { index, term, revision, compact_revision, records: records + changes.length, record_bytes };
+  const tables = state.tables.map((table) => table.flush(index));
   let journal_bytes = 0;
   async function* pages(): AsyncGenerator<readonly EngineWrite[]> {
     const journal: Buffer[] = [];
@@ -78,37 +76,30 @@ export async function writeBatch(state: StoreState, pending: Pending): Promise<W
     }
     const link = encodeLink(state.flushed.index, mark, journal);
     journal_bytes = link.length;
-    yield otherWrites(state, pending, link);
+    yield otherWrites(tables, pending, link);
   }
   await state.engine.write(pages(), true);
-  return { mark, journal_bytes };
+  return { mark, journal_bytes, tables };
 }
 
-function otherWrites(state: StoreState, pending: Pending, link: Buffer): readonly EngineWrite[] {
-  const writes = pending.leases.map(leaseWrite);
+function otherWrites(tables: readonly TableFlush[], pending: Pending, link: Buffer): readonly EngineWrite[] {
+  const writes = tables.flatMap((table) => table.writes);
   writes.push({ type: 'put', key: numberKey(journalPrefix, pending.index), value: link });
   if (pending.configuration !== null) {
     const value = encodeStoredConfiguration(pending.configuration);
     writes.push({ type: 'put', key: configurationKey, value });
-  }
-  if (pending.records.length > 0) {
-    writes.push({ type: 'put', key: numberKey(requestsPrefix, pending.index), value: encodeRecords(pending.records) });
-  }
-  for (const to of state.request_rows) {
-    if (to > oldestForgotten(pending.index)) break;
-    writes.push({ type: 'delete', key: numberKey(requestsPrefix, to) });
   }
   return writes;
 }
 
 /**
  * [safety] The batch is durable. Its changes enter the key index in slices, where reads pass over them because they are
- * later than `written`. Then, in one step, all of it becomes visible.
+ * later than `flushed`. Then, in one step, all of it becomes visible.
  */
 export async function makeVisible(
   state: StoreState,
   pending: Pending,
-  { mark, journal_bytes }: WrittenBatch,
+  { mark, journal_bytes, tables }: WrittenBatch,
 ): Promise<FlushResult> {
   const events: RevisionOfEvents[] = [];
   for await (const some of slicesOf(state, pending.changes)) {
@@ -120,15 +111,10 @@ export async function makeVisible(
     }
     addEvents(events, some);
   }
-  for (const { before, after } of pending.leases) state.flushed_leases += Number(!before) - Number(!after);
+  for (const table of tables) table.done();
   state.overlay.renew();
   state.flushed = mark;
   if (pending.configuration !== null) state.configuration = pending.configuration;
-  const oldest = oldestForgotten(mark.index);
-  const forgotten = state.request_rows.findIndex((to) => to > oldest);
-  state.request_rows.splice(0, forgotten < 0 ? state.request_rows.length : forgotten);
-  if (pending.records.length > 0) state.request_rows.push(mark.index);
-  state.requests.trim(mark.index);
   state.journal_bytes += journal_bytes;
   return { ...nothingNew(state), events };
 }
