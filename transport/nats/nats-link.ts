@@ -1,4 +1,4 @@
-/** A client's connection to NATS: requests with one answer or several, on one inbox. It joins answers in pieces. */
+/** A client's connection to NATS: requests with one answer or several, on one inbox. */
 import { Events, type Msg, nuid, type NatsConnection, type Status, type Subscription } from 'nats';
 import type { Clock } from '../../machines/common/base/clock.js';
 import { guarded } from './connection.js';
@@ -6,18 +6,14 @@ import { toNatsHeaders } from './headers.js';
 import { isNoResponders, requestHeaders, toLinkMessage, unsent } from './messages.js';
 import { notAllowed, refusalIn } from './errors.js';
 import { flushed } from './waiting.js';
-import { type PendingAnswer, receive } from '../client-api/pending-responses.js';
+import { BaseLink } from '../base-link.js';
 import { acknowledgement } from '../wire/fragment-headers.js';
-import { type ClientLink, LinkError, type LinkMessage, type LinkStream, type StreamHandlers } from '../ports/link.js';
-import { headerNames } from '../wire/codec.js';
-import { TransientMap } from '../../machines/common/base/transient-map.js';
+import { LinkError, type LinkMessage } from '../ports/link.js';
 import { EMPTY } from '../../machines/common/base/bytes.js';
 
-export class NatsLink implements ClientLink {
-  private readonly waiting = new TransientMap<string, PendingAnswer>();
+export class NatsLink extends BaseLink {
   private readonly name = nuid.next();
   private online = true;
-  private last_token = 0;
   private answers: Subscription | null = null;
   /** Where a large answer was last acknowledged; null: the server refuses that. */
   private acknowledged: string | null = '';
@@ -27,8 +23,9 @@ export class NatsLink implements ClientLink {
   constructor(
     private readonly nats: NatsConnection,
     private readonly inbox: string,
-    private readonly clock: Clock,
+    clock: Clock,
   ) {
+    super(clock);
     this.listen();
     void this.followStatus();
   }
@@ -53,67 +50,6 @@ export class NatsLink implements ClientLink {
     return this.online && this.nats.info !== undefined;
   }
 
-  async request(
-    subject: string,
-    body: Uint8Array,
-    headers: ReadonlyMap<string, string>,
-    timeout_ms: number,
-  ): Promise<LinkMessage> {
-    let answer: LinkMessage | undefined;
-    await this.requestMany(subject, body, headers, timeout_ms, (message) => {
-      answer = message;
-      return 'done';
-    });
-    if (answer === undefined) throw new LinkError('timeout', `no answer from ${subject}`);
-    return answer;
-  }
-
-  requestMany(
-    subject: string,
-    body: Uint8Array,
-    headers: ReadonlyMap<string, string>,
-    timeout_ms: number,
-    onAnswer: (message: LinkMessage) => 'more' | 'done',
-    onPart?: () => void,
-  ): Promise<void> {
-    return new Promise((resolve, reject) => {
-      if (!this.connected) return reject(this.offlineError());
-      const token = (++this.last_token).toString(36);
-      const late = () =>
-        this.end(token)?.reject(new LinkError('timeout', `no answer from ${subject} in ${timeout_ms} ms`));
-      const timer = this.clock.setTimeout(late, timeout_ms);
-      const acknowledges = headers.get(headerNames.acknowledges) === 'yes';
-      const ends = { onAnswer, onPart, resolve, reject };
-      this.waiting.set(token, { subject, timer, acknowledges, assembly: undefined, ...ends });
-      const error = this.send(token, subject, body, headers);
-      if (error !== undefined) this.end(token)?.reject(error);
-    });
-  }
-
-  stream(
-    subject: string,
-    body: Uint8Array,
-    headers: ReadonlyMap<string, string>,
-    handlers: StreamHandlers,
-  ): LinkStream {
-    const token = (++this.last_token).toString(36);
-    this.waiting.set(token, {
-      subject,
-      timer: undefined,
-      acknowledges: false,
-      assembly: undefined,
-      onAnswer: (message) => {
-        handlers.message(message);
-        return 'more';
-      },
-      resolve: () => undefined,
-      reject: (error) => handlers.ended(error as LinkError),
-    });
-    const error = this.connected ? this.send(token, subject, body, headers) : this.offlineError();
-    if (error !== undefined) this.clock.soon(() => this.end(token)?.reject(error));
-    return { close: () => void this.end(token) };
-  }
-
   publish(subject: string, body: Uint8Array, headers?: ReadonlyMap<string, string>): boolean {
     if (!this.connected) return false;
     try {
@@ -126,18 +62,13 @@ export class NatsLink implements ClientLink {
   }
 
   /** If acknowledging is not permitted, the member falls back to a fixed rate. */
-  private acknowledge(reply: string, received: LinkMessage): void {
+  protected acknowledge(reply: string, received: LinkMessage): void {
     if (this.acknowledged === null) return;
     this.acknowledged = reply;
     this.publish(reply, acknowledgement(received));
   }
 
-  private send(
-    token: string,
-    subject: string,
-    body: Uint8Array,
-    headers: ReadonlyMap<string, string>,
-  ): LinkError | undefined {
+  protected send(token: string, { subject, body, headers }: LinkMessage): LinkError | undefined {
     try {
       if (this.answers === null) this.listen();
       const reply = `${this.inbox}.${token}`;
@@ -163,31 +94,14 @@ export class NatsLink implements ClientLink {
       this.trouble = new LinkError('denied', `quorate: ${reason}`, { cause: error });
       return this.rejectAll(this.trouble);
     }
-    const { subject, reply } = message;
-    const token = subject.slice(this.inbox.length + 1);
-    const waiting = this.waiting.get(token);
-    // The member keeps a closed stream going until it receives this empty message.
-    if (waiting === undefined) return void (reply && this.publish(reply, EMPTY));
+    const token = message.subject.slice(this.inbox.length + 1);
     try {
       if (isNoResponders(message)) throw new LinkError('noResponders', 'nobody serves this');
-      const received = toLinkMessage(message, waiting.subject);
-      if (received.reply && waiting.acknowledges) this.acknowledge(received.reply, received);
-      if (receive(waiting, received) === 'done') this.end(token)?.resolve();
+      const isAwaited = this.receive(token, (subject) => toLinkMessage(message, subject));
+      // The member keeps a closed stream going until it receives this empty message.
+      if (!isAwaited && message.reply) this.publish(message.reply, EMPTY);
     } catch (error) {
       this.end(token)?.reject(error);
-    }
-  }
-
-  private end(token: string): PendingAnswer | undefined {
-    const waiting = this.waiting.get(token);
-    this.waiting.delete(token);
-    if (waiting !== undefined) this.clock.clearTimeout(waiting.timer);
-    return waiting;
-  }
-
-  private rejectAll(error: LinkError, subject?: string): void {
-    for (const [token, waiting] of this.waiting) {
-      if (subject === undefined || waiting.subject === subject) this.end(token)?.reject(error);
     }
   }
 
@@ -201,7 +115,7 @@ export class NatsLink implements ClientLink {
     if (denied) this.rejectAll(this.trouble, refusal.publish);
   }
 
-  private offlineError(): LinkError {
+  protected offlineError(): LinkError {
     return this.nats.isClosed()
       ? new LinkError('closed', 'the connection was closed')
       : new LinkError('disconnected', 'not connected to a NATS server', { cause: this.trouble });

@@ -1,0 +1,123 @@
+/** What a client's links share: open requests and streams, their timeouts, and the joining of answers in pieces. */
+import type { Clock } from '../machines/common/base/clock.js';
+import { TransientMap } from '../machines/common/base/transient-map.js';
+import { type ClientLink, LinkError, type LinkMessage, type LinkStream, type StreamHandlers } from './ports/link.js';
+import { headerNames } from './wire/codec.js';
+import { wholeOf } from './wire/fragment-headers.js';
+import type { Assembly } from './wire/fragments.js';
+
+/** A request or stream that still expects answers. */
+interface PendingAnswer {
+  readonly subject: string;
+  /** None: it waits for ever. */
+  readonly timer: unknown;
+  /** The request promised to acknowledge large answers. */
+  readonly acknowledges: boolean;
+  assembly: Assembly | undefined;
+  readonly onPart?: (() => void) | undefined;
+  onAnswer(message: LinkMessage): 'more' | 'done';
+  resolve(): void;
+  reject(error: unknown): void;
+}
+
+export abstract class BaseLink implements ClientLink {
+  private readonly waiting = new TransientMap<string, PendingAnswer>();
+  private last_token = 0;
+
+  constructor(protected readonly clock: Clock) {}
+
+  abstract readonly max_payload: number;
+  abstract readonly connected: boolean;
+  abstract publish(subject: string, body: Uint8Array, headers?: ReadonlyMap<string, string>): boolean;
+  abstract close(): Promise<void>;
+  /** Sends a request whose answers are passed to `receive` with its token. Returns why it was not sent. */
+  protected abstract send(token: string, request: LinkMessage): LinkError | undefined;
+  protected abstract acknowledge(reply: string, received: LinkMessage): void;
+  protected abstract offlineError(): LinkError;
+
+  async request(
+    subject: string,
+    body: Uint8Array,
+    headers: ReadonlyMap<string, string>,
+    timeout_ms: number,
+  ): Promise<LinkMessage> {
+    let answer: LinkMessage | undefined;
+    await this.requestMany(subject, body, headers, timeout_ms, (message) => {
+      answer = message;
+      return 'done';
+    });
+    if (answer === undefined) throw new LinkError('timeout', `no answer from ${subject}`);
+    return answer;
+  }
+
+  requestMany(
+    subject: string,
+    body: Uint8Array,
+    headers: ReadonlyMap<string, string>,
+    timeout_ms: number,
+    onAnswer: (message: LinkMessage) => 'more' | 'done',
+    onPart?: () => void,
+  ): Promise<void> {
+    return new Promise((resolve, reject) => {
+      if (!this.connected) return reject(this.offlineError());
+      const token = (++this.last_token).toString(36);
+      const late = () =>
+        this.end(token)?.reject(new LinkError('timeout', `no answer from ${subject} in ${timeout_ms} ms`));
+      const timer = this.clock.setTimeout(late, timeout_ms);
+      const acknowledges = headers.get(headerNames.acknowledges) === 'yes';
+      this.waiting.set(token, { subject, timer, acknowledges, assembly: undefined, onAnswer, onPart, resolve, reject });
+      const error = this.send(token, { subject, body, headers });
+      if (error !== undefined) this.end(token)?.reject(error);
+    });
+  }
+
+  stream(
+    subject: string,
+    body: Uint8Array,
+    headers: ReadonlyMap<string, string>,
+    handlers: StreamHandlers,
+  ): LinkStream {
+    const token = (++this.last_token).toString(36);
+    this.waiting.set(token, {
+      subject,
+      timer: undefined,
+      acknowledges: false,
+      assembly: undefined,
+      onAnswer: (message) => {
+        handlers.message(message);
+        return 'more';
+      },
+      resolve: () => undefined,
+      reject: (error) => handlers.ended(error as LinkError),
+    });
+    const error = this.connected ? this.send(token, { subject, body, headers }) : this.offlineError();
+    if (error !== undefined) this.clock.soon(() => this.end(token)?.reject(error));
+    return { close: () => void this.end(token) };
+  }
+
+  /** Handles an answer, or a piece of one. False: its request has ended before. */
+  protected receive(token: string, read: (subject: string) => LinkMessage): boolean {
+    const waiting = this.waiting.get(token);
+    if (waiting === undefined) return false;
+    const received = read(waiting.subject);
+    if (received.reply && waiting.acknowledges) this.acknowledge(received.reply, received);
+    const { whole, assembly } = wholeOf(received, waiting.assembly);
+    waiting.assembly = assembly;
+    if (whole === undefined) waiting.onPart?.();
+    else if (waiting.onAnswer(whole) === 'done') this.end(token)?.resolve();
+    return true;
+  }
+
+  protected end(token: string): PendingAnswer | undefined {
+    const waiting = this.waiting.get(token);
+    this.waiting.delete(token);
+    if (waiting !== undefined) this.clock.clearTimeout(waiting.timer);
+    return waiting;
+  }
+
+  protected rejectAll(error: LinkError, subject?: string): void {
+    for (const [token, waiting] of this.waiting) {
+      if (subject === undefined || waiting.subject === subject) this.end(token)?.reject(error);
+    }
+  }
+}
