@@ -22,7 +22,6 @@ import { RaftLog } from '../store/log/raft-log.js';
 import { FileBackupDirectory } from '../store/backup/backup-directory.js';
 import { StateDirectories } from '../store/snapshot/state-directories.js';
 import type { ConnectionOptions } from '../transport/nats/credentials.js';
-import { IsolatedPeers } from '../transport/peers/isolated-peers.js';
 import { NatsClientApi } from '../transport/nats/client-api.js';
 import { NATS_SETTINGS, NatsPeers } from '../transport/nats/peers.js';
 import type { NatsSettings } from '../transport/nats/peers.js';
@@ -30,7 +29,6 @@ import { CLIENT_API, type ClientApi } from '../transport/ports/client-api.js';
 import { PEER_TRANSPORT, type PeerTransport } from '../transport/ports/peers.js';
 import { realClock, realRandom } from './clock.js';
 import { requestMemoryBytesMax } from './heap.js';
-import { faultsOf } from './fault-injection.js';
 import { openRuntimeStats } from './metrics/runtime.js';
 
 export interface NodeSetup {
@@ -91,20 +89,19 @@ export function composeNode(
 
   adapt(node);
   const peers = node.resolve<PeerTransport>(PEER_TRANSPORT);
-  const isolated = drill ? new IsolatedPeers(peers, realClock) : null;
   return {
     identity: node.resolve<IdentityStore>(IDENTITY_STORE),
     log: node.resolve<LogStore>(LOG_STORE),
     kv: node.resolve<KvStore>(KV_STORE),
     snapshots: node.resolve<SnapshotStore>(SNAPSHOT_STORE),
     copyFiles: copyFilesIn(directory),
-    peers: isolated ?? peers,
+    peers,
     clientApi: node.resolve<ClientApi>(CLIENT_API),
     clock: realClock,
     random: realRandom,
     logger,
     vitals: openRuntimeStats(),
-    drill: isolated === null ? null : faultsOf(isolated),
+    drill: drill ? { pause, isolate: (for_ms) => peers.isolate(for_ms) } : null,
     backupDirectory:
       settings.backup_schedule && new FileBackupDirectory(settings.backup_schedule.directory, settings.name),
   };
@@ -128,3 +125,6 @@ const natsSettings = (
   request_memory_bytes_max: requestMemoryBytesMax(),
   version: settings.version,
 });
+
+/** Blocks the thread instead of stopping the process, which could not resume itself. */
+const pause = (for_ms: number): void => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, for_ms);

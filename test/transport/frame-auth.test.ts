@@ -11,7 +11,7 @@ import {
   type Round,
 } from '../../machines/common/raft-types.js';
 import { createFrameAuth, setMembership, openFrame } from '../../transport/peers/frame-auth.js';
-import { sealBootstrap, sealMessages } from '../../transport/peers/frame-sealing.js';
+import { sealBootstrap, sealMessages } from './sealing.js';
 import { createFrameAssembler, createFramePacker } from '../../transport/peers/fragments.js';
 import { addPiece, cutIntoPieces } from '../../transport/wire/fragments.js';
 

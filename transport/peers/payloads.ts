@@ -178,12 +178,6 @@ export const readAddresses = (value: Value): readonly ClientAddresses[] =>
     };
   });
 
-export const hashBody = ({ revision, compact_revision, hash }: StateHash): Value => ({
-  revision,
-  compact_revision,
-  hash,
-});
-
 export function readHash(value: Value): StateHash {
   const body = mapOf(value);
   // -1 stands for no compaction.

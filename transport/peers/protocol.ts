@@ -1,168 +1,156 @@
-/**
- * The peer protocol, shared by NATS and memory: batches outgoing messages into frames, dispatches incoming frames, and
- * matches snapshot pieces to their requests.
- */
+/** The peer protocol, shared by NATS and memory: seals outgoing messages into frames, and dispatches incoming ones. */
+import type { MembershipMessage } from '../../machines/common/api/members.js';
+import type { BackupReport, StateHash } from '../../machines/common/api/status.js';
 import type { Clock } from '../../machines/common/base/clock.js';
+import { encodePeerMessages } from '../../machines/common/formats/codec.js';
+import type { Value } from '../../machines/common/formats/msgpack-decode.js';
+import { limits } from '../../machines/common/limits.js';
 import type {
   ClusterId,
   Configuration,
+  Epoch,
   MemberId,
   PeerMessage,
   SnapshotOffer,
 } from '../../machines/common/raft-types.js';
-import { createFrameAuth, setMembership, openFrame, type Opened, UNKNOWN } from './frame-auth.js';
-import {
-  sealAddresses,
-  sealBackupReport,
-  sealBootstrap,
-  sealHash,
-  sealMembership,
-  sealMessages,
-  sealPiece,
-  sealPull,
-} from './frame-sealing.js';
 import { LinkError } from '../ports/link.js';
-import type { BootstrapMessage, PeerHandlers, PeerMeters, PeerTransport, Self } from '../ports/peers.js';
-import type { PullResponse } from './payloads.js';
-import { createPeerCounter } from './metrics.js';
+import type {
+  BootstrapMessage,
+  ClientAddresses,
+  PeerHandlers,
+  PeerMeters,
+  PeerTransport,
+  Self,
+} from '../ports/peers.js';
+import { checkName, type JoinRoute } from '../subjects.js';
+import { pack } from '../wire/msgpack-encode.js';
+import { createFrameAssembler, createFramePacker, type FramePacker } from './fragments.js';
 import {
-  addressesSubject,
-  backupsSubject,
-  bootstrapSubject,
-  hashesSubject,
-  type JoinRoute,
-  joinSubject,
-  peerSubject,
-  type Channel,
-} from '../subjects.js';
-import type { MembershipMessage } from '../../machines/common/api/members.js';
+  createFrameAuth,
+  type FrameAuth,
+  type FrameKind,
+  type Opened,
+  openFrame,
+  setMembership,
+  UNKNOWN,
+} from './frame-auth.js';
+import { seal } from './frame-sealing.js';
+import { createPeerCounter, type PeerCounter } from './metrics.js';
+import { addressesBody, type PullRequest } from './payloads.js';
+import { createPendingPulls } from './pulls.js';
+import { frameSubject, groupByReceiver, joinRouteOf, type Route } from './routes.js';
 
-const PULL_TIMEOUT_MS = 5_000;
+/** Cuts a frame into messages of at most so many bytes. */
+export type Pack = (bytes_max: number) => readonly Uint8Array[];
 
-/** A channel, or one of the further subjects on the control connection. */
-export type Route = Channel | 'addresses' | 'hashes' | 'backups' | JoinRoute;
-
-export const channelOf = (route: Route): Channel => (route === 'bulk' || route === 'snapshot' ? route : 'control');
-
-/** Before there is a cluster a frame goes to a name. */
-export function frameSubject(cluster: string, to: MemberId | string, route: Route): string {
-  if (route === 'join.request' || route === 'join.answer') return joinSubject(cluster, route);
-  if (typeof to === 'string') return bootstrapSubject(cluster, to);
-  if (route === 'hashes') return hashesSubject(cluster, to);
-  if (route === 'backups') return backupsSubject(cluster, to);
-  return route === 'addresses' ? addressesSubject(cluster, to) : peerSubject(cluster, to, route);
-}
-
-export interface PeerProtocolOptions {
+interface Running {
   readonly self: Self;
   readonly handlers: PeerHandlers;
-  readonly key: Uint8Array | null;
-  readonly clock: Clock;
-  /** Publishes a frame to a member (or, before there is a cluster, to a name). False: it is lost already. */
-  publish(to: MemberId | string, route: Route, frame: Uint8Array): boolean;
+  readonly auth: FrameAuth;
+  readonly pack: FramePacker;
+  readonly counter: PeerCounter;
+  readonly pulls: ReturnType<typeof createPendingPulls>;
 }
 
-export interface PeerProtocol extends Pick<
-  PeerTransport,
-  | 'join'
-  | 'send'
-  | 'sendBootstrap'
-  | 'sendClientUrls'
-  | 'sendHash'
-  | 'sendBackupReport'
-  | 'sendMembership'
-  | 'epochOf'
-  | 'pull'
-> {
-  /** A frame has come. `route` is given for the subjects of the join protocol. */
-  receive(frame: Uint8Array, route?: JoinRoute): void;
-  readonly meters: Omit<PeerMeters, 'links'>;
-  /** Rejects the pending pulls. */
-  close(): void;
-}
+/** An adapter adds the connections, and carries the bytes. */
+export abstract class PeerProtocol implements PeerTransport {
+  private running: Running | null = null;
+  private isolatedUntil_ms = 0;
 
-/** Entries go by the bulk connection; everything else is small, and a heartbeat must not wait behind entries. */
-const channelFor = (message: PeerMessage): Channel => (message.type === 'appendEntries' ? 'bulk' : 'control');
+  /** `key`: null skips the signatures. */
+  constructor(
+    protected readonly clock: Clock,
+    private readonly key: Uint8Array | null,
+  ) {}
 
-const joinRouteOf = ({ type }: MembershipMessage): JoinRoute =>
-  type === 'join.requested' || type === 'leave.requested' ? 'join.request' : 'join.answer';
+  protected abstract connect(self: Self, handlers: PeerHandlers): Promise<void>;
+  protected abstract disconnect(): Promise<void>;
+  /** False: the frame is lost already. */
+  protected abstract publish(self: Self, subject: string, route: Route, pack: Pack): boolean;
+  protected abstract readonly links: PeerMeters['links'];
+  abstract probe(): void;
 
-interface Batch {
-  readonly to: MemberId;
-  readonly channel: Channel;
-  readonly messages: PeerMessage[];
-}
-
-/** Messages to one receiver by one channel share a frame; their order stays. */
-function groupByReceiver(envelopes: Parameters<PeerTransport['send']>[0]): readonly Batch[] {
-  const batches: Batch[] = [];
-  for (const { to, message } of envelopes) {
-    const channel = channelFor(message);
-    const batch = batches.find((each) => each.to === to && each.channel === channel);
-    if (batch === undefined) batches.push({ to, channel, messages: [message] });
-    else batch.messages.push(message);
+  async open(self: Self, handlers: PeerHandlers): Promise<void> {
+    const { key, clock } = this;
+    checkName('cluster name', self.cluster_name);
+    checkName('member name', self.member.name);
+    const [auth, pack] = [createFrameAuth(self, key), createFramePacker(self.member.id, self.epoch, key)];
+    this.running = { self, handlers, auth, pack, counter: createPeerCounter(clock), pulls: createPendingPulls(clock) };
+    await this.connect(self, handlers);
   }
-  return batches;
-}
 
-interface PendingPull {
-  readonly to: MemberId;
-  readonly timer: unknown;
-  resolve(bytes: Uint8Array | null): void;
-  reject(error: Error): void;
-}
-
-/** Tracks unanswered requests for snapshot pieces. */
-function createPendingPulls(clock: Clock) {
-  const open = new Map<number, PendingPull>();
-  let last_number = 0;
-  const take = (number: number): PendingPull | undefined => {
-    const question = open.get(number);
-    open.delete(number);
-    if (question !== undefined) clock.clearTimeout(question.timer);
-    return question;
-  };
-  return {
-    /** Rejects with `late` when no answer comes in time. */
-    request: (to: MemberId, late: string, send: (question: number) => void) =>
-      new Promise<Uint8Array | null>((resolve, reject) => {
-        const question = ++last_number;
-        const fail = () => take(question)?.reject(new LinkError('timeout', late));
-        open.set(question, { to, timer: clock.setTimeout(fail, PULL_TIMEOUT_MS), resolve, reject });
-        send(question);
-      }),
-    answer: (from: MemberId, { question, bytes }: PullResponse): void => {
-      if (open.get(question)?.to === from) take(question)?.resolve(bytes);
-    },
-    close: (): void => {
-      for (const number of [...open.keys()]) take(number)?.reject(new LinkError('closed', 'the transport is closed'));
-    },
-  };
-}
-
-/** Reads the requested piece and passes it to `answer`. */
-async function answerPull(
-  handlers: PeerHandlers,
-  { from, pull }: Opened & { readonly kind: 'pull' },
-  answer: (bytes: Uint8Array | null) => void,
-): Promise<void> {
-  try {
-    answer(await handlers.piece(from, pull.id, pull.number));
-  } catch (error) {
-    handlers.dropped(`snapshot piece: ${error instanceof Error ? error.message : String(error)}`);
+  close(): Promise<void> {
+    this.running?.pulls.close();
+    return this.disconnect();
   }
-}
 
-export function createPeerProtocol(options: PeerProtocolOptions): PeerProtocol {
-  const { self, handlers, clock } = options;
-  const counter = createPeerCounter(clock);
-  const auth = createFrameAuth(self, options.key);
-  const pulls = createPendingPulls(clock);
+  isolate(for_ms: number): void {
+    this.isolatedUntil_ms = this.clock.now_ms() + for_ms;
+  }
 
-  const publish = (to: MemberId, route: Route, frame: Uint8Array, messages: readonly PeerMessage[] = []): void =>
-    counter.sent(to, frame.length, messages, options.publish(to, route, frame));
+  get meters(): PeerMeters {
+    return { ...this.opened.counter.meters, links: this.links };
+  }
 
-  const handle = (opened: Opened): void => {
+  join(cluster: ClusterId, configuration: Configuration): void {
+    setMembership(this.opened.auth, cluster, configuration);
+  }
+
+  epochOf(member: MemberId): Epoch {
+    return this.opened.auth.epochs.get(member) ?? UNKNOWN;
+  }
+
+  send(envelopes: Parameters<PeerTransport['send']>[0]): void {
+    for (const { to, channel, messages } of groupByReceiver(envelopes))
+      this.sendFrame(to, channel, seal(this.opened.auth, 'messages', to, encodePeerMessages(messages)), messages);
+  }
+
+  /** Addressed by name: identities are not known before bootstrap. */
+  sendBootstrap(toName: string, message: BootstrapMessage): void {
+    this.sendValue([toName], 'control', 'birth', message);
+  }
+
+  sendMembership(message: MembershipMessage): void {
+    this.sendValue([''], joinRouteOf(message), 'membership', message);
+  }
+
+  sendClientUrls(to: readonly MemberId[], known: readonly ClientAddresses[]): void {
+    this.sendValue(to, 'addresses', 'addresses', addressesBody(known));
+  }
+
+  sendHash(to: readonly MemberId[], { revision, compact_revision, hash }: StateHash): void {
+    this.sendValue(to, 'hashes', 'hash', { revision, compact_revision, hash });
+  }
+
+  sendBackupReport(to: readonly MemberId[], report: BackupReport): void {
+    this.sendValue(to, 'backups', 'backup', report);
+  }
+
+  async pull(from: MemberId, { id }: SnapshotOffer, number: number): Promise<Uint8Array | null> {
+    if (this.isIsolated) throw new LinkError('timeout', 'cut off from the other members by a drill');
+    return this.opened.pulls.request(from, `no piece ${number} of snapshot ${id}`, (question) =>
+      this.sendValue([from], 'snapshot', 'pull', { question, id, number }),
+    );
+  }
+
+  /** Returns the receiver of one connection's messages. `route` is given for the subjects of the join protocol. */
+  protected receiver(request_bytes_max: number): (bytes: Uint8Array, route?: JoinRoute) => void {
+    const { handlers, auth, counter } = this.opened;
+    const bytes_max = 2 * (limits.bytes_in_flight_max + request_bytes_max);
+    const assembler = createFrameAssembler(bytes_max, limits.members_max, this.key);
+    return (bytes, route) => {
+      const assembled = this.isIsolated ? undefined : assembler.add(bytes);
+      if (assembled === undefined) return;
+      if ('dropped' in assembled) return handlers.dropped(assembled.dropped);
+      const opened = openFrame(auth, assembled.frame);
+      counter.received(opened, assembled.frame.length);
+      if (route === undefined || opened.kind !== 'dropped' || opened.reason !== 'signature') this.handle(opened);
+      else handlers.wrongKey?.(route === 'join.request' ? 'request' : 'answer');
+    };
+  }
+
+  private handle(opened: Opened): void {
+    const { self, handlers, pulls } = this.opened;
     switch (opened.kind) {
       case 'messages':
         for (let i = 0; i < opened.dropped; i++) handlers.dropped('answer to an earlier life');
@@ -180,41 +168,45 @@ export function createPeerProtocol(options: PeerProtocolOptions): PeerProtocol {
       case 'backup':
         return handlers.backupReport?.(opened.from, opened.report);
       case 'pull':
-        return void answerPull(handlers, opened, (bytes) =>
-          publish(opened.from, 'snapshot', sealPiece(auth, opened.from, { question: opened.pull.question, bytes })),
-        );
+        return void this.answerPull(opened.from, opened.pull);
       case 'piece':
         return pulls.answer(opened.from, opened.piece);
       case 'dropped':
         return handlers.dropped(opened.reason, opened.from);
     }
-  };
+  }
 
-  return {
-    join: (cluster: ClusterId, configuration: Configuration) => setMembership(auth, cluster, configuration),
-    send: (envelopes) => {
-      for (const { to, channel, messages } of groupByReceiver(envelopes)) {
-        publish(to, channel, sealMessages(auth, to, messages), messages);
-      }
-    },
-    sendBootstrap: (toName: string, message: BootstrapMessage) =>
-      void options.publish(toName, 'control', sealBootstrap(auth, toName, message)),
-    sendMembership: (message) => void options.publish('', joinRouteOf(message), sealMembership(auth, message)),
-    epochOf: (member) => auth.epochs.get(member) ?? UNKNOWN,
-    sendClientUrls: (to, known) => to.forEach((id) => publish(id, 'addresses', sealAddresses(auth, id, known))),
-    sendHash: (to, hash) => to.forEach((id) => publish(id, 'hashes', sealHash(auth, id, hash))),
-    sendBackupReport: (to, report) => to.forEach((id) => publish(id, 'backups', sealBackupReport(auth, id, report))),
-    pull: (from: MemberId, { id }: SnapshotOffer, number: number) =>
-      pulls.request(from, `no piece ${number} of snapshot ${id}`, (question) =>
-        publish(from, 'snapshot', sealPull(auth, from, { question, id, number })),
-      ),
-    receive: (frame, route) => {
-      const opened = openFrame(auth, frame);
-      counter.received(opened, frame.length);
-      if (route === undefined || opened.kind !== 'dropped' || opened.reason !== 'signature') handle(opened);
-      else handlers.wrongKey?.(route === 'join.request' ? 'request' : 'answer');
-    },
-    meters: counter.meters,
-    close: pulls.close,
-  };
+  private async answerPull(from: MemberId, { question, id, number }: PullRequest): Promise<void> {
+    const { handlers } = this.opened;
+    try {
+      this.sendValue([from], 'snapshot', 'piece', { question, bytes: await handlers.piece(from, id, number) });
+    } catch (error) {
+      handlers.dropped(`snapshot piece: ${error instanceof Error ? error.message : String(error)}`);
+    }
+  }
+
+  private sendValue(to: readonly (MemberId | string)[], route: Route, kind: FrameKind, body: unknown): void {
+    for (const each of to) this.sendFrame(each, route, seal(this.opened.auth, kind, each, pack(body as Value)));
+  }
+
+  private sendFrame(
+    to: MemberId | string,
+    route: Route,
+    frame: Uint8Array,
+    messages: readonly PeerMessage[] = [],
+  ): void {
+    if (this.isIsolated) return;
+    const { self, counter, pack } = this.opened;
+    const left = this.publish(self, frameSubject(self.cluster_name, to, route), route, (most) => pack(frame, most));
+    if (typeof to !== 'string') counter.sent(to, frame.length, messages, left);
+  }
+
+  private get isIsolated(): boolean {
+    return this.isolatedUntil_ms > 0 && this.clock.now_ms() < this.isolatedUntil_ms;
+  }
+
+  private get opened(): Running {
+    if (this.running === null) throw new LinkError('closed', 'the peer transport is not open');
+    return this.running;
+  }
 }

@@ -119,6 +119,8 @@ export interface PeerTransport {
    * stream. Rejects if no answer comes.
    */
   pull(from: MemberId, offer: SnapshotOffer, number: number): Promise<Uint8Array | null>;
+  /** For a drill: no frame comes in or goes out for so long. */
+  isolate(for_ms: number): void;
   /** Tests each connection with a message to itself. Called every heartbeat. */
   probe(): void;
   readonly meters: PeerMeters;

@@ -1,0 +1,17 @@
+/** Peer frames of each kind, sealed as the peer protocol does. */
+import { encodePeerMessages } from '../../machines/common/formats/codec.js';
+import type { Value } from '../../machines/common/formats/msgpack-decode.js';
+import type { MemberId, PeerMessage } from '../../machines/common/raft-types.js';
+import type { FrameAuth } from '../../transport/peers/frame-auth.js';
+import { seal } from '../../transport/peers/frame-sealing.js';
+import type { PullRequest, PullResponse } from '../../transport/peers/payloads.js';
+import type { BootstrapMessage } from '../../transport/ports/peers.js';
+import { pack } from '../../transport/wire/msgpack-encode.js';
+
+export const sealMessages = (auth: FrameAuth, to: MemberId, messages: readonly PeerMessage[]) =>
+  seal(auth, 'messages', to, encodePeerMessages(messages));
+export const sealBootstrap = (auth: FrameAuth, to: string, message: BootstrapMessage) =>
+  seal(auth, 'birth', to, pack(message as Value));
+export const sealPull = (auth: FrameAuth, to: MemberId, pull: PullRequest) => seal(auth, 'pull', to, pack({ ...pull }));
+export const sealPiece = (auth: FrameAuth, to: MemberId, piece: PullResponse) =>
+  seal(auth, 'piece', to, pack({ ...piece }));

@@ -1,0 +1,58 @@
+/** The connection and the subject by which each kind of peer frame travels. */
+import type { MembershipMessage } from '../../machines/common/api/members.js';
+import type { MemberId, PeerMessage } from '../../machines/common/raft-types.js';
+import type { PeerTransport, Self } from '../ports/peers.js';
+import {
+  addressesSubject,
+  backupsSubject,
+  bootstrapSubject,
+  type Channel,
+  hashesSubject,
+  type JoinRoute,
+  joinSubject,
+  peerSubject,
+} from '../subjects.js';
+
+/** A channel, or one of the further subjects on the control connection. */
+export type Route = Channel | 'addresses' | 'hashes' | 'backups' | JoinRoute;
+
+export const channelOf = (route: Route): Channel => (route === 'bulk' || route === 'snapshot' ? route : 'control');
+
+/** Before there is a cluster a frame goes to a name. */
+export function frameSubject(cluster: string, to: MemberId | string, route: Route): string {
+  if (route === 'join.request' || route === 'join.answer') return joinSubject(cluster, route);
+  if (typeof to === 'string') return bootstrapSubject(cluster, to);
+  if (route === 'hashes') return hashesSubject(cluster, to);
+  if (route === 'backups') return backupsSubject(cluster, to);
+  return route === 'addresses' ? addressesSubject(cluster, to) : peerSubject(cluster, to, route);
+}
+
+/** The subjects of a member's control connection, apart from those of the join protocol. */
+export const controlSubjects = ({ cluster_name, member }: Self): readonly string[] => [
+  frameSubject(cluster_name, member.name, 'control'),
+  ...(['addresses', 'hashes', 'backups'] as const).map((route) => frameSubject(cluster_name, member.id, route)),
+];
+
+/** Entries go by the bulk connection; everything else is small, and a heartbeat must not wait behind entries. */
+const channelFor = (message: PeerMessage): Channel => (message.type === 'appendEntries' ? 'bulk' : 'control');
+
+export const joinRouteOf = ({ type }: MembershipMessage): JoinRoute =>
+  type === 'join.requested' || type === 'leave.requested' ? 'join.request' : 'join.answer';
+
+interface Batch {
+  readonly to: MemberId;
+  readonly channel: Channel;
+  readonly messages: PeerMessage[];
+}
+
+/** Messages to one receiver by one channel share a frame; their order stays. */
+export function groupByReceiver(envelopes: Parameters<PeerTransport['send']>[0]): readonly Batch[] {
+  const batches: Batch[] = [];
+  for (const { to, message } of envelopes) {
+    const channel = channelFor(message);
+    const batch = batches.find((each) => each.to === to && each.channel === channel);
+    if (batch === undefined) batches.push({ to, channel, messages: [message] });
+    else batch.messages.push(message);
+  }
+  return batches;
+}
