@@ -1,8 +1,9 @@
 /** The methods of etcd's API that are derived from the `grpc` entry of an operation's declaration. */
 import protobuf from 'protobufjs';
 import type { Fields, Value } from '../../../machines/common/formats/msgpack-decode.js';
+import { badRequest } from '../../../machines/common/api/errors.js';
 import { invariant } from '../../../machines/common/base/invariant.js';
-import type { JsonSchema } from '../../../machines/common/api/operations/message.js';
+import type { JsonSchema, Properties } from '../../../machines/common/api/operations/message.js';
 import type { GrpcMethod } from '../../../machines/common/api/operations/operation.js';
 import { declarationOf, declarations, type Operation } from '../../../machines/common/api/operations/registry.js';
 import { readRequest } from '../../wire/requests.js';
@@ -21,7 +22,7 @@ export const declaredMethods = (context: ServiceContext, service: GrpcMethod['se
 function methodOf(context: ServiceContext, op: Operation, grpc: GrpcMethod): UnaryMethod {
   const types = methodTypes(`etcdserverpb.${grpc.service}`, grpc.method);
   invariant(types.request !== '', 'a declared method is in rpc.proto', { op, method: grpc.method });
-  const toFields = requestReader(messageType(types.request), op, grpc);
+  const toFields = messageReader(messageType(types.request), declarationOf(op).request.properties, grpc);
   const response = messageType(types.response);
   // A response of only a header can also be given for a write whose result is no longer kept.
   const hasBody = response.fieldsArray.some(({ name }) => name !== 'header');
@@ -33,44 +34,58 @@ function methodOf(context: ServiceContext, op: Operation, grpc: GrpcMethod): Una
   };
 }
 
+type Naming = Pick<GrpcMethod, 'names'>;
+
 const folded = (name: string): string => name.replaceAll('_', '').toLowerCase();
 
 /** The entry of `ours` for a field of etcd's: `peerURLs` finds `peer_urls`. */
-function counterpart<T>(ours: Readonly<Record<string, T>>, field: protobuf.Field, { names }: GrpcMethod) {
+function counterpart<T>(ours: Readonly<Record<string, T>>, field: { readonly name: string }, { names }: Naming) {
   const wanted = folded(names?.[field.name] ?? field.name);
   return Object.entries(ours).find(([name]) => folded(name) === wanted);
 }
 
-/** Throws when the server starts if a field of etcd's request would be dropped. */
-function requestReader(type: protobuf.Type, op: Operation, grpc: GrpcMethod): (message: Message) => Fields {
+/** Throws when the server starts if a field of etcd's request, at any depth, would be dropped. */
+export function messageReader(type: protobuf.Type, ours: Properties, grpc: Naming): (message: Message) => Fields {
   const readers = type.fieldsArray.map((field) => {
-    const found = counterpart(declarationOf(op).request.properties, field, grpc);
-    const facts = { op, field: field.name };
-    invariant(found !== undefined, "every field of etcd's request is declared", facts);
-    invariant(field.resolvedType === null, 'the request of a declared method has no enum or nested message', facts);
+    const found = counterpart(ours, field, grpc);
+    invariant(found !== undefined, "every field of etcd's request is declared", { field: field.fullName });
     const [name, schema] = found;
-    const read = (value: unknown): Value => fromScalar(field, schema.items ?? schema, value);
+    const read = valueReader(field, schema.items ?? schema, grpc);
     return ({ [field.name]: value }: Message) =>
       [name, field.repeated ? (value as unknown[]).map(read) : read(value)] as const;
   });
   return (message) => Object.fromEntries(readers.map((read) => read(message)));
 }
 
-function fromScalar(field: protobuf.Field, schema: JsonSchema, value: unknown): Value {
-  if (field.bytes) return toBytes(value as FieldBytes);
-  if (!field.long) return value as Value;
-  if (schema.type === 'integer') return toCount(value as Int64);
-  return toId({ ...(value as Int64), unsigned: field.type === 'uint64' });
+function valueReader(field: protobuf.Field, schema: JsonSchema, grpc: Naming): (value: unknown) => Value {
+  const { resolvedType: type } = field;
+  if (type instanceof protobuf.Type) {
+    const read = messageReader(type, schema.properties ?? {}, grpc);
+    return (value) => (value ? read(value as Message) : null);
+  }
+  if (type !== null) return (value) => wordOf(field.name, type.valuesById[value as number], schema.enum ?? []);
+  if (field.bytes) return (value) => toBytes(value as FieldBytes);
+  if (!field.long) return (value) => value as Value;
+  if (schema.type === 'integer') return (value) => toCount(value as Int64);
+  return (value) => toId({ ...(value as Int64), unsigned: field.type === 'uint64' });
+}
+
+/** `READWRITE` finds `read_write`. */
+function wordOf(field: string, theirs: string | undefined, words: readonly string[]): string {
+  const word = words.find((each) => folded(each) === folded(theirs ?? ''));
+  if (word === undefined) throw badRequest(`${field} has no valid value; it must be one of ${words.join(', ')}`);
+  return word;
 }
 
 /** Fields that only one side has are left out, and so are `false` and null. */
-function toMessage(type: protobuf.Type, body: object, grpc: GrpcMethod): Message {
+export function toMessage(type: protobuf.Type, body: object, grpc: Naming): Message {
   const message: Record<string, unknown> = {};
   for (const field of type.fieldsArray) {
     const value = counterpart(body as Message, field, grpc)?.[1] ?? false;
     if (value === false) continue;
     const write = (item: unknown): unknown => {
       if (field.resolvedType instanceof protobuf.Type) return toMessage(field.resolvedType, item as object, grpc);
+      if (field.resolvedType !== null) return counterpart(field.resolvedType.values, { name: item as string }, {})?.[1];
       return typeof item === 'bigint' ? fromId(item) : item;
     };
     message[field.name] = Array.isArray(value) ? value.map(write) : write(value);

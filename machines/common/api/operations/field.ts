@@ -63,7 +63,7 @@ const texts: ValueField<readonly string[]> = {
 function map<S extends Shape>(what: string, shape: S): ValueField<TypeOf<S>> {
   const inner = message(what, shape);
   return valueField(
-    { type: 'object' },
+    { type: 'object', properties: inner.properties },
     ({ isRequest, revision }, fields, name) =>
       isRequest ? inner.readRequest(fields[name]) : inner.readResponse(fields[name], revision),
     (value) => inner.writeResponse(value, writeAll),

@@ -5,6 +5,7 @@ import { readFields, readMap } from '../../formats/read-fields.js';
 export interface JsonSchema {
   readonly type?: string | readonly string[];
   readonly items?: JsonSchema;
+  readonly properties?: Properties;
   readonly enum?: readonly string[];
 }
 
