@@ -20,7 +20,7 @@ import { readPrevious } from './read/previous.js';
 import { readKeyChanges } from './read/key-changes.js';
 import type { AppliedEntry, KvStatus, KvStore, LeaseView, SnapshotSource, FlushResult } from './ports.js';
 import type { EngineFactory } from './engine/ports.js';
-import { readApplied, readCached, readLeaseKeys, readRange, readTxn } from './read/reads.js';
+import { readCached, readLeaseKeys, readRange, readTxn } from './read/reads.js';
 import { recoverState } from './state/recovery.js';
 import type { StoreState } from './state/store-state.js';
 import { streamOf } from './snapshot/snapshot-stream.js';
@@ -92,7 +92,7 @@ export class MvccStore implements KvStore {
     const next = state.applied_index + 1;
     const [first] = entries;
     if (first === undefined) return [];
-    invariant(first.index === next, 'entries are decided in order, none twice', { next, got: first.index });
+    invariant(first.index === next, 'entries are applied in order, none twice', { next, got: first.index });
     const pending = (): Pending => {
       // [safety] The store may have been closed and opened again while a command was applied.
       if (state.closed) throw new Error('the store was closed');
@@ -149,8 +149,7 @@ export class MvccStore implements KvStore {
   }
 
   readonly range: KvStore['range'] = (request) => this.#read((state) => readRange(state, request));
-  readonly rangeCached: KvStore['rangeCached'] = (request) => readCached(this.#open(), request);
-  readonly rangeApplied: KvStore['rangeApplied'] = (request) => readApplied(this.#open(), request);
+  readonly rangeCached: KvStore['rangeCached'] = (request, at_least) => readCached(this.#open(), request, at_least);
   readonly read: KvStore['read'] = (txn) => this.#read((state) => readTxn(state, txn));
   readonly leaseKeys: KvStore['leaseKeys'] = (id) => this.#read((state) => readLeaseKeys(state, this.clock, id));
   readonly history: KvStore['history'] = (request) => this.#read((state) => readHistory(state, request));

@@ -106,7 +106,7 @@ export interface IdentityStore {
   join(cluster: ClusterId, founded_ms?: number): Promise<void>;
   /** Records, durably, a cluster that the log is about to name. `join` then accepts it in place of the present one. */
   prepare(cluster: ClusterId, lineage: Lineage): Promise<void>;
-  /** Of the cluster that was joined. */
+  /** The joined cluster's origin and predecessors. */
   readonly lineage: Lineage;
   /**
    * Records, durably, that the directory is outdated. [safety] It never opens again: each start raises its epoch, so
@@ -264,7 +264,7 @@ export interface Page {
 /**
  * The replicated state: revisions of keys, request records, and the membership for display. `apply` and `flush` run
  * concurrently; key changes that are applied but not yet flushed are visible only to `apply`, `unflushed` and
- * `rangeApplied`.
+ * `rangeCached`.
  */
 export interface KvStore {
   /**
@@ -294,13 +294,14 @@ export interface KvStore {
   /** Bytes applied and not yet flushed. */
   readonly unflushed_bytes: number;
   readonly status: KvStatus;
-  /** The state as written, durable and visible. Throws QuorateError (Compacted, FutureRev). */
+  /** The flushed state, durable and visible. Throws QuorateError (Compacted, FutureRev). */
   range(request: RangeRequest): Promise<RangeResult>;
-  /** A synchronous `range` for a single key or a short range whose records are cached; otherwise null. */
-  rangeCached(request: RangeRequest): RangeResult | null;
-  /** The same on the applied state, which is at `index`, and only for a single key at the current revision. */
-  rangeApplied(request: RangeRequest): { readonly index: Index; readonly result: RangeResult } | null;
-  /** A transaction that only reads (B-17), all of it at one revision of the state as written. */
+  /**
+   * A synchronous `range` on a state that has the applied entry `at_least`; null unless all its records are cached. That
+   * is the flushed state if it will do, and else the applied one, which serves only a single key at its revision.
+   */
+  rangeCached(request: RangeRequest, at_least: Index): { readonly index: Index; readonly result: RangeResult } | null;
+  /** A transaction that only reads (B-17), all of it at one revision of the flushed state. */
   read(txn: TxnRequest): Promise<TxnResult>;
   /** The leases as applied, which may be ahead of the flushed state. That is safe, because the log has the changes. */
   readonly leases: LeaseView;
@@ -324,9 +325,9 @@ export interface KvStore {
   noteAtQuota(isAtQuota: boolean): void;
   /** Releases it now, with all that the flushed compaction frees. Throws QuorateError if the disk is too full. */
   reclaim(): Promise<void>;
-  /** Reads everything. Throws DamagedStateError unless the state as written is whole. */
+  /** Reads everything. Throws DamagedStateError unless the flushed state is whole. */
   verify(): Promise<void>;
-  /** A consistent stream of the state as written. */
+  /** A consistent stream of the flushed state. */
   snapshot(cluster: ClusterId, cluster_name: string): Promise<SnapshotSource>;
   /**
    * Writes the state as flushed at the call as an etcd snapshot, hash included. Throws DamagedStateError for bad or
@@ -413,7 +414,7 @@ export interface SnapshotStore {
   rebase(directory: string, rebase: Rebase, clock: Clock): Promise<void>;
   /** Opens a sink; an earlier unfinished one is removed. */
   receive(): Promise<SnapshotSink>;
-  /** The damage that was found last, whether it is mended or not. */
+  /** The damage that was found last, whether it is repaired or not. */
   damage(): Promise<Damage | null>;
   /** Durably marks a state directory as damaged, so that no later start trusts it. */
   markDamaged(damage: Damage): Promise<void>;

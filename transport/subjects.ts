@@ -6,6 +6,7 @@ import type { Drill } from '../machines/common/api/inspection.js';
 import { checkMemberName } from '../machines/common/api/members.js';
 import type { MemberId } from '../machines/common/raft-types.js';
 import { declarations } from '../machines/common/api/operations/registry.js';
+import type { SessionOperation } from '../machines/common/api/operations/sessions.js';
 import type { Operation } from './ports/client-api.js';
 
 const NAME = new RegExp(`^[A-Za-z0-9_-]{1,${limits.name_length_max}}$`);
@@ -26,7 +27,7 @@ const tokenOf = (member: string): string => member.replaceAll('.', '~');
 /* ---- clients --------------------------------------------------------------------------------------------------- */
 
 /** An endpoint of the client API: an operation, a batch, a stream or a drill. */
-export type Endpoint = Operation | 'batch' | 'batch.read' | 'watch.create' | 'inspect.start' | DrillEndpoint;
+export type Endpoint = Operation | 'batch' | 'batch.read' | SessionOperation;
 type DrillEndpoint = `drill.${Drill}`;
 
 const servedBy = (server: 'leader' | 'member'): readonly Operation[] =>

@@ -5,7 +5,7 @@ import { limits } from '../../machines/common/limits.js';
 import type { RequestBody, ResultBody } from '../../machines/common/api/operations/registry.js';
 import type { CopyQueue } from './copy-queue.js';
 import type { CopyPorts } from './copy.js';
-import { createPace, type Pace } from './pace.js';
+import { createPace, type RateLimit } from './pace.js';
 import { SharedCopy } from './shared-copy.js';
 
 /** Fits a NATS message of the default size even as JSON text, where a byte takes up to six. */
@@ -15,7 +15,7 @@ interface Download {
   /** Null until the first read. */
   copy: SharedCopy | null;
   expiry: unknown;
-  readonly pace: Pace;
+  readonly pace: RateLimit;
 }
 
 export class Downloads {

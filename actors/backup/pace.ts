@@ -17,9 +17,9 @@ const SLOWED_MS_MAX = limits.backup_copy_ms_max / 3;
 const CATCH_UP_MS = 50;
 
 /** Awaited after each part of the file. */
-export type Pace = (bytes: number) => Promise<void>;
+export type RateLimit = (bytes: number) => Promise<void>;
 
-export function createPace({ clock, log }: Pick<NodePorts, 'clock' | 'log'>, work: keyof typeof rates): Pace {
+export function createPace({ clock, log }: Pick<NodePorts, 'clock' | 'log'>, work: keyof typeof rates): RateLimit {
   const began_ms = clock.now_ms();
   let sample = { at_ms: began_ms, index: log.last, isBusy: false };
   let due_ms = began_ms;

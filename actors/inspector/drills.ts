@@ -5,6 +5,8 @@ import { unreachable } from '../../machines/common/base/invariant.js';
 import type { Role } from '../../machines/common/raft-types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import { roleOf } from '../../machines/raft/raft.machine.js';
+import { denial } from '../../machines/guard.js';
+import type { Principal } from '../../machines/common/api/principal.js';
 import { post, type System } from '../dispatch.js';
 import type { NodePorts } from '../ports.js';
 import { raftNow } from '../raft/raft.js';
@@ -12,12 +14,14 @@ import { raftNow } from '../raft/raft.js';
 /** Lets the answer be sent before the fault begins. */
 const FAULT_DELAY_MS = 50;
 
-export type OrderDrill = (drill: Drill, for_ms: number) => Promise<string>;
+export type OrderDrill = (drill: Drill, for_ms: number, principal: Principal) => Promise<string>;
 
 /** A drill resolves with a description of its effect, or rejects with InvalidArgument if it cannot run here now. */
 export function drillsOf({ drill: faults, clock, logger }: NodePorts, system: System): OrderDrill {
   const soon = (work: () => void): void => void clock.setTimeout(work, FAULT_DELAY_MS);
-  return async (drill, for_ms) => {
+  return async (drill, for_ms, principal) => {
+    const denied = denial(principal, `drill.${drill}`);
+    if (denied !== null) throw denied;
     if (faults === null) throw badRequest(`drill.${drill}: this member was not started with --drill`);
     logger.warn('a drill is ordered', { drill, for_ms });
     switch (drill) {

@@ -8,6 +8,7 @@ import { unreachable } from '../../machines/common/base/invariant.js';
 import { limits } from '../../machines/common/limits.js';
 import type { InspectionRequest } from '../../machines/common/api/inspection.js';
 import type { ClusterId } from '../../machines/common/raft-types.js';
+import { denial } from '../../machines/guard.js';
 import type { InspectionStream } from '../../transport/ports/client-api.js';
 import type { Self } from '../../transport/ports/peers.js';
 import { drillsOf } from './drills.js';
@@ -39,7 +40,9 @@ export const inspectorActor = fromCallback<InspectorMessage, InspectorInput>((ac
   const system = actor.system as OpenSystem;
   const state: InspectorState = { ...actor.input, system, open: new Map() };
   const { inbound } = state;
-  inbound.inspecting = (stream, request) => {
+  inbound.inspecting = (stream, request, principal) => {
+    const denied = denial(principal, 'inspect.start');
+    if (denied !== null) throw denied;
     if (state.open.size >= limits.inspections_max) throw errorOf('RequestTooManyRequests');
     state.open.set(stream, () => undefined);
     postIfOpen(system, 'inspector', { type: 'opened', stream, request });

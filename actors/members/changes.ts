@@ -10,7 +10,6 @@ import type { PendingRequest, Result } from '../../transport/ports/client-api.js
 import { raftNow } from '../raft/raft.js';
 import { countFailedPromotion } from '../stats/metric-counters.js';
 import { headerOf } from '../requests/responses.js';
-import { reportedUrls } from '../peers/client-urls.js';
 import { listMembers } from './member-list.js';
 import { type Caller, type Job, type MembersState, viewSince } from './state.js';
 
@@ -48,9 +47,7 @@ export function driveChanges(state: MembersState, raft: RaftContext): void {
   const [job] = state.jobs;
   if (state.current !== null || job === undefined) return;
   const input = { intent: job.intent, wait_ticks: WAIT_HEARTBEATS * state.settings.heartbeat_ticks };
-  const change = createActor(state.machine, { input });
-  // sendToChange throws the error. Without an observer XState would also throw it globally.
-  change.subscribe({ error: () => undefined });
+  const change = createActor(state.machine, { id: 'change', parent: state.actor, input });
   state.current = { change: change.start(), since: { round: raft.round, commit: raft.hardState.commitIndex } };
 }
 
@@ -58,8 +55,7 @@ export function sendToChange(state: MembersState, event: ChangeEvent): void {
   const [job] = state.jobs;
   if (state.current === null || job === undefined) return;
   state.current.change.send(event);
-  const { status, error, value, context } = state.current.change.getSnapshot();
-  if (status === 'error') throw error;
+  const { status, value, context } = state.current.change.getSnapshot();
   if (status !== 'done') return;
   state.current = null;
   state.jobs.shift();
@@ -114,7 +110,7 @@ export function succeed(state: MembersState, callers: readonly Caller[], now: Co
   if (hardState === undefined) return fail(callers, errorOf('Stopped', true));
   const { revision } = state.ports.kv.status;
   const header = headerOf(state.cluster, state.self.member.id, revision, hardState.currentTerm, hardState.commitIndex);
-  const gossip = { ...reportedUrls(state.reports), catch_up: state.catchUp };
+  const gossip = { reports: state.reports, catch_up: state.catchUp };
   const members = listMembers(state.settings.cluster_name, now, gossip);
   const member = members.find(({ id }) => id === subject);
   for (const { pending } of callers) {

@@ -1,7 +1,8 @@
 /** The joining side of the join protocol: an empty node asks until a committed configuration has it. */
 import type { Lineage } from '../../machines/common/lineage.js';
-import { ENTRY_FORMAT, type JoinRequest, type MembershipMessage } from '../../machines/common/api/members.js';
+import { type JoinRequest, type MembershipMessage } from '../../machines/common/api/members.js';
 import type { ClusterId, MemberId } from '../../machines/common/raft-types.js';
+import { LOG_FORMAT } from '../../machines/common/api/commands.js';
 import { RemovedError } from '../../store/errors.js';
 import { createLogThrottle } from '../stats/log-throttle.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
@@ -39,7 +40,7 @@ const WRONG_KEY =
 export const joinRequest = ({ join, peer_urls }: NodeSettings, cluster: ClusterId | null): JoinRequest => ({
   type: 'join.requested',
   cluster,
-  format: ENTRY_FORMAT,
+  format: LOG_FORMAT,
   volunteers: join,
   peer_urls,
 });

@@ -1,5 +1,11 @@
 /** Describes the members of a configuration to clients. */
-import { type CatchUp, findMember, hasVoter, membersOf } from '../../machines/common/api/members.js';
+import {
+  type CatchUp,
+  type ClientAddresses,
+  findMember,
+  hasVoter,
+  membersOf,
+} from '../../machines/common/api/members.js';
 import type { ResultBody } from '../../machines/common/api/operations/registry.js';
 import { type Configuration, type Member, type MemberId, memberId } from '../../machines/common/raft-types.js';
 import { peerUrlsOf } from '../../machines/members/peer-urls.js';
@@ -7,8 +13,7 @@ import { peerUrlsOf } from '../../machines/members/peer-urls.js';
 type Listed = ResultBody<'cluster.list'>['members'][number];
 
 interface Gossip {
-  readonly client_urls: ReadonlyMap<MemberId, readonly string[]>;
-  readonly peer_urls: ReadonlyMap<MemberId, readonly string[]>;
+  readonly reports: readonly ClientAddresses[];
   readonly catch_up: ReadonlyMap<MemberId, CatchUp>;
 }
 
@@ -20,8 +25,8 @@ export const listMembers = (cluster_name: string, configuration: Configuration, 
       id: member.id,
       // As in etcd, an unstarted member has no name, and is listed as the kind of member it was added as.
       name: member.unstarted ? '' : member.name,
-      peer_urls: peerUrlsOf(cluster_name, member, gossip.peer_urls),
-      client_urls: gossip.client_urls.get(member.id) ?? [],
+      peer_urls: peerUrlsOf(cluster_name, member, advertisedUrls(gossip.reports)),
+      client_urls: gossip.reports.find((report) => report.member === member.id)?.urls ?? [],
       is_learner: member.unstarted ? !member.auto_promote : isCatchingUp,
       state,
       announced_name: member.unstarted ? member.name : '',
@@ -35,3 +40,6 @@ export function stateOf(configuration: Configuration, member: Member): Listed['s
   if (member.unstarted) return 'unstarted';
   return member.auto_promote ? 'joining' : 'learner';
 }
+
+export const advertisedUrls = (reports: readonly ClientAddresses[]): ReadonlyMap<MemberId, readonly string[]> =>
+  new Map(reports.flatMap(({ member, peer_urls }) => (peer_urls === undefined ? [] : [[member, peer_urls]])));

@@ -40,11 +40,12 @@ import { committedConfiguration, type MembersInput, type MembersState } from './
 const REPEAT_TICKS = 6;
 
 export const membersActor = (machine: typeof changeMachine) =>
-  fromCallback<MembersMessage, MembersInput>(({ receive, input, system }) => {
+  fromCallback<MembersMessage, MembersInput>(({ receive, input, system, self }) => {
     const { clock, logger } = input.ports;
     const state: MembersState = {
       ...input,
       system,
+      actor: self,
       machine: machine.provide({
         actions: {
           propose: (_, proposal) => {
@@ -97,6 +98,11 @@ function handle(state: MembersState, message: MembersMessage): void {
       return sendToChange(state, { type: 'appended', index: message.first });
     case 'rejectProposals':
       return sendToChange(state, { type: 'interrupted' });
+    case 'xstate.done.actor.change':
+      // sendToChange has seen it end, in the step that ended it.
+      return;
+    case 'xstate.error.actor.change':
+      throw message.error;
     case 'tick':
       return tick(state, message.now_ms);
     default:

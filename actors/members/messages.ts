@@ -14,4 +14,7 @@ export type MembersMessage =
   /** What each member last reported of itself. */
   | { readonly type: 'reported'; readonly reports: readonly ClientAddresses[] }
   | EffectOf<'startServing' | 'stopServing' | 'confirmAppended' | 'rejectProposals'>
+  /** From its child, the chart of the change under way. */
+  | { readonly type: 'xstate.done.actor.change' }
+  | { readonly type: 'xstate.error.actor.change'; readonly error: unknown }
   | Tick;

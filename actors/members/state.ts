@@ -1,6 +1,6 @@
 /** The state of the members actor, and the view of the cluster that it gives the policy. */
-import type { Actor } from 'xstate';
-import { type CatchUp, ENTRY_FORMAT, removedIds } from '../../machines/common/api/members.js';
+import type { Actor, AnyActorRef } from 'xstate';
+import { type CatchUp, CONFIGURATION_FORMAT, removedIds } from '../../machines/common/api/members.js';
 import {
   type ClusterId,
   type Configuration,
@@ -13,11 +13,12 @@ import type { Intent, MemberOperation, View } from '../../machines/members/types
 import type { RaftContext } from '../../machines/raft/context.js';
 import { activeConfiguration, configurationAt } from '../../machines/raft/membership.js';
 import type { Progress } from '../../machines/raft/progress.js';
+import { membersKnowing } from '../../machines/format-gate.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 import type { ClientAddresses, Self } from '../../transport/ports/peers.js';
 import type { System } from '../dispatch.js';
 import type { LogThrottle } from '../stats/log-throttle.js';
-import { reportedUrls } from '../peers/client-urls.js';
+import { advertisedUrls } from './member-list.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import type { NameGuard } from '../succession/name-conflicts.js';
 
@@ -48,6 +49,8 @@ export interface Since {
 
 export interface MembersState extends MembersInput {
   readonly system: System;
+  /** The parent of each change. */
+  readonly actor: AnyActorRef;
   readonly machine: typeof changeMachine;
   readonly nameGuard: NameGuard;
   readonly warnings: LogThrottle;
@@ -99,11 +102,7 @@ function viewOf(state: MembersState, raft: RaftContext, hasAnswered: (of: Progre
     removed: removedIds(configuration, state.ports.log.firstMembers),
     answered: withSelf(answering),
     caughtUp: withSelf(answering.filter(([, { matchIndex: match }]) => match >= needed)),
-    advertised: reportedUrls(state.reports).peer_urls,
-    capable: new Set(state.reports.filter((report) => provesFormat(state, report)).map(({ member }) => member)),
+    advertised: advertisedUrls(state.reports),
+    capable: membersKnowing(CONFIGURATION_FORMAT, state.reports, state.ports.peers),
   };
 }
-
-/** [safety] A report from before the member's latest start proves nothing: it may run an older build now. */
-const provesFormat = ({ ports }: MembersState, { member, epoch, format = 1 }: ClientAddresses): boolean =>
-  format >= ENTRY_FORMAT && epoch >= ports.peers.epochOf(member);

@@ -6,7 +6,7 @@ import { limits } from '../../machines/common/limits.js';
 import type { Configuration, MemberId } from '../../machines/common/raft-types.js';
 import type { ClientAddresses, Self } from '../../transport/ports/peers.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
-import { ENTRY_FORMAT } from '../../machines/common/api/members.js';
+import { LOG_FORMAT } from '../../machines/common/api/commands.js';
 
 export interface ClientUrls {
   /** Takes in the URLs that another member knows. */
@@ -62,7 +62,7 @@ export function gossipClientUrls({ ports, settings, self, changed, ...input }: C
     member: own,
     epoch: self.epoch,
     urls: settings.client_urls,
-    format: ENTRY_FORMAT,
+    format: LOG_FORMAT,
     ...(settings.peer_urls.length > 0 && { peer_urls: settings.peer_urls }),
   });
   publish();
@@ -90,15 +90,6 @@ export function gossipClientUrls({ ports, settings, self, changed, ...input }: C
     },
   };
 }
-
-type ReportedUrls = Readonly<Record<'client_urls' | 'peer_urls', ReadonlyMap<MemberId, readonly string[]>>>;
-
-export const reportedUrls = (reports: readonly ClientAddresses[]): ReportedUrls => ({
-  client_urls: new Map(reports.map(({ member, urls }) => [member, urls])),
-  peer_urls: new Map(
-    reports.flatMap(({ member, peer_urls }) => (peer_urls === undefined ? [] : [[member, peer_urls]])),
-  ),
-});
 
 const idsOf = ({ voters, learners }: Configuration): ReadonlySet<MemberId> =>
   new Set([...voters, ...learners].map(({ id }) => id));

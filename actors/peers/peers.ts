@@ -10,7 +10,7 @@ import {
   type PeerMessage,
 } from '../../machines/common/raft-types.js';
 import type { PeerHandlers, Self } from '../../transport/ports/peers.js';
-import { reportedUrls, type ClientUrls, gossipClientUrls } from './client-urls.js';
+import { type ClientUrls, gossipClientUrls } from './client-urls.js';
 import { newerFormatError, supersededError, logDroppedFrames, logUnknownMembers } from './warnings.js';
 import { linkChanged, type InboundHandlers } from '../inbound.js';
 import { failIn, post, type System } from '../dispatch.js';
@@ -53,7 +53,7 @@ export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, inp
   const clientUrls = gossipClientUrls({
     ...input,
     changed: (reports) => {
-      post(system, 'requests', { type: 'stateUpdated', update: reportedUrls(reports) });
+      post(system, 'requests', { type: 'stateUpdated', update: { reports } });
       post(system, 'members', { type: 'reported', reports });
     },
   });

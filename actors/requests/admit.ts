@@ -1,9 +1,12 @@
 /** Admits or refuses clients' requests, and sends each along the route that its operation declares. */
 import { overQuota, refusal, type AdmissionState } from '../../machines/admission.js';
 import { encodeCommand } from '../../machines/common/formats/codec.js';
-import { errorOf, isError } from '../../machines/common/api/errors.js';
+import { errorOf, isError, type QuorateError } from '../../machines/common/api/errors.js';
 import { routeOf, validate } from '../../machines/common/api/operations/registry.js';
-import { toCommand } from '../../machines/common/api/commands.js';
+import { type CommandBody, formatOf, toCommand } from '../../machines/common/api/commands.js';
+import { membersOf } from '../../machines/common/api/members.js';
+import { membersKnowing, notCapable, UNGATED_COMMAND_FORMAT } from '../../machines/format-gate.js';
+import { denial } from '../../machines/guard.js';
 import type { AppliedEntry } from '../../store/ports.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
 import { toAnswer } from './responses.js';
@@ -43,19 +46,15 @@ function admit(
   const refused =
     validate(pending.request, state.settings) ?? refusal(admission, pending.request.op, route, pending.term);
   if (refused) return pending.answer({ ok: false, error: refused });
-  switch (route) {
-    case 'propose':
-      if (isBeyondLog(state, pending)) return refuseBeyondLog(state, pending, now_ms);
-      return propose(state, pending, overQuota(admission, pending.request), now_ms, group);
-    case 'local':
-    case 'readIndex':
-      return addRead(state.reads, pending, route, now_ms, group);
-    case 'leaderRead':
-      return addRead(state.reads, pending, 'readIndex', now_ms, group);
-    case 'delegate':
-    case 'transfer':
-      return handleAtLeader(state, pending, now_ms);
+  // A read's rights are checked after its wait, on the state that it reads.
+  if (route === 'local' || route === 'readIndex' || route === 'leaderRead') {
+    return addRead(state.reads, pending, route === 'local' ? route : 'readIndex', now_ms, group);
   }
+  const denied = denial(pending.principal, pending.request.op);
+  if (denied) return pending.answer({ ok: false, error: denied });
+  if (route !== 'propose') return handleAtLeader(state, pending, now_ms);
+  if (isBeyondLog(state, pending)) return refuseBeyondLog(state, pending, now_ms);
+  propose(state, pending, overQuota(admission, pending.request), now_ms, group);
 }
 
 /**
@@ -67,6 +66,8 @@ function propose(state: RequestsState, pending: PendingRequest, full: boolean, n
   const { failures } = state.reads.of;
   if (full && pending.id === null) throw errorOf('NoSpace');
   const operation = toCommand(pending.request, state.leaderChoices);
+  const unknown = errorInFormat(state, operation);
+  if (unknown !== null) throw unknown;
   const command = { request: pending.id, refused: null, operation };
   const data = encodeCommand(command);
   if (data.length > settings.request_bytes_max) throw errorOf('RequestTooLarge');
@@ -83,6 +84,16 @@ function propose(state: RequestsState, pending: PendingRequest, full: boolean, n
   const entry = refused === null ? data : encodeCommand({ ...command, refused });
   const gather = pending.id === null ? gatherWrite : gatherOnce(state.repeats);
   group.last = gather(state.writes, { timeout_ms: pending.timeout_ms, done }, term, entry, now_ms);
+}
+
+/** The error for a command that some member may be unable to read, or null. */
+export function errorInFormat({ memberState, ports }: RequestsState, body: CommandBody): QuorateError | null {
+  const format = formatOf(body);
+  if (format <= UNGATED_COMMAND_FORMAT) return null;
+  if (memberState.announcement === null) return errorOf('NotLeader');
+  const capable = membersKnowing(format, memberState.reports, ports.peers);
+  const lacking = membersOf(memberState.announcement.configuration).filter(({ id }) => !capable.has(id));
+  return lacking.length === 0 ? null : notCapable(format, lacking);
 }
 
 function answerOfEntry(state: RequestsState, { request }: PendingRequest, entry: AppliedEntry): Answer {

@@ -5,6 +5,7 @@
 import { errorOf } from '../../machines/common/api/errors.js';
 import { defaultRange } from '../../machines/common/api/default-requests.js';
 import { lastIndex } from '../../machines/raft/unstable-log.js';
+import { MEMBER } from '../../machines/common/api/principal.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
 import { raftNow } from '../raft/raft.js';
 import { addRead } from './reads.js';
@@ -26,5 +27,7 @@ export function refuseBeyondLog(state: RequestsState, pending: PendingRequest, n
     pending.answer({ ok: false, error: errorOf(isExpired ? 'RequestExpired' : 'NotLeader') });
   };
   const request = { op: 'kv.range', body: defaultRange(Uint8Array.of(0)) } as const;
-  addRead(state.reads, { ...pending, id: null, request, answer }, 'readIndex', now_ms, { last: null });
+  addRead(state.reads, { ...pending, principal: MEMBER, id: null, request, answer }, 'readIndex', now_ms, {
+    last: null,
+  });
 }

@@ -2,7 +2,7 @@
 import type { AdmissionState } from '../../machines/admission.js';
 import type { EffectOf, MemberId, Role, Term } from '../../machines/common/raft-types.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
-import type { CatchUp } from '../../machines/common/api/members.js';
+import type { CatchUp, ClientAddresses } from '../../machines/common/api/members.js';
 
 export interface BackupState {
   /** Why this member's last scheduled backup failed; empty if it did not. */
@@ -28,9 +28,8 @@ export interface MemberState {
   leaderless_ticks: number;
   /** The members' states differ, and no majority of them agrees. */
   corrupt: boolean;
-  /** Where clients dial each member, as far as is known. */
-  client_urls: ReadonlyMap<MemberId, readonly string[]>;
-  peer_urls: ReadonlyMap<MemberId, readonly string[]>;
+  /** What each member last reported of itself: its URLs and its log format. */
+  reports: readonly ClientAddresses[];
   /** The learners' progress, as the leader last reported it. */
   catch_up: ReadonlyMap<MemberId, CatchUp>;
   /** Null without a backup schedule. */
@@ -48,8 +47,7 @@ export const initialState = (): MemberState => ({
   shown_revision: 0,
   leaderless_ticks: 0,
   corrupt: false,
-  client_urls: new Map(),
-  peer_urls: new Map(),
+  reports: [],
   catch_up: new Map(),
   backup: null,
 });

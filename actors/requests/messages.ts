@@ -19,9 +19,7 @@ export type RequestsMessage =
   /** An update of the member state from another actor. */
   | {
       readonly type: 'stateUpdated';
-      readonly update: Partial<
-        Pick<MemberState, 'backup' | 'catch_up' | 'client_urls' | 'corrupt' | 'leaderless_ticks' | 'peer_urls'>
-      >;
+      readonly update: Partial<Pick<MemberState, 'backup' | 'catch_up' | 'corrupt' | 'leaderless_ticks' | 'reports'>>;
     }
   /** A read or a compaction failed through a fault of the node, which ends the node. */
   | { readonly type: 'failed'; readonly error: unknown }

@@ -34,7 +34,7 @@ type ReadHandler<Op extends Operation> = (
 ) => ResultBody<Op> | Promise<ResultBody<Op>>;
 
 const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>]: ReadHandler<Op> } = {
-  'kv.range': (range, { ports }) => ports.kv.rangeCached(range) ?? ports.kv.range(range),
+  'kv.range': (range, { ports }) => ports.kv.range(range),
   'kv.txn': (txn, { ports }) => ports.kv.read(txn),
   'kv.history': (query, { ports }) => ports.kv.keyChanges(query),
   'lease.keepalive': fromLeaseTicker('lease.keepalive'),

@@ -9,6 +9,7 @@ import { countRead } from '../stats/metric-counters.js';
 import type { Group } from './writes.js';
 import { handleRead, type ReadContext } from './read-handlers.js';
 import { TransientMap } from '../../machines/common/base/transient-map.js';
+import { denial } from '../../machines/guard.js';
 import { postIfOpen } from '../dispatch.js';
 
 interface PendingRead {
@@ -172,25 +173,24 @@ function serveWhenReached(reads: Reads, read: PendingRead, upTo: Index): void {
 }
 
 /**
- * [safety] No read is answered before the state it promises is applied. That is enough for a single key in memory; all
- * other reads wait until it is flushed too.
+ * Every read passes here. [safety] None is answered before the state it promises is applied. That is enough for a single
+ * key in memory; all other reads wait until it is flushed too.
  */
 function tryToServe(reads: Reads, read: PendingRead): boolean {
+  if (read.index > reads.applied) return false;
+  const { request, principal } = read.pending;
   try {
-    if (read.index > reads.flushed) return read.index <= reads.applied && serveFromMemory(reads, read);
-    serve(reads, read);
+    const denied = denial(principal, request.op);
+    if (denied !== null) throw denied;
+    const cached = request.op === 'kv.range' ? reads.of.ports.kv.rangeCached(request.body, read.index) : null;
+    if (cached !== null) {
+      noteShown(reads, cached.index, cached.result.revision);
+      answerAt(reads, read, cached.index, { op: 'kv.range', body: cached.result });
+    } else if (read.index > reads.flushed) return false;
+    else serve(reads, read);
   } catch (error) {
     reads.of.failures.fail(read.pending, error);
   }
-  return true;
-}
-
-function serveFromMemory(reads: Reads, read: PendingRead): boolean {
-  const { request } = read.pending;
-  const found = request.op === 'kv.range' ? reads.of.ports.kv.rangeApplied(request.body) : null;
-  if (found === null) return false;
-  noteShown(reads, found.index, found.result.revision);
-  answerAt(reads, read, found.index, { op: 'kv.range', body: found.result });
   return true;
 }
 

@@ -31,7 +31,6 @@ import {
   answerWrites,
   expireWrites,
   gatherWrite,
-  isRoundDue,
   markAppended,
   openWrites,
   refuseWrites,
@@ -40,7 +39,7 @@ import {
 } from './writes.js';
 import { RoundDelay } from './round-delay.js';
 import { trackFailures } from './failures.js';
-import { admitAll } from './admit.js';
+import { admitAll, errorInFormat } from './admit.js';
 import { type RequestsState, requestsWaiting, statusOf } from './state.js';
 import { isJoining } from '../../machines/common/api/members.js';
 import type { EffectOf } from '../../machines/common/raft-types.js';
@@ -80,7 +79,7 @@ export const requestsActor = fromCallback<RequestsMessage, ActorInput>((actor) =
     transfers,
   };
   input.inbound.clientApi = {
-    received: (requests) => post(system, 'requests', { type: 'received', requests: requests }),
+    received: (requests) => post(system, 'requests', { type: 'received', requests }),
     link: (change) => linkChanged(input.ports.logger, system, 'door', change),
     status: () => statusOf(state),
   };
@@ -120,7 +119,7 @@ function handle(state: RequestsState, message: RequestsMessage): void {
     case 'propose':
       return proposeOwn(state, message.proposals);
     case 'flush':
-      return flush(state, isRoundDue(writes) && roundDelay.allows(writes.gathered.length), isReadIndexDue(reads));
+      return flush(state, roundDelay.isDue(writes), isReadIndexDue(reads));
     case 'confirmAppended':
       return markAppended(writes, message.ids, message.first);
     case 'rejectProposals':
@@ -188,8 +187,9 @@ function flushSoon(state: RequestsState): void {
 function proposeOwn(state: RequestsState, proposals: readonly OwnProposal[]): void {
   const now_ms = state.ports.clock.now_ms();
   for (const { operation, term, done } of proposals) {
-    if (state.memberState.serving !== term) {
-      done({ ok: false, error: errorOf('NotLeader') });
+    const error = state.memberState.serving === term ? errorInFormat(state, operation) : errorOf('NotLeader');
+    if (error !== null) {
+      done({ ok: false, error });
       continue;
     }
     const data = encodeCommand({ request: null, refused: null, operation });

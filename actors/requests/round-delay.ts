@@ -1,8 +1,6 @@
-/**
- * Lets concurrent writers share a round. Writers that were answered together come back one by one, and the first would
- * start a round alone. So a round that is due waits briefly for as many writes as were pending when the last one ended.
- */
+/** Decides when gathered writes are proposed. A round costs every member as much as dozens of the writes in it. */
 import type { Clock } from '../../machines/common/base/clock.js';
+import type { Writes } from './writes.js';
 
 const DELAY_MS_MAX = 3;
 /** After a delay in which no write arrived, this many rounds start without one. */
@@ -21,7 +19,18 @@ export class RoundDelay {
     private readonly onOver: () => void,
   ) {}
 
-  /** Whether a round of this many writes should start now. */
+  /**
+   * New writes wait until they are as many as those in flight, or until those are applied. A single writer never waits,
+   * and rounds grow with the load.
+   */
+  isDue({ gathered, in_flight }: Writes): boolean {
+    return (gathered.length >= in_flight.count || gathered[0]?.term !== in_flight.term) && this.allows(gathered.length);
+  }
+
+  /**
+   * Writers that were answered together come back one by one, and the first would start a round alone. So a round waits
+   * briefly for as many writes as were pending when the last one ended.
+   */
   allows(gathered: number): boolean {
     if (gathered === 0 || gathered >= this.#expected) return true;
     if (this.#waiting !== null) return this.#waiting.isOver;

@@ -23,7 +23,7 @@ export interface PendingWrite {
   index: Index | null;
 }
 
-/** The requests of one message: a read in it is not answered from before the writes that came ahead of it. */
+/** The requests of one message. A read sees the earlier writes of its message. */
 export interface Group {
   last: { readonly index: Index | null } | null;
 }
@@ -100,13 +100,6 @@ export const gatherOnce =
     repeats.add(large);
     return large.write;
   };
-
-/**
- * A round costs every member as much as dozens of the writes in it. So new writes wait until they are as many as those
- * in flight, or until those are applied. A single writer never waits, and rounds grow with the load.
- */
-export const isRoundDue = ({ gathered, in_flight }: Writes): boolean =>
-  gathered.length >= in_flight.count || gathered[0]?.term !== in_flight.term;
 
 /** Takes the gathered writes, by term. Those that timed out during a stall are dropped. */
 export function takeWrites(writes: Writes, now_ms: number): ReadonlyMap<Term, readonly Proposal[]> {

@@ -12,6 +12,7 @@ import { normalize, spanOf } from '../../machines/ranges.js';
 import { newWatcher, hasBegun } from '../../machines/watchers.js';
 import { isEmptyRange } from '../../machines/common/base/bytes.js';
 import type { Principal } from '../../machines/common/api/principal.js';
+import { denial } from '../../machines/guard.js';
 import { isFetchingState } from '../raft/raft.js';
 import { post } from '../dispatch.js';
 import { startReads, releaseLagging } from './catch-up.js';
@@ -85,7 +86,7 @@ function answer(hub: Hub, session: Session, request: WatchRequest, principal: Pr
 
 function createWatcher(hub: Hub, session: Session, create: WatchCreate, principal: Principal): void {
   const { status } = hub.ports.kv;
-  const refused = reasonAgainst(hub, session, create);
+  const refused = denial(principal, 'watch.create')?.message ?? reasonAgainst(hub, session, create);
   if (refused !== null) {
     const rest = { created: true, canceled: true, cancel_reason: refused, asked_id: create.watch_id };
     return enqueue(session, watchResponse([NO_WATCH_ID], status.revision, rest));

@@ -1,7 +1,7 @@
 /** Decides on a node's request to join, and on the steps that then make it a voter. */
 import { hex16 } from '../common/base/bytes.js';
 import { errorOf } from '../common/api/errors.js';
-import { ENTRY_FORMAT, findMember, type JoinRequest, membersOf } from '../common/api/members.js';
+import { CONFIGURATION_FORMAT, findMember, type JoinRequest, membersOf } from '../common/api/members.js';
 import type { Configuration, Member, MemberId } from '../common/raft-types.js';
 import { holdersOf, isUrlOf } from './peer-urls.js';
 import { addLearner, awaitAnswers, isOnlyVoter, namesOf, promote, refuseWith, remove, update } from './plans.js';
@@ -32,8 +32,11 @@ export function planJoin(view: View, node: Member, { format, volunteers, peer_ur
   if (view.removed.includes(node.id) || findMember(configuration, node.id) !== undefined) {
     return refuseWith(`the identity ${hex16(node.id)} was used before: start ${name} on an empty directory`, true);
   }
-  if (format < ENTRY_FORMAT) {
-    return refuseWith(`${name} knows log format ${format}, and the cluster needs ${ENTRY_FORMAT}: upgrade it`, true);
+  if (format < CONFIGURATION_FORMAT) {
+    return refuseWith(
+      `${name} knows log format ${format}, and the cluster needs ${CONFIGURATION_FORMAT}: upgrade it`,
+      true,
+    );
   }
   const announced = announcedFor(configuration, name, peer_urls);
   const holder = membersOf(configuration).find(

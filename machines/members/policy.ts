@@ -1,13 +1,13 @@
 /** Decides whether the leader may append a membership change now: the rules that hold for every kind of change. */
-import { detailedError } from '../common/api/errors.js';
+import { notCapable } from '../format-gate.js';
 import { invariant } from '../common/base/invariant.js';
-import { ENTRY_FORMAT, findMember, membersOf } from '../common/api/members.js';
+import { CONFIGURATION_FORMAT, findMember, membersOf } from '../common/api/members.js';
 import type { ChangeHistory, Configuration, EventOf, Member, MemberId } from '../common/raft-types.js';
 import { applyChange } from '../raft/membership.js';
 import { isQuorum } from '../raft/quorum.js';
 import { planCommand } from './commands.js';
 import { planAdvance, planJoin } from './joins.js';
-import { awaitAnswers, namesOf } from './plans.js';
+import { awaitAnswers } from './plans.js';
 import type { Intent, Plan, View } from './types.js';
 
 /** A retry is recognised until this many later commands have changed the membership. */
@@ -33,10 +33,8 @@ export function decide(view: View, intent: Intent): Decision {
   const unproven = lackingFormat(view, next);
   // Format 1 can express a removal. Without that, two dead members would block each other's removal for ever.
   const staysInFormat1 = change.type === 'remove' && unproven.every(({ id }) => !view.answered.has(id));
-  if (unproven.length > 0 && !staysInFormat1) {
-    const detail = `log format ${ENTRY_FORMAT} is not confirmed by ${namesOf(unproven)}: upgrade, start or remove them`;
-    return { type: 'wait', error: detailedError('NotCapable', detail) };
-  }
+  if (unproven.length > 0 && !staysInFormat1)
+    return { type: 'wait', error: notCapable(CONFIGURATION_FORMAT, unproven) };
   if (removesLeader(view, next)) return { type: 'handOver' };
   const history = unproven.length === 0 && { history: historyAfter(view, next, intent, member) };
   return { type: 'append', member, proposal: { change, base: view.base, ...history } };

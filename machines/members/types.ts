@@ -33,7 +33,7 @@ export interface View {
   readonly answered: ReadonlySet<MemberId>;
   /** Those of them that hold every entry that was committed at the request. */
   readonly caughtUp: ReadonlySet<MemberId>;
-  /** The members that have reported, since their last known start, that they know this build's entry format. */
+  /** The members that have reported, since their last known start, that they know CONFIGURATION_FORMAT. */
   readonly capable: ReadonlySet<MemberId>;
   /** The peer URLs that running members were started with. They count where the configuration has none. */
   readonly advertised?: ReadonlyMap<MemberId, readonly string[]>;

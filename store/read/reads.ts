@@ -19,7 +19,7 @@ import { locate, locateOne, type Reading } from './locate.js';
 import { finishLongRange, finishRange, needsLastRows, needsValues, rowsWanted } from './range.js';
 import { cachedRecord, readRecords, SLICE_RECORDS } from './records.js';
 import type { StoreState } from '../state/store-state.js';
-import { manyFromLatin1, toLatin1 } from '../state/keys.js';
+import { manyFromLatin1 } from '../state/keys.js';
 import { SHORT_RANGE_KEYS } from '../state/range-cache.js';
 
 /** The revisions that can be read. */
@@ -108,20 +108,21 @@ export async function readLeaseKeys(state: StoreState, clock: Clock, id: bigint)
   });
 }
 
-/** Reads one key, or a short range at the current revision, synchronously; null unless all of it is cached. */
-export function readCached(state: StoreState, request: RangeRequest): RangeResult | null {
+export function readCached(
+  state: StoreState,
+  request: RangeRequest,
+  at_least: Index,
+): ReturnType<KvStore['rangeCached']> {
+  const isFlushed = at_least <= state.flushed.index;
   const range = keyRange(request.key, request.range_end);
-  if (!range.single) return readCachedRange(state, request, range);
-  return readCachedKey(state, request, range.from, resolveRevision(state, request.revision), state.flushed.revision);
-}
-
-/** Reads one cached key of the applied state; null also for a request that names a revision. */
-export function readApplied(state: StoreState, request: RangeRequest): ReturnType<KvStore['rangeApplied']> {
-  if (request.range_end.length > 0 || request.revision > 0) return null;
-  // [safety] At the applied revision: the overlay may hold a part of the next one.
-  const { revision } = state.overlay;
-  const result = readCachedKey(state, request, toLatin1(request.key), revision, revision);
-  return result && { index: state.applied_index as Index, result };
+  if (!isFlushed && (!range.single || request.revision > 0)) return null;
+  // [safety] At the applied revision at most: the overlay may hold a part of the next one.
+  const { revision } = isFlushed ? state.flushed : state.overlay;
+  const at = request.revision > 0 ? resolveRevision(state, request.revision) : revision;
+  const result = range.single
+    ? readCachedKey(state, request, range.from, at, revision)
+    : readCachedRange(state, request, range);
+  return result && { index: (isFlushed ? state.flushed.index : state.applied_index) as Index, result };
 }
 
 function readCachedKey(

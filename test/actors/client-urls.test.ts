@@ -1,7 +1,7 @@
 /** How members gossip their client URLs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { gossipClientUrls, reportedUrls } from '../../actors/peers/client-urls.js';
+import { gossipClientUrls } from '../../actors/peers/client-urls.js';
 import { limits } from '../../machines/common/limits.js';
 import type { Configuration, Epoch, MemberId } from '../../machines/common/raft-types.js';
 import type { ClientAddresses, PeerTransport } from '../../transport/ports/peers.js';
@@ -31,7 +31,7 @@ function begin() {
     settings: { client_urls: ['http://one'], peer_urls: [] },
     self: { member: { id: one, name: 'n1' }, epoch: 2 as Epoch },
     configuration: all,
-    changed: (reports) => (shown = reportedUrls(reports).client_urls),
+    changed: (reports) => (shown = new Map(reports.map(({ member, urls }) => [member, urls]))),
   });
   return {
     addresses,

@@ -6,7 +6,6 @@ import {
   answerWrites,
   gatherWrite,
   type Group,
-  isRoundDue,
   markAppended,
   openWrites,
   takeWrites,
@@ -16,9 +15,11 @@ import { index, type Term, term } from '../../machines/common/raft-types.js';
 import { ANONYMOUS } from '../../machines/common/api/principal.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 import { stillVitals } from '../../deploy/testing/simulated/still-vitals.js';
-import { rangeRequest } from '../store/kv-steps.js';
+import { eagerClock, rangeRequest } from '../store/kv-steps.js';
 import { testPorts, testReads } from './test-ports.js';
+import { RoundDelay } from '../../actors/requests/round-delay.js';
 
+const isRoundDue = (writes: Writes): boolean => new RoundDelay(eagerClock, () => undefined).isDue(writes);
 const ignored = { timeout_ms: 1_000, done: () => undefined };
 const gather = (writes: Writes, count: number, inTerm: Term): void => {
   for (let n = 0; n < count; n++) gatherWrite(writes, ignored, inTerm, new Uint8Array(1), 0);

@@ -5,7 +5,7 @@ import type { CommandResult } from '../../machines/common/api/commands.js';
 import { type ErrorName, errors, QuorateError } from '../../machines/common/api/errors.js';
 import { MvccStore } from '../../store/mvcc.js';
 import type { EngineFactory } from '../../store/engine/ports.js';
-import { ALL, bytesOf, clusterOf, Driver, eagerClock, rangeRequest } from '../store/kv-steps.js';
+import { ALL, bytesOf, cachedRange, clusterOf, Driver, eagerClock, rangeRequest } from '../store/kv-steps.js';
 
 export const DIRECTORY = 'store/0';
 
@@ -28,7 +28,7 @@ export async function openKvFixture(factory: EngineFactory): Promise<KvFixture> 
     const request = rangeRequest(key, given);
     const result = await store.range(request);
     // What can be answered at once is answered the same.
-    assert.deepEqual(store.rangeCached(request) ?? result, result);
+    assert.deepEqual(cachedRange(store, request) ?? result, result);
     return result;
   };
   const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1');

@@ -5,7 +5,7 @@ import { badRequest } from '../../machines/common/api/errors.js';
 import { checked, field } from '../../machines/common/api/operations/field.js';
 import { writeAll } from '../../machines/common/api/operations/message.js';
 import { operation } from '../../machines/common/api/operations/operation.js';
-import { declarations } from '../../machines/common/api/operations/registry.js';
+import { commandDeclarations, declarations } from '../../machines/common/api/operations/registry.js';
 
 const name = checked(field.text, (text) => {
   if (text.includes('.')) throw badRequest('a name has no dot');
@@ -18,6 +18,7 @@ const { request, response } = operation('example.add', {
   servedBy: 'leader',
   route: 'delegate',
   effect: 'write',
+  needs: 'root',
 });
 
 test('a request is read with its defaults and written without them', () => {
@@ -31,7 +32,10 @@ test('the schema has the type of each field', () => {
     name: { type: 'string' },
     urls: { type: 'array', items: { type: 'string' } },
     learner: { type: 'boolean' },
-    replaces: { type: 'object' },
+    replaces: {
+      type: 'object',
+      properties: { id: { type: ['string', 'integer'] }, urls: { type: 'array', items: { type: 'string' } } },
+    },
   });
 });
 
@@ -65,4 +69,21 @@ test('the leader serves every operation that is batched or changes the cluster',
     if (each.name.startsWith('snapshot.') || each.name === 'maintenance.defragment') continue;
     if (each.batched || each.effect !== 'read') assert.equal(each.servedBy, 'leader', each.name);
   }
+});
+
+test('exactly the operations that are always proposed, and transactions, have a command', () => {
+  const proposed = declarations.filter(({ name, route }) => name === 'kv.txn' || route({} as never) === 'propose');
+  assert.deepEqual(
+    declarations.filter((each) => 'toCommand' in each),
+    proposed,
+  );
+});
+
+test("no command's code is the beginning of another's", () => {
+  const codes = commandDeclarations.map(({ tuple }) => `${tuple.code.join()},`);
+  for (const code of codes)
+    assert.deepEqual(
+      codes.filter((other) => other.startsWith(code)),
+      [code],
+    );
 });

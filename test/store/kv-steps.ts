@@ -77,6 +77,10 @@ const notDrawn = (): never => assert.fail('nothing is drawn');
 /** For requests that leave the leader nothing to draw. */
 export const noChoices: LeaderChoices = { min_lease_ttl_ms: 0, random: { below: notDrawn, bytes: notDrawn } };
 
+/** What the flushed state answers from memory, or null. */
+export const cachedRange = (store: KvStore, request: RangeRequest) =>
+  store.rangeCached(request, 0 as Index)?.result ?? null;
+
 /** Time that passes by itself: timers fire in the next turns of the event loop. */
 export const eagerClock: Clock = {
   now_ms: () => 0,

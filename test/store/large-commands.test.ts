@@ -4,9 +4,11 @@ import { test } from 'node:test';
 import type { TxnOperation } from '../../machines/common/api/store-types.js';
 import type { CommandBody } from '../../machines/common/api/commands.js';
 import { limits } from '../../machines/common/limits.js';
+import type { Index } from '../../machines/common/raft-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
 import {
+  cachedRange,
   ALL,
   compare,
   deleteRequest,
@@ -53,12 +55,12 @@ for (const [what, operation] of Object.entries(deletions)) {
     const expected = (revision: number, all: number): number => (revision === before ? all : 0);
     const look = async (): Promise<void> => {
       for (const key of [keyOf(0), keyOf(count - 1)]) {
-        const applied = store.rangeApplied(rangeRequest(key))?.result;
+        const applied = store.rangeCached(rangeRequest(key), Infinity as Index)?.result;
         assert.equal(applied?.count, expected(store.applied_revision, 1));
       }
       const attached = store.leaseKeys(LEASE);
       const short = rangeRequest('k/', { range_end: keyOf(10) });
-      const cached = store.rangeCached(short);
+      const cached = cachedRange(store, short);
       if (cached !== null) assert.equal(cached.kvs.length, expected(cached.revision, 10));
       const first = await store.range(rangeRequest('k/', { ...prefix, limit: 3, keys_only: true }));
       assert.deepEqual(

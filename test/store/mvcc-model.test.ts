@@ -7,10 +7,11 @@ import type { RangeRequest } from '../../machines/common/api/store-types.js';
 import type { CommandBody } from '../../machines/common/api/commands.js';
 import { QuorateError, errors } from '../../machines/common/api/errors.js';
 import type { Entry } from '../../machines/common/raft-types.js';
+import type { Index } from '../../machines/common/raft-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
 import { emptyModel, type KvModel, range, step } from '../model/kv-model.js';
-import { eagerClock, entryOf, plain } from './kv-steps.js';
+import { cachedRange, eagerClock, entryOf, plain } from './kv-steps.js';
 import { makeRandom, randomOperation, randomRange } from './random-operations.js';
 
 const DIRECTORY = 'store/0';
@@ -26,7 +27,7 @@ async function compareRange(store: MvccStore, model: KvModel, request: RangeRequ
     return;
   }
   assert.deepEqual(plain(await store.range(request)), plain(expected));
-  assert.deepEqual(plain(store.rangeCached(request) ?? expected), plain(expected));
+  assert.deepEqual(plain(cachedRange(store, request) ?? expected), plain(expected));
 }
 
 function openStore(disk: MemoryEngineFactory): MvccStore {
@@ -82,7 +83,7 @@ async function run(seed: number, operations: number): Promise<void> {
       const model = modelAt(written);
       await compareRange(store, model, randomRange(random, model.revision));
       const request = { ...randomRange(random, model.revision), range_end: new Uint8Array(0), revision: 0 };
-      const found = store.rangeApplied(request);
+      const found = store.rangeCached(request, lastApplied as Index);
       if (found !== null)
         assert.deepEqual(plain(found), { index: lastApplied, result: plain(range(modelAt(lastApplied), request)) });
     }

@@ -7,7 +7,7 @@ import { keyRange, makeIndexLoader } from '../../store/state/key-index.js';
 import { RangeCache } from '../../store/state/range-cache.js';
 import { makeValueCache } from '../../store/state/value-cache.js';
 import { openKvFixture } from '../compliance/kv-fixture.js';
-import { ALL, bytesOf, compact, plain, put, rangeRequest, remove } from './kv-steps.js';
+import { cachedRange, ALL, bytesOf, compact, plain, put, rangeRequest, remove } from './kv-steps.js';
 import { makeRandom } from './random-operations.js';
 
 /** Long, so that a leaf holds few. */
@@ -24,7 +24,7 @@ test('[safety] a cached range follows puts, deletes, splits and compactions', as
     else await run(put(keyOf(key), `${step}`));
     const from = random(300);
     const request = rangeRequest(keyOf(from), { range_end: keyOf(from + random(150)), limit: random(3) * random(40) });
-    assert.deepEqual(plain(store.rangeCached(request)), plain(await store.range(request)), `step ${step}`);
+    assert.deepEqual(plain(cachedRange(store, request)), plain(await store.range(request)), `step ${step}`);
   }
   await store.close();
 });
@@ -32,7 +32,7 @@ test('[safety] a cached range follows puts, deletes, splits and compactions', as
 test('earlier revisions, long ranges and records that are not in memory are left to the store', async () => {
   const { store, run, reopen } = await open();
   await run(...Array.from({ length: 1_001 }, (_, n) => put(keyOf(n), 'small')));
-  const cached = (given: object) => store.rangeCached(rangeRequest(ALL, { range_end: ALL, ...given }))?.kvs.length;
+  const cached = (given: object) => cachedRange(store, rangeRequest(ALL, { range_end: ALL, ...given }))?.kvs.length;
   assert.equal(cached({ limit: 1_000 }), 1_000);
   assert.equal(cached({}), undefined);
   assert.equal(cached({ limit: 5, revision: 100 }), undefined);
@@ -41,7 +41,7 @@ test('earlier revisions, long ranges and records that are not in memory are left
   await run(remove(ALL, { range_end: keyOf(1_000) }));
   assert.equal(cached({ limit: 1 }), undefined, 'deleted keys count as visited');
   const reopened = (await reopen()).store;
-  assert.equal(reopened.rangeCached(rangeRequest(keyOf(1_000), { range_end: ALL })), null);
+  assert.equal(cachedRange(reopened, rangeRequest(keyOf(1_000), { range_end: ALL })), null);
   await reopened.close();
 });
 

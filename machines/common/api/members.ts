@@ -4,8 +4,8 @@ import { limits } from '../limits.js';
 import type { Lineage, NameClaim } from '../lineage.js';
 import type { ClusterId, Configuration, EffectOf, Epoch, Member, MemberId } from '../raft-types.js';
 
-/** The newest format of log entries that this build knows. Format 2 adds the optional fields of a configuration. */
-export const ENTRY_FORMAT = 2;
+/** The log format that adds the optional fields of a configuration. Joins and membership changes need it. */
+export const CONFIGURATION_FORMAT = 2;
 
 export const membersOf = ({ voters, learners }: Configuration): readonly Member[] => [...voters, ...learners];
 

@@ -2,7 +2,7 @@
  * A configuration as a tuple. Format 1 is [voters, learners], with members as [id, name]. Format 2, written once a
  * configuration has a history, is [voters, learners, 2, removed, requests], with all fields of each member.
  */
-import { ENTRY_FORMAT } from '../api/members.js';
+import { CONFIGURATION_FORMAT } from '../api/members.js';
 import type { Configuration, Member, MemberId } from '../raft-types.js';
 import { count, flag, id64, list, text, type Tuple, tuple, UnknownVersionError } from './decode-checks.js';
 
@@ -16,7 +16,7 @@ export function configurationFromTuple(value: unknown): Configuration {
   const isShort = list(value, 'configuration').length <= 2;
   if (!isShort) {
     const format = count(list(value, 'configuration')[2], 'configuration.format');
-    if (format !== 2) throw new UnknownVersionError('configuration', format, ENTRY_FORMAT);
+    if (format !== 2) throw new UnknownVersionError('configuration', format, CONFIGURATION_FORMAT);
   }
   const [voters, learners, , removed, requests] = tuple(value, isShort ? 2 : 5, 'configuration');
   const read = isShort ? shortMemberFromTuple : memberFromTuple;

@@ -96,7 +96,7 @@ export async function openHub(commit = 0) {
     assert.ok(listener !== undefined);
     return {
       said: received,
-      pending: (request: WatchRequest) => listener.received(request, ANONYMOUS),
+      pending: (request: WatchRequest, principal = ANONYMOUS) => listener.received(request, principal),
       gone: () => listener.gone(),
       get isClosed() {
         return closed;

@@ -32,7 +32,14 @@ const name = checked(field.text, (given) => void (given === '' || checkMemberNam
 const target = { id: field.memberId, name };
 
 /** A leader waits ten heartbeats before it refuses a change. A second attempt before that would leave it in doubt. */
-const change = { servedBy: 'leader', route: 'delegate', effect: 'write', batched: true, attempt_ms: 2_500 } as const;
+const change = {
+  servedBy: 'leader',
+  route: 'delegate',
+  effect: 'write',
+  needs: 'root',
+  batched: true,
+  attempt_ms: 2_500,
+} as const;
 
 export const clusterOperations = [
   operation('cluster.list', {
@@ -41,6 +48,7 @@ export const clusterOperations = [
     servedBy: 'member',
     route: ({ linearizable }) => (linearizable ? 'readIndex' : 'local'),
     effect: 'read',
+    needs: 'user',
     grpc: { service: 'Cluster', method: 'MemberList', header: 'withoutRevision' },
   }),
   operation('cluster.add', {

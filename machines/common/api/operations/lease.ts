@@ -22,6 +22,7 @@ export const leaseOperations = [
     servedBy: 'leader',
     route: 'propose',
     effect: 'write',
+    needs: 'user',
     batched: true,
     validate: validateTtl,
     toCommand: ({ id, ttl_ms }, leader) => ({ type: 'lease.grant', ...newLease(id, ttl_ms, leader) }),
@@ -34,6 +35,7 @@ export const leaseOperations = [
     servedBy: 'leader',
     route: 'propose',
     effect: 'write',
+    needs: 'lease',
     batched: true,
     toCommand: ({ id }) => ({ type: 'lease.revoke', id, expired: false }),
     metric: 'LeaseRevoke',
@@ -48,6 +50,7 @@ export const leaseOperations = [
     servedBy: 'leader',
     route: 'leaderRead',
     effect: 'idempotent',
+    needs: 'lease',
     batched: true,
   }),
   operation('lease.timetolive', {
@@ -56,6 +59,7 @@ export const leaseOperations = [
     servedBy: 'leader',
     route: 'leaderRead',
     effect: 'read',
+    needs: 'lease',
     batched: true,
   }),
   operation('lease.list', {
@@ -64,6 +68,7 @@ export const leaseOperations = [
     servedBy: 'member',
     route: 'readIndex',
     effect: 'read',
+    needs: 'user',
   }),
 ] as const;
 

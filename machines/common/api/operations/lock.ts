@@ -34,7 +34,8 @@ const leader: typeof leaderKey = {
 /** A campaign's value is read and written after its TTL, but listed before it. */
 const campaignProperties = propertiesOf({ name: key, lease, value, ttl_ms: requestedTtl });
 
-const atLeader = { servedBy: 'leader', route: 'delegate' } as const;
+const writes = { servedBy: 'leader', route: 'delegate', effect: 'write', needs: 'write' } as const;
+const reads = { ...writes, effect: 'read', needs: 'read' } as const;
 
 export const lockOperations = [
   operation('lock.lock', {
@@ -46,24 +47,21 @@ export const lockOperations = [
       rev: field.integer,
       lease,
     },
-    ...atLeader,
-    effect: 'write',
+    ...writes,
     validate: validateTtl,
   }),
-  operation('lock.unlock', { request: { key }, response: { revision }, ...atLeader, effect: 'write' }),
+  operation('lock.unlock', { request: { key }, response: { revision }, ...writes }),
   operation('election.campaign', {
     request: message('campaign', { name: key, lease, ttl_ms: requestedTtl, value }, campaignProperties),
     response: { revision, leader },
-    ...atLeader,
-    effect: 'write',
+    ...writes,
     validate: validateTtl,
   }),
-  operation('election.proclaim', { request: { leader, value }, response: { revision }, ...atLeader, effect: 'write' }),
+  operation('election.proclaim', { request: { leader, value }, response: { revision }, ...writes }),
   operation('election.leader', {
     request: { name: key },
     response: { revision, kv: keyValue },
-    ...atLeader,
-    effect: 'read',
+    ...reads,
   }),
   operation('election.observe', {
     request: {
@@ -72,8 +70,7 @@ export const lockOperations = [
       after_revision: always(field.integer),
     },
     response: { revision, kv: keyValue },
-    ...atLeader,
-    effect: 'read',
+    ...reads,
   }),
-  operation('election.resign', { request: { leader }, response: { revision }, ...atLeader, effect: 'write' }),
+  operation('election.resign', { request: { leader }, response: { revision }, ...writes }),
 ] as const;

@@ -55,6 +55,7 @@ export const maintenanceOperations = [
     servedBy: 'member',
     route: 'local',
     effect: 'read',
+    needs: 'nothing',
   }),
   operation('maintenance.hashkv', {
     request: {
@@ -71,6 +72,7 @@ export const maintenanceOperations = [
     servedBy: 'member',
     route: 'local',
     effect: 'read',
+    needs: 'root',
     grpc: { service: 'Maintenance', method: 'HashKV' },
   }),
   operation('maintenance.defragment', {
@@ -80,6 +82,7 @@ export const maintenanceOperations = [
     route: 'local',
     // A repeated request waits for the rewrite that is under way.
     effect: 'idempotent',
+    needs: 'root',
     attempt_ms: 5_000,
   }),
   operation('maintenance.moveleader', {
@@ -89,6 +92,7 @@ export const maintenanceOperations = [
     route: 'transfer',
     // A target that already leads answers with success at once.
     effect: 'idempotent',
+    needs: 'root',
     grpc: { service: 'Maintenance', method: 'MoveLeader', names: { targetID: 'target' }, header: 'none' },
   }),
 ] as const;

@@ -17,6 +17,7 @@ export const snapshotOperations = [
     route: ({ serializable }) => (serializable ? 'local' : 'readIndex'),
     // Nothing is copied before the first read, so a repeated request only leaves an id that expires.
     effect: 'idempotent',
+    needs: 'root',
   }),
   operation('snapshot.read', {
     request: { id: field.text, offset: byteCount('offset'), limit: byteCount('limit') },
@@ -38,6 +39,7 @@ export const snapshotOperations = [
     servedBy: 'member',
     route: 'local',
     effect: 'idempotent',
+    needs: 'root',
   }),
   operation('snapshot.end', {
     request: { id: field.text },
@@ -45,5 +47,6 @@ export const snapshotOperations = [
     servedBy: 'member',
     route: 'local',
     effect: 'idempotent',
+    needs: 'root',
   }),
 ] as const;

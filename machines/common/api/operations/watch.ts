@@ -23,5 +23,6 @@ export const watchOperations = [
     servedBy: 'member',
     route: 'readIndex',
     effect: 'read',
+    needs: 'read',
   }),
 ] as const;

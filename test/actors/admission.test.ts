@@ -1,0 +1,129 @@
+/** The gate on log formats and the check of rights, at the actors that have to call them. */
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { createActor } from 'xstate';
+import { inspectorActor } from '../../actors/inspector/inspector.js';
+import { requestsActor } from '../../actors/requests/requests.js';
+import { commandOf } from '../../machines/common/api/commands.js';
+import type { InspectionRequest } from '../../machines/common/api/inspection.js';
+import type { Request } from '../../machines/common/api/operations/registry.js';
+import { ANONYMOUS, type Principal } from '../../machines/common/api/principal.js';
+import { type Epoch, index, memberId, term } from '../../machines/common/raft-types.js';
+import { Driver, memberOf, put, putRequest, rangeRequest } from '../store/kv-steps.js';
+import { statusReport, testInput, testPorts } from './test-ports.js';
+import { create, openHub } from './watch/hub-fixture.js';
+import type { Answer } from '../../transport/ports/client-api.js';
+import type { ProposalResult } from '../../actors/requests/messages.js';
+
+const DENIED = 'etcdserver: permission denied';
+/** No such principal exists, so it has no rights. */
+const STRANGER = { type: 'stranger' } as unknown as Principal;
+const putA: Request = { op: 'kv.put', body: putRequest('a') };
+const ignore = (): void => undefined;
+
+/** The requests actor of n1, which leads n2 and the learner n3. Both of those are in their second epoch. */
+async function startLeader(t: TestContext) {
+  const meters = { served: new Map(), streams_opened: 0, misdirected: 0, links: [] };
+  const clientApi = { lead: ignore, noteLeader: ignore, meters };
+  const ports = testPorts({ peers: { epochOf: () => 2 as Epoch }, clientApi });
+  await ports.kv.open('store/0');
+  await ports.log.open();
+  const actor = createActor(requestsActor, { input: { ...testInput(ports), awaited: { has: () => true } } }).start();
+  t.after(() => actor.stop());
+  const configuration = { voters: [memberOf(1n, 'n1'), memberOf(2n, 'n2')], learners: [memberOf(3n, 'n3')] };
+  actor.send(statusReport({ role: 'leader', leader: memberId(1n), configuration }));
+  actor.send({ type: 'startServing', term: term(1) });
+  return {
+    actor,
+    ports,
+    /** Gives the answer so far: 'ok', an error's text, or 'waiting'. */
+    send(request: Request, principal = ANONYMOUS, after_index = 0): () => string {
+      let said = 'waiting';
+      const pending = { request, principal, id: null, timeout_ms: 1_000, term: null, after_index };
+      const answer = (given: Answer): void => void (said = given.ok ? 'ok' : given.error.message);
+      actor.send({ type: 'received', requests: [{ ...pending, answer }] });
+      return () => said;
+    },
+    /** The reports of n1, n2 and so on. */
+    report(...all: readonly { readonly format?: number; readonly epoch?: number }[]): void {
+      const reports = all.map(({ epoch = 2, ...rest }, n) => {
+        return { member: memberId(BigInt(n + 1)), epoch: epoch as Epoch, urls: [], ...rest };
+      });
+      actor.send({ type: 'stateUpdated', update: { reports } });
+    },
+  };
+}
+
+test('the commands of released builds are proposed beside members that report no format', async (t) => {
+  const leader = await startLeader(t);
+  assert.equal(leader.send(putA)(), 'waiting');
+  assert.equal(leader.send({ op: 'lease.grant', body: { id: 1n, ttl_ms: 5_000 } })(), 'waiting');
+});
+
+test('[safety] a command of a newer format is refused until every member has reported that format', async (t) => {
+  const leader = await startLeader(t);
+  t.mock.method(commandOf('put') as Required<ReturnType<typeof commandOf>>, 'formatOf', () => 3);
+  const lacking = (names: string): string =>
+    `etcdserver: not capable; log format 3 is not confirmed by ${names}: upgrade, start or remove them`;
+  leader.report({ format: 3 }, { format: 2 });
+  assert.equal(leader.send(putA)(), lacking('n2, n3'));
+  leader.report({ format: 3 }, { format: 3, epoch: 1 }, { format: 3 });
+  assert.equal(leader.send(putA)(), lacking('n2'), 'n2 has started again since its report');
+
+  let own = 'waiting';
+  const done = (result: ProposalResult): void => void (own = result.ok ? 'ok' : result.error.message);
+  leader.actor.send({ type: 'propose', proposals: [{ operation: put('a'), term: term(1), done }] });
+  assert.equal(own, lacking('n2'), "the member's own proposals wait too");
+
+  leader.report({ format: 3 }, { format: 4 }, { format: 3 });
+  assert.equal(leader.send(putA)(), 'waiting');
+});
+
+test('[safety] a principal without rights is refused on every route, and gets only the status', async (t) => {
+  const leader = await startLeader(t);
+  const refused: readonly Request[] = [
+    putA,
+    { op: 'kv.range', body: rangeRequest('a', { serializable: true }) },
+    { op: 'cluster.list', body: { linearizable: false } },
+    { op: 'lock.unlock', body: { key: Uint8Array.of(1) } },
+    { op: 'maintenance.moveleader', body: { target: memberId(2n) } },
+  ];
+  for (const request of refused) assert.equal(leader.send(request, STRANGER)(), DENIED, request.op);
+  assert.equal(leader.send({ op: 'maintenance.status', body: {} }, STRANGER)(), 'ok');
+});
+
+test('[safety] a read from memory is checked too, and only when its wait is over', async (t) => {
+  const leader = await startLeader(t);
+  const read: Request = { op: 'kv.range', body: rangeRequest('a', { serializable: true }) };
+  const answers = [ANONYMOUS, STRANGER].map((principal) => leader.send(read, principal, 1));
+  const said = () => answers.map((answer) => answer());
+  assert.deepEqual(said(), ['waiting', 'waiting']);
+  await new Driver(leader.ports.kv).apply(put('a'));
+  leader.actor.send({ type: 'applied', entries: [{ index: index(1), term: term(1), result: null, leases: [] }] });
+  assert.deepEqual(said(), ['ok', DENIED]);
+});
+
+test('[safety] a watcher is refused for its own principal, and the others on its stream go on', async () => {
+  const hub = await openHub();
+  const stream = hub.open(create());
+  stream.pending({ type: 'create', create: create() }, STRANGER);
+  await hub.run(put('a'));
+  const responses = stream.said.flatMap((message) => message.responses);
+  assert.deepEqual(
+    responses.map(({ watch_ids, cancel_reason, events }) => [watch_ids, cancel_reason, events.length]),
+    [
+      [[0], '', 0],
+      [[-1], DENIED, 0],
+      [[0], '', 1],
+    ],
+  );
+});
+
+test('[safety] inspections and drills are refused', async (t) => {
+  const input = testInput(testPorts());
+  const actor = createActor(inspectorActor, { input }).start();
+  t.after(() => actor.stop());
+  const stream = { send: () => true, close: ignore };
+  assert.throws(() => input.inbound.inspecting?.(stream, {} as InspectionRequest, STRANGER), { message: DENIED });
+  await assert.rejects(async () => input.inbound.drill?.('stop', 0, STRANGER), { message: DENIED });
+});
