@@ -81,9 +81,9 @@ export interface Counts {
 
 /** The log for operators, one line a call. deploy/ writes it as JSON. */
 export interface Logger {
-  info(what: string, facts?: Record<string, unknown>): void;
-  warn(what: string, facts?: Record<string, unknown>): void;
-  error(what: string, facts?: Record<string, unknown>): void;
+  info(what: string, fields?: Record<string, unknown>): void;
+  warn(what: string, fields?: Record<string, unknown>): void;
+  error(what: string, fields?: Record<string, unknown>): void;
 }
 
 export interface NodeSettings {

@@ -32,15 +32,15 @@ export function openLogger(name: string, level: LogLevel, format = preferredForm
     destination,
   );
   return {
-    info: (what, facts) => logger.info(plain(facts), what),
-    warn: (what, facts) => logger.warn(plain(facts), what),
-    error: (what, facts) => logger.error(plain(facts), what),
+    info: (what, fields) => logger.info(plain(fields), what),
+    warn: (what, fields) => logger.warn(plain(fields), what),
+    error: (what, fields) => logger.error(plain(fields), what),
   };
 }
 
 /** Ids are 64-bit and print as 16 hex digits; an error prints its text and its cause. */
-function plain(facts: Record<string, unknown> = {}): Record<string, unknown> {
-  return Object.fromEntries(Object.entries(facts).map(([key, value]) => [key, plainValue(value)]));
+function plain(fields: Record<string, unknown> = {}): Record<string, unknown> {
+  return Object.fromEntries(Object.entries(fields).map(([key, value]) => [key, plainValue(value)]));
 }
 
 function plainValue(value: unknown): unknown {

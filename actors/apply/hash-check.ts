@@ -53,10 +53,10 @@ export const hashCheckActor = fromCallback<HashCheckMessage, HashCheckInput>(({ 
   };
 
   /** Sends this member's hash to the others. If the revision is compacted here, it skips this comparison. */
-  const broadcastHash = async (asked: number): Promise<void> => {
-    hashed = asked;
+  const broadcastHash = async (wanted: number): Promise<void> => {
+    hashed = wanted;
     try {
-      const { hash, hash_revision: revision, compact_revision } = await kv.hashKv(asked);
+      const { hash, hash_revision: revision, compact_revision } = await kv.hashKv(wanted);
       const stateHash = { revision, compact_revision, hash };
       const others = voters.filter((voter) => voter !== own);
       peers.sendHash(others, stateHash);
@@ -74,7 +74,7 @@ export const hashCheckActor = fromCallback<HashCheckMessage, HashCheckInput>(({ 
         leads = message.role === 'leader';
         return;
       case 'hashed':
-        return note(message.from, message.told);
+        return note(message.from, message.report);
       case 'tick': {
         const { revision, compact_revision } = kv.status;
         // Join a comparison that another member began, once this one has reached its revision.

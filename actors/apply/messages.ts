@@ -20,4 +20,4 @@ export type CompactorMessage = EffectOf<'reportStatus'> | Tick;
 
 export type HashCheckMessage =
   /** Another member's state hash. */
-  { readonly type: 'hashed'; readonly from: MemberId; readonly told: StateHash } | EffectOf<'reportStatus'> | Tick;
+  { readonly type: 'hashed'; readonly from: MemberId; readonly report: StateHash } | EffectOf<'reportStatus'> | Tick;

@@ -57,7 +57,7 @@ export const membersActor = (machine: typeof changeMachine) =>
       }),
       nameGuard: guardName(input.ports, input.settings, input.cluster),
       warnings: createLogThrottle(clock, (text) => logger.warn(text), { quiet_ms: 60_000, kinds_max: 64 }),
-      progressLog: createLogThrottle(clock, (facts) => logger.info('catching up', facts), {
+      progressLog: createLogThrottle(clock, (fields) => logger.info('catching up', fields), {
         quiet_ms: 2_000,
         kinds_max: 64,
       }),

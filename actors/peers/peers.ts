@@ -125,7 +125,7 @@ function handlersOf(
       post(system, 'members', { type: 'wrongKey' });
     },
     addresses: (from, reports) => clientUrls.receive(from, reports),
-    hash: (from, stateHash) => post(system, 'hashCheck', { type: 'hashed', from, told: stateHash }),
+    hash: (from, stateHash) => post(system, 'hashCheck', { type: 'hashed', from, report: stateHash }),
     backupReport: (from, report) => post(system, 'backupSchedule', { type: 'reported', from, report }),
     piece: (from, id, number) => requestPiece(system, from, id, number),
     link: (link, state) => linkChanged(ports.logger, system, link, state),
@@ -147,7 +147,7 @@ function answerBootstrap({ ports, settings, cluster }: PeersInput, from: Member,
 }
 
 const requestPiece = (system: System, from: Member['id'], id: string, number: number): Promise<Uint8Array | null> =>
-  new Promise((answer) => post(system, 'snapshot', { type: 'pieceAsked', from, id, number, answer }));
+  new Promise((answer) => post(system, 'snapshot', { type: 'pieceRequested', from, id, number, answer }));
 
 /** Logs each change of leader. */
 function logLeaderChanges({ logger }: NodePorts) {
@@ -172,8 +172,8 @@ export function spaceInLog({ log, logger }: Pick<NodePorts, 'log' | 'logger'>): 
     const before = full;
     full = log.bytes > limits.log_bytes_max;
     if (full && !before) {
-      const facts = { log_bytes: log.bytes };
-      logger.warn('the state does not keep up with the log: no more entries are accepted until it does', facts);
+      const fields = { log_bytes: log.bytes };
+      logger.warn('the state does not keep up with the log: no more entries are accepted until it does', fields);
     }
     return !full;
   };

@@ -6,7 +6,7 @@ import type { SnapshotSource } from '../../store/ports.js';
 export type SnapshotMessage =
   | EffectOf<'prepareSnapshot' | 'dropSnapshot' | 'fetchSnapshot' | 'abandonSnapshot'>
   | {
-      readonly type: 'pieceAsked';
+      readonly type: 'pieceRequested';
       readonly from: MemberId;
       readonly id: string;
       readonly number: number;

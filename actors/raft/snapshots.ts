@@ -67,7 +67,7 @@ function handle(state: SnapshotsState, message: SnapshotMessage): void {
       return offer(state, message.to, message.source);
     case 'dropSnapshot':
       return drop(state, (stream) => stream.to === message.to);
-    case 'pieceAsked':
+    case 'pieceRequested':
       nextPiece(state.streams, message, state.ports.clock.now_ms()).then(
         (piece) => message.answer(piece),
         failIn(state.system, 'snapshot'),
@@ -128,15 +128,15 @@ function openStream(streams: Streams, id: string, to: MemberId, source: Snapshot
 /** The piece asked for: the next one or the last one again; null for anything else. */
 function nextPiece(
   streams: Streams,
-  asked: { readonly from: MemberId; readonly id: string; readonly number: number },
+  request: { readonly from: MemberId; readonly id: string; readonly number: number },
   now_ms: number,
 ): Promise<Uint8Array | null> {
-  const stream = streams.get(asked.id);
-  if (stream?.to !== asked.from) return Promise.resolve(null);
-  if (asked.number === stream.number + 1) {
-    stream.number = asked.number;
+  const stream = streams.get(request.id);
+  if (stream?.to !== request.from) return Promise.resolve(null);
+  if (request.number === stream.number + 1) {
+    stream.number = request.number;
     stream.piece = stream.source.next();
-  } else if (asked.number !== stream.number) return Promise.resolve(null);
+  } else if (request.number !== stream.number) return Promise.resolve(null);
   stream.used_ms = now_ms;
   return stream.piece;
 }

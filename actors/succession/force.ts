@@ -64,7 +64,7 @@ export async function forceNewCluster(input: ForceInput, old: ClusterId, signal:
   await requireAllStopped(input, signal);
 
   const cluster = (BigInt(`0x${toHex(random.bytes(8))}`) || 1n) as ClusterId;
-  const facts = { cluster: hex16(cluster), old_cluster: hex16(old), old_revision: ports.kv.status.revision };
+  const fields = { cluster: hex16(cluster), old_cluster: hex16(old), old_revision: ports.kv.status.revision };
   const mark = {
     index: index(log.last + 1),
     term: term(Math.max(state.hardState.currentTerm, log.start.term)),
@@ -75,7 +75,7 @@ export async function forceNewCluster(input: ForceInput, old: ClusterId, signal:
   const founded = await foundSuccessor(ports, state, successor, signal);
   const { revision, keys } = ports.kv.status;
   logger.warn('a new cluster was forced: start the other nodes with --join on empty directories', {
-    ...facts,
+    ...fields,
     revision,
     keys,
   });

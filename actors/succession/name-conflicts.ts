@@ -60,7 +60,7 @@ export function guardName(
   const own = { cluster, lineage: identity.lineage, has_leader: false, lone: false };
   const warnings = createLogThrottle<Record<string, unknown>>(
     clock,
-    (facts) => logger.warn('a member of another cluster uses this cluster name', facts),
+    (fields) => logger.warn('a member of another cluster uses this cluster name', fields),
     { quiet_ms: 60_000, kinds_max: 64 },
   );
   let ticks = 0;
@@ -92,12 +92,12 @@ export function guardName(
       const reason = reasonToYield(own, other, leaderless_ticks >= IDLE_AFTER_TIMEOUTS * election_ticks);
       if (reason !== null) throw yieldError(reason, cluster, other.cluster, from);
       if (!other.is_answer) peers.sendMembership({ type: 'name.claimed', ...own, is_answer: true });
-      const facts = { member: from.name, its_cluster: hex16(other.cluster), cluster: hex16(cluster) };
-      if (!contestsName(own, other)) return warnings.note(from.name, facts);
+      const fields = { member: from.name, its_cluster: hex16(other.cluster), cluster: hex16(cluster) };
+      if (!contestsName(own, other)) return warnings.note(from.name, fields);
       if (contested_ticks === 0) {
         // [safety] Otherwise both clusters would apply such a request, and either might answer it.
         clientApi.requireClusterId(true);
-        logger.error('two clusters serve under this name: new clients are refused until one is stopped', facts);
+        logger.error('two clusters serve under this name: new clients are refused until one is stopped', fields);
       }
       contested_ticks = SETTLED_AFTER_TIMEOUTS * election_ticks;
     },

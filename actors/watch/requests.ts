@@ -68,7 +68,7 @@ function answer(hub: Hub, session: Session, request: WatchRequest, principal: Pr
       break;
     }
     case 'progress':
-      session.progressAsked = true;
+      session.progressRequested = true;
       sendProgress(hub, session);
       break;
     case 'acknowledge':
@@ -93,10 +93,10 @@ function createWatcher(hub: Hub, session: Session, create: WatchCreate, principa
   }
   const id = create.watch_id === 0 ? freeId(session) : create.watch_id;
   enqueue(session, watchResponse([id], status.revision, { created: true }));
-  const asked = create.start_revision === 0 ? status.revision : create.start_revision;
-  const first = create.start_revision === 0 || create.initial_state ? asked + 1 : asked;
+  const start = create.start_revision === 0 ? status.revision : create.start_revision;
+  const first = create.start_revision === 0 || create.initial_state ? start + 1 : start;
   // Checks `asked`, not `first`: an initial state is read at that revision, so it must not be compacted.
-  if (create.start_revision !== 0 && asked < status.compact_revision) {
+  if (create.start_revision !== 0 && start < status.compact_revision) {
     const rest = { canceled: true, compact_revision: status.compact_revision };
     return enqueue(session, watchResponse([id], status.revision, rest));
   }
@@ -163,7 +163,7 @@ function bundleFor(hub: Hub, session: Session, create: WatchCreate): Bundle {
 
 /** B-36: once for all watchers of the session, when all of them have seen everything up to one revision. */
 export function sendProgress(hub: Hub, session: Session): void {
-  if (!session.progressAsked) return;
+  if (!session.progressRequested) return;
   const upTo =
     session.watchers.size === 0 ? hub.plain.delivered : Math.min(hub.plain.delivered, hub.previous.delivered);
   let begun = session.watchers.size === 0;
@@ -173,6 +173,6 @@ export function sendProgress(hub: Hub, session: Session): void {
   }
   // Wait while all watchers start at a later revision.
   if (!begun) return;
-  session.progressAsked = false;
+  session.progressRequested = false;
   enqueue(session, watchResponse([NO_WATCH_ID], upTo));
 }

@@ -87,7 +87,7 @@ export interface Session {
   blocked: boolean;
   nextId: number;
   beat_ms: number;
-  progressAsked: boolean;
+  progressRequested: boolean;
   /** Requests queued, in order, from a `create` on that waits for the state to reach its index. */
   waiting: { readonly request: WatchRequest; readonly principal: Principal; readonly index: number }[];
   ended: boolean;
@@ -110,7 +110,7 @@ export const newSession = (stream: WatchStream, window_bytes: number, now_ms: nu
   blocked: false,
   nextId: 0,
   beat_ms: now_ms,
-  progressAsked: false,
+  progressRequested: false,
   waiting: [],
   ended: false,
 });

@@ -27,7 +27,7 @@ export interface Call {
   /** The last error that did not settle the call. */
   lastError: Error | undefined;
   settled: boolean;
-  /** Replaced once it is settled: it leads to the result, which need not live as long as the rest of the batch. */
+  /** Cleared when settled, so that the result can be collected. */
   succeed: (answer: Succeeded) => void;
   fail: (error: QuorateError) => void;
   /** Stops listening to the caller's abort signal. */

@@ -52,7 +52,7 @@ export function openWatchStream(
     watchSessionMachine.provide({
       actions: {
         request: () => open(stream),
-        greet: () => createRemaining(stream),
+        createWatchers: () => createRemaining(stream),
         wait: () => wait(stream),
         detach: () => detach(stream),
       },
@@ -156,7 +156,7 @@ function scheduleCheck(stream: StreamState): void {
   clock.setTimeout(() => {
     stream.checkScheduled = false;
     if (stream.link === null) return;
-    excuse(stream, stalled_ms());
+    discountStall(stream, stalled_ms());
     // Messages may be waiting: read them before giving up on the member.
     if (timeoutReason(stream) !== null) clock.soon(() => checkTimeout(stream));
     scheduleCheck(stream);
@@ -164,7 +164,7 @@ function scheduleCheck(stream: StreamState): void {
 }
 
 /** The time for which this process stood still does not count against the member, which may run in it too. */
-function excuse(stream: StreamState, stalled_ms: number): void {
+function discountStall(stream: StreamState, stalled_ms: number): void {
   if (stalled_ms === 0) return;
   const later = (at_ms: number): number => Math.min(stream.connection.clock.now_ms(), at_ms + stalled_ms);
   stream.received_ms = later(stream.received_ms);

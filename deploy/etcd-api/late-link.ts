@@ -55,8 +55,8 @@ function linkLater(dial: Dial, clock: Clock, refused: (reason: LinkError) => voi
     get trouble() {
       return link === null ? trouble : link.trouble;
     },
-    request: (...asked) => link?.request(...asked) ?? Promise.reject(absent()),
-    requestMany: (...asked) => link?.requestMany(...asked) ?? Promise.reject(absent()),
+    request: (...given) => link?.request(...given) ?? Promise.reject(absent()),
+    requestMany: (...given) => link?.requestMany(...given) ?? Promise.reject(absent()),
     stream: (subject, body, headers, handlers) => {
       if (link !== null) return link.stream(subject, body, headers, handlers);
       let open = true;

@@ -4,8 +4,8 @@ import { counters, gauge, gauges, type Metric, type View, summary } from './metr
 
 /** A message arrived within an election timeout. */
 function isActive({ peers, settings, now_ms }: View, member: Parameters<View['peers']['members']['get']>[0]): boolean {
-  const heard_ms = peers.members.get(member)?.heard_ms ?? null;
-  return heard_ms !== null && now_ms - heard_ms <= settings.election_ticks * settings.tick_ms;
+  const received_ms = peers.members.get(member)?.received_ms ?? null;
+  return received_ms !== null && now_ms - received_ms <= settings.election_ticks * settings.tick_ms;
 }
 
 export const networkMetrics: readonly Metric[] = [

@@ -39,8 +39,8 @@ export function openRuntimeStats(): RuntimeStats {
     counts,
     noteDelay: (late_ms) => {
       delays.record(late_ms);
-      writes.log.excuse(late_ms);
-      writes.store.excuse(late_ms);
+      writes.log.discountStall(late_ms);
+      writes.store.discountStall(late_ms);
     },
     begin: (work) => (work === 'apply' ? timeApply(counts) : writes[work].begin()),
     read: () => {
@@ -93,7 +93,7 @@ function timeWrites(took: Buckets) {
       };
     },
     /** The end of a write goes unnoticed while the event loop stands still, so that time is no part of its age. */
-    excuse: (late_ms: number) => {
+    discountStall: (late_ms: number) => {
       if (began_ms !== null && late_ms > 0) began_ms = Math.min(performance.now(), began_ms + late_ms);
     },
     read: () => ({

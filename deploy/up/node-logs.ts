@@ -66,9 +66,9 @@ function worthSeeing(text: string, serves: boolean): string | undefined {
   if (text.startsWith('ready: ')) return undefined;
   const line = readLogLine(text);
   if (line === undefined) return text;
-  const { level, msg, facts } = line;
+  const { level, msg, fields } = line;
   if (level !== 'error' && (level !== 'warn' || serves || msg.includes(ALREADY_FOUNDED))) return undefined;
-  const more = Object.entries(facts).map(([key, value]) => `${key}: ${inWords(value)}`);
+  const more = Object.entries(fields).map(([key, value]) => `${key}: ${inWords(value)}`);
   return `${level === 'warn' ? WARNING : 'error: '}${msg}${more.length === 0 ? '' : ` (${more.join(', ')})`}`;
 }
 
@@ -77,13 +77,13 @@ const inWords = (value: unknown): string => (typeof value === 'string' ? value :
 interface LogLine {
   readonly level: unknown;
   readonly msg: string;
-  readonly facts: Readonly<Record<string, unknown>>;
+  readonly fields: Readonly<Record<string, unknown>>;
 }
 
 function readLogLine(text: string): LogLine | undefined {
   try {
-    const { level, msg, time: _time, name: _name, ...facts } = JSON.parse(text) as Record<string, unknown>;
-    return typeof msg === 'string' ? { level, msg, facts } : undefined;
+    const { level, msg, time: _time, name: _name, ...fields } = JSON.parse(text) as Record<string, unknown>;
+    return typeof msg === 'string' ? { level, msg, fields } : undefined;
   } catch {
     return undefined;
   }

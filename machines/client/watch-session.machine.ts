@@ -25,7 +25,7 @@ const base = setup({
     /** Open the stream at a member. */
     request: () => notProvided('request'),
     /** Register every watcher that the member does not know yet. */
-    greet: () => notProvided('greet'),
+    createWatchers: () => notProvided('greet'),
     /** Back off, longer each time. */
     wait: () => notProvided('wait'),
     /** Release the current stream. */
@@ -53,7 +53,7 @@ export const watchSessionMachine = base.createMachine({
     },
     open: {
       description: 'Attached to a member, which sends a heartbeat each second.',
-      entry: 'greet',
+      entry: 'createWatchers',
       on: {
         lost: { target: 'waiting', actions: 'detach' },
         emptied: { target: 'idle', actions: 'detach' },

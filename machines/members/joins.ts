@@ -71,9 +71,9 @@ export function planAdvance(view: View, id: MemberId): Plan {
   if (member === undefined || (old === undefined && !member.auto_promote)) return { type: 'done', member: id };
   if (!view.caughtUp.has(id)) return { type: 'wait', error: errorOf('LearnerNotReady') };
   if (old !== undefined && !isOnlyVoter(view, old)) return remove(view, old);
-  return mayPromoteUnasked(view, member) ? promote(view, member) : awaitAnswers(view, view.configuration.voters);
+  return mayPromoteAutomatically(view, member) ? promote(view, member) : awaitAnswers(view, view.configuration.voters);
 }
 
 /** [safety] A node that no command announced is promoted only while every voter answers: it may raise the quorum. */
-const mayPromoteUnasked = ({ configuration, answered }: View, { directory }: Member): boolean =>
+const mayPromoteAutomatically = ({ configuration, answered }: View, { directory }: Member): boolean =>
   directory !== undefined || configuration.voters.every(({ id }) => answered.has(id));

@@ -299,7 +299,7 @@ describe('/metrics', () => {
   });
 
   test('a partner that is silent for an election timeout is not active', async () => {
-    const heard = (heard_ms: number) => ({ sent_bytes: 1, received_bytes: 1, heard_ms });
+    const heard = (received_ms: number) => ({ sent_bytes: 1, received_bytes: 1, received_ms });
     const name = 'etcd_network_active_peers{Local="0000000000000001",Remote="0000000000000002"}';
     view = { ...view, peers: { members: new Map([[memberId(2n), heard(9_000)]]), heartbeats_unsent: 0 } };
     assert.equal(sampleOf((await get('/metrics')).body, name), '1');

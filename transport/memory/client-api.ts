@@ -208,7 +208,7 @@ export class MemoryClientApi implements ClientApi {
   }
 
   private whenOpen(): Opened {
-    if (this.opened === null) throw new LinkError('closed', 'the door is not open');
+    if (this.opened === null) throw new LinkError('closed', 'the client API is not open');
     return this.opened;
   }
 }

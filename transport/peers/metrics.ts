@@ -17,7 +17,7 @@ export function createPeerCounter(clock: Clock): PeerCounter {
   const trafficOf = (member: MemberId): PeerTraffic => {
     const known = members.get(member);
     if (known !== undefined) return known;
-    const traffic: PeerTraffic = { sent_bytes: 0, received_bytes: 0, heard_ms: null };
+    const traffic: PeerTraffic = { sent_bytes: 0, received_bytes: 0, received_ms: null };
     members.set(member, traffic);
     return traffic;
   };
@@ -32,7 +32,7 @@ export function createPeerCounter(clock: Clock): PeerCounter {
       if (from === undefined) return;
       const traffic = trafficOf(from);
       traffic.received_bytes += bytes;
-      traffic.heard_ms = clock.now_ms();
+      traffic.received_ms = clock.now_ms();
     },
   };
 }

@@ -180,7 +180,7 @@ export interface ClientApi {
   /** Opens the member's own endpoints. Throws if a cluster with another id uses the same name. */
   serve(cluster: ClusterId): Promise<void>;
   /** Joins or leaves the queue group of the members that know a leader. */
-  noteLeader(heard: boolean): void;
+  noteLeader(hasLeader: boolean): void;
   /** Serves the `leaderless` subject while the member has had no leader for longer than an election takes. */
   missLeader(missed: boolean): void;
   /** Refuses requests that name no cluster id, while another cluster serves under the same name. */
@@ -197,4 +197,4 @@ export interface ClientApi {
   drain(): Promise<void>;
   close(): Promise<void>;
 }
-export const CLIENT_API = Symbol('ClientDoor');
+export const CLIENT_API = Symbol('ClientApi');

@@ -69,6 +69,7 @@ export type Refused = (kind: string, reason: string) => void;
 
 /** The counters of one connection to NATS. */
 export interface LinkMeters {
+  /** `door` is the clients' connection. Subjects, logs and metric labels have that name. */
   readonly link: 'control' | 'bulk' | 'snapshot' | 'door';
   readonly connected: boolean;
   /** How often it came back after it was lost. */
@@ -82,7 +83,7 @@ export interface PeerTraffic {
   sent_bytes: number;
   received_bytes: number;
   /** When the last frame from it arrived, by the node's clock; null: never. */
-  heard_ms: number | null;
+  received_ms: number | null;
 }
 
 export interface PeerMeters {

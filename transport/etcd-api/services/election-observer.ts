@@ -66,8 +66,8 @@ export function observe(context: ServiceContext, streaming: Streaming): StreamLi
   const follow = async (name: Uint8Array): Promise<void> => {
     const revision = await look(name);
     if (over) return;
-    const asked = { ...defaultWatch(candidates(name)), start_revision: revision + 1 };
-    const watch = context.cluster.watch(asked, streaming.principal, {
+    const create = { ...defaultWatch(candidates(name)), start_revision: revision + 1 };
+    const watch = context.cluster.watch(create, streaming.principal, {
       created: () => undefined,
       fragment: () => undefined,
       dropFragments: () => undefined,
