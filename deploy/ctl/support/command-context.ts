@@ -58,7 +58,7 @@ export function defineCommand<Flags>(
   run: Run<Flags>,
   completes: readonly CompletionSource[] = [],
 ): Command {
-  const command = new Command(name).description(help).usage('');
+  const command = new Command(name).description(help).helpOption(false);
   definitions.set(command, { run, completes });
   return command;
 }
