@@ -10,7 +10,7 @@ import { index, term, type Round } from '../../machines/common/raft-types.js';
 import type { ClusterId, Epoch, Member, MemberId, PeerMessage } from '../../machines/common/raft-types.js';
 import { createFrameAuth, setMembership } from '../../transport/peers/frame-auth.js';
 import { sealBootstrap, sealMessages, sealPiece, sealPull } from '../transport/sealing.js';
-import { createFramePacker } from '../../transport/peers/fragments.js';
+import { createFramePacker } from '../../transport/peers/pieces.js';
 import { bootstrapSubject, CHANNELS, peerSubject } from '../../transport/subjects.js';
 import { assertKept, assertSameState, startLoad } from '../process/support/load.js';
 import { withCluster } from '../process/support/with-cluster.js';

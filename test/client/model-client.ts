@@ -16,6 +16,7 @@ import { type ClusterId, index, memberId, term } from '../../machines/common/raf
 import type { Request, Result } from '../../transport/ports/client-api.js';
 import { emptyModel, type KvModel, step } from '../model/kv-model.js';
 import { manualClock, type ManualClock } from './manual-clock.js';
+import { only } from '../model/replace.js';
 
 export interface ModelCluster {
   readonly clock: ManualClock;
@@ -67,9 +68,7 @@ export function modelCluster(): ModelCluster {
         return { op: 'kv.txn', body: decision.body };
       case 'compact':
         return { op: 'kv.compact', body: decision.body };
-      case 'lease.grant':
-      case 'lease.revoke':
-      case 'lease.checkpoint':
+      default:
         throw new Error(`the model decides no ${decision.type}`);
     }
   };
@@ -132,10 +131,9 @@ export function modelCluster(): ModelCluster {
       stop: () => void leases.get(id)?.keepers.delete(keeper),
     };
   };
-  const notNeeded = () => Promise.reject(new Error('no recipe asks this'));
-  const client: Client = {
+  const client: Client = only({
     kv: kvOf(connection as Connection),
-    lease: {
+    lease: only({
       grant: (ttlMs) => {
         leases.set(++lastLease, { ttl_ms: ttlMs, keepers: new Set() });
         return Promise.resolve({ header: header(), id: lastLease, ttlMs });
@@ -146,34 +144,14 @@ export function modelCluster(): ModelCluster {
         return { header: header() };
       },
       keepAlive,
-      keepAliveOnce: notNeeded,
       timeToLive: (id) => {
         const ttl = leases.get(id)?.ttl_ms ?? -1;
         return Promise.resolve({ header: header(), id, ttlMs: ttl, grantedTtlMs: ttl, keys: [] });
       },
-      list: notNeeded,
-    },
+    }),
     watch: (key, options = {}) => watcherOn({ modelNow: () => model, header, watchers, causes }, key, options),
-    cluster: {
-      memberList: notNeeded,
-      memberAdd: notNeeded,
-      memberRemove: notNeeded,
-      memberPromote: notNeeded,
-      memberUpdate: notNeeded,
-      memberReplace: notNeeded,
-    },
-    maintenance: {
-      status: notNeeded,
-      hashKv: notNeeded,
-      defragment: notNeeded,
-      moveLeader: notNeeded,
-      snapshot: notNeeded,
-    },
-    namespace: () => {
-      throw new Error('no recipe asks this');
-    },
     close: () => Promise.resolve(),
-  };
+  });
   keepClockOf(client, clock);
   return Object.assign(cluster, {
     clock,

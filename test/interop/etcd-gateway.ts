@@ -17,6 +17,7 @@ import type { Held } from '../../deploy/ctl/support/lock-session.js';
 import type { Compare, RangeRequest, TxnOperation } from '../../machines/common/api/store-types.js';
 import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
 import { fakeCluster } from '../deploy/ctl/fake-cluster.js';
+import { only } from '../model/replace.js';
 
 /** What the gateway answers: 64-bit numbers are texts, zero fields are left out. */
 interface Raw {
@@ -187,7 +188,7 @@ function leasesOver(ask: PendingRequest): Leases {
     const raw = (await ask('lease/keepalive', { ID: String(lease) }))['result'] as Raw;
     return { header: header(raw), id: lease, ttlMs: milliseconds(raw['TTL']) };
   };
-  return {
+  return only({
     grant: async (ttlMs) => {
       const raw = await ask('lease/grant', { TTL: String(Math.floor(ttlMs / 1_000)) });
       return { header: header(raw), id: id(raw['ID']), ttlMs: milliseconds(raw['TTL']) };
@@ -221,7 +222,7 @@ function leasesOver(ask: PendingRequest): Leases {
       const raw = await ask('lease/leases', {});
       return { header: header(raw), leases: list(raw['leases']).map((lease) => id(lease['ID'])) };
     },
-  };
+  });
 }
 
 async function lockOver(ask: PendingRequest, name: string, ttlMs: number): Promise<Held> {

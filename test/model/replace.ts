@@ -1,4 +1,5 @@
 /** Changes a real part in a few places, for a test. */
+import assert from 'node:assert/strict';
 
 /** An object with some methods replaced; the others keep their `this`. What is no method is read when asked for. */
 export function replace<T extends object>(original: T, changes: Partial<T>): T {
@@ -13,3 +14,13 @@ export function replace<T extends object>(original: T, changes: Partial<T>): T {
   }
   return result;
 }
+
+/** A stand-in that has only these members. Any other is a method that throws, so the interface may grow. */
+export const only = <T extends object>(some: NoInfer<Partial<T>>): T =>
+  new Proxy(some as T, {
+    // With a `then`, it would be taken for a promise.
+    get: (target, name) =>
+      name in target || name === 'then' || typeof name === 'symbol'
+        ? target[name as keyof T]
+        : () => assert.fail(`the test did not expect ${name}`),
+  });

@@ -56,7 +56,7 @@ export const layers: readonly Layer[] = [
       'transport/ports/',
       'transport/wire/codec.ts',
       'transport/wire/batch.ts',
-      'transport/wire/fragment-headers.ts',
+      'transport/wire/piece-headers.ts',
       'transport/wire/watch-responses.ts',
       'transport/wire/watch-requests.ts',
       'transport/subjects.ts',

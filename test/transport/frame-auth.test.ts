@@ -12,8 +12,8 @@ import {
 } from '../../machines/common/raft-types.js';
 import { createFrameAuth, setMembership, openFrame } from '../../transport/peers/frame-auth.js';
 import { sealBootstrap, sealMessages } from './sealing.js';
-import { createFrameAssembler, createFramePacker } from '../../transport/peers/fragments.js';
-import { addPiece, cutIntoPieces } from '../../transport/wire/fragments.js';
+import { createFrameAssembler, createFramePacker } from '../../transport/peers/pieces.js';
+import { addPiece, cutIntoPieces } from '../../transport/wire/pieces.js';
 
 const alice = { id: memberId(1n), name: 'alice' };
 const bob = { id: memberId(2n), name: 'bob' };

@@ -7,7 +7,7 @@ import { largeRequestBounds } from '../../transport/client-api/large-requests.js
 import { createRequestHandler } from '../../transport/client-api/request-handler.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 import { headerNames } from '../../transport/wire/codec.js';
-import { partsOf, pieceHeaders } from '../../transport/wire/fragment-headers.js';
+import { partsOf, pieceHeaders } from '../../transport/wire/piece-headers.js';
 import { manualClock } from '../client/manual-clock.js';
 import { collectingInto } from './collecting-handlers.js';
 

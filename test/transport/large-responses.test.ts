@@ -7,8 +7,8 @@ import { defaultPut, defaultRange } from '../../machines/common/api/default-requ
 import { type ClusterId, memberId, revision } from '../../machines/common/raft-types.js';
 import { createRequestHandler } from '../../transport/client-api/request-handler.js';
 import { writeLater } from '../../transport/wire/long-lists.js';
-import { acknowledgement, wholeOf } from '../../transport/wire/fragment-headers.js';
-import type { Assembly } from '../../transport/wire/fragments.js';
+import { acknowledgement, wholeOf } from '../../transport/wire/piece-headers.js';
+import type { Assembly } from '../../transport/wire/pieces.js';
 import type { LinkMessage } from '../../transport/ports/link.js';
 import type { Answer, PendingRequest, Request } from '../../transport/ports/client-api.js';
 import { SendWindow } from '../../transport/client-api/flow-control.js';

@@ -11,6 +11,7 @@ import type {
 import type { Connection } from '../../../deploy/ctl/support/connect.js';
 import { runCommandLine } from '../../../deploy/ctl/run.js';
 import { scriptedTerminal } from './scripted-terminal.js';
+import { only } from '../../model/replace.js';
 
 export const header: ResponseHeader = {
   clusterId: 14841639068965178418n,
@@ -49,61 +50,22 @@ export const status: StatusResponse = {
   revision: 13,
 };
 
-const unexpected = (what: string) => async (): Promise<never> => {
-  throw new Error(`the test did not expect ${what}`);
-};
-
 /** The client's calls, without their groups. A transaction is given as the request that it becomes. */
 export type Answers = Omit<Kv, 'txn'> & { txn: Commit } & Cluster &
   Maintenance &
   Omit<Connection, 'kv' | 'cluster' | 'maintenance'>;
 
 export function fakeCluster(answers: Partial<Answers> = {}): Connection {
-  const all: Answers = {
-    get: unexpected('get'),
-    put: unexpected('put'),
-    delete: unexpected('delete'),
-    txn: unexpected('txn'),
-    compact: unexpected('compact'),
-    history: unexpected('history'),
-    diff: unexpected('diff'),
-    undo: unexpected('undo'),
+  const all = only<Answers>({
     memberList: async () => members,
-    memberAdd: unexpected('member add'),
-    memberRemove: unexpected('member remove'),
-    memberPromote: unexpected('member promote'),
-    memberUpdate: unexpected('member update'),
-    memberReplace: unexpected('member replace'),
     status: async () => status,
     hashKv: async () => ({ header, hash: 2064120424, compactRevision: -1, hashRevision: 13 }),
     defragment: async () => ({ header }),
-    snapshot: unexpected('snapshot'),
-    moveLeader: unexpected('move-leader'),
-    lease: {
-      grant: unexpected('lease grant'),
-      revoke: unexpected('lease revoke'),
-      keepAliveOnce: unexpected('lease keep-alive'),
-      keepAlive: () => {
-        throw new Error('the test did not expect lease keep-alive');
-      },
-      timeToLive: unexpected('lease timetolive'),
-      list: unexpected('lease list'),
-    },
-    watch: () => {
-      throw new Error('the test did not expect watch');
-    },
-    lock: unexpected('lock'),
-    campaign: unexpected('campaign'),
-    observe: () => {
-      throw new Error('the test did not expect observe');
-    },
+    lease: only({}),
     close: async () => undefined,
-    namespace: () => {
-      throw new Error('the test did not expect a namespace');
-    },
     ...answers,
-  };
-  return { ...all, kv: { ...all, txn: () => txnBuilder(all.txn) }, cluster: all, maintenance: all };
+  });
+  return only({ ...all, kv: only({ ...all, txn: () => txnBuilder(all.txn) }), cluster: all, maintenance: all });
 }
 
 export interface CtlResult {

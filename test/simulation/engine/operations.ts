@@ -118,9 +118,7 @@ export function inputOf(command: Command): Input {
       return { type: 'compact', revision: operation.revision };
     case 'txn':
       return inputOfTxn(operation.txn);
-    case 'lease.grant':
-    case 'lease.revoke':
-    case 'lease.checkpoint':
+    default:
       throw new Error(`${operation.type} is not the model's`);
   }
 }
@@ -148,10 +146,7 @@ export function outputOfDecision(input: Input, decision: CommandResult): Output 
     case 'error':
       if (decision.error === 'Compacted') return { type: 'error', name: 'compacted' };
       return decision.error === 'FutureRev' ? { type: 'error', name: 'future' } : null;
-    case 'lease.grant':
-    case 'lease.revoke':
-    case 'lease.checkpoint':
-    case 'truncated':
+    default:
       return null;
   }
 }
