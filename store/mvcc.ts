@@ -109,10 +109,10 @@ export class MvccStore implements KvStore {
     if (pending.index === 0) return nothingNew(state);
     this.#pending = emptyPending();
     this.#writing = pending;
-    const written = await state.inTurn(() => this.#writeBatch(state, pending));
+    const flushed = await state.inTurn(() => this.#writeBatch(state, pending));
     this.#writing = null;
     this.#work();
-    return written;
+    return flushed;
   }
 
   async #writeBatch(state: StoreState, pending: Pending): Promise<FlushResult> {

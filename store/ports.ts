@@ -179,7 +179,7 @@ export interface AppliedEntry {
   readonly term: Term;
   /** Null for empty and configuration entries. */
   readonly result: CommandResult | null;
-  /** For metrics: what was carried out, even if `decision` is truncated. Undefined for a repeated request. */
+  /** For metrics: what was carried out, even if `result` is truncated. Undefined for a repeated request. */
   readonly executed?: CommandResult | undefined;
   /** The leases that it changed. */
   readonly leases: readonly LeaseChange[];

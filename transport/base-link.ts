@@ -3,8 +3,8 @@ import type { Clock } from '../machines/common/base/clock.js';
 import { TransientMap } from '../machines/common/base/transient-map.js';
 import { type ClientLink, LinkError, type LinkMessage, type LinkStream, type StreamHandlers } from './ports/link.js';
 import { headerNames } from './wire/codec.js';
-import { wholeOf } from './wire/fragment-headers.js';
-import type { Assembly } from './wire/fragments.js';
+import { wholeOf } from './wire/piece-headers.js';
+import type { Assembly } from './wire/pieces.js';
 
 /** A request or stream that still expects answers. */
 interface PendingAnswer {

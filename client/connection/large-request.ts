@@ -9,7 +9,7 @@ import {
   type StreamHandlers,
 } from '../../transport/ports/link.js';
 import { headerNames, messageBytes } from '../../transport/wire/codec.js';
-import { partsOf, pieceHeaders } from '../../transport/wire/fragment-headers.js';
+import { partsOf, pieceHeaders } from '../../transport/wire/piece-headers.js';
 import { bounds } from './state.js';
 
 /** [safety] A member of a version without pieces refuses the unknown field, and does nothing. */

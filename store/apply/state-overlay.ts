@@ -104,7 +104,7 @@ export class StateOverlay {
   settle(change: Change): void {
     const known = this.#byKey.get(change.key);
     const oldest = Array.isArray(known) ? known.shift() : known;
-    invariant(oldest === change, 'changes are written oldest first', { main: change.main, sub: change.sub });
+    invariant(oldest === change, 'changes are flushed oldest first', { main: change.main, sub: change.sub });
     if (!Array.isArray(known) || known.length === 0) this.#byKey.delete(change.key);
   }
 

@@ -73,9 +73,13 @@ export class RaftLog implements LogStore {
   bootstrap(bootstrap: Bootstrap): Promise<LogState> {
     return this.#inTurn('bear', async () => {
       const { cluster, start, hardState } = this.#content;
-      invariant(cluster === null && this.last === 0 && start.index === 0, 'a cluster is born into an empty log', {
-        cluster,
-      });
+      invariant(
+        cluster === null && this.last === 0 && start.index === 0,
+        'a cluster is bootstrapped into an empty log',
+        {
+          cluster,
+        },
+      );
       await this.#append([
         { type: 'hardState', hardState: { ...hardState, currentTerm: term(Math.max(1, hardState.currentTerm)) } },
         { type: 'bootstrap', cluster: clusterIdOf(bootstrap) },

@@ -58,7 +58,9 @@ async function countRecords(
       const attachedTo = state.leases.leaseOf(key);
       // The lease table includes unflushed changes, so only a key without any can be compared.
       if (attachedTo === lease || state.overlay.has(key)) continue;
-      throw new DamagedStateError(`store: a key of revision ${main} hangs on lease ${attachedTo}, not on ${lease}`);
+      throw new DamagedStateError(
+        `store: a key of revision ${main} is attached to lease ${attachedTo}, not to ${lease}`,
+      );
     }
   }
   return found;

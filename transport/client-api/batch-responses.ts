@@ -25,7 +25,7 @@ export class BatchAnswers {
   private ready: BatchAnswer[] = [];
   private ready_bytes = 0;
   private scheduled = false;
-  /** Large or fragmented answers that are not completely sent yet. */
+  /** Large answers that are not completely sent yet. */
   private in_flight = 0;
   private sentDone = false;
 

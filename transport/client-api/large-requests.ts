@@ -6,8 +6,8 @@
 import { fromText } from '../../machines/common/base/bytes.js';
 import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
 import { headerNames, parseCount } from '../wire/codec.js';
-import { pieceOf } from '../wire/fragment-headers.js';
-import { addPiece, type Assembly } from '../wire/fragments.js';
+import { pieceOf } from '../wire/piece-headers.js';
+import { addPiece, type Assembly } from '../wire/pieces.js';
 import type { RequestHandlerOptions, RequestMessage, SessionMessage } from './types.js';
 
 const MiB = 1024 * 1024;

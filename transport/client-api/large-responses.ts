@@ -7,7 +7,7 @@ import type { RequestHandlerOptions, RequestMessage } from './types.js';
 import { failure } from './failure.js';
 import { timeout } from './headers.js';
 import { openSession, type Sessions } from './sessions.js';
-import { partsOf, pieceHeaders } from '../wire/fragment-headers.js';
+import { partsOf, pieceHeaders } from '../wire/piece-headers.js';
 import { HeldMessages } from '../wire/held-messages.js';
 import { type Readers, SendWindow } from './flow-control.js';
 import { type Encoded, encodeInSlices, type LateFields } from '../wire/sliced-encoding.js';

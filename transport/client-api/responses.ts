@@ -6,7 +6,7 @@ import type { RequestMessage, SessionMessage } from './types.js';
 import { isLarge, rowsOf, weightOf } from '../wire/message-size.js';
 import { answerTooLarge, type LargeAnswers, pieceBytes, takesPieces, wholeBytes } from './large-responses.js';
 import { writeLater } from '../wire/long-lists.js';
-import { partsOf, pieceHeaders } from '../wire/fragment-headers.js';
+import { partsOf, pieceHeaders } from '../wire/piece-headers.js';
 import type { Answer, Operation } from '../ports/client-api.js';
 import { writeAnswer } from '../wire/responses.js';
 import { encodeAnswer, encodeError, type Encoding, shortened } from '../wire/codec.js';

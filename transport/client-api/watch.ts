@@ -4,7 +4,7 @@ import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
 import { ANONYMOUS } from '../../machines/common/api/principal.js';
 import { pieceBytes, wholeBytes } from './large-responses.js';
-import { partsOf, pieceHeaders } from '../wire/fragment-headers.js';
+import { partsOf, pieceHeaders } from '../wire/piece-headers.js';
 import { replyError, sendBody } from './responses.js';
 import type { RequestHandlerOptions, RequestMessage } from './types.js';
 import { type OpenSession, openSession, type Sessions } from './sessions.js';

@@ -3,7 +3,7 @@ import type { Clock } from '../../machines/common/base/clock.js';
 import { EMPTY } from '../../machines/common/base/bytes.js';
 import { BaseLink } from '../base-link.js';
 import { LinkError, type LinkMessage } from '../ports/link.js';
-import { acknowledgement } from '../wire/fragment-headers.js';
+import { acknowledgement } from '../wire/piece-headers.js';
 import type { MemoryNetwork, MemoryRequest } from './network.js';
 
 const NO_HEADERS: ReadonlyMap<string, string> = new Map();

@@ -1,4 +1,4 @@
-/** The in-process peer transport: the same protocol, authentication and fragments as on NATS. */
+/** The in-process peer transport: the same protocol, authentication and pieces as on NATS. */
 import type { Clock } from '../../machines/common/base/clock.js';
 import { type Pack, PeerProtocol } from '../peers/protocol.js';
 import { controlSubjects, type Route } from '../peers/routes.js';

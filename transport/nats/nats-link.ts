@@ -7,7 +7,7 @@ import { isNoResponders, requestHeaders, toLinkMessage, unsent } from './message
 import { notAllowed, refusalIn } from './errors.js';
 import { flushed } from './waiting.js';
 import { BaseLink } from '../base-link.js';
-import { acknowledgement } from '../wire/fragment-headers.js';
+import { acknowledgement } from '../wire/piece-headers.js';
 import { LinkError, type LinkMessage } from '../ports/link.js';
 import { EMPTY } from '../../machines/common/base/bytes.js';
 

@@ -24,7 +24,7 @@ import type {
 } from '../ports/peers.js';
 import { checkName, type JoinRoute } from '../subjects.js';
 import { pack } from '../wire/msgpack-encode.js';
-import { createFrameAssembler, createFramePacker, type FramePacker } from './fragments.js';
+import { createFrameAssembler, createFramePacker, type FramePacker } from './pieces.js';
 import {
   createFrameAuth,
   type FrameAuth,

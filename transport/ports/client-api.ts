@@ -13,6 +13,10 @@ import type { LinkMeters, Refused, Self } from './peers.js';
 export type { Operation, Request, Result };
 export { isWrite } from '../../machines/common/api/operations/registry.js';
 
+/**
+ * A node's reply to one request: a header with the operation's result, or an error. A response is the encoded message
+ * that carries answers, or one of etcd's `…Response` messages.
+ */
 export type Answer =
   | { readonly ok: true; readonly header: Header; readonly result: Result }
   /** Applied, but its answer is too long or no longer kept. */

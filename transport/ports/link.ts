@@ -35,7 +35,7 @@ export interface ClientLink {
   ): Promise<LinkMessage>;
   /**
    * Collects answers to one request until `onAnswer` returns `done` or the timeout passes; rejects like `request`.
-   * `onPart` is called for each fragment of an incomplete answer.
+   * `onPart` is called for each piece of an incomplete answer.
    */
   requestMany(
     subject: string,

@@ -23,9 +23,9 @@ export const headerNames = {
   timeoutMs: 'Quorate-Timeout-Ms',
   token: 'Quorate-Token',
   traceparent: 'traceparent',
-  /** `yes`: the client reassembles answers that come in fragments. */
+  /** `yes`: the client reassembles answers that come in pieces. */
   pieces: 'Quorate-Pieces',
-  /** `yes`: the client acknowledges the fragments of a large answer that have a reply subject. */
+  /** `yes`: the client acknowledges the pieces of a large answer that have a reply subject. */
   acknowledges: 'Quorate-Acknowledges',
   /** `yes`: the client answers each heartbeat of its watch stream, which may be ended when it does not. */
   answersHeartbeats: 'Quorate-Answers-Heartbeats',

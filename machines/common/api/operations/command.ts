@@ -4,7 +4,7 @@
  */
 import { type Tuple, tuple } from '../../formats/decode-checks.js';
 
-/** Takes in the fields by which a repeated request id is told from a reused one. */
+/** Takes in the fields that distinguish a retry from another request with the same id. */
 export interface Digest {
   number(value: number): Digest;
   bigint(value: bigint): Digest;

@@ -1,4 +1,7 @@
-/** Splits a message larger than NATS's max_payload into numbered, checksummed fragments, and reassembles them. */
+/**
+ * Splits a message larger than NATS's max_payload into numbered, checksummed pieces, and reassembles them. A piece is a
+ * run of bytes that means nothing alone. A fragment, as in etcd, is a watch response with part of a revision.
+ */
 import { crc32 } from 'node:zlib';
 import { concatBytes } from '../../machines/common/base/bytes.js';
 
@@ -34,7 +37,7 @@ export type Assembled =
 const PIECES_MAX = 65_536;
 
 /**
- * A publisher's fragments arrive in order or are lost. A first fragment starts a new message, and one out of order
+ * A publisher's pieces arrive in order or are lost. A first piece starts a new message, and one out of order
  * discards the incomplete message.
  */
 export function addPiece(before: Assembly | undefined, piece: Piece, bytes_max: number): Assembled {

@@ -1,7 +1,7 @@
-/** The NATS headers that mark a message as one fragment of a large answer or request. */
+/** The NATS headers that mark a message as one piece of a large answer or request. */
 import { crc32 } from 'node:zlib';
 import { limits } from '../../machines/common/limits.js';
-import { addPiece, type Assembly, type Piece } from './fragments.js';
+import { addPiece, type Assembly, type Piece } from './pieces.js';
 import type { LinkMessage } from '../ports/link.js';
 import { encodeWatchRequest } from './watch-requests.js';
 import { headerNames } from './codec.js';
@@ -17,7 +17,7 @@ export const pieceHeaders = (number: number, total: number, bytes: Uint8Array): 
     [headerNames.pieceCrc, crc32(bytes).toString(16).padStart(8, '0')],
   ]);
 
-/** Returns the whole message once its last fragment has arrived, and the fragments of one that is incomplete. */
+/** Returns the whole message once its last piece has arrived, and the pieces of one that is incomplete. */
 export function wholeOf(
   message: LinkMessage,
   before: Assembly | undefined,
@@ -41,6 +41,6 @@ export function pieceOf(header: (name: string) => string, bytes: Uint8Array): Pi
 
 const pieceIn = ({ headers, body }: LinkMessage): Piece | undefined => pieceOf((name) => headers.get(name) ?? '', body);
 
-/** Acknowledges one fragment of a large answer. A sender that wants this sends no faster than the client reads. */
+/** Acknowledges one piece of a large answer. A sender that wants this sends no faster than the client reads. */
 export const acknowledgement = (message: LinkMessage): Uint8Array =>
   encodeWatchRequest({ type: 'acknowledge', number: pieceIn(message)?.number ?? 1 }, 'msgpack');

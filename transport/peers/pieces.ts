@@ -6,7 +6,7 @@
 import type { Epoch, MemberId } from '../../machines/common/raft-types.js';
 import { allocateFrame } from './frame-bytes.js';
 import { keyOf, SIGNATURE_BYTES, signedContent, type SigningKey, signInPlace } from './signature.js';
-import { addPiece, type Assembly, cutIntoPieces, type Piece } from '../wire/fragments.js';
+import { addPiece, type Assembly, cutIntoPieces, type Piece } from '../wire/pieces.js';
 
 /** First byte of what peers publish: a whole frame follows, or a piece of one. */
 const WHOLE = 1;
