@@ -65,7 +65,9 @@ export function fakeCluster(answers: Partial<Answers> = {}): Connection {
     close: async () => undefined,
     ...answers,
   });
-  return only({ ...all, kv: only({ ...all, txn: () => txnBuilder(all.txn) }), cluster: all, maintenance: all });
+  const kv = only<Kv>({ ...all, txn: () => txnBuilder(all.txn) });
+  const connection = only<Connection>({ ...all, kv, cluster: all, maintenance: all });
+  return Object.assign(connection, { absence: answers.absence });
 }
 
 export interface CtlResult {

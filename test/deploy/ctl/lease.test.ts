@@ -6,9 +6,10 @@ import { decodeFields } from './decode-protobuf.js';
 import { runCommandLine } from '../../../deploy/ctl/run.js';
 import { fakeCluster, header, runCtl } from './fake-cluster.js';
 import { scriptedTerminal } from './scripted-terminal.js';
+import { only } from '../../model/replace.js';
 
 const id = 0x32695410dcc0ca06n;
-const withLease = (answers: Partial<Leases>) => ({ lease: { ...fakeCluster().lease, ...answers } });
+const withLease = (answers: Partial<Leases>) => ({ lease: only<Leases>(answers) });
 
 test('a TTL in seconds becomes milliseconds, and one of 0 or less the shortest', async () => {
   const requests: number[] = [];
