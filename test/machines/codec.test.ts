@@ -126,6 +126,11 @@ describe('versions', () => {
 });
 
 describe('what is not ours is refused', () => {
+  test('a command that could not be read back is not encoded', () => {
+    const operation = { type: 'lease.grant', id: 1n, ttl_ms: -1 } as const;
+    assert.throws(() => encodeCommand({ request: null, refused: null, operation }), /lease.ttl_ms: expected a number/);
+  });
+
   test('[safety] an unknown version by name', () => {
     for (const [decode, version] of [
       [decodeCommand, 3],

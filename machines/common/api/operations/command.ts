@@ -56,7 +56,8 @@ export function tupleOf<Fields extends object>(
   const names = Object.keys(checks) as (keyof Fields & string)[];
   return {
     code,
-    toTuple: (fields) => [...code, ...names.map((name) => fields[name])],
+    // [safety] Checked here too: an entry that cannot be read back would end every member.
+    toTuple: (fields) => [...code, ...names.map((name) => checks[name](fields[name], `${what}.${name}`))],
     fromTuple: (values) => {
       tuple(values, code.length + names.length, what);
       const read = names.map((name, n) => [name, checks[name](values[code.length + n], `${what}.${name}`)]);
