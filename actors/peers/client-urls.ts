@@ -12,7 +12,7 @@ export interface ClientUrls {
   /** Takes in the URLs that another member knows. */
   receive(from: MemberId, known: readonly ClientAddresses[]): void;
   /** Takes in the current members and leader. */
-  announced(configuration: Configuration, leader: MemberId | null): void;
+  statusChanged(configuration: Configuration, leader: MemberId | null): void;
   tick(now_ms: number): void;
 }
 
@@ -76,7 +76,7 @@ export function gossipClientUrls({ ports, settings, self, changed, ...input }: C
       // The sender has just started and may know nothing. It replies only if this member's epoch is new to it.
       if (news.some(({ member }) => member === from)) ports.peers.sendClientUrls([from], [...byMember.values()]);
     },
-    announced: (configuration, current) => {
+    statusChanged: (configuration, current) => {
       const before = members;
       members = idsOf(configuration);
       const hasGrown = members.has(own) && [...members].some((member) => !before.has(member));

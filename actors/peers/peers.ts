@@ -74,7 +74,7 @@ export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, inp
           ports.peers.join(cluster, known.configuration);
         }
         hadLeader ||= message.leader !== null;
-        clientUrls.announced(known.configuration, message.leader);
+        clientUrls.statusChanged(known.configuration, message.leader);
         logRole(message);
         return logLeader(message, known.configuration);
       case 'removed':

@@ -90,9 +90,9 @@ function propose(state: RequestsState, pending: PendingRequest, full: boolean, n
 export function errorInFormat({ memberState, ports }: RequestsState, body: CommandBody): QuorateError | null {
   const format = formatOf(body);
   if (format <= UNGATED_COMMAND_FORMAT) return null;
-  if (memberState.announcement === null) return errorOf('NotLeader');
+  if (memberState.raftStatus === null) return errorOf('NotLeader');
   const capable = membersKnowing(format, memberState.reports, ports.peers);
-  const lacking = membersOf(memberState.announcement.configuration).filter(({ id }) => !capable.has(id));
+  const lacking = membersOf(memberState.raftStatus.configuration).filter(({ id }) => !capable.has(id));
   return lacking.length === 0 ? null : notCapable(format, lacking);
 }
 

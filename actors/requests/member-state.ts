@@ -1,4 +1,4 @@
-/** This member's role, term and leader as Raft last announced them. Admission and status responses read it. */
+/** This member's role, term and leader as Raft last reported them. Admission and status responses read it. */
 import type { AdmissionState } from '../../machines/admission.js';
 import type { EffectOf, MemberId, Role, Term } from '../../machines/common/raft-types.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
@@ -16,7 +16,7 @@ export interface MemberState {
   /** It is on its way to becoming a voter. */
   joining: boolean;
   term: Term;
-  announcement: EffectOf<'reportStatus'> | null;
+  raftStatus: EffectOf<'reportStatus'> | null;
   /** The term this member serves as leader, or null. */
   serving: Term | null;
   draining: boolean;
@@ -40,7 +40,7 @@ export const initialState = (): MemberState => ({
   role: 'follower',
   joining: false,
   term: 0 as Term,
-  announcement: null,
+  raftStatus: null,
   serving: null,
   draining: false,
   had_leader: false,
@@ -63,7 +63,7 @@ export const admissionStateOf = (
 ): AdmissionState => ({
   role: of.memberState.role,
   joining: of.memberState.joining,
-  leader: of.memberState.announcement?.leader ?? null,
+  leader: of.memberState.raftStatus?.leader ?? null,
   serving: of.memberState.serving,
   draining: of.memberState.draining,
   corrupt: of.memberState.corrupt,
@@ -77,17 +77,17 @@ export const admissionStateOf = (
 /** Applied data counts against the quota before it is flushed. Free space does not: the store releases it. */
 export const quotaUsed = ({ kv }: Pick<NodePorts, 'kv'>): number => kv.status.db_size_in_use + kv.unflushed_bytes;
 
-/** Records the announcement. Returns true if it names a new leader. */
-export function updateLeader(memberState: MemberState, announcement: EffectOf<'reportStatus'>): boolean {
-  const before = memberState.announcement?.leader ?? null;
-  memberState.role = announcement.role;
-  memberState.term = announcement.term;
-  memberState.announcement = announcement;
-  if (announcement.leader !== null) {
+/** Records Raft's status. Returns true if it names a new leader. */
+export function updateLeader(memberState: MemberState, raftStatus: EffectOf<'reportStatus'>): boolean {
+  const before = memberState.raftStatus?.leader ?? null;
+  memberState.role = raftStatus.role;
+  memberState.term = raftStatus.term;
+  memberState.raftStatus = raftStatus;
+  if (raftStatus.leader !== null) {
     memberState.had_leader = true;
     memberState.leaderless_ticks = 0;
   }
-  return announcement.leader !== null && announcement.leader !== before;
+  return raftStatus.leader !== null && raftStatus.leader !== before;
 }
 
 /** As in etcd, this many election timeouts without a leader mean a lost quorum rather than an election. */
@@ -98,7 +98,7 @@ export const missesLeader = (
   memberState: MemberState,
   { election_ticks }: Pick<NodeSettings, 'election_ticks'>,
 ): boolean =>
-  memberState.announcement?.leader === null &&
+  memberState.raftStatus?.leader === null &&
   memberState.role !== 'removed' &&
   memberState.role !== 'learner' &&
   !memberState.joining &&

@@ -77,7 +77,7 @@ export function handleRead({ op, body }: Request, node: ReadContext, applied: In
 /** [safety] A linearizable list shows no change that may still be truncated. A local one shows what is in force. */
 function memberList({ linearizable }: RequestBody<'cluster.list'>, node: ReadContext): ResultBody<'cluster.list'> {
   const { settings, memberState } = node;
-  const configuration = linearizable ? node.committedMembers() : memberState.announcement?.configuration;
+  const configuration = linearizable ? node.committedMembers() : memberState.raftStatus?.configuration;
   return { members: configuration ? listMembers(settings.cluster_name, configuration, memberState) : [] };
 }
 

@@ -114,7 +114,7 @@ export function serveIndexed(reads: Reads, id: ReadId, upTo: Index): void {
 
 /** Fails the reads whose read index request was overtaken by a change of leader. */
 export function cancelReads(reads: Reads, ids: readonly ReadId[]): void {
-  const leader = reads.of.memberState.announcement?.leader ?? null;
+  const leader = reads.of.memberState.raftStatus?.leader ?? null;
   const error = errorOf(leader === null ? 'NoLeader' : 'LeaderChanged');
   reads.of.ports.vitals.counts.read_indexes_failed += ids.length;
   for (const id of ids) {

@@ -149,7 +149,7 @@ function handle(state: RequestsState, message: RequestsMessage): void {
       state.inbound.steppedDown?.();
       return state.ports.clientApi.retire(message.term);
     case 'reportStatus':
-      return noteAnnouncement(state, message);
+      return handleRaftStatus(state, message);
     case 'tick':
       return tick(state, message.now_ms);
     case 'drain':
@@ -165,12 +165,12 @@ function handle(state: RequestsState, message: RequestsMessage): void {
   }
 }
 
-function noteAnnouncement(state: RequestsState, announcement: EffectOf<'reportStatus'>): void {
+function handleRaftStatus(state: RequestsState, raftStatus: EffectOf<'reportStatus'>): void {
   const { memberState, inbound, ports } = state;
-  if (updateLeader(memberState, announcement)) ports.vitals.counts.leader_changes++;
-  memberState.joining = isJoining(announcement, state.self.member.id);
-  inbound.isLearner = announcement.role === 'learner' && !memberState.joining;
-  const isReady = announcement.leader !== null && !memberState.joining;
+  if (updateLeader(memberState, raftStatus)) ports.vitals.counts.leader_changes++;
+  memberState.joining = isJoining(raftStatus, state.self.member.id);
+  inbound.isLearner = raftStatus.role === 'learner' && !memberState.joining;
+  const isReady = raftStatus.leader !== null && !memberState.joining;
   if (isReady) inbound.leaderKnown();
   noteLeader(state.transfers);
   // A learner serves only requests that name it.

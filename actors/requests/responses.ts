@@ -60,7 +60,7 @@ export function statusOf(of: {
   readonly applied: Index;
 }): StatusResult {
   const { kv, log } = of.ports;
-  const leader = of.memberState.announcement?.leader ?? null;
+  const leader = of.memberState.raftStatus?.leader ?? null;
   const vitals = of.ports.vitals.read();
   const db_size_in_use = quotaUsed(of.ports);
   return {

@@ -33,7 +33,7 @@ export function transferTo(
   const { self, memberState } = transfers.reads.of;
   const transfer: Transfer = { pending, target, deadline_ms: now_ms + pending.timeout_ms, ticks: 0 };
   if (target === self.member.id) return succeed(transfers, transfer);
-  const voters = memberState.announcement?.configuration.voters ?? [];
+  const voters = memberState.raftStatus?.configuration.voters ?? [];
   if (!voters.some(({ id }) => id === target)) return fail(transfers, transfer, 'BadLeaderTransferee');
   transfers.waiting.add(transfer);
   if (memberState.serving !== null) begin(transfers, transfer);
@@ -50,7 +50,7 @@ export function beginTransfers(transfers: Transfers): void {
 /** Called when Raft announces a leader, or that there is none. */
 export function noteLeader(transfers: Transfers): void {
   const { self, memberState } = transfers.reads.of;
-  const leader = memberState.announcement?.leader ?? null;
+  const leader = memberState.raftStatus?.leader ?? null;
   if (leader === null || leader === self.member.id) return;
   for (const transfer of transfers.waiting) {
     if (transfer.target === leader) succeed(transfers, transfer);

@@ -65,9 +65,9 @@ export function nodeStatsOf(of: {
   };
 }
 
-function partnersOf({ role, announcement }: MemberState, self: MemberId): readonly MemberId[] {
-  if (announcement === null) return [];
-  const { leader, configuration } = announcement;
+function partnersOf({ role, raftStatus }: MemberState, self: MemberId): readonly MemberId[] {
+  if (raftStatus === null) return [];
+  const { leader, configuration } = raftStatus;
   if (role !== 'leader') return leader === null ? [] : [leader];
   return [...configuration.voters, ...configuration.learners].map(({ id }) => id).filter((id) => id !== self);
 }

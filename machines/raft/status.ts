@@ -16,5 +16,5 @@ export const reportAs = (c: RaftContext, role: Role): Step => {
   const effect: Effect = { type: 'reportStatus', role, cause: c.cause, ...current, configuration };
   return { next: { reportedStatus: { ...current, configuration } }, out: [effect] };
 };
-/** Forces the next announcement, for a change of role alone. */
+/** Forces the next report, for a change of role alone. */
 export const markStatusChanged = (_c: RaftContext): Step => ({ next: { reportedStatus: null }, out: [] });

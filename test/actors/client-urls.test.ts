@@ -43,13 +43,13 @@ function begin() {
 test('a member shows its own URLs at once, and sends them when it sees a new leader', () => {
   const { addresses, told: reported, shown } = begin();
   assert.deepEqual(shown(), { n1: ['http://one'] });
-  addresses.announced(all, null);
+  addresses.statusChanged(all, null);
   assert.deepEqual(reported, []);
-  addresses.announced(all, two);
-  addresses.announced(all, two);
+  addresses.statusChanged(all, two);
+  addresses.statusChanged(all, two);
   assert.deepEqual(reported, [{ to: [two, three], known: [entry(one, 2, 'http://one')] }]);
-  addresses.announced(all, null);
-  addresses.announced(all, two);
+  addresses.statusChanged(all, null);
+  addresses.statusChanged(all, two);
   assert.equal(reported.length, 2, 'after a time without one, others may have begun');
 });
 
@@ -87,7 +87,7 @@ test('nobody speaks for this member, or for one that is none', () => {
 test('a member that was removed is forgotten', () => {
   const { addresses, told: reported, shown } = begin();
   addresses.receive(three, [entry(three, 1, 'http://three')]);
-  addresses.announced({ voters: members.slice(0, 2), learners: [] }, two);
+  addresses.statusChanged({ voters: members.slice(0, 2), learners: [] }, two);
   addresses.receive(two, [entry(two, 1, 'http://two')]);
   assert.deepEqual(shown(), { n1: ['http://one'], n2: ['http://two'] });
   assert.deepEqual(reported.at(-2)?.to, [two]);
@@ -95,7 +95,7 @@ test('a member that was removed is forgotten', () => {
 
 test('a member that is alone sends nothing', () => {
   const { addresses, told: reported } = begin();
-  addresses.announced({ voters: members.slice(0, 1), learners: [] }, one);
+  addresses.statusChanged({ voters: members.slice(0, 1), learners: [] }, one);
   addresses.tick(limits.client_urls_interval_ms);
   assert.deepEqual(reported, []);
 });

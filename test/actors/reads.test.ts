@@ -23,7 +23,7 @@ async function openMember() {
   const log = createLogThrottle<unknown>(eagerClock, (error) => failures.logged.push(String(error)));
   const reads = testReads(ports, {
     failures: trackFailures(log, (error) => failures.fatal.push(error)),
-    memberState: { ...initialState(), announcement: statusReport({ leader: memberId(2n) }) },
+    memberState: { ...initialState(), raftStatus: statusReport({ leader: memberId(2n) }) },
     system: { get: () => ({ send: () => counts.reports++ }) },
     requestFlush: () => counts.flushes++,
   });

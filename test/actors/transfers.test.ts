@@ -27,7 +27,7 @@ function leading() {
   const memberState = initialState();
   const announce = (role: Role, leader: MemberId | null): void => {
     memberState.role = role;
-    memberState.announcement = statusReport({ role, term: term(2), leader, configuration });
+    memberState.raftStatus = statusReport({ role, term: term(2), leader, configuration });
   };
   announce('leader', own);
   memberState.serving = term(2);
