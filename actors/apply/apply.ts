@@ -117,7 +117,7 @@ export const applyActor = (
       post(system, 'leaseTicker', { type: 'applied', term: last.term, leases });
       post(system, 'watchHub', { type: 'applied', index: last.index });
       post(system, 'requests', { type: 'applied', entries: applied });
-      // A flush takes all that is applied, so the writer is notified of the first unflushed batch, or at the size limit.
+      // A flush takes all that is applied, so notify the writer of the first unflushed batch, or at the size limit.
       if (barrier.isFlushScheduled && kv.unflushed_bytes < limits.unflushed_bytes_before_flush) return;
       barrier.scheduleFlush();
       post(system, 'state', { type: 'applied', unflushed_bytes: kv.unflushed_bytes });

@@ -173,8 +173,8 @@ function serveWhenReached(reads: Reads, read: PendingRead, upTo: Index): void {
 }
 
 /**
- * Every read passes here. [safety] None is answered before the state it promises is applied. That is enough for a single
- * key in memory; all other reads wait until it is flushed too.
+ * Every read passes here. [safety] None is answered before the state it promises is applied. That is enough for a
+ * single key in memory; all other reads wait until it is flushed too.
  */
 function tryToServe(reads: Reads, read: PendingRead): boolean {
   if (read.index > reads.applied) return false;

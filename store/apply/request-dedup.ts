@@ -117,7 +117,7 @@ export class RequestTable implements ReplicatedTable {
   }
 
   #forget(oldest: number): void {
-    for (let record; (record = this.#order[this.#dropped]) !== undefined && record.index <= oldest; ) {
+    for (let record; (record = this.#order[this.#dropped]) !== undefined && record.index <= oldest;) {
       const numbers = this.#clients.get(record.client);
       numbers?.remove(record);
       if (numbers?.isEmpty) this.#clients.delete(record.client);

@@ -55,7 +55,9 @@ export async function exportState(state: StoreState, clock: Clock, target: Expor
   } finally {
     view.releaseIndex();
     // A failure here must not hide the one that ended the export.
-    await Promise.allSettled([view.changeRows, ...view.buckets.map(({ rows }) => rows)].map(async (rows) => rows.return?.()));
+    await Promise.allSettled(
+      [view.changeRows, ...view.buckets.map(({ rows }) => rows)].map(async (rows) => rows.return?.()),
+    );
   }
   // [safety] Without the marks, etcd answers reads of compacted revisions, and forgets a jump of the revision.
   for (const name of compact_revision < 0 ? [] : compactionMarks) {

@@ -3,14 +3,7 @@ import { crc32c } from '@node-rs/crc32';
 import type { HashKvResult, StoredConfiguration } from '../../machines/common/api/store-types.js';
 import type { Index, Revision } from '../../machines/common/raft-types.js';
 import { isNewestAt } from '../state/key-history.js';
-import {
-  journalPrefix,
-  numberKey,
-  numberOfKey,
-  partOfKey,
-  prefixRange,
-  revisionPrefix,
-} from '../state/keys.js';
+import { journalPrefix, numberKey, numberOfKey, partOfKey, prefixRange, revisionPrefix } from '../state/keys.js';
 import type { Mark } from '../state/index-journal.js';
 import type { Pages } from '../state/replicated-table.js';
 import { resolveRevision } from './reads.js';

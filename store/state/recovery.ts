@@ -8,13 +8,7 @@ import { makePace } from '../../machines/common/base/time-slices.js';
 import { StateOverlay } from '../apply/state-overlay.js';
 import { JournalReplay, type Mark, readPage } from './index-journal.js';
 import { type KeyIndex, makeIndexLoader } from './key-index.js';
-import {
-  journalPrefix,
-  numberKey,
-  numberPartKey,
-  pagePrefix,
-  prefixRange,
-} from './keys.js';
+import { journalPrefix, numberKey, numberPartKey, pagePrefix, prefixRange } from './keys.js';
 import { PAGE_BYTES, type ReplicatedTable } from './replicated-table.js';
 import { DamagedStateError, DirectoryError } from '../errors.js';
 import type { Engine } from '../engine/ports.js';

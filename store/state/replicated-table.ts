@@ -24,7 +24,7 @@ export interface ReplicatedTable {
   commit(index: number): void;
   /** [safety] Takes only what is committed up to `index`: later entries are applied meanwhile, the last one in part. */
   flush(index: number): TableFlush;
-  /** What counts in the state's hash, as flushed at the call. It is equal on all members, and nothing if it is empty. */
+  /** What counts in the state's hash, as flushed at the call. Equal on all members; nothing for an empty table. */
   hashed(engine: Engine, index: number): readonly Pages[];
   /** About what its rows take in the engine. */
   readonly bytes: number;
