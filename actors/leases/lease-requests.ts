@@ -1,16 +1,6 @@
-/** The requests actor's calls to the lease ticker. Renewals and TTL requests take the path of linearizable reads. */
-import type { Answer, PendingRequest, Result } from '../../transport/ports/client-api.js';
+/** Holds back the expiry of leases while a request about them is under way. */
+import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
 import { post, postIfOpen, type System } from '../dispatch.js';
-import type { LeaseAnswer, LeaseQuestion } from './messages.js';
-
-/** Resolves with the lease ticker's answer, once a quorum round has confirmed that this member leads. */
-export const sendToLeaseTicker =
-  (system: System) =>
-  (question: LeaseQuestion): Promise<Result> =>
-    new Promise((resolve, reject) => {
-      const answer = (given: LeaseAnswer): void => (given.ok ? resolve(given.result) : reject(given.error));
-      post(system, 'leaseTicker', { type: 'confirmed', question, answer });
-    });
 
 /**
  * Wraps a renewal or a revocation, so that the lease ticker proposes nothing for its leases until it is settled. Other

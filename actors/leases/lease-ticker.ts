@@ -20,7 +20,7 @@ import { post } from '../dispatch.js';
 import type { LeaseTickerMessage } from './messages.js';
 import type { ProposalResult } from '../requests/messages.js';
 import { checkpoint, type LeaseTickerInput, type LeaseTickerState, resumeAll } from './state.js';
-import { confirmed } from './renewals.js';
+import { renewAll, timeToLive } from './renewals.js';
 
 export const leaseTickerActor = fromCallback<LeaseTickerMessage, LeaseTickerInput>((actor) => {
   const state: LeaseTickerState = {
@@ -50,8 +50,10 @@ function handle(state: LeaseTickerState, message: LeaseTickerMessage): void {
       return;
     case 'answered':
       return message.mayBeLogged ? releaseOnceApplied(state, message.ids) : release(state, message.ids);
-    case 'confirmed':
-      return confirmed(state, message.question, message.answer);
+    case 'renew':
+      return renewAll(state, message.ids, message);
+    case 'timeToLive':
+      return timeToLive(state, message.id, message);
     case 'tick':
       return tick(state, message.now_ms);
     default:

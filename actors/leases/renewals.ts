@@ -8,42 +8,25 @@ import {
   reviveLease,
   ttlOf,
 } from '../../machines/lease-timers.js';
-import type { LeaseAnswer, LeaseQuestion } from './messages.js';
+import type { Reply } from './messages.js';
 import { checkpoint, type LeaseTickerState, resumeAll, type Waiting } from './state.js';
 
-export function confirmed(
-  state: LeaseTickerState,
-  question: LeaseQuestion,
-  answer: (answer: LeaseAnswer) => void,
-): void {
-  const { timers, ports } = state;
-  if (timers === null) return answer({ ok: false, error: errorOf('LeaderChanged') });
-  if (question.op === 'lease.keepalive') return renewAll(state, timers, question.body.ids, answer);
-  const { id } = question.body;
-  const remaining_ms = remainingOf(timers, id, ports.clock.now_ms());
-  const body = {
-    id,
-    ttl_ms: remaining_ms === undefined ? -1 : Math.floor(remaining_ms),
-    granted_ttl_ms: ttlOf(timers, id),
-    keys: [],
-  };
-  answer({ ok: true, result: { op: 'lease.timetolive', body } });
+export function timeToLive({ timers, ports }: LeaseTickerState, id: bigint, reply: Reply<'lease.timetolive'>): void {
+  if (timers === null) return reply.reject(errorOf('LeaderChanged'));
+  const ttl_ms = Math.floor(remainingOf(timers, id, ports.clock.now_ms()) ?? -1);
+  reply.resolve({ id, ttl_ms, granted_ttl_ms: ttlOf(timers, id), keys: [] });
 }
 
 /** Answers once all of them are renewed or gone. */
-function renewAll(
-  state: LeaseTickerState,
-  timers: LeaseTimers,
-  ids: readonly bigint[],
-  answer: (answer: LeaseAnswer) => void,
-): void {
+export function renewAll(state: LeaseTickerState, ids: readonly bigint[], reply: Reply<'lease.keepalive'>): void {
+  const { timers } = state;
+  if (timers === null) return reply.reject(errorOf('LeaderChanged'));
   const now_ms = state.ports.clock.now_ms();
   const leases = ids.map((id) => ({ id, ttl_ms: 0 }));
   const toClear: bigint[] = [];
   let open = 1;
-  let failed = false;
   const close = (): void => {
-    if (--open === 0 && !failed) answer({ ok: true, result: { op: 'lease.keepalive', body: { leases } } });
+    if (--open === 0) reply.resolve({ leases });
   };
   ids.forEach((id, n) => {
     const renewed = (): void => {
@@ -57,10 +40,7 @@ function renewAll(
     if (renewal === 'clear' && !state.waiting.has(id)) toClear.push(id);
     wait(state, id, (outcome) => {
       if (outcome === 'cleared') renewed();
-      else if (outcome !== 'gone' && !failed) {
-        failed = true;
-        answer({ ok: false, error: outcome });
-      }
+      else if (outcome !== 'gone') reply.reject(outcome);
       close();
     });
   });

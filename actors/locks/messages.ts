@@ -7,6 +7,6 @@ import type { PendingRequest } from '../../transport/ports/client-api.js';
 
 export type LockServiceMessage =
   | EffectOf<'startServing' | 'stopServing'>
-  | { readonly type: 'coordinate'; readonly pending: PendingRequest; readonly request: CoordinationRequest }
+  | { readonly type: 'coordinate'; readonly pending: PendingRequest<CoordinationRequest['op']> }
   | { readonly type: 'flushed'; readonly flushed: FlushResult }
   | Tick;

@@ -53,7 +53,7 @@ function handle(context: LockContext, message: LockServiceMessage): void {
       context.term = null;
       return resumeWhere(pending(context), () => true, 'closed');
     case 'coordinate':
-      return void serve(context, message.pending, message.request);
+      return void serve(context, message.pending);
     case 'flushed':
       return noteFlushed(context, message.flushed);
     case 'tick':
@@ -64,9 +64,9 @@ function handle(context: LockContext, message: LockServiceMessage): void {
 }
 
 /** Always answers. */
-async function serve(context: LockContext, caller: PendingRequest, request: CoordinationRequest): Promise<void> {
+async function serve(context: LockContext, caller: PendingRequest<CoordinationRequest['op']>): Promise<void> {
   try {
-    caller.answer(await answerTo(context, caller, request));
+    caller.answer(await answerTo(context, caller, caller.request));
   } catch (error) {
     const known = error instanceof QuorateError ? error : new QuorateError('Internal', `quorate: ${String(error)}`);
     caller.answer({ ok: false, error: known });

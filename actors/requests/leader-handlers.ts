@@ -12,7 +12,7 @@ import type { MemberOperation } from '../../machines/members/types.js';
 type LeaderHandler<Op extends Operation> = (state: RequestsState, pending: PendingRequest<Op>, now_ms: number) => void;
 
 const toLockService: LeaderHandler<CoordinationRequest['op']> = ({ system }, pending) =>
-  post(system, 'coordination', { type: 'coordinate', pending, request: pending.request });
+  post(system, 'coordination', { type: 'coordinate', pending });
 
 const toMembers: LeaderHandler<MemberOperation> = ({ system }, pending) =>
   post(system, 'members', { type: 'command', pending });

@@ -9,21 +9,17 @@ import type { KvStore } from '../../store/ports.js';
 import type { Operation, Request, Result } from '../../transport/ports/client-api.js';
 import { callBackup } from '../backup/backup.js';
 import { stoppingError } from '../backup/copy.js';
-import type { System } from '../dispatch.js';
+import { post, type System } from '../dispatch.js';
 import type { MemberState } from './member-state.js';
 import { listMembers } from '../members/member-list.js';
 import type { RequestsInput } from './input.js';
 import { statusOf } from './responses.js';
-
-type LeaseRead = 'lease.keepalive' | 'lease.timetolive';
 
 export interface ReadContext extends RequestsInput {
   readonly system: System;
   readonly memberState: MemberState;
   /** The latest committed configuration, which is never older than the applied state. */
   readonly committedMembers: () => Configuration | null;
-  /** Renews leases, or reports the time left of one. Rejects with the error for the client. */
-  readonly leaseTicker: (request: Request<LeaseRead>) => Promise<Result>;
 }
 
 /** What it throws fails the request (failures.ts). */
@@ -37,11 +33,14 @@ const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>
   'kv.range': (range, { ports }) => ports.kv.range(range),
   'kv.txn': (txn, { ports }) => ports.kv.read(txn),
   'kv.history': (query, { ports }) => ports.kv.keyChanges(query),
-  'lease.keepalive': fromLeaseTicker('lease.keepalive'),
-  'lease.timetolive': async (body, node, applied) => {
+  'lease.keepalive': ({ ids }, { system }) =>
+    new Promise((resolve, reject) => post(system, 'leaseTicker', { type: 'renew', ids, resolve, reject })),
+  'lease.timetolive': async (body, { ports, system }) => {
     // The keys first: a lease that still lives afterwards has not lost them by its end.
-    const keys = body.keys ? await node.ports.kv.leaseKeys(body.id) : [];
-    const lease = await fromLeaseTicker('lease.timetolive')(body, node, applied);
+    const keys = body.keys ? await ports.kv.leaseKeys(body.id) : [];
+    const lease = await new Promise<ResultBody<'lease.timetolive'>>((resolve, reject) =>
+      post(system, 'leaseTicker', { type: 'timeToLive', id: body.id, resolve, reject }),
+    );
     return lease.ttl_ms < 0 ? lease : { ...lease, keys };
   },
   'lease.list': (_, { ports }) => ({ leases: Array.from(ports.kv.leases.all(), ({ id }) => id) }),
@@ -79,11 +78,6 @@ function memberList({ linearizable }: RequestBody<'cluster.list'>, node: ReadCon
   const { settings, memberState } = node;
   const configuration = linearizable ? node.committedMembers() : memberState.raftStatus?.configuration;
   return { members: configuration ? listMembers(settings.cluster_name, configuration, memberState) : [] };
-}
-
-function fromLeaseTicker<Op extends LeaseRead>(op: Op): ReadHandler<Op> {
-  return async (body, { leaseTicker }): Promise<ResultBody<Op>> =>
-    (await leaseTicker({ op, body } as Request<LeaseRead>)).body as ResultBody<Op>;
 }
 
 /** The events of whole revisions, as many as fit in one response. */

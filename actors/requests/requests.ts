@@ -10,7 +10,6 @@ import { raftNow } from '../raft/raft.js';
 import { committedConfiguration } from '../members/state.js';
 import { nodeStatsOf } from '../stats/node-stats.js';
 import { linkChanged } from '../inbound.js';
-import { sendToLeaseTicker } from '../leases/lease-requests.js';
 import { failIn, post, postIfOpen, type System } from '../dispatch.js';
 import type { OwnProposal, RequestsMessage } from './messages.js';
 import type { RequestsInput } from './input.js';
@@ -57,7 +56,6 @@ export const requestsActor = fromCallback<RequestsMessage, ActorInput>((actor) =
     memberState,
     failures: trackFailures(input.inbound.failed, failIn(system, 'requests')),
     requestFlush,
-    leaseTicker: sendToLeaseTicker(system),
     committedMembers: () => {
       const raft = raftNow(system);
       return raft === undefined ? null : committedConfiguration(raft.context);

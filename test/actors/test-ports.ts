@@ -99,7 +99,6 @@ export const testReads = (ports: NodePorts, changes: Partial<Reads['of']> = {}):
     system: { get: () => ({ send: ignore }) },
     memberState: initialState(),
     committedMembers: () => null,
-    leaseTicker: () => Promise.reject(new Error('no lease ticker runs')),
     failures: trackFailures(createLogThrottle(ports.clock, ignore), ignore),
     requestFlush: ignore,
     ...changes,
