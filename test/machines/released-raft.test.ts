@@ -115,8 +115,8 @@ test('a program that carries out the effects gets a lone member to serve', () =>
   assert.deepEqual(seen, ['candidate: quorumWouldVote', 'leader: quorumVoted', 'serves term 2']);
   assert.ok(snapshot.matches({ leader: 'serving' }) && !snapshot.matches({ leader: 'settling' }));
   assert.equal(roleOf(snapshot), 'leader');
-  const { doorOpen, handed, hardState }: RaftContext = snapshot.context;
-  assert.deepEqual([doorOpen, handed, hardState], [true, 1, { term: 2, vote: n1, commit: 1 }]);
+  const context: RaftContext = snapshot.context;
+  assert.deepEqual([context.doorOpen, context.handed, context.hardState], [true, 1, { term: 2, vote: n1, commit: 1 }]);
   assert.ok(snapshot.can({ type: 'transfer.asked', target: null }));
   // @ts-expect-error The running chart's events are not the released chart's.
   assert.ok(!snapshot.can({ type: 'transferLeadership', target: null }));
