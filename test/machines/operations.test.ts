@@ -72,7 +72,7 @@ test('the leader serves every operation that is batched or changes the cluster',
 });
 
 test('exactly the operations that are always proposed, and transactions, have a command', () => {
-  const proposed = declarations.filter(({ name, route }) => name === 'kv.txn' || route({} as never) === 'propose');
+  const proposed = declarations.filter((each) => each.name === 'kv.txn' || each.route({} as never) === 'propose');
   assert.deepEqual(
     declarations.filter((each) => 'toCommand' in each),
     proposed,
