@@ -101,7 +101,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   compaction_batch_keys: ['keys that a compaction cleans in one batch', 'it pauses'],
   compaction_pause_ms: ['that pause'],
   value_cache_bytes: ['records kept in memory', 'the oldest are dropped'],
-  range_cache_bytes: ['cached records of short ranges', 'all are dropped'],
+  range_cache_bytes: ['cached records of ranges with up to 1,000 keys and 1 MiB', 'all are dropped'],
   keys_per_turn_max: ['keys scanned in one turn of the event loop', 'the scan continues in a later turn'],
   journal_bytes_before_fold: ['the store’s journal', 'it is merged into the stored key index'],
   request_window_entries: [

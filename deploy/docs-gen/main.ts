@@ -48,7 +48,8 @@ function withDrawing(text: string, { mark, draw }: Drawing, document: string): s
 function flagTable(): string {
   const rows = Object.entries(serveOptions).map(([flag, option]) => {
     const preset = 'preset' in option ? `\`${String(option.preset)}\`` : '';
-    return `| \`--${flag}\` | ${option.help} | ${option.kind === yesOrNo ? 'true or false' : option.kind.takes} | ${preset} |`;
+    const value = option.kind === yesOrNo ? 'true or false' : option.kind.takes;
+    return `| \`--${flag}\` | ${option.help} | ${value} | ${preset} |`;
   });
   return ['| flag | meaning | value | default |', '|---|---|---|---|', ...rows].join('\n');
 }
