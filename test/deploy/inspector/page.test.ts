@@ -72,7 +72,7 @@ describe('the page', { skip }, () => {
   }
   async function openMessage(page: Page): Promise<void> {
     await page.getByLabel('ticks and heartbeats').check();
-    const heartbeat = page.locator('[data-message="heartbeat.sent"]');
+    const heartbeat = page.locator('[data-message="heartbeat"]');
     await heartbeat.first().waitFor();
     await page.getByRole('button', { name: 'Pause', exact: true }).click();
     await heartbeat.last().click();
