@@ -1,6 +1,7 @@
 /** Routes the transports' callbacks to the current handler: the bootstrap code, an actor, or none. */
 import { errorOf } from '../machines/common/api/errors.js';
-import type { ClientApiHandlers } from '../transport/ports/client-api.js';
+import type { Principal } from '../machines/common/api/principal.js';
+import type { ClientApiHandlers, PendingRequest } from '../transport/ports/client-api.js';
 import type { NodeStatus } from '../transport/ports/own-node.js';
 import type { PeerHandlers } from '../transport/ports/peers.js';
 import { serviceStatsOf, type NodeStats } from './stats/node-stats.js';
@@ -16,6 +17,8 @@ export interface InboundHandlers {
   watching: ClientApiHandlers['watching'] | null;
   inspecting: ClientApiHandlers['inspecting'] | null;
   isInspected: (() => boolean) | null;
+  /** Replaces a valid token by its user. [safety] Every principal from outside passes through it. */
+  identify: (principal: Principal) => Principal;
   drill: ClientApiHandlers['drill'] | null;
   readonly drills: boolean;
   /** Statistics, read synchronously by service discovery and metrics. */
@@ -46,6 +49,7 @@ export const newInboundHandlers = ({ clock, logger, drill }: NodePorts, leaderKn
   watching: null,
   inspecting: null,
   isInspected: null,
+  identify: (principal) => principal,
   drill: null,
   drills: drill !== null,
   watches: null,
@@ -83,22 +87,26 @@ export const peerHandlers = (inbound: InboundHandlers): PeerHandlers => ({
   refused: (kind, reason) => inbound.refused.note(kind, reason),
 });
 
+const identified = ({ identify }: InboundHandlers, pending: PendingRequest): PendingRequest =>
+  pending.principal.type === 'token' ? { ...pending, principal: identify(pending.principal) } : pending;
+
 export const clientApiHandlers = (inbound: InboundHandlers): ClientApiHandlers => ({
   received: (requests) => {
-    if (inbound.clientApi) return inbound.clientApi.received(requests);
+    if (inbound.clientApi) return inbound.clientApi.received(requests.map((each) => identified(inbound, each)));
     for (const pending of requests) pending.answer({ ok: false, error: errorOf('NoLeader') });
   },
   watching: (stream, opening, principal) => {
-    if (inbound.watching) return inbound.watching(stream, opening, principal);
-    throw errorOf('NoLeader');
+    if (!inbound.watching) throw errorOf('NoLeader');
+    const listener = inbound.watching(stream, opening, inbound.identify(principal));
+    return { gone: () => listener.gone(), received: (request, by) => listener.received(request, inbound.identify(by)) };
   },
   inspecting: (stream, request, principal) => {
-    if (inbound.inspecting) return inbound.inspecting(stream, request, principal);
+    if (inbound.inspecting) return inbound.inspecting(stream, request, inbound.identify(principal));
     throw errorOf('NoLeader');
   },
   drills: inbound.drills,
   drill: async (drill, for_ms, principal) => {
-    if (inbound.drill) return inbound.drill(drill, for_ms, principal);
+    if (inbound.drill) return inbound.drill(drill, for_ms, inbound.identify(principal));
     throw errorOf('NoLeader');
   },
   link: (state) => inbound.clientApi?.link(state),

@@ -6,6 +6,8 @@ import type { Clock, Random } from '../machines/common/base/clock.js';
 import type { BackupDirectory, CopyFiles, IdentityStore, KvStore, LogStore, SnapshotStore } from '../store/ports.js';
 import type { ClientApi } from '../transport/ports/client-api.js';
 import type { PeerTransport } from '../transport/ports/peers.js';
+import type { Sign } from '../machines/common/auth/tokens.js';
+import type { ClusterId } from '../machines/common/raft-types.js';
 
 export interface NodePorts {
   readonly identity: IdentityStore;
@@ -19,10 +21,19 @@ export interface NodePorts {
   readonly random: Random;
   readonly logger: Logger;
   readonly vitals: RuntimeStats;
+  readonly secrets: Secrets;
   /** Null: this node takes no drills. */
   readonly drill: Faults | null;
   /** Absent without a backup schedule. */
   readonly backupDirectory?: BackupDirectory | undefined;
+}
+
+/** The cryptography of passwords and tokens. Both promises reject with a QuorateError if too many wait. */
+export interface Secrets {
+  hash(password: string): Promise<string>;
+  compare(password: string, hash: string): Promise<boolean>;
+  /** Null without a peer key. */
+  signerFor(cluster: ClusterId): Sign | null;
 }
 
 /** The faults that a drill can inject. */
@@ -112,6 +123,9 @@ export interface NodeSettings {
   readonly auto_compaction: AutoCompaction;
   /** A shorter TTL is raised to this. */
   readonly min_lease_ttl_ms: number;
+  /** A token that is not used for so long ends. */
+  readonly token_ttl_ms: number;
+  readonly bcrypt_cost: number;
   /** The interval between comparisons of the members' state hashes; 0 disables them. */
   readonly hash_check_ms: number;
   /** The idle time after which a watcher with `progress_notify` is sent its progress. */

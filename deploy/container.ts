@@ -30,6 +30,7 @@ import { PEER_TRANSPORT, type PeerTransport } from '../transport/ports/peers.js'
 import { realClock, realRandom } from './clock.js';
 import { requestMemoryBytesMax } from './heap.js';
 import { openRuntimeStats } from './metrics/runtime.js';
+import { openSecrets } from './auth/secrets.js';
 
 export interface NodeSetup {
   readonly directory: string;
@@ -101,6 +102,7 @@ export function composeNode(
     random: realRandom,
     logger,
     vitals: openRuntimeStats(),
+    secrets: openSecrets(peerKey, settings.bcrypt_cost),
     drill: drill ? { pause, isolate: (for_ms) => peers.isolate(for_ms) } : null,
     backupDirectory:
       settings.backup_schedule && new FileBackupDirectory(settings.backup_schedule.directory, settings.name),

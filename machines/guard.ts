@@ -1,17 +1,22 @@
 /**
- * The one check of rights. [safety] Every way into a node calls it: a read when its wait is over and before any cache,
- * another request at admission, and each watcher, inspection and drill when it begins.
+ * Checks the rights of what is not logged. [safety] Every way into a node calls it: a read when its wait is over and
+ * before any cache, a delegated request at admission, and watchers, inspections and drills when they begin and
+ * after each change of rights. A logged command is checked when it is applied (store/apply/handlers.ts).
  */
 import { errorOf, type QuorateError } from './common/api/errors.js';
-import { declarations, type Operation } from './common/api/operations/registry.js';
-import { sessionDeclarations, type SessionOperation } from './common/api/operations/sessions.js';
+import { declarations, type Request } from './common/api/operations/registry.js';
+import { sessionDeclarations, type SessionRequest } from './common/api/operations/sessions.js';
 import type { Principal } from './common/api/principal.js';
+import { type AuthState, deny, type Rule } from './common/auth/rights.js';
 
-const needs = new Map([...declarations, ...sessionDeclarations].map((each) => [each.name, each.needs]));
+const rules = new Map<string, Rule<never> | 'command'>(
+  [...declarations, ...sessionDeclarations].map(({ name, needs }) => [name, needs]),
+);
 
-/** There are no users, so clients have every right. A principal that is not listed has none. */
-const UNRESTRICTED: readonly Principal['type'][] = ['anonymous', 'member'];
-
-/** The error for a principal that lacks what the operation needs, or null. */
-export const denial = (principal: Principal, op: Operation | SessionOperation): QuorateError | null =>
-  UNRESTRICTED.includes(principal.type) || needs.get(op) === 'nothing' ? null : errorOf('PermissionDenied');
+/** The error for a principal that lacks what the request needs, or null. */
+export function denial(state: AuthState, principal: Principal, request: Request | SessionRequest): QuorateError | null {
+  if (!state.auth.enabled) return null;
+  const rule = rules.get(request.op) ?? 'root';
+  const error = deny(state, principal, rule === 'command' ? 'user' : rule, request.body as never);
+  return error === null ? null : errorOf(error);
+}

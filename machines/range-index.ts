@@ -3,7 +3,7 @@
  * for ranges.
  */
 import type { KeyRange } from './common/api/watch-types.js';
-import { isSingle, type Span, spanOf, toName } from './ranges.js';
+import { isSingle, type Span, spanOf, toName } from './common/api/ranges.js';
 
 interface Interval<Item> extends Span {
   readonly items: Set<Item>;

@@ -144,6 +144,10 @@ export class MvccStore implements KvStore {
     return { revision: revision as Revision, compact_revision, db_size, db_size_in_use, keys: state.index.alive };
   }
 
+  get auth(): KvStore['auth'] {
+    return this.#open().auth;
+  }
+
   get leases(): LeaseView {
     return this.#open().leases;
   }

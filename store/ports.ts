@@ -33,6 +33,7 @@ import type {
   SnapshotMark,
   Term,
 } from '../machines/common/raft-types.js';
+import type { Accounts } from '../machines/common/auth/accounts.js';
 
 /* ---- backup files ------------------------------------------------------------------------------------------------- */
 
@@ -213,12 +214,14 @@ export interface KvStatus {
 export interface LeaseView {
   get(id: bigint): Lease | undefined;
   all(): Iterable<Lease>;
+  /** The first attached key from `from` on, with a character for each byte. */
+  keyFrom(id: bigint, from: string): string | undefined;
   readonly size: number;
 }
 
 /** A request for the events in some key ranges, from a revision on. */
 export interface HistoryRequest {
-  /** Sorted, and none touches another (machines/ranges.ts). */
+  /** Sorted, and none touches another (machines/common/api/ranges.ts). */
   readonly ranges: readonly KeyRange[];
   /** The first revision wanted. */
   readonly from: number;
@@ -305,6 +308,8 @@ export interface KvStore {
   read(txn: TxnRequest): Promise<TxnResult>;
   /** The leases as applied, which may be ahead of the flushed state. That is safe, because the log has the changes. */
   readonly leases: LeaseView;
+  /** The users and roles as applied. */
+  readonly auth: Accounts;
   /** The keys attached to a lease in the applied state, in order. */
   leaseKeys(id: bigint): Promise<readonly Uint8Array[]>;
   /** The flushed events. Throws QuorateError (Compacted, or too large). */

@@ -17,10 +17,10 @@ const FAULT_DELAY_MS = 50;
 export type OrderDrill = (drill: Drill, for_ms: number, principal: Principal) => Promise<string>;
 
 /** A drill resolves with a description of its effect, or rejects with InvalidArgument if it cannot run here now. */
-export function drillsOf({ drill: faults, clock, logger }: NodePorts, system: System): OrderDrill {
+export function drillsOf({ drill: faults, kv, clock, logger }: NodePorts, system: System): OrderDrill {
   const soon = (work: () => void): void => void clock.setTimeout(work, FAULT_DELAY_MS);
   return async (drill, for_ms, principal) => {
-    const denied = denial(principal, `drill.${drill}`);
+    const denied = denial(kv, principal, { op: `drill.${drill}`, body: null });
     if (denied !== null) throw denied;
     if (faults === null) throw badRequest(`drill.${drill}: this member was not started with --drill`);
     logger.warn('a drill is ordered', { drill, for_ms });

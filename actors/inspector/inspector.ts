@@ -6,7 +6,6 @@ import type { InspectionEvent } from 'xstate';
 import { errorOf } from '../../machines/common/api/errors.js';
 import { unreachable } from '../../machines/common/base/invariant.js';
 import { limits } from '../../machines/common/limits.js';
-import type { InspectionRequest } from '../../machines/common/api/inspection.js';
 import type { ClusterId } from '../../machines/common/raft-types.js';
 import { denial } from '../../machines/guard.js';
 import type { InspectionStream } from '../../transport/ports/client-api.js';
@@ -41,11 +40,11 @@ export const inspectorActor = fromCallback<InspectorMessage, InspectorInput>((ac
   const state: InspectorState = { ...actor.input, system, open: new Map() };
   const { inbound } = state;
   inbound.inspecting = (stream, request, principal) => {
-    const denied = denial(principal, 'inspect.start');
+    const denied = denial(state.ports.kv, principal, { op: 'inspect.start', body: null });
     if (denied !== null) throw denied;
     if (state.open.size >= limits.inspections_max) throw errorOf('RequestTooManyRequests');
     state.open.set(stream, () => undefined);
-    postIfOpen(system, 'inspector', { type: 'opened', stream, request });
+    postIfOpen(system, 'inspector', { type: 'opened', stream, request, principal });
     return { gone: () => postIfOpen(system, 'inspector', { type: 'gone', stream }) };
   };
   inbound.isInspected = () => state.open.size > 0;
@@ -64,8 +63,7 @@ function handle(state: InspectorState, message: InspectorMessage): void {
     case 'opened':
       // Loaded on first use, because most nodes are never inspected.
       import('@statelyai/inspect').then(
-        ({ createInspector }) =>
-          begin(state, message.stream, message.request, createInspector as unknown as CreateInspector),
+        ({ createInspector }) => begin(state, message, createInspector as unknown as CreateInspector),
         failIn(state.system, 'inspector'),
       );
       return;
@@ -83,8 +81,7 @@ function handle(state: InspectorState, message: InspectorMessage): void {
 /** Sends frames until the time is over, the client has gone or the node closes. */
 function begin(
   state: InspectorState,
-  stream: InspectionStream,
-  request: InspectionRequest,
+  { stream, request, principal }: Extract<InspectorMessage, { readonly type: 'opened' }>,
   createInspector: CreateInspector,
 ): void {
   // The client may have gone, or the actor stopped, while the library was loading.
@@ -105,14 +102,17 @@ function begin(
   const subscription = system.inspect((event) => inspection.observe(event));
   const until_ms = clock.now_ms() + request.for_ms;
   let timer: unknown = null;
-  const end = (why: string): void => {
+  /** [safety] Without its right, the client does not get the events since the last frame. */
+  const end = (why: string, withEvents = true): void => {
     subscription.unsubscribe();
     clock.clearTimeout(timer);
-    sendFrame(state, stream, inspection, why);
+    sendFrame(state, stream, withEvents ? inspection : { frame: () => ({ events: [], untold: 0 }) }, why);
     stream.close();
     state.open.delete(stream);
   };
   const next = (): void => {
+    const denied = denial(ports.kv, principal, { op: 'inspect.start', body: null });
+    if (denied !== null) return end(denied.message, false);
     if (clock.now_ms() >= until_ms) return end('the time is over');
     sendFrame(state, stream, inspection, '');
     timer = clock.setTimeout(next, limits.inspection_frame_ms);
@@ -124,7 +124,7 @@ function begin(
 const sendFrame = (
   { ports, self }: InspectorState,
   stream: InspectionStream,
-  inspection: Inspection,
+  inspection: Pick<Inspection, 'frame'>,
   ended: string,
 ): boolean =>
   stream.send({

@@ -17,7 +17,7 @@ interface Bounds {
 const usual: Bounds = { depth: 6, items: 8, fields: 40, characters: 120, nodes: 400 };
 
 const KEYS = new Set(['key', 'range_end']);
-const SECRETS = /password|passwd|token|secret|creds|credential|nkey|seed|^value$/i;
+const SECRETS = /password|passwd|token|secret|creds|credential|nkey|seed|^(value|hash)$/i;
 
 export function redact(value: unknown, bounds: Bounds = usual): unknown {
   let nodes = bounds.nodes;
@@ -69,7 +69,8 @@ export function redact(value: unknown, bounds: Bounds = usual): unknown {
     if (each instanceof Map) return fields(each as Map<unknown, unknown>, each.size, depth);
     if (each instanceof Error) return short(`${each.name}: ${each.message}`, bounds.characters);
     if (!isPlain(each)) return `‹${each.constructor.name}›`;
-    const entries = Object.entries(each);
+    // People type passwords where a name belongs.
+    const entries = Object.entries('password' in each ? { ...each, name: '‹hidden›' } : each);
     return fields(entries, entries.length, depth);
   };
 

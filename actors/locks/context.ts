@@ -56,6 +56,8 @@ export interface LockContext extends LockServiceInput {
   /** Counts the revisions whose keys were too many for `ended`. */
   largeRevisions: number;
   renewed_ms: number;
+  /** The rights that all waits were checked against. */
+  generation: object | null;
 }
 
 export function send(

@@ -40,6 +40,7 @@ export const lockServiceActor = fromCallback<LockServiceMessage, LockServiceInpu
     ended: new Set(),
     largeRevisions: 0,
     renewed_ms: 0,
+    generation: null,
   };
   actor.receive((message) => handle(context, message));
 });
@@ -112,9 +113,15 @@ async function answerTo(context: LockContext, caller: PendingRequest, request: C
 
 /* ---- waking contenders ------------------------------------------------------------------------------------------ */
 
-/** Looking through a large revision would hold the event loop, so everything that waits reads again instead. */
+/**
+ * Looking through a large revision would hold the event loop, so everything that waits reads again instead. [safety] So
+ * it does after a change of rights: the read fails for a caller that has lost them.
+ */
 function noteFlushed(context: LockContext, flushed: FlushResult): void {
-  if (flushed.events.some(({ events }) => events.length > limits.watch_slice_events)) {
+  const { enabled, generation } = context.ports.kv.auth;
+  const haveRightsChanged = enabled && context.generation !== generation;
+  context.generation = generation;
+  if (haveRightsChanged || flushed.events.some(({ events }) => events.length > limits.watch_slice_events)) {
     context.largeRevisions++;
     return resumeWhere(pending(context), () => true, 'freed');
   }

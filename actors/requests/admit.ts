@@ -1,11 +1,11 @@
 /** Admits or refuses clients' requests, and sends each along the route that its operation declares. */
 import { overQuota, refusal, type AdmissionState } from '../../machines/admission.js';
 import { encodeCommand } from '../../machines/common/formats/codec.js';
-import { errorOf, isError, type QuorateError } from '../../machines/common/api/errors.js';
+import { type ErrorName, errorOf, isError } from '../../machines/common/api/errors.js';
 import { routeOf, validate } from '../../machines/common/api/operations/registry.js';
-import { type CommandBody, formatOf, toCommand } from '../../machines/common/api/commands.js';
-import { membersOf } from '../../machines/common/api/members.js';
-import { membersKnowing, notCapable, UNGATED_COMMAND_FORMAT } from '../../machines/format-gate.js';
+import { formatOf, toCommand } from '../../machines/common/api/commands.js';
+import { AUTH_FORMAT } from '../../machines/common/auth/accounts.js';
+import { deny } from '../../machines/common/auth/rights.js';
 import { denial } from '../../machines/guard.js';
 import type { AppliedEntry } from '../../store/ports.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
@@ -19,6 +19,9 @@ import { admissionStateOf } from './member-state.js';
 import { gatherOnce, gatherWrite, type Group } from './writes.js';
 import { handleAtLeader } from './leader-handlers.js';
 import { type RequestsState, requestsWaiting } from './state.js';
+import { authorOf, errorInFormat } from './log-format.js';
+import { setsPassword } from '../auth/new-passwords.js';
+import { admitWhenApplied, admitWithHash, errorOnArrival, leaseDenial, needsCurrentRights } from './admit-rights.js';
 
 /** The requests of one client message, in order. */
 export function admitAll(state: RequestsState, requests: readonly PendingRequest[]): void {
@@ -26,7 +29,7 @@ export function admitAll(state: RequestsState, requests: readonly PendingRequest
   const group: Group = { last: null };
   const admission = admissionStateOf(state, requestsWaiting(state));
   for (const given of requests) {
-    const pending = holdLeases(state.system, given);
+    const pending = leaseDenial(state, given) === null ? holdLeases(state.system, given) : given;
     try {
       admit(state, admission, pending, now_ms, group);
     } catch (error) {
@@ -50,50 +53,56 @@ function admit(
   if (route === 'local' || route === 'readIndex' || route === 'leaderRead') {
     return addRead(state.reads, pending, route === 'local' ? route : 'readIndex', now_ms, group);
   }
-  const denied = denial(pending.principal, pending.request.op);
-  if (denied) return pending.answer({ ok: false, error: denied });
-  if (route !== 'propose') return handleAtLeader(state, pending, now_ms);
+  if (needsCurrentRights(state, pending, route)) return admitWhenApplied(state, pending, now_ms);
+  if (route !== 'propose') {
+    const denied = denial(state.ports.kv, pending.principal, pending.request);
+    if (denied) throw denied;
+    return handleAtLeader(state, pending, now_ms);
+  }
+  const refusedNow = errorOnArrival(state, pending);
+  if (refusedNow) throw refusedNow;
   if (isBeyondLog(state, pending)) return refuseBeyondLog(state, pending, now_ms);
-  propose(state, pending, overQuota(admission, pending.request), now_ms, group);
+  if (!setsPassword(pending.request)) {
+    const forbidden = leaseDenial(state, pending) ?? (overQuota(admission, pending.request) ? 'NoSpace' : null);
+    return propose(state, pending, forbidden, now_ms, group);
+  }
+  // Only root may have a member spend time on a hash.
+  const denied = deny(state.ports.kv, pending.principal, 'root', null);
+  return denied ? propose(state, pending, denied, now_ms, group) : admitWithHash(state, pending, pending.request);
 }
 
-/**
- * `full`: it is over the quota. A write that the state forbids is logged with its refusal if it has a request id,
- * because it may repeat an applied write.
- */
-function propose(state: RequestsState, pending: PendingRequest, full: boolean, now_ms: number, group: Group): void {
+/** A write that the state forbids is logged with its refusal if it has a request id: it may repeat an applied write. */
+function propose(
+  state: RequestsState,
+  pending: PendingRequest,
+  forbidden: ErrorName | null,
+  now_ms: number,
+  group: Group,
+): void {
   const { settings, memberState, ports } = state;
   const { failures } = state.reads.of;
-  if (full && pending.id === null) throw errorOf('NoSpace');
+  if (forbidden !== null && pending.id === null) throw errorOf(forbidden);
   const operation = toCommand(pending.request, state.leaderChoices);
   const unknown = errorInFormat(state, operation);
   if (unknown !== null) throw unknown;
-  const command = { request: pending.id, refused: null, operation };
+  state.hasProposedAuth ||= formatOf(operation) >= AUTH_FORMAT;
+  const command = { request: pending.id, refused: null, operation, principal: authorOf(state, pending.principal) };
   const data = encodeCommand(command);
   if (data.length > settings.request_bytes_max) throw errorOf('RequestTooLarge');
-  const tooCostly = full ? null : ports.kv.errorInCost(operation);
+  const tooCostly = forbidden ? null : ports.kv.errorInCost(operation);
   if (tooCostly !== null && pending.id === null) throw tooCostly;
   // [safety] Every released member knows the names of these errors. The client gets the particulars.
-  const refused = full ? 'NoSpace' : tooCostly && 'RequestTooLarge';
+  const refused = forbidden ?? (tooCostly && 'RequestTooLarge');
   const term = pending.term ?? memberState.serving ?? memberState.term;
   const done = (outcome: ProposalResult): void => {
     const answer = outcome.ok ? answerOfEntry(state, pending, outcome.entry) : outcome;
+    if (answer.ok && operation.type.startsWith('auth.')) state.authLog.changed(pending.principal, operation);
     if (!answer.ok && tooCostly && isError(answer.error, 'RequestTooLarge')) failures.fail(pending, tooCostly);
     else answerWrite(state, pending, answer);
   };
   const entry = refused === null ? data : encodeCommand({ ...command, refused });
   const gather = pending.id === null ? gatherWrite : gatherOnce(state.repeats);
   group.last = gather(state.writes, { timeout_ms: pending.timeout_ms, done }, term, entry, now_ms);
-}
-
-/** The error for a command that some member may be unable to read, or null. */
-export function errorInFormat({ memberState, ports }: RequestsState, body: CommandBody): QuorateError | null {
-  const format = formatOf(body);
-  if (format <= UNGATED_COMMAND_FORMAT) return null;
-  if (memberState.raftStatus === null) return errorOf('NotLeader');
-  const capable = membersKnowing(format, memberState.reports, ports.peers);
-  const lacking = membersOf(memberState.raftStatus.configuration).filter(({ id }) => !capable.has(id));
-  return lacking.length === 0 ? null : notCapable(format, lacking);
 }
 
 function answerOfEntry(state: RequestsState, { request }: PendingRequest, entry: AppliedEntry): Answer {

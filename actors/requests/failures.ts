@@ -4,6 +4,7 @@ import { isWrite } from '../../machines/common/api/operations/registry.js';
 import { DamagedError, DiskError } from '../../store/errors.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
 import type { LogThrottle } from '../stats/log-throttle.js';
+import type { AuthLog } from '../auth/auth-log.js';
 
 export interface Failures {
   /** Answers with the error. [safety] A damaged store or a failing disk is no fault of it, and ends the node. */
@@ -12,13 +13,18 @@ export interface Failures {
   answer(pending: PendingRequest, answer: Answer): void;
 }
 
-export function trackFailures(log: LogThrottle<unknown>, endNode: (error: unknown) => void): Failures {
+export function trackFailures(
+  log: LogThrottle<unknown>,
+  authLog: Pick<AuthLog, 'refused'>,
+  endNode: (error: unknown) => void,
+): Failures {
   const unexpected = ({ request: { op } }: PendingRequest, error: unknown, maybe_applied: boolean): QuorateError => {
     log.note(op, error);
     return new QuorateError('Internal', `quorate: the request failed: ${String(error)}`, maybe_applied);
   };
   const answer: Failures['answer'] = (pending, given) => {
     try {
+      if (!given.ok) authLog.refused(pending, given.error);
       pending.answer(given);
     } catch (thrown) {
       const error = unexpected(pending, thrown, given.ok && isWrite(pending.request));

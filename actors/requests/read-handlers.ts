@@ -4,9 +4,9 @@ import { limits } from '../../machines/common/limits.js';
 import type { RequestBody, ResultBody, RoutedTo } from '../../machines/common/api/operations/registry.js';
 import { type Configuration, type Index, revision } from '../../machines/common/raft-types.js';
 import type { WatchEvent } from '../../machines/common/api/watch-types.js';
-import { normalize } from '../../machines/ranges.js';
+import { normalize } from '../../machines/common/api/ranges.js';
 import type { KvStore } from '../../store/ports.js';
-import type { Operation, Request, Result } from '../../transport/ports/client-api.js';
+import type { Operation, Result } from '../../transport/ports/client-api.js';
 import { callBackup } from '../backup/backup.js';
 import { stoppingError } from '../backup/copy.js';
 import { post, type System } from '../dispatch.js';
@@ -14,10 +14,15 @@ import type { MemberState } from './member-state.js';
 import { listMembers } from '../members/member-list.js';
 import type { RequestsInput } from './input.js';
 import { statusOf } from './responses.js';
+import type { PendingRequest } from '../../transport/ports/client-api.js';
+import type { Principal } from '../../machines/common/api/principal.js';
+import { authenticate, permissionsOf, renew, rolesOf } from '../auth/auth-reads.js';
+import type { Tokens } from '../auth/tokens.js';
 
 export interface ReadContext extends RequestsInput {
   readonly system: System;
   readonly memberState: MemberState;
+  readonly tokens: Tokens;
   /** The latest committed configuration, which is never older than the applied state. */
   readonly committedMembers: () => Configuration | null;
 }
@@ -27,6 +32,7 @@ type ReadHandler<Op extends Operation> = (
   body: RequestBody<Op>,
   node: ReadContext,
   applied: Index,
+  principal: Principal,
 ) => ResultBody<Op> | Promise<ResultBody<Op>>;
 
 const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>]: ReadHandler<Op> } = {
@@ -61,13 +67,24 @@ const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>
   'snapshot.end': ({ id }, { system }) =>
     callBackup<void>(system, (reply) => ({ type: 'end', id, reply })).then(() => ({})),
   'watch.history': (query, { ports }) => readHistory(ports.kv, query),
+  'auth.authenticate': authenticate,
+  'auth.renew': (_, node, _applied, principal) => renew(node, principal),
+  'auth.status': (_, { ports }) => ({ enabled: ports.kv.auth.enabled, auth_revision: ports.kv.auth.revision }),
+  'auth.userget': ({ name }, { ports }) => rolesOf(ports.kv.auth, name),
+  'auth.userlist': (_, { ports }) => ({ users: [...ports.kv.auth.users.keys()].sort() }),
+  'auth.roleget': ({ role }, { ports }) => permissionsOf(ports.kv.auth, role),
+  'auth.rolelist': (_, { ports }) => ({ roles: [...ports.kv.auth.roles.keys()].sort() }),
 };
 
 /** Returns a promise only if the handler has to wait. */
-export function handleRead({ op, body }: Request, node: ReadContext, applied: Index): Result | Promise<Result> {
+export function handleRead(
+  { request: { op, body }, principal }: PendingRequest,
+  node: ReadContext,
+  applied: Index,
+): Result | Promise<Result> {
   const handler = (handlers as Partial<Record<Operation, ReadHandler<Operation>>>)[op];
   invariant(handler !== undefined, 'a read has a handler', { op });
-  const found = handler(body, node, applied);
+  const found = handler(body, node, applied, principal);
   return found instanceof Promise
     ? found.then((fetched) => ({ op, body: fetched }) as Result)
     : ({ op, body: found } as Result);

@@ -2,7 +2,7 @@
 import type { Header } from '../../machines/common/api/store-types.js';
 import { errorOf, type QuorateError } from '../../machines/common/api/errors.js';
 import { index, type Index, type ReadId, bootCount } from '../../machines/common/raft-types.js';
-import type { Operation, PendingRequest, Result } from '../../transport/ports/client-api.js';
+import type { Operation, PendingRequest, Request, Result } from '../../transport/ports/client-api.js';
 import type { Failures } from './failures.js';
 import { headerOf } from './responses.js';
 import { countRead } from '../stats/metric-counters.js';
@@ -11,6 +11,8 @@ import { handleRead, type ReadContext } from './read-handlers.js';
 import { TransientMap } from '../../machines/common/base/transient-map.js';
 import { denial } from '../../machines/guard.js';
 import { postIfOpen } from '../dispatch.js';
+import { indexOf } from '../../machines/common/api/principal.js';
+import { isNul } from '../../machines/common/base/bytes.js';
 
 interface PendingRead {
   readonly pending: PendingRequest;
@@ -164,12 +166,12 @@ function keepWaiting(batch: readonly PendingRead[], now_ms: number): PendingRead
 }
 
 function serveWhenReached(reads: Reads, read: PendingRead, upTo: Index): void {
-  read.index = upTo;
+  read.index = index(Math.max(upTo, indexOf(read.pending.principal)));
   if (tryToServe(reads, read)) return;
   // If the read before it waits for a flush, the end of that one asks for the next.
   const isRequested = (reads.waiting.at(-1)?.index ?? Infinity) <= reads.applied;
   reads.waiting.push(read);
-  if (upTo <= reads.applied && !isRequested) reads.of.requestFlush();
+  if (read.index <= reads.applied && !isRequested) reads.of.requestFlush();
 }
 
 /**
@@ -180,9 +182,14 @@ function tryToServe(reads: Reads, read: PendingRead): boolean {
   if (read.index > reads.applied) return false;
   const { request, principal } = read.pending;
   try {
-    const denied = denial(principal, request.op);
-    if (denied !== null) throw denied;
-    const cached = request.op === 'kv.range' ? reads.of.ports.kv.rangeCached(request.body, read.index) : null;
+    const denied = denial(reads.of.ports.kv, principal, request);
+    if (denied !== null && !isHeaderProbe(request)) throw denied;
+    const cached =
+      denied !== null
+        ? headerOnly(reads)
+        : request.op === 'kv.range'
+          ? reads.of.ports.kv.rangeCached(request.body, read.index)
+          : null;
     if (cached !== null) {
       noteShown(reads, cached.index, cached.result.revision);
       answerAt(reads, read, cached.index, { op: 'kv.range', body: cached.result });
@@ -194,6 +201,19 @@ function tryToServe(reads: Reads, read: PendingRead): boolean {
   return true;
 }
 
+/** Every client reads the key `\0` before it writes, for the header alone. That needs no right. */
+const isHeaderProbe = (request: Request): boolean =>
+  request.op === 'kv.range' &&
+  request.body.keys_only &&
+  request.body.limit === 1 &&
+  isNul(request.body.key) &&
+  request.body.range_end.length === 0;
+
+const headerOnly = ({ applied, of }: Reads) => ({
+  index: applied,
+  result: { revision: of.ports.kv.status.revision, kvs: [], more: false, count: 0 },
+});
+
 function answerAt(reads: Reads, read: PendingRead, at: Index, result: Result): void {
   countRead(reads.of.ports.vitals.counts, result);
   reads.of.failures.answer(read.pending, { ok: true, header: headerAt(reads, at, result), result });
@@ -201,7 +221,7 @@ function answerAt(reads: Reads, read: PendingRead, at: Index, result: Result): v
 
 function serve(reads: Reads, read: PendingRead): void {
   const at = reads.flushed;
-  const result = handleRead(read.pending.request, reads.of, at);
+  const result = handleRead(read.pending, reads.of, at);
   if (!(result instanceof Promise)) return answerAt(reads, read, at, result);
   reads.serving++;
   result

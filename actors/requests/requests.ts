@@ -38,10 +38,14 @@ import {
 } from './writes.js';
 import { RoundDelay } from './round-delay.js';
 import { trackFailures } from './failures.js';
-import { admitAll, errorInFormat } from './admit.js';
+import { admitAll } from './admit.js';
+import { authorOf, errorInFormat } from './log-format.js';
+import { Tokens } from '../auth/tokens.js';
+import { MEMBER } from '../../machines/common/api/principal.js';
 import { type RequestsState, requestsWaiting, statusOf } from './state.js';
 import { isJoining } from '../../machines/common/api/members.js';
 import type { EffectOf } from '../../machines/common/raft-types.js';
+import { openAuthLog } from '../auth/auth-log.js';
 
 type ActorInput = RequestsInput & { readonly awaited: AwaitedEntries };
 
@@ -50,18 +54,22 @@ export const requestsActor = fromCallback<RequestsMessage, ActorInput>((actor) =
   const system: System = actor.system;
   const memberState = initialState();
   const requestFlush = (): void => post(system, 'state', { type: 'flushRequested' });
+  const authLog = openAuthLog(input.ports);
+  const tokens = new Tokens(input.ports, input.cluster, input.settings.token_ttl_ms);
+  input.inbound.identify = tokens.identify;
   const reads = openReads({
     ...input,
+    tokens,
     system,
     memberState,
-    failures: trackFailures(input.inbound.failed, failIn(system, 'requests')),
+    failures: trackFailures(input.inbound.failed, authLog, failIn(system, 'requests')),
     requestFlush,
     committedMembers: () => {
       const raft = raftNow(system);
       return raft === undefined ? null : committedConfiguration(raft.context);
     },
   });
-  const counters = { flushing: false, ticks: 0, drainTicks: 0, drained: false };
+  const counters = { flushing: false, ticks: 0, drainTicks: 0, drained: false, servingFrom: 0, hasProposedAuth: false };
   const writes = openWrites(input.ports.vitals.counts);
   const transfers = openTransfers(system, reads);
   const state: RequestsState = {
@@ -69,6 +77,7 @@ export const requestsActor = fromCallback<RequestsMessage, ActorInput>((actor) =
     ...counters,
     system,
     memberState,
+    authLog,
     leaderChoices: { min_lease_ttl_ms: input.settings.min_lease_ttl_ms, random: input.ports.random },
     writes,
     roundDelay: new RoundDelay(input.ports.clock, () => flushSoon(state)),
@@ -140,6 +149,7 @@ function handle(state: RequestsState, message: RequestsMessage): void {
       return serveFlushed(reads, message.flushed.index);
     case 'startServing':
       memberState.serving = message.term;
+      state.servingFrom = statusOf(state)?.commit ?? 0;
       beginTransfers(state.transfers);
       return state.ports.clientApi.lead(message.term);
     case 'stopServing':
@@ -190,7 +200,7 @@ function proposeOwn(state: RequestsState, proposals: readonly OwnProposal[]): vo
       done({ ok: false, error });
       continue;
     }
-    const data = encodeCommand({ request: null, refused: null, operation });
+    const data = encodeCommand({ request: null, refused: null, operation, principal: authorOf(state, MEMBER) });
     gatherWrite(state.writes, { timeout_ms: limits.request_timeout_ms, done }, term, data, now_ms);
   }
   flushSoon(state);
@@ -217,6 +227,7 @@ function tick(state: RequestsState, now_ms: number): void {
   expireReads(state.reads, now_ms);
   expireTransfers(state.transfers, now_ms);
   state.inbound.failed.tick();
+  state.authLog.tick();
   if (state.memberState.draining && !state.drained) drain(state);
 }
 

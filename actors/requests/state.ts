@@ -9,16 +9,21 @@ import type { RoundDelay } from './round-delay.js';
 import type { Transfers } from './transfers.js';
 import { type Repeats, writesWaiting, type Writes } from './writes.js';
 import type { LeaderChoices } from '../../machines/common/api/operations/operation.js';
+import type { AuthLog } from '../auth/auth-log.js';
 
 export interface RequestsState extends RequestsInput {
   readonly system: System;
   readonly memberState: MemberState;
   readonly leaderChoices: LeaderChoices;
+  readonly authLog: AuthLog;
   readonly writes: Writes;
   readonly roundDelay: RoundDelay;
   readonly repeats: Repeats;
   readonly reads: Reads;
   readonly transfers: Transfers;
+  /** The commit index at which it last began to serve as leader. */
+  servingFrom: number;
+  hasProposedAuth: boolean;
   flushing: boolean;
   ticks: number;
   /** Ticks since draining began. The client API is drained once, when no request waits. */

@@ -14,6 +14,9 @@ import { postIfOpen } from '../dispatch.js';
 import type { EventFeedMessage } from './messages.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import { Backlog, type Job } from './backlog.js';
+import { type Accounts, EVENTS_ROLE } from '../../machines/common/auth/accounts.js';
+import { single } from '../../machines/common/auth/key-rules.js';
+import { mayRoleRead } from '../../machines/common/auth/rights.js';
 
 export interface EventFeedInput {
   readonly ports: NodePorts;
@@ -86,15 +89,21 @@ function* publishAll(state: FeedState, flushed: FlushResult): Job {
   const { ports, term, numbers } = state;
   for (const { revision, events } of flushed.events) {
     for (const [sub, event] of events.entries()) {
+      yield EVENT_COST;
+      // Such an event gets no number, so it leaves no gap.
+      if (!isPublic(ports.kv.auth, event.kv.key)) continue;
       const tokens = tokensOf(event.kv.key);
       // [safety] An event is numbered even if it is not sent, so that subscribers see the gap.
       const sent = publish(ports, { term, revision, sub, tokens, numbers: numberEvent(numbers, tokens), event });
       if (!sent) state.unsent_revision = revision;
-      yield EVENT_COST;
     }
   }
   state.revision = flushed.revision;
 }
+
+/** [safety] Any subscriber receives the feed, so while auth is enabled it has only what one role may read. */
+const isPublic = ({ enabled, roles }: Accounts, key: Uint8Array): boolean =>
+  !enabled || mayRoleRead(roles.get(EVENTS_ROLE), single(key));
 
 /** An event that cannot be encoded is lost like any other. */
 function publish({ clientApi }: NodePorts, event: FeedEvent): boolean {

@@ -68,6 +68,8 @@ export interface Hub {
   /** How far events were last taken from memory, before their flush. */
   ahead: { readonly index: number; readonly revision: number };
   draining: boolean;
+  /** The rights that all watchers were checked against. */
+  generation: object | null;
   readonly pace: WatchPace;
   /** The total of events sent. */
   events: number;

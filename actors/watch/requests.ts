@@ -8,10 +8,10 @@ import {
   type WatchRequest,
   watchResponse,
 } from '../../machines/common/api/watch-types.js';
-import { normalize, spanOf } from '../../machines/ranges.js';
+import { normalize, spanOf } from '../../machines/common/api/ranges.js';
 import { newWatcher, hasBegun } from '../../machines/watchers.js';
 import { isEmptyRange } from '../../machines/common/base/bytes.js';
-import type { Principal } from '../../machines/common/api/principal.js';
+import { indexOf, type Principal } from '../../machines/common/api/principal.js';
 import { denial } from '../../machines/guard.js';
 import { isFetchingState } from '../raft/raft.js';
 import { post } from '../dispatch.js';
@@ -23,7 +23,7 @@ import { acknowledge, type Bundle, type WatcherRecord, type Session, enqueue } f
 /** Requests are handled in order, except `acknowledge` and `end`, which need no store and never wait. */
 export function receiveRequest(hub: Hub, session: Session, request: WatchRequest, principal: Principal): void {
   if (request.type === 'acknowledge' || request.type === 'end') return answer(hub, session, request, principal);
-  const index = indexNeeded(hub, request);
+  const index = Math.max(indexNeeded(hub, request), indexOf(principal));
   if (session.waiting.length === 0 && index <= hub.flushed) return answer(hub, session, request, principal);
   if (session.waiting.length >= limits.watchers_per_session_max) return endSession(hub, session);
   session.waiting.push({ request, principal, index });
@@ -86,7 +86,9 @@ function answer(hub: Hub, session: Session, request: WatchRequest, principal: Pr
 
 function createWatcher(hub: Hub, session: Session, create: WatchCreate, principal: Principal): void {
   const { status } = hub.ports.kv;
-  const refused = denial(principal, 'watch.create')?.message ?? reasonAgainst(hub, session, create);
+  const refused =
+    denial(hub.ports.kv, principal, { op: 'watch.create', body: create })?.message ??
+    reasonAgainst(hub, session, create);
   if (refused !== null) {
     const rest = { created: true, canceled: true, cancel_reason: refused, asked_id: create.watch_id };
     return enqueue(session, watchResponse([NO_WATCH_ID], status.revision, rest));
@@ -95,7 +97,7 @@ function createWatcher(hub: Hub, session: Session, create: WatchCreate, principa
   enqueue(session, watchResponse([id], status.revision, { created: true }));
   const start = create.start_revision === 0 ? status.revision : create.start_revision;
   const first = create.start_revision === 0 || create.initial_state ? start + 1 : start;
-  // Checks `asked`, not `first`: an initial state is read at that revision, so it must not be compacted.
+  // Checks `start`, not `first`: an initial state is read at that revision, so it must not be compacted.
   if (create.start_revision !== 0 && start < status.compact_revision) {
     const rest = { canceled: true, compact_revision: status.compact_revision };
     return enqueue(session, watchResponse([id], status.revision, rest));

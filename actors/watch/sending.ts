@@ -14,6 +14,7 @@ import {
   takeOutbox,
   type WatcherRecord,
 } from './session.js';
+import { denial } from '../../machines/guard.js';
 
 export function sendEvents(hub: Hub, session: Session, create: Bundle['create'], response: WatchResponse): void {
   const { length } = response.watch_ids;
@@ -74,6 +75,23 @@ export function cancelWatcher(hub: Hub, watcher: WatcherRecord, why: Partial<Wat
 /** Reports the oldest revision that can still be watched. */
 export const cancelCompacted = (hub: Hub, watcher: WatcherRecord): void =>
   cancelWatcher(hub, watcher, { compact_revision: hub.ports.kv.status.compact_revision });
+
+/**
+ * [safety] Called before each step of the hub. A change of rights is applied before any later event is, so a watcher
+ * that has lost its right sees none of them.
+ */
+export function cancelDenied(hub: Hub): void {
+  const { kv } = hub.ports;
+  if (hub.sessions.size === 0 || hub.generation === kv.auth.generation) return;
+  hub.generation = kv.auth.generation;
+  for (const session of [...hub.sessions.values()]) {
+    for (const watcher of [...session.watchers.values()]) {
+      const denied = denial(kv, watcher.principal, { op: 'watch.create', body: watcher.bundle });
+      if (denied !== null) cancelWatcher(hub, watcher, { cancel_reason: denied.message });
+    }
+    flushOrEnd(hub, session);
+  }
+}
 
 export function endSession(hub: Hub, session: Session): void {
   if (session.ended) return;

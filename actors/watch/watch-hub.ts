@@ -19,7 +19,7 @@ import { answerWaiting, receiveRequest, sendProgress } from './requests.js';
 import { Backlog, type Job } from './backlog.js';
 import { receiveHistory, releaseLagging, startReads } from './catch-up.js';
 import { receivePrevious, receiveWrites } from './delivery.js';
-import { cancelCompacted, endSession, flushOrEnd } from './sending.js';
+import { cancelCompacted, cancelDenied, endSession, flushOrEnd } from './sending.js';
 import { noteResponseSent, receivePart } from './transfers.js';
 import { endPace, mayDeliver, newPace } from './throttle.js';
 import { assumeRead, newSession, type WatcherRecord, sendControl, type Session, enqueue } from './session.js';
@@ -88,12 +88,14 @@ function newHub({ ports, settings, self, cluster, raft }: WatchHubInput, system:
     committed: hardState.commitIndex,
     ahead: { index: applied, revision },
     draining: false,
+    generation: null,
     pace: newPace(),
     events: 0,
   };
 }
 
 function handle(hub: Hub, message: WatchHubMessage): void {
+  cancelDenied(hub);
   switch (message.type) {
     case 'flushed':
       hub.backlog.add(flushed(hub, message.flushed), message.flushed.events);

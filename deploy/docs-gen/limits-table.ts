@@ -1,6 +1,7 @@
 /** The tables of docs/LIMITS.md: every limit, what it bounds, and what happens when it is reached. */
 import { bounds } from '../../client/connection/state.js';
 import { limits } from '../../machines/common/limits.js';
+import { authRows } from './auth-limits.js';
 import { backupRows } from './backup-limits.js';
 import { type LimitDescription, table } from './limits-format.js';
 import { watchRows } from './watch-limits.js';
@@ -120,6 +121,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   keepalive_leases_max: ['leases in one keepalive', 'the request is refused'],
   snapshot_chunk_bytes: ['a piece of a snapshot between members; the receiver requests one at a time'],
   ...backupRows,
+  ...authRows,
   ...watchRows,
   snapshot_idle_ms: ['the wait for its next request', 'the snapshot is dropped'],
   inspections_max: ['inspections of one member at a time', BUSY],

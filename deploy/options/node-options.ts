@@ -27,6 +27,7 @@ import { version } from '../version.js';
 import { backupOptions, backupSchedule } from './backup-options.js';
 import { defaultDirectory } from './data-directory.js';
 import { firstMembers, memberOptions } from './member-options.js';
+import { authOptions } from './auth-options.js';
 
 const MiB = 1024 * 1024;
 
@@ -90,6 +91,7 @@ export const clusterOptions = {
     help: 'shorter TTLs are raised to this (default: 1.5 election timeouts, rounded up to a second)',
     kind: duration,
   },
+  ...authOptions,
   'auto-compaction-mode': {
     help: 'keep history by age or count',
     kind: oneOf('periodic', 'revision'),
@@ -170,6 +172,8 @@ export function nodeSettings(values: ServeValues): NodeSettings {
     log_entries_before_trim: beforeTrim,
     log_entries_kept: Math.min(limits.log_entries_kept, Math.floor(beforeTrim / 2)),
     min_lease_ttl_ms: values['min-lease-ttl'] ?? Math.ceil((1.5 * values['election-timeout']) / 1000) * 1000,
+    token_ttl_ms: values['auth-token-ttl'] * 1_000,
+    bcrypt_cost: values['bcrypt-cost'],
     auto_compaction: readAutoCompaction(values['auto-compaction-mode'], values['auto-compaction-retention']),
     client_urls: advertisedUrls(values),
     ...backupSchedule(values, values['data-dir'] ?? defaultDirectory(name)),

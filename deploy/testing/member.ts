@@ -27,6 +27,7 @@ import { createIncarnation } from './simulated/incarnation.js';
 import { MemoryCopyFiles } from './simulated/memory-copy-files.js';
 import { stillVitals } from './simulated/still-vitals.js';
 import type { Fault, MemberStatus } from './types.js';
+import { instantSecrets } from './simulated/instant-secrets.js';
 
 /** Small files, because they lie in memory. */
 const LOG_FILES = { segment_bytes: 1024 * 1024, allocation_bytes: 64 * 1024 };
@@ -51,6 +52,8 @@ export const defaultSettings = (name: string, initial_members: readonly string[]
   log_entries_kept: limits.log_entries_kept,
   auto_compaction: { mode: 'off' },
   min_lease_ttl_ms: 2_000,
+  token_ttl_ms: 86_400_000,
+  bcrypt_cost: 4,
   hash_check_ms: 12 * 3_600_000,
   watch_progress_ms: limits.watch_progress_ms,
   client_urls: [],
@@ -194,6 +197,7 @@ export class Member extends Host {
       random,
       logger,
       vitals: { ...stillVitals, counts: newCounts() },
+      secrets: instantSecrets,
       drill: null,
     };
   }

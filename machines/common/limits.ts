@@ -193,6 +193,15 @@ export const limits = {
   name_length_max: 32,
   /** That of a host name. */
   member_name_length_max: 253,
+
+  /* users and roles */
+  auth_name_bytes_max: 1_024,
+  password_bytes_max: 72,
+  bcrypt_cost_min: 4,
+  /** A comparison takes more than a second at this cost. */
+  bcrypt_cost_max: 14,
+  bcrypt_waiting_max: 32,
+  tokens_remembered_max: 50_000,
 } as const;
 
 invariant(

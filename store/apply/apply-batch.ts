@@ -80,13 +80,15 @@ function commit(state: StoreState, entry: Entry, { result, record, executed }: S
 async function applyCommand(state: StoreState, index: number, command: Command, answer: AnswerReader): Promise<Step> {
   const { overlay, requests, pace } = state;
   const { request, operation } = command;
-  const digest = request === null ? 0 : digestOf(operation);
+  const digest = request === null ? 0 : digestOf(operation, command.principal);
   const known = request === null ? null : requests.lookup(request, digest, index, overlay.revision as Revision);
   if (known !== null) return { result: known, record: null };
   const executed = await execute({ state, pace, share: UNCOUNTED, answer }, command);
   const result = answer.isGivenUp ? truncated(executed) : executed;
+  // The client logs in, and sends the same id again.
+  const needsLogin = result.type === 'error' && (result.error === 'InvalidAuthToken' || result.error === 'UserEmpty');
   // A negative number, which only earlier versions logged, cannot be recorded.
-  if (request === null || request.number < 0) return { result, executed, record: null };
+  if (request === null || request.number < 0 || needsLogin) return { result, executed, record: null };
   const client = clientName(request.client);
   return { result, executed, record: { index, client, number: request.number, digest, result: recordResult(result) } };
 }

@@ -2,14 +2,19 @@
  * The state machine: the handler of each logged command.
  * [safety] A handler's changes depend only on the command and the replicated state: no flag, no clock, no randomness.
  */
-import type {
-  Command,
-  CommandBody,
-  CommandResponse,
-  CommandResult,
-  CommandType,
+import {
+  type Command,
+  type CommandBody,
+  commandOf,
+  type CommandResponse,
+  type CommandResult,
+  type CommandType,
 } from '../../machines/common/api/commands.js';
 import type { ErrorName } from '../../machines/common/api/errors.js';
+import { ANONYMOUS } from '../../machines/common/api/principal.js';
+import type { WritableAccounts } from '../../machines/common/auth/accounts.js';
+import * as auth from '../../machines/common/auth/changes.js';
+import { deny } from '../../machines/common/auth/rights.js';
 import type { Revision } from '../../machines/common/raft-types.js';
 import { applyCompact, applyDelete, type Applying, applyPut, applyTxn } from './apply-kv.js';
 import { applyCheckpoint, applyGrant, applyRevoke } from './apply-lease.js';
@@ -20,6 +25,14 @@ type Handler<Type extends CommandType> = (
   command: CommandBody<Type>,
 ) => CommandResponse<Type> | ErrorName | Promise<CommandResponse<Type> | ErrorName>;
 
+const onAccounts =
+  <Body>(change: (accounts: WritableAccounts, body: Body) => ErrorName | null) =>
+  ({ state }: Applying, body: Body) => {
+    // Even one that fails is in the log, which only nodes that know its format can read.
+    if (!state.auth.isInUse) state.auth.setStatus(false, state.auth.revision);
+    return change(state.auth, body) ?? { revision: state.overlay.revision as Revision };
+  };
+
 const handlers: { readonly [Type in CommandType]: Handler<Type> } = {
   put: (applying, { put }) => applyPut(applying, put),
   delete: (applying, command) => applyDelete(applying, command.delete),
@@ -28,12 +41,27 @@ const handlers: { readonly [Type in CommandType]: Handler<Type> } = {
   'lease.grant': ({ state }, { id, ttl_ms }) => applyGrant(state, id, ttl_ms),
   'lease.revoke': ({ state }, { id, expired }) => applyRevoke(state, id, expired),
   'lease.checkpoint': ({ state }, { leases }) => applyCheckpoint(state, leases),
+  'auth.enable': onAccounts(auth.enable),
+  'auth.disable': onAccounts(auth.disable),
+  'auth.useradd': onAccounts(auth.addUser),
+  'auth.userdelete': onAccounts(auth.deleteUser),
+  'auth.userchangepassword': onAccounts(auth.changePassword),
+  'auth.usergrantrole': onAccounts(auth.grantRole),
+  'auth.userrevokerole': onAccounts(auth.revokeRole),
+  'auth.roleadd': onAccounts(auth.addRole),
+  'auth.roledelete': onAccounts(auth.deleteRole),
+  'auth.rolegrantpermission': onAccounts(auth.grantPermission),
+  'auth.rolerevokepermission': onAccounts(auth.revokePermission),
 };
 
-/** The leader logs a refusal with the command, so that every member reaches the same result. */
-export async function execute(applying: Applying, { refused, operation }: Command): Promise<CommandResult> {
+/**
+ * The leader logs a refusal with the command, so that every member reaches the same result. [safety] Rights are checked
+ * here, in the order of the log.
+ */
+export async function execute(applying: Applying, { refused, operation, principal }: Command): Promise<CommandResult> {
   const { type } = operation;
-  const body = refused ?? (await (handlers[type] as Handler<CommandType>)(applying, operation));
+  const denied = deny(applying.state, principal ?? ANONYMOUS, commandOf(type).needs, operation);
+  const body = denied ?? refused ?? (await (handlers[type] as Handler<CommandType>)(applying, operation));
   if (typeof body !== 'string') return { type, body } as CommandResult;
   return { type: 'error', error: body, revision: applying.state.overlay.revision as Revision };
 }

@@ -1,14 +1,16 @@
 /** A 53-bit digest of a command, which detects a request id reused for another. [safety] It is replicated state. */
 import { crc32c } from '@node-rs/crc32';
-import { type CommandBody, commandOf } from '../../machines/common/api/commands.js';
+import { type Author, type CommandBody, commandOf } from '../../machines/common/api/commands.js';
 import type { Digest } from '../../machines/common/api/operations/command.js';
 import { shortCrc } from '../engine/short-crc.js';
 
 const UINT32 = 2 ** 32;
 
-export function digestOf(body: CommandBody): number {
+/** [safety] The user is part of it, so no other user gets a recorded result by repeating the id. */
+export function digestOf(body: CommandBody, author?: Author): number {
   const lanes = new Lanes();
   commandOf(body.type).digest(body, lanes);
+  if (author?.type === 'user') lanes.text(author.name);
   return (lanes.a >>> 11) * UINT32 + (lanes.b >>> 0);
 }
 

@@ -23,6 +23,7 @@ export interface TableBucket {
 /** As flushed now. etcd has no place for request records. */
 export const bucketsOf = ({ leases }: Tables): Record<keyof Tables, readonly TableBucket[]> => ({
   requests: [],
+  auth: [],
   leases: [{ name: 'lease', range: prefixRange(leasePrefix), count: leases.flushed_size, put: putLease }],
 });
 

@@ -10,6 +10,7 @@
  *     m <name>                  single rows: start of the chain, membership, finished compaction (store-state.ts)
  *     q <to:8>                  request records of one batch (store/apply/request-dedup.ts)
  *     r <main:8> <sub:4>        revision: the record of one change of one key (revision-record.ts)
+ *     u <kind> <name>           users and roles (auth-table.ts)
  */
 import { invariant } from '../../machines/common/base/invariant.js';
 
@@ -20,7 +21,8 @@ export const leasePrefix = 'l';
 const namePrefix = 'm';
 export const requestsPrefix = 'q';
 export const revisionPrefix = 'r';
-type Prefix = 'a' | 'j' | 'k' | 'l' | 'm' | 'q' | 'r';
+export const authPrefix = 'u';
+type Prefix = 'a' | 'j' | 'k' | 'l' | 'm' | 'q' | 'r' | 'u';
 
 const UINT32 = 2 ** 32;
 

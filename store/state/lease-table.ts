@@ -54,6 +54,8 @@ export class LeaseTable implements ReplicatedTable {
   /** In order, in slices, as they are at the call: a clone shares its nodes until one of the two is changed. */
   readonly keysOf = (id: bigint) => slicesOf(this.#byLease.get(id)?.clone().keys() ?? []);
   readonly countOf = (id: bigint): number => this.#byLease.get(id)?.size ?? 0;
+  readonly keyFrom = (id: bigint, from: string): string | undefined =>
+    this.#byLease.get(id)?.getPairOrNextHigher(from)?.[0];
   /** The bytes of all attached keys, with `overhead` for each. */
   readonly attachedBytes = (overhead: number): number => this.#key_bytes + this.#byKey.size * overhead;
 

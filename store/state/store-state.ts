@@ -15,6 +15,7 @@ import { RequestTable } from '../apply/request-dedup.js';
 import type { ValueCache } from './value-cache.js';
 import type { RangeCache } from './range-cache.js';
 import type { ReplicatedTable } from './replicated-table.js';
+import { AuthTable } from './auth-table.js';
 
 /** Where the chain begins: everything up to `mark` is in the pages of `generation`. */
 export interface Base {
@@ -37,7 +38,10 @@ export const EMPTY_BASE: Base = {
 
 /** The replicated tables. [safety] The state's hash takes them in this order, so a new one goes last. */
 export const newTables = () =>
-  ({ requests: new RequestTable(), leases: new LeaseTable() }) as const satisfies Record<string, ReplicatedTable>;
+  ({ requests: new RequestTable(), leases: new LeaseTable(), auth: new AuthTable() }) as const satisfies Record<
+    string,
+    ReplicatedTable
+  >;
 
 export type Tables = ReturnType<typeof newTables>;
 

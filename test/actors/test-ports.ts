@@ -34,6 +34,8 @@ import { manualClock, sameChance } from '../client/manual-clock.js';
 import { replace } from '../model/replace.js';
 import { memoryDisk } from '../store/engine/memory-disk.js';
 import { small } from '../store/log/log-support.js';
+import { Tokens } from '../../actors/auth/tokens.js';
+import { instantSecrets } from '../../deploy/testing/simulated/instant-secrets.js';
 
 type StatusReport = Extract<Effect, { type: 'reportStatus' }>;
 type Replaceable = Exclude<keyof NodePorts, 'clock' | 'drill' | 'backupDirectory'>;
@@ -66,6 +68,7 @@ export function testPorts(
     logger: port('logger', silentLogger),
     vitals: port('vitals', { ...stillVitals, counts: newCounts() }),
     clock,
+    secrets: instantSecrets,
     drill: null,
   };
 }
@@ -99,7 +102,8 @@ export const testReads = (ports: NodePorts, changes: Partial<Reads['of']> = {}):
     system: { get: () => ({ send: ignore }) },
     memberState: initialState(),
     committedMembers: () => null,
-    failures: trackFailures(createLogThrottle(ports.clock, ignore), ignore),
+    failures: trackFailures(createLogThrottle(ports.clock, ignore), { refused: ignore }, ignore),
+    tokens: new Tokens(ports, testInput(ports).cluster, 60_000),
     requestFlush: ignore,
     ...changes,
   });

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { KeyRange } from '../../machines/common/api/watch-types.js';
 import { makeRangeIndex } from '../../machines/range-index.js';
-import { normalize, spanOf, toName } from '../../machines/ranges.js';
+import { normalize, spanOf, toName } from '../../machines/common/api/ranges.js';
 import { isEmptyRange } from '../../machines/common/base/bytes.js';
 import { createChance } from '../../deploy/testing/simulated/random.js';
 

@@ -63,7 +63,7 @@ function execute(
       decision: { type: 'compact', body: { revision } },
     };
   }
-  if (isLeaseWord(operation)) throw new Error(`${operation.type} is not this model's`);
+  if (isOfAnotherTable(operation)) throw new Error(`${operation.type} is not this model's`);
   const work: Work = { model, now: new Map(latest(model)), changed: false };
   const decision = apply(work, operation);
   if (!work.changed) return { model, decision };
@@ -81,8 +81,8 @@ interface Work {
 const latest = (model: KvModel): Contents => model.contents[model.revision] as Contents;
 const revisionOf = (work: Work): Revision => (work.model.revision + (work.changed ? 1 : 0)) as Revision;
 
-const isLeaseWord = (operation: CommandBody): operation is Extract<CommandBody, { type: `lease.${string}` }> =>
-  operation.type.startsWith('lease.');
+const isOfAnotherTable = (body: CommandBody): body is Extract<CommandBody, { type: `${string}.${string}` }> =>
+  body.type.includes('.');
 
 function apply(work: Work, operation: Extract<CommandBody, { type: 'put' | 'delete' | 'txn' }>): CommandResult {
   if (operation.type === 'txn') {

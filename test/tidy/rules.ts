@@ -87,6 +87,7 @@ export const layers: readonly Layer[] = [
       'node:': all,
       tsyringe: all,
       'reflect-metadata': all,
+      bcryptjs: all,
       commander: all,
       yaml: all,
       pino: all,
@@ -156,6 +157,7 @@ export const releasedNames: readonly { readonly files: RegExp; readonly names: r
 /** Begun by a command of their own (package.json, deploy/bin) or by users of the package. */
 export const entrances: readonly RegExp[] = [
   /^deploy\/(docs-gen\/)?main\.ts$/,
+  /^deploy\/auth\/bcrypt-worker\.ts$/,
   /^deploy\/inspector\/page\/main\.tsx$/,
   /^deploy\/ctl\/(main|job\/guard)\.ts$/,
   /^(client|deploy\/testing)\/index\.ts$/,

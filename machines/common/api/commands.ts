@@ -6,6 +6,7 @@ import type { LeaderChoices } from './operations/operation.js';
 import { commandDeclarations, declarations, type Operation, type Request } from './operations/registry.js';
 import type { RequestId } from './store-types.js';
 import { invariant } from '../base/invariant.js';
+import type { UserPrincipal } from './principal.js';
 
 type ByType = { [Each in (typeof commandDeclarations)[number] as Each['type']]: Each };
 
@@ -16,6 +17,9 @@ export type CommandBody<Type extends CommandType = CommandType> = {
   [Each in Type]: { readonly type: Each } & ReturnType<ByType[Each]['tuple']['fromTuple']>;
 }[Type];
 
+/** A principal as the log has it. */
+export type Author = { readonly type: 'member' } | UserPrincipal;
+
 export interface Command {
   readonly request: RequestId | null;
   /**
@@ -24,6 +28,8 @@ export interface Command {
    */
   readonly refused: ErrorName | null;
   readonly operation: CommandBody;
+  /** Absent: anonymous, as in every command of a cluster that never had users. */
+  readonly principal?: Author | undefined;
 }
 
 type Responses = {

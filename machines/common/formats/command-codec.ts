@@ -1,28 +1,58 @@
 /** Commands as tuples: compact arrays in a fixed order, so that equal commands are equal bytes on every member. */
-import { type Command, type CommandBody, commandOf, formatOf, LOG_FORMAT } from '../api/commands.js';
+import { type Author, type Command, type CommandBody, commandOf, formatOf, LOG_FORMAT } from '../api/commands.js';
 import { type ErrorName, errors } from '../api/errors.js';
 import type { CommandDeclaration } from '../api/operations/command.js';
 import { commandDeclarations } from '../api/operations/registry.js';
 import type { RequestId } from '../api/store-types.js';
-import { bytes, count, integer, list, refuse, type Tuple, tuple, text, UnknownVersionError } from './decode-checks.js';
+import {
+  word,
+  bytes,
+  count,
+  integer,
+  list,
+  refuse,
+  type Tuple,
+  tuple,
+  text,
+  UnknownVersionError,
+} from './decode-checks.js';
+import { PROOFS } from '../api/principal.js';
+import { AUTH_FORMAT } from '../auth/accounts.js';
 
 /** [safety] A logged command begins with its format, and a member stops at one that it does not know. */
-export const commandToTuple = ({ request, refused, operation }: Command): Tuple => [
-  formatOf(operation),
-  requestToTuple(request),
-  refused,
-  commandOf(operation.type).tuple.toTuple(operation),
-];
+export function commandToTuple({ request, refused, operation, principal }: Command): Tuple {
+  const format = Math.max(formatOf(operation), principal === undefined ? 0 : AUTH_FORMAT);
+  const values = [format, requestToTuple(request), refused, commandOf(operation.type).tuple.toTuple(operation)];
+  return format < AUTH_FORMAT ? values : [...values, authorToTuple(principal)];
+}
+
+function authorToTuple(author: Author | undefined): Tuple | null {
+  if (author === undefined) return null;
+  return author.type === 'member' ? [] : [author.name, PROOFS.indexOf(author.proof), author.password_revision];
+}
+
+function authorFromTuple(value: unknown): Author {
+  if (list(value, 'principal').length === 0) return { type: 'member' };
+  const [name, proof, revision] = tuple(value, 3, 'principal');
+  return {
+    type: 'user',
+    name: text(name, 'principal.name'),
+    proof: word(PROOFS, proof, 'principal.proof'),
+    password_revision: count(revision, 'principal.password_revision'),
+    index: 0,
+  };
+}
 
 export function commandFromTuple(value: unknown): Command {
   const values = list(value, 'command');
   const version = count(values[0], 'command.version');
   if (version < 1 || version > LOG_FORMAT) throw new UnknownVersionError('command', version, LOG_FORMAT);
-  const [, request, refused, operation] = tuple(values, 4, 'command');
+  const [, request, refused, operation, principal = null] = tuple(values, version < AUTH_FORMAT ? 4 : 5, 'command');
   return {
     request: requestFromTuple(request),
     refused: refused === null ? null : errorNameFrom(refused),
     operation: operationFromTuple(operation),
+    ...(principal !== null && { principal: authorFromTuple(principal) }),
   };
 }
 

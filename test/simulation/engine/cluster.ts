@@ -35,6 +35,7 @@ import { createWorld, type World } from '../../../deploy/testing/simulated/world
 import type { changeMachine } from '../../../machines/members/change.machine.js';
 import type { Ending } from '../../../machines/node-lifecycle.machine.js';
 import { JoinRefusedError } from '../../../actors/members/join.js';
+import { instantSecrets } from '../../../deploy/testing/simulated/instant-secrets.js';
 
 /** One thing of the honest system replaced by a broken one, in one incarnation of a member. */
 export interface IncarnationTwist {
@@ -136,6 +137,8 @@ const settingsOf = (name: string, names: readonly string[], trims: Trims): NodeS
   ...trims,
   auto_compaction: { mode: 'off' },
   min_lease_ttl_ms: 100,
+  token_ttl_ms: 86_400_000,
+  bcrypt_cost: 4,
   hash_check_ms: 3_000,
   watch_progress_ms: 600_000,
   event_feed: true,
@@ -392,6 +395,7 @@ function portsOf(
     random: world.chance.fork(),
     logger: { info: log('info'), warn: log('warn'), error: log('error') },
     vitals: stillVitals,
+    secrets: instantSecrets,
     drill: null,
   };
   const twisted = twist.ports?.(ports) ?? ports;

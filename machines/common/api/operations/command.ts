@@ -3,6 +3,7 @@
  * [safety] All of it is replicated state. Once a command is released, its declaration never changes.
  */
 import { type Tuple, tuple } from '../../formats/decode-checks.js';
+import type { Rule } from '../../auth/rights.js';
 
 /** Takes in the fields that distinguish a retry from another request with the same id. */
 export interface Digest {
@@ -31,6 +32,8 @@ interface Stored<Fields> {
   readonly tuple: TupleCodec<Fields>;
   /** The log format that introduced it. It is proposed only if every member knows that format. */
   readonly format: number;
+  /** The right that it takes. It is checked when the command is applied. */
+  readonly needs: Rule<NoInfer<Fields>>;
   /** For a command that an earlier format can express too: the earliest that can. */
   formatOf?(fields: NoInfer<Fields>): number;
   /** Begins with a number of its own. Leaves out what the leader draws, because that differs in every attempt. */

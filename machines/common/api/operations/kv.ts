@@ -13,6 +13,7 @@ import { deleteRequest, putRequest, rangeRequest, txnRequest } from './kv-reques
 import { deleteResponse, putResponse, rangeResponse, txnResponse } from './kv-response-codec.js';
 import { operation } from './operation.js';
 import { storeEvent } from './watch-fields.js';
+import { mayDelete, mayPut, mayRead, mayTransact, single } from '../../auth/key-rules.js';
 
 export const kvOperations = [
   operation('kv.range', {
@@ -21,7 +22,7 @@ export const kvOperations = [
     servedBy: 'leader',
     route: ({ serializable }) => (serializable ? 'local' : 'readIndex'),
     effect: 'read',
-    needs: 'read',
+    needs: mayRead,
     batched: true,
     validate: validateKey,
     metric: 'Range',
@@ -32,7 +33,7 @@ export const kvOperations = [
     servedBy: 'leader',
     route: 'propose',
     effect: 'write',
-    needs: 'write',
+    needs: 'command',
     batched: true,
     validate: validatePut,
     toCommand: (put, leader) => ({ type: 'put', put: withNewLease(put, leader) }),
@@ -45,7 +46,7 @@ export const kvOperations = [
     servedBy: 'leader',
     route: 'propose',
     effect: 'write',
-    needs: 'write',
+    needs: 'command',
     batched: true,
     validate: validateKey,
     toCommand: (request) => ({ type: 'delete', delete: request }),
@@ -60,7 +61,7 @@ export const kvOperations = [
       return isSerializable(txn) ? 'local' : 'readIndex';
     },
     effect: 'write',
-    needs: 'write',
+    needs: mayTransact,
     batched: true,
     validate: (txn, { txn_ops_max }) => validateTxn(txn, txn_ops_max),
     toCommand: (txn, leader) => ({ type: 'txn', txn: withNewLeases(txn, leader) }),
@@ -77,7 +78,7 @@ export const kvOperations = [
     servedBy: 'leader',
     route: 'propose',
     effect: 'write',
-    needs: 'root',
+    needs: 'command',
     batched: true,
     toCommand: ({ revision }) => ({ type: 'compact', revision }),
     metric: 'Compaction',
@@ -103,7 +104,7 @@ export const kvOperations = [
     servedBy: 'leader',
     route: 'readIndex',
     effect: 'read',
-    needs: 'read',
+    needs: ({ key }, rights) => mayRead(single(key), rights),
     batched: true,
     validate: validateKey,
   }),
@@ -112,14 +113,22 @@ export const kvOperations = [
 export const kvCommands = [
   command('put', {
     tuple: putTuple,
+    needs: ({ put }, rights) => mayPut(put, rights),
     format: 2,
     formatOf: ({ put }) => (put.ttl_ms > 0 ? 2 : 1),
     digest: digestOperation,
     result: putResult,
   }),
-  command('delete', { tuple: deleteTuple, format: 1, digest: digestOperation, result: deleteResult }),
+  command('delete', {
+    tuple: deleteTuple,
+    needs: (body, rights) => mayDelete(body.delete, rights),
+    format: 1,
+    digest: digestOperation,
+    result: deleteResult,
+  }),
   command('txn', {
     tuple: txnTuple,
+    needs: ({ txn }, rights) => mayTransact(txn, rights),
     format: 2,
     formatOf: ({ txn }) => (makesLease(txn) ? 2 : 1),
     digest: digestOperation,
@@ -127,6 +136,7 @@ export const kvCommands = [
   }),
   command('compact', {
     tuple: tupleOf([kind.compact], 'compact', { revision: integer }),
+    needs: 'root',
     format: 1,
     digest: ({ revision }, digest) => digest.number(4).number(revision),
   }),

@@ -8,6 +8,7 @@ import { always, field } from './field.js';
 import { grantedTtl, leaseIds, listedLease, renewedLeases, requestedTtl, timeToLiveResponse } from './lease-fields.js';
 import { message } from './message.js';
 import { operation } from './operation.js';
+import { mayWriteLeases } from '../../auth/key-rules.js';
 
 const LEASE_COST_BYTES = 64;
 
@@ -22,7 +23,7 @@ export const leaseOperations = [
     servedBy: 'leader',
     route: 'propose',
     effect: 'write',
-    needs: 'user',
+    needs: 'command',
     batched: true,
     validate: validateTtl,
     toCommand: ({ id, ttl_ms }, leader) => ({ type: 'lease.grant', ...newLease(id, ttl_ms, leader) }),
@@ -35,7 +36,7 @@ export const leaseOperations = [
     servedBy: 'leader',
     route: 'propose',
     effect: 'write',
-    needs: 'lease',
+    needs: 'command',
     batched: true,
     toCommand: ({ id }) => ({ type: 'lease.revoke', id, expired: false }),
     metric: 'LeaseRevoke',
@@ -50,7 +51,7 @@ export const leaseOperations = [
     servedBy: 'leader',
     route: 'leaderRead',
     effect: 'idempotent',
-    needs: 'lease',
+    needs: mayWriteLeases,
     batched: true,
   }),
   operation('lease.timetolive', {
@@ -59,7 +60,7 @@ export const leaseOperations = [
     servedBy: 'leader',
     route: 'leaderRead',
     effect: 'read',
-    needs: 'lease',
+    needs: ({ id, keys }, { hasLease }) => !keys || hasLease('read', id),
     batched: true,
   }),
   operation('lease.list', {
@@ -68,7 +69,7 @@ export const leaseOperations = [
     servedBy: 'member',
     route: 'readIndex',
     effect: 'read',
-    needs: 'user',
+    needs: (_, { hasAllLeases }) => hasAllLeases('read'),
   }),
 ] as const;
 
@@ -78,12 +79,14 @@ const LEASE = 5;
 export const leaseCommands = [
   command('lease.grant', {
     tuple: tupleOf([LEASE, 0], 'lease', { id: signed64, ttl_ms: count }),
+    needs: 'user',
     format: 2,
     digest: ({ ttl_ms }, digest) => digest.number(6).number(ttl_ms),
   }),
   command('lease.revoke', {
     // `expired`: proposed by the leader, because the lease's time has run out.
     tuple: tupleOf([LEASE, 1], 'lease', { id: signed64, expired: flag }),
+    needs: ({ id }, { hasLease }) => hasLease('write', id),
     format: 2,
     digest: ({ id }, digest) => digest.number(7).bigint(id),
   }),
@@ -94,6 +97,7 @@ export const leaseCommands = [
       fromTuple: readCheckpoints,
       toTuple: ({ leases }) => [LEASE, 2, leases.map(({ id, remaining_ms }) => [id, remaining_ms])],
     },
+    needs: 'root',
     format: 2,
     // It never has a request id.
     digest: (_, digest) => digest.number(8),

@@ -7,6 +7,8 @@ import { keyValue } from './kv-response-codec.js';
 import { requestedTtl } from './lease-fields.js';
 import { operation } from './operation.js';
 import { message, propertiesOf } from './message.js';
+import type { Rights } from '../../auth/rights.js';
+import { concatBytes, fromText, prefixEnd } from '../../base/bytes.js';
 
 const key = always(
   checked(field.bytes, (bytes) => {
@@ -34,8 +36,15 @@ const leader: typeof leaderKey = {
 /** A campaign's value is read and written after its TTL, but listed before it. */
 const campaignProperties = propertiesOf({ name: key, lease, value, ttl_ms: requestedTtl });
 
-const writes = { servedBy: 'leader', route: 'delegate', effect: 'write', needs: 'write' } as const;
-const reads = { ...writes, effect: 'read', needs: 'read' } as const;
+/** The lock service takes each step as the caller, so the steps are checked too. */
+const writes = { servedBy: 'leader', route: 'delegate', effect: 'write', needs: 'user' } as const;
+const queues = { ...writes, needs: mayReadQueue } as const;
+const reads = { ...queues, effect: 'read' } as const;
+
+function mayReadQueue({ name }: { readonly name: Uint8Array }, { has }: Rights): boolean {
+  const prefix = concatBytes([name, fromText('/')]);
+  return has('read', { key: prefix, range_end: prefixEnd(prefix) });
+}
 
 export const lockOperations = [
   operation('lock.lock', {
@@ -47,14 +56,14 @@ export const lockOperations = [
       rev: field.integer,
       lease,
     },
-    ...writes,
+    ...queues,
     validate: validateTtl,
   }),
   operation('lock.unlock', { request: { key }, response: { revision }, ...writes }),
   operation('election.campaign', {
     request: message('campaign', { name: key, lease, ttl_ms: requestedTtl, value }, campaignProperties),
     response: { revision, leader },
-    ...writes,
+    ...queues,
     validate: validateTtl,
   }),
   operation('election.proclaim', { request: { leader, value }, response: { revision }, ...writes }),

@@ -2,6 +2,7 @@
 import type { ErrorName } from '../errors.js';
 import { message, type RequestCodec, type ResponseCodec, type Shape, type TypeOf } from './message.js';
 import type { Random } from '../../base/clock.js';
+import type { Rule } from '../../auth/rights.js';
 
 /** How a node serves a request. */
 export type Route =
@@ -17,19 +18,6 @@ export type Route =
   | 'delegate'
   /** Like `delegate`, but also at a leader that does not serve yet. A node's etcd API does not forward it. */
   | 'transfer';
-
-/** The right that a request takes. machines/guard.ts checks it. */
-export type Need =
-  | 'nothing'
-  /** To be some user, with or without a role. */
-  | 'user'
-  /** To read the keys that it names. */
-  | 'read'
-  /** To write the keys that it changes, and to read those that it compares or returns. */
-  | 'write'
-  /** The right to every key of the leases that it names: to write them, unless its effect is `read`. */
-  | 'lease'
-  | 'root';
 
 export interface ValidationSettings {
   readonly txn_ops_max: number;
@@ -59,7 +47,8 @@ interface Behaviour<Body, Command> {
    * changes something, but is safe to repeat. Only a `read` is allowed in `batch.read`.
    */
   readonly effect: 'read' | 'idempotent' | 'write';
-  readonly needs: Need;
+  /** The right that it takes. `command`: its command's rule is checked when that is applied. */
+  readonly needs: Rule<Body> | 'command';
   /** The client sends it in a batch, in order with its other calls, and not on the operation's own subject. */
   readonly batched?: true;
   /** How long the client awaits an answer before it sends the request again, if the usual time is too short. */

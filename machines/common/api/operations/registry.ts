@@ -1,5 +1,7 @@
 /** All declared operations, and the types that are derived from their declarations. */
 import { errorOf, type QuorateError } from '../errors.js';
+import { authOperations } from './auth.js';
+import { authCommands } from './auth-commands.js';
 import { clusterOperations } from './cluster.js';
 import { kvCommands, kvOperations } from './kv.js';
 import { leaseCommands, leaseOperations } from './lease.js';
@@ -18,9 +20,10 @@ export const declarations = [
   ...maintenanceOperations,
   ...snapshotOperations,
   ...watchOperations,
+  ...authOperations,
 ] as const;
 
-export const commandDeclarations = [...kvCommands, ...leaseCommands] as const;
+export const commandDeclarations = [...kvCommands, ...leaseCommands, ...authCommands] as const;
 
 type ByName = { [Each in (typeof declarations)[number] as Each['name']]: Each };
 

@@ -3,6 +3,7 @@ import { field } from './field.js';
 import { message } from './message.js';
 import { operation } from './operation.js';
 import { keyRanges, watchEvent } from './watch-fields.js';
+import { mayReadAll } from '../../auth/key-rules.js';
 
 export const watchOperations = [
   operation('watch.history', {
@@ -23,6 +24,6 @@ export const watchOperations = [
     servedBy: 'member',
     route: 'readIndex',
     effect: 'read',
-    needs: 'read',
+    needs: mayReadAll,
   }),
 ] as const;

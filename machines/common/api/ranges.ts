@@ -1,6 +1,6 @@
 /** Converts key ranges to strings that sort like their keys, and merges overlapping ranges. */
-import { compareBytes, isNul, NUL } from './common/base/bytes.js';
-import type { KeyRange } from './common/api/watch-types.js';
+import { compareBytes, isNul, NUL } from '../base/bytes.js';
+import type { KeyRange } from './watch-types.js';
 
 /** From ≤ key < to, each byte as one character: strings compare as the bytes do. */
 export interface Span {

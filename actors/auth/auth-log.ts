@@ -1,0 +1,51 @@
+/**
+ * Logs changes of rights and, throttled, refusals. [safety] It names only users that exist, because people type
+ * passwords where a name belongs.
+ */
+import type { CommandBody } from '../../machines/common/api/commands.js';
+import { isError, type QuorateError } from '../../machines/common/api/errors.js';
+import type { Principal } from '../../machines/common/api/principal.js';
+import { toText } from '../../machines/common/base/bytes.js';
+import type { PendingRequest } from '../../transport/ports/client-api.js';
+import type { NodePorts } from '../ports.js';
+import { createLogThrottle } from '../stats/log-throttle.js';
+
+export interface AuthLog {
+  /** Does nothing unless the error is about rights. */
+  refused(pending: Pick<PendingRequest, 'principal' | 'request'>, error: QuorateError): void;
+  changed(principal: Principal, command: CommandBody): void;
+  tick(): void;
+}
+
+const REFUSALS = ['PermissionDenied', 'UserEmpty', 'InvalidAuthToken', 'AuthFailed'] as const;
+
+export function openAuthLog({ kv, clock, logger }: Pick<NodePorts, 'kv' | 'clock' | 'logger'>): AuthLog {
+  const refusals = createLogThrottle<object>(clock, (fields, times) =>
+    logger.warn('a request is refused', { ...fields, times }),
+  );
+  const nameOf = (principal: Principal): string | undefined => (principal.type === 'user' ? principal.name : undefined);
+  return {
+    refused: ({ principal, request }, error) => {
+      if (!REFUSALS.some((name) => isError(error, name))) return;
+      const name = request.op === 'auth.authenticate' ? request.body.name : nameOf(principal);
+      const user = name !== undefined && kv.auth.users.has(name) ? name : undefined;
+      refusals.note(`${request.op} ${user ?? ''}`, { op: request.op, user, reason: error.message });
+    },
+    changed: (principal, { type, ...given }) => {
+      const fields = Object.entries<unknown>(given)
+        .filter(([name]) => name !== 'hash')
+        .map(([name, value]) => [
+          name === 'name' ? 'target' : name,
+          value instanceof Uint8Array ? shown(value) : value,
+        ]);
+      logger.info('rights have changed', {
+        change: type,
+        by: nameOf(principal),
+        ...(Object.fromEntries(fields) as object),
+      });
+    },
+    tick: () => refusals.tick(),
+  };
+}
+
+const shown = (key: Uint8Array): string => (key.length <= 256 ? toText(key) : undefined) ?? `${key.length} bytes`;

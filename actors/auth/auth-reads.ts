@@ -1,0 +1,56 @@
+/** Logins, and the reads of users and roles. */
+import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
+import type { RequestBody, ResultBody } from '../../machines/common/api/operations/registry.js';
+import type { Principal } from '../../machines/common/api/principal.js';
+import { type Accounts, ROOT } from '../../machines/common/auth/accounts.js';
+import { isUsableHash } from '../../machines/common/auth/passwords.js';
+import { EMPTY, NUL } from '../../machines/common/base/bytes.js';
+import { limits } from '../../machines/common/limits.js';
+import type { NodePorts } from '../ports.js';
+import { type Tokens, withoutPeerKey } from './tokens.js';
+
+interface Node {
+  readonly ports: Pick<NodePorts, 'kv' | 'secrets'>;
+  readonly tokens: Tokens;
+}
+
+/** `index` is one at which the state has the user. */
+export async function authenticate(
+  { name, password }: RequestBody<'auth.authenticate'>,
+  { ports, tokens }: Node,
+  index: number,
+): Promise<ResultBody<'auth.authenticate'>> {
+  const { enabled, users } = ports.kv.auth;
+  if (!enabled) throw errorOf('AuthNotEnabled');
+  if (!tokens.canSign) throw withoutPeerKey();
+  const user = users.get(name);
+  if (user?.no_password)
+    throw new QuorateError('Unknown', 'auth: authentication failed, password was given for no password user');
+  const isPossible = user !== undefined && isUsableHash(user.hash) && password.length <= limits.auth_name_bytes_max;
+  if (!isPossible || !(await ports.secrets.compare(password, user.hash))) throw errorOf('AuthFailed');
+  // If the password has changed meanwhile, the token is void from the start.
+  const { password_revision } = user;
+  return {
+    token: tokens.issue({ type: 'user', name, proof: 'password', password_revision, index }),
+    ttl_ms: tokens.ttl_ms,
+  };
+}
+
+/** [safety] A NATS user gets no token, with which it could leave its subject. */
+export function renew({ ports, tokens }: Node, principal: Principal): ResultBody<'auth.renew'> {
+  const hasToken = ports.kv.auth.enabled && principal.type === 'user' && principal.proof !== 'nats';
+  return { token: hasToken ? tokens.issue(principal) : '', ttl_ms: tokens.ttl_ms };
+}
+
+export function rolesOf({ users }: Accounts, name: string): ResultBody<'auth.userget'> {
+  const user = users.get(name);
+  if (user === undefined) throw errorOf('UserNotFound');
+  return { roles: user.roles };
+}
+
+/** As in etcd, the role root shows all keys. */
+export function permissionsOf({ roles }: Accounts, name: string): ResultBody<'auth.roleget'> {
+  const role = roles.get(name);
+  if (role === undefined) throw errorOf('RoleNotFound');
+  return { perm: name === ROOT ? [{ type: 'readwrite', key: EMPTY, range_end: NUL }] : role.permissions };
+}

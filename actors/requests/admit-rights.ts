@@ -1,0 +1,58 @@
+/** The part of admission at the leader that concerns users: fresh rights, tokens, and new passwords. */
+import { defaultRange } from '../../machines/common/api/default-requests.js';
+import { type ErrorName, errorOf, type QuorateError } from '../../machines/common/api/errors.js';
+import type { Route } from '../../machines/common/api/operations/operation.js';
+import { indexOf, MEMBER } from '../../machines/common/api/principal.js';
+import { mayWriteLeases } from '../../machines/common/auth/key-rules.js';
+import { deny } from '../../machines/common/auth/rights.js';
+import { NUL } from '../../machines/common/base/bytes.js';
+import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
+import { type WithPassword, withHash } from '../auth/new-passwords.js';
+import { withoutPeerKey } from '../auth/tokens.js';
+import { postIfOpen } from '../dispatch.js';
+import { addRead } from './reads.js';
+import { type RequestsState, statusOf } from './state.js';
+
+const rightsIndex = (state: RequestsState, { principal }: PendingRequest): number =>
+  Math.max(indexOf(principal), state.memberState.serving === null ? (statusOf(state)?.commit ?? 0) : state.servingFrom);
+
+/**
+ * [safety] A new leader may not have applied a change of rights that its predecessor has acknowledged. An anonymous
+ * write need not wait, because nothing is decided about it before it is applied.
+ */
+export const needsCurrentRights = (state: RequestsState, pending: PendingRequest, route: Route): boolean =>
+  (route !== 'propose' || pending.principal.type !== 'anonymous') && state.reads.applied < rightsIndex(state, pending);
+
+const admitAgain = ({ system }: RequestsState, pending: PendingRequest): void =>
+  postIfOpen(system, 'requests', { type: 'received', requests: [pending] });
+
+export function admitWhenApplied(state: RequestsState, pending: PendingRequest, now_ms: number): void {
+  const answer = (read: Answer): void => (read.ok ? admitAgain(state, pending) : pending.answer(read));
+  const request = { op: 'kv.range', body: defaultRange(NUL) } as const;
+  const wait = { ...pending, principal: MEMBER, id: null, after_index: rightsIndex(state, pending), request, answer };
+  addRead(state.reads, wait, 'local', now_ms, { last: null });
+}
+
+/** What applying cannot check, because it reads no clock and no flag. */
+export function errorOnArrival(
+  { ports, reads }: RequestsState,
+  { principal, request }: PendingRequest,
+): QuorateError | null {
+  if (principal.type === 'token' && ports.kv.auth.enabled) return errorOf('InvalidAuthToken');
+  return request.op === 'auth.enable' && !reads.of.tokens.canSign ? withoutPeerKey() : null;
+}
+
+/** [safety] A lease does not expire while its renewal or revocation is under way, so a denied one must not count. */
+export function leaseDenial({ ports }: RequestsState, { principal, request }: PendingRequest): ErrorName | null {
+  if (request.op !== 'lease.keepalive' && request.op !== 'lease.revoke') return null;
+  const ids = request.op === 'lease.revoke' ? [request.body.id] : request.body.ids;
+  return deny(ports.kv, principal, mayWriteLeases, { ids });
+}
+
+/** The request is admitted again when it has its hash. */
+export function admitWithHash(state: RequestsState, pending: PendingRequest, given: WithPassword): void {
+  withHash(state.ports.secrets, given).then(
+    (request) => admitAgain(state, { ...pending, request }),
+    (error: unknown) => state.reads.of.failures.fail(pending, error),
+  );
+}

@@ -1,0 +1,24 @@
+/** What a leader may write into the log: formats that every member knows, and a principal once there are users. */
+import { type Author, type CommandBody, formatOf } from '../../machines/common/api/commands.js';
+import { errorOf, type QuorateError } from '../../machines/common/api/errors.js';
+import { membersOf } from '../../machines/common/api/members.js';
+import type { Principal } from '../../machines/common/api/principal.js';
+import { AUTH_FORMAT } from '../../machines/common/auth/accounts.js';
+import { membersKnowing, notCapable, UNGATED_COMMAND_FORMAT } from '../../machines/format-gate.js';
+import type { RequestsState } from './state.js';
+
+/** The error for a command that some member may be unable to read, or null. */
+export function errorInFormat({ memberState, ports }: RequestsState, body: CommandBody): QuorateError | null {
+  const format = formatOf(body);
+  if (format <= (ports.kv.auth.isInUse ? AUTH_FORMAT : UNGATED_COMMAND_FORMAT)) return null;
+  if (memberState.raftStatus === null) return errorOf('NotLeader');
+  const capable = membersKnowing(format, memberState.reports, ports.peers);
+  const lacking = membersOf(memberState.raftStatus.configuration).filter(({ id }) => !capable.has(id));
+  return lacking.length === 0 ? null : notCapable(format, lacking);
+}
+
+/** [safety] A cluster that never had users logs no principal, so its entries keep their formats. */
+export function authorOf({ ports, hasProposedAuth }: RequestsState, principal: Principal): Author | undefined {
+  const isKnown = principal.type === 'user' || principal.type === 'member';
+  return isKnown && (hasProposedAuth || ports.kv.auth.isInUse) ? principal : undefined;
+}

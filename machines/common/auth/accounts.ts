@@ -1,0 +1,55 @@
+/** Users and roles as replicated state (B-82). */
+import type { KeyRange } from '../api/watch-types.js';
+
+export const PERMISSION_TYPES = ['read', 'write', 'readwrite'] as const;
+
+export interface Permission extends KeyRange {
+  readonly type: (typeof PERMISSION_TYPES)[number];
+}
+
+export interface User {
+  readonly name: string;
+  /** Of bcrypt. Empty for a user who cannot log in. */
+  readonly hash: string;
+  readonly no_password: boolean;
+  /** The auth revision at which the password was set. Tokens from before are void. */
+  readonly password_revision: number;
+  /** Sorted. */
+  readonly roles: readonly string[];
+}
+
+export interface Role {
+  readonly name: string;
+  /** Sorted by key. */
+  readonly permissions: readonly Permission[];
+}
+
+/** The user that must exist while auth is enabled, and the role that may do everything. */
+export const ROOT = 'root';
+/** Its users may send on `_quorate.CLUSTER.as.USER.…` without a password. */
+export const NATS_ROLE = 'quorate:nats';
+/** While auth is enabled, the event feed carries what this role may read. */
+export const EVENTS_ROLE = 'quorate:events';
+
+/** The log format of the auth commands, and of a command that names its principal. */
+export const AUTH_FORMAT = 3;
+/** etcd's auth revision before any change. */
+export const FIRST_AUTH_REVISION = 1;
+
+/** As applied. Users and roles are immutable: a change replaces them. */
+export interface Accounts {
+  readonly enabled: boolean;
+  readonly revision: number;
+  /** An auth command was applied, so every member knows `AUTH_FORMAT`, and only such nodes may join. */
+  readonly isInUse: boolean;
+  readonly users: ReadonlyMap<string, User>;
+  readonly roles: ReadonlyMap<string, Role>;
+  /** A new object after every change. */
+  readonly generation: object;
+}
+
+export interface WritableAccounts extends Accounts {
+  setStatus(enabled: boolean, revision: number): void;
+  setUser(name: string, user: User | null): void;
+  setRole(name: string, role: Role | null): void;
+}

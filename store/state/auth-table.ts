@@ -1,0 +1,118 @@
+/**
+ * The users and roles as applied. The table has no row until the first auth command.
+ *
+ *     u m                       whether auth is enabled, and its revision
+ *     u r <name>                role, as JSON
+ *     u u <name>                user, as JSON
+ */
+import { FIRST_AUTH_REVISION, type Permission, type Role, type User } from '../../machines/common/auth/accounts.js';
+import type { WritableAccounts } from '../../machines/common/auth/accounts.js';
+import type { Engine, EngineWrite } from '../engine/ports.js';
+import { authPrefix, fromLatin1, prefixRange, toLatin1 } from './keys.js';
+import { PAGE_BYTES, type Pages, type ReplicatedTable, ROW_BYTES, type TableFlush } from './replicated-table.js';
+
+type Status = Pick<WritableAccounts, 'enabled' | 'revision'>;
+/** By kind and name. Null: deleted. */
+type Rows = Map<string, Status | User | Role | null>;
+
+export class AuthTable implements ReplicatedTable, WritableAccounts {
+  enabled = false;
+  revision = FIRST_AUTH_REVISION;
+  isInUse = false;
+  generation = {};
+  readonly users = new Map<string, User>();
+  readonly roles = new Map<string, Role>();
+  bytes = 0;
+  readonly #sizes = new Map<string, number>();
+  #changed: Rows | null = null;
+  readonly #unflushed: { readonly index: number; readonly rows: Rows }[] = [];
+
+  setStatus(enabled: boolean, revision: number): void {
+    this.#change('m', { enabled, revision });
+  }
+
+  setUser(name: string, user: User | null): void {
+    this.#change(`u${name}`, user);
+  }
+
+  setRole(name: string, role: Role | null): void {
+    this.#change(`r${name}`, role);
+  }
+
+  async load(engine: Engine): Promise<void> {
+    for await (const rows of engine.iterate(...prefixRange(authPrefix), PAGE_BYTES)) {
+      for (const [key, value] of rows) {
+        const name = Buffer.from(key).toString('utf8', 1);
+        this.#set(name, decodeRow(name, value));
+        this.#count(name, value.length);
+      }
+    }
+  }
+
+  commit(index: number): void {
+    if (this.#changed !== null) this.#unflushed.push({ index, rows: this.#changed });
+    this.#changed = null;
+  }
+
+  flush(index: number): TableFlush {
+    const entries = this.#unflushed.splice(0, this.#unflushed.findLastIndex((each) => each.index <= index) + 1);
+    const writes = [...new Map(entries.flatMap(({ rows }) => [...rows]))].map(([name, row]): EngineWrite => {
+      const key = Buffer.from(`${authPrefix}${name}`);
+      const value = row === null ? null : encodeRow(row);
+      this.#count(name, value?.length ?? null);
+      return value === null ? { type: 'delete', key } : { type: 'put', key, value };
+    });
+    return { writes, done: () => undefined };
+  }
+
+  hashed(engine: Engine): readonly Pages[] {
+    return [engine.iterate(...prefixRange(authPrefix))];
+  }
+
+  #change(name: string, row: Status | User | Role | null): void {
+    (this.#changed ??= new Map()).set(name, row);
+    this.#set(name, row);
+  }
+
+  #set(name: string, row: Status | User | Role | null): void {
+    const map: Map<string, unknown> = name.startsWith('u') ? this.users : this.roles;
+    if (name === 'm') Object.assign(this, row);
+    else if (row === null) map.delete(name.slice(1));
+    else map.set(name.slice(1), row);
+    this.isInUse = true;
+    this.generation = {};
+  }
+
+  #count(name: string, value_bytes: number | null): void {
+    this.bytes -= this.#sizes.get(name) ?? 0;
+    if (value_bytes === null) return void this.#sizes.delete(name);
+    this.#sizes.set(name, name.length + value_bytes + ROW_BYTES);
+    this.bytes += name.length + value_bytes + ROW_BYTES;
+  }
+}
+
+/** [safety] Arrays, so that equal rows are equal bytes on every member. */
+function encodeRow(row: Status | User | Role): Buffer {
+  if ('enabled' in row) return Buffer.from(JSON.stringify([row.enabled, row.revision]));
+  if ('hash' in row) return Buffer.from(JSON.stringify([row.hash, row.no_password, row.password_revision, row.roles]));
+  const permissions = row.permissions.map(({ type, key, range_end }) => [type, toLatin1(key), toLatin1(range_end)]);
+  return Buffer.from(JSON.stringify(permissions));
+}
+
+function decodeRow(row: string, value: Uint8Array): Status | User | Role {
+  const [name, values] = [row.slice(1), JSON.parse(Buffer.from(value).toString()) as unknown];
+  if (row === 'm') {
+    const [enabled, revision] = values as [boolean, number];
+    return { enabled, revision };
+  }
+  if (row.startsWith('u')) {
+    const [hash, no_password, password_revision, roles] = values as [string, boolean, number, string[]];
+    return { name, hash, no_password, password_revision, roles };
+  }
+  const permissions = (values as [Permission['type'], string, string][]).map(([type, key, range_end]) => ({
+    type,
+    key: fromLatin1(key),
+    range_end: fromLatin1(range_end),
+  }));
+  return { name, permissions };
+}

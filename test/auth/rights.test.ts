@@ -1,0 +1,141 @@
+/** The check of rights against a plain model, and the text of tokens. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { signerOf } from '../../deploy/auth/secrets.js';
+import { type Principal, userBy } from '../../machines/common/api/principal.js';
+import type { KeyRange } from '../../machines/common/api/watch-types.js';
+import { NATS_ROLE, PERMISSION_TYPES, type Permission } from '../../machines/common/auth/accounts.js';
+import * as change from '../../machines/common/auth/changes.js';
+import { deny, type Rights } from '../../machines/common/auth/rights.js';
+import { isOwnToken, readToken, writeToken } from '../../machines/common/auth/tokens.js';
+import { EMPTY, NUL } from '../../machines/common/base/bytes.js';
+import type { ClusterId } from '../../machines/common/raft-types.js';
+import { AuthTable } from '../../store/state/auth-table.js';
+import { LeaseTable } from '../../store/state/lease-table.js';
+
+function stateWith(roles: readonly (readonly Permission[])[]) {
+  const auth = new AuthTable();
+  for (const name of ['root', 'u']) change.addUser(auth, { name, hash: '', no_password: false });
+  change.grantRole(auth, { name: 'root', role: 'root' });
+  for (const [at, permissions] of roles.entries()) {
+    change.addRole(auth, { name: `r${at}` });
+    change.grantRole(auth, { name: 'u', role: `r${at}` });
+    for (const { type, ...range } of permissions)
+      change.grantPermission(auth, { role: `r${at}`, access: type, ...range });
+  }
+  change.enable(auth);
+  return { auth, leases: new LeaseTable() };
+}
+
+const u = userBy('certificate', 'u');
+const allows = (state: ReturnType<typeof stateWith>, rule: (rights: Rights) => boolean, principal: Principal = u) =>
+  deny(state, principal, (_, rights) => rule(rights), null) === null;
+
+test('B-82: a range or a lease is allowed exactly if each of its keys is', () => {
+  let seed = 1;
+  const below = (most: number): number => (seed = (seed * 48_271) % 0x7fffffff) % most;
+  // Ranges begin and end at one of these, so the keys with a third byte stand for all keys between them.
+  const ends = [1, 2, 3, 4].flatMap((byte) => [[byte], [byte, 0]]).map((key) => Buffer.from(key));
+  const keys = [...ends, ...[1, 2, 3, 4].map((byte) => Buffer.from([byte, 0, 1])), Buffer.from([255])];
+  const anyRange = (): KeyRange => {
+    const from = below(ends.length);
+    return {
+      key: ends[from] as Buffer,
+      range_end: [EMPTY, NUL, ...ends.slice(from + 1)][below(ends.length - from + 1)] as Uint8Array,
+    };
+  };
+  const has = ({ key, range_end }: KeyRange, each: Buffer): boolean =>
+    range_end.length === 0
+      ? each.equals(key)
+      : each.compare(key) >= 0 && (range_end === NUL || each.compare(range_end) < 0);
+  const seen = new Set<boolean>();
+  for (let round = 0; round < 500; round++) {
+    const roles = Array.from({ length: below(6) }, () => [
+      { ...anyRange(), type: PERMISSION_TYPES[below(3)] ?? 'read' },
+    ]);
+    const state = stateWith(roles);
+    const attached = keys.filter(() => below(5) === 0);
+    for (const key of attached) state.leases.move(key.toString('latin1'), 7n);
+    for (const access of ['read', 'write'] as const) {
+      const granted = roles.flat().filter(({ type }) => type === access || type === 'readwrite');
+      const isGranted = (key: Buffer): boolean => granted.some((each) => has(each, key));
+      const range = anyRange();
+      const expected = keys.filter((key) => has(range, key)).every(isGranted);
+      seen.add(expected);
+      assert.equal(
+        allows(state, (rights) => rights.has(access, range)),
+        expected,
+        `round ${round}`,
+      );
+      assert.equal(
+        allows(state, (rights) => rights.hasLease(access, 7n)),
+        attached.every(isGranted),
+        `round ${round}`,
+      );
+    }
+  }
+  assert.equal(seen.size, 2);
+});
+
+test('merged rights follow each change of a role, and of the roles of the user', () => {
+  const range = { key: Uint8Array.of(1), range_end: EMPTY };
+  const state = stateWith([[{ ...range, type: 'read' }]]);
+  const reads = () => allows(state, ({ has }) => has('read', range));
+  assert.equal(reads(), true);
+  change.grantPermission(state.auth, { role: 'r0', access: 'write', ...range });
+  assert.equal(reads(), false);
+  change.grantPermission(state.auth, { role: 'r0', access: 'readwrite', ...range });
+  assert.equal(reads(), true);
+  change.deleteRole(state.auth, { role: 'r0' });
+  change.addRole(state.auth, { name: 'r0' });
+  change.grantPermission(state.auth, { role: 'r0', access: 'read', ...range });
+  assert.equal(reads(), false, 'a new role of the same name is not the old one');
+});
+
+test('[safety] a new password, or a new user of the same name, ends a login; other changes do not', () => {
+  const state = stateWith([]);
+  const login = (): Principal => ({
+    ...u,
+    proof: 'password',
+    password_revision: state.auth.users.get('u')?.password_revision ?? 0,
+  });
+  const first = login();
+  change.addUser(state.auth, { name: 'other', hash: '', no_password: true });
+  assert.equal(deny(state, first, 'user', null), null);
+  change.changePassword(state.auth, { name: 'u', hash: '' });
+  assert.equal(deny(state, first, 'user', null), 'InvalidAuthToken');
+  const second = login();
+  change.deleteUser(state.auth, { name: 'u' });
+  change.addUser(state.auth, { name: 'u', hash: '', no_password: false });
+  assert.equal(deny(state, second, 'user', null), 'InvalidAuthToken');
+});
+
+test('[safety] a NATS user needs its role, which never goes with root', () => {
+  const state = stateWith([]);
+  assert.equal(deny(state, userBy('nats', 'u'), 'user', null), 'PermissionDenied');
+  assert.equal(deny(state, userBy('nats', 'root'), 'user', null), 'PermissionDenied');
+  change.addRole(state.auth, { name: NATS_ROLE });
+  assert.equal(change.grantRole(state.auth, { name: 'u', role: NATS_ROLE }), null);
+  assert.equal(deny(state, userBy('nats', 'u'), 'user', null), null);
+  assert.equal(change.grantRole(state.auth, { name: 'u', role: 'root' }), 'InvalidAuthMgmt');
+  assert.equal(change.grantRole(state.auth, { name: 'root', role: NATS_ROLE }), 'InvalidAuthMgmt');
+});
+
+test('[safety] a token holds only unchanged, with its key, and in its cluster', () => {
+  const signer = (key: number, cluster: bigint) =>
+    signerOf(new Uint8Array(32).fill(key))(cluster as ClusterId) ?? assert.fail();
+  const claims = {
+    user: { ...u, name: "é.a b/'%\u{1f600}", proof: 'password', password_revision: 4, index: 9 },
+    expires_ms: 5,
+  } as const;
+  const token = writeToken(claims, signer(1, 1n));
+  assert.ok(isOwnToken(token) && !isOwnToken('sMhNgvQCRZvvBJvB.12'));
+  assert.deepEqual(readToken(token, signer(1, 1n)), claims);
+  assert.equal(readToken(token, signer(2, 1n)), null);
+  assert.equal(readToken(token, signer(1, 2n)), null);
+  for (let at = 0; at < token.length; at++) {
+    const changed = token.slice(0, at) + (token[at] === '1' ? '2' : '1') + token.slice(at + 1);
+    assert.equal(readToken(changed, signer(1, 1n)), null);
+    assert.equal(readToken(token.slice(0, at), signer(1, 1n)), null);
+  }
+});
