@@ -20,11 +20,9 @@ async function openMember() {
   const driver = new Driver(kv);
   const counts = { flushes: 0, reports: 0 };
   const failures = { logged: [] as string[], fatal: [] as unknown[] };
-  const log = createLogThrottle<unknown>(eagerClock, { refused: () => undefined }, (error) =>
-    failures.logged.push(String(error)),
-  );
+  const log = createLogThrottle<unknown>(eagerClock, (error) => failures.logged.push(String(error)));
   const reads = testReads(ports, {
-    failures: trackFailures(log, (error) => failures.fatal.push(error)),
+    failures: trackFailures(log, { refused: () => undefined }, (error) => failures.fatal.push(error)),
     memberState: { ...initialState(), raftStatus: statusReport({ leader: memberId(2n) }) },
     system: { get: () => ({ send: () => counts.reports++ }) },
     requestFlush: () => counts.flushes++,
