@@ -3,10 +3,11 @@ import { concatBytes } from '../machines/common/base/bytes.js';
 import type { Clock } from '../machines/common/base/clock.js';
 import { badRequest } from '../machines/common/api/errors.js';
 import type { ClientLink } from '../transport/ports/link.js';
-import { checkName } from '../transport/subjects.js';
+import { authOf } from './auth.js';
 import { clientClock, clientRandom, keepClockOf } from './clock.js';
 import { clusterOf } from './cluster.js';
 import { type Connection, openConnection } from './connection/connection.js';
+import { credentialsOf, subjectRootOf } from './convert/connect-options.js';
 import { toBytes } from './convert/requests.js';
 import { kvOf } from './kv.js';
 import { leasesOf, timeToLiveOf } from './lease.js';
@@ -15,7 +16,6 @@ import { connectionWithin, namespaceOf } from './namespace.js';
 import type { Client, ConnectOptions } from './types.js';
 import { watchesOf } from './watch.js';
 
-const DEFAULT_CLUSTER = 'quorate';
 const DEFAULT_TIMEOUT_MS = 5_000;
 const DEFAULT_WATCH_BUFFER_BYTES = 4 * 1024 * 1024;
 
@@ -39,7 +39,8 @@ export function connectionOver(
     dial: () => (link === undefined ? dial(clock) : Promise.resolve(link)),
     clock,
     random: options.random ?? clientRandom,
-    cluster: checkName('cluster name', options.clusterName ?? DEFAULT_CLUSTER),
+    cluster: subjectRootOf(options),
+    credentials: credentialsOf(options),
     timeout_ms,
     watch_buffer_bytes,
   });
@@ -54,6 +55,7 @@ export function clientOn(connection: Connection, background = connection, watche
     watch: (key, options) => watches.watch(key, options),
     cluster: clusterOf(connection),
     maintenance: maintenanceOf(connection),
+    auth: authOf(connection),
     namespace: (prefix) => within(toBytes('the prefix', prefix)),
     close: () => {
       watches.close();

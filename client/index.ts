@@ -4,7 +4,7 @@ import { accessOf } from './convert/connect-options.js';
 import { clientOver } from './client.js';
 import type { Client, ConnectOptions } from './types.js';
 
-/** Connects to the NATS servers; rejects when none lets us in. The cluster itself may still be without a leader. */
+/** Connects to the NATS servers; rejects when none lets us in, or the login is refused. There may be no leader yet. */
 export const connect = (options: ConnectOptions = {}): Promise<Client> =>
   clientOver(options, (clock) => connectLink(accessOf(options), clock, options.name));
 
@@ -42,6 +42,7 @@ export { QuorateError } from '../machines/common/api/errors.js';
 export { diffValues } from './history/diff-values.js';
 export { compare, keyExists, keyMissing, op } from './txn.js';
 export type { Comparable } from './txn.js';
+export type * from './auth-types.js';
 export type * from './history/types.js';
 export type * from './lease-types.js';
 export type * from './snapshot-types.js';

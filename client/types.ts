@@ -2,6 +2,7 @@
 import type { SortOrder, SortTarget } from '../machines/common/api/store-types.js';
 import type { Clock, Random } from '../machines/common/base/clock.js';
 import type { ClientLink } from '../transport/ports/link.js';
+import type { Auth } from './auth-types.js';
 import type { KvHistory } from './history/types.js';
 import type { Leases } from './lease-types.js';
 import type { Snapshot, SnapshotOptions } from './snapshot-types.js';
@@ -26,6 +27,12 @@ export interface ConnectOptions {
   readonly watchBufferBytes?: number | undefined;
   /** How the NATS server's monitoring shows this connection. */
   readonly name?: string | undefined;
+  /** The Quorate user to log in as, with `userPassword`. Tokens are fetched and renewed as needed. */
+  readonly username?: string | undefined;
+  readonly userPassword?: string | undefined;
+  /** The Quorate user to call as without a password, on the subjects that NATS reserves for it. */
+  readonly natsUser?: string | undefined;
+  /** `user`, `password` and `token` are for the NATS server. */
   readonly user?: string | undefined;
   readonly password?: string | undefined;
   readonly token?: string | undefined;
@@ -35,7 +42,7 @@ export interface ConnectOptions {
   readonly creds?: string | undefined;
   /** Paths of PEM files. */
   readonly tls?: TlsOptions | undefined;
-  /** Answers come to subjects below it; default `_INBOX`. */
+  /** Answers come to subjects below it; default `_INBOX`, or `_INBOX.<natsUser>`. */
   readonly inboxPrefix?: string | undefined;
   /** A connection made elsewhere (tests, one process); the client closes it when it is closed. */
   readonly link?: ClientLink | undefined;
@@ -322,6 +329,7 @@ export interface Client {
   readonly watch: Watches['watch'];
   readonly cluster: Cluster;
   readonly maintenance: Maintenance;
+  readonly auth: Auth;
   /**
    * A client confined to the keys that begin with `prefix`, which is added to requests and removed from responses. It
    * shares this client's connection and ends with it; closing it does nothing.

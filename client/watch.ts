@@ -1,6 +1,6 @@
 /** The client's watch API, and the pool of streams that its watchers share. */
 import { errorOf } from '../machines/common/api/errors.js';
-import { ANONYMOUS, type Principal } from '../machines/common/api/principal.js';
+import type { Principal } from '../machines/common/api/principal.js';
 import { rangeBytes } from '../machines/common/api/sizes.js';
 import type { WatchCreate } from '../machines/common/api/watch-types.js';
 import type { Connection } from './connection/connection.js';
@@ -51,7 +51,11 @@ export function streamPool({ state }: Connection): StreamPool {
   };
 }
 
-export function watchesOf(connection: Connection, streams = streamPool(connection), principal = ANONYMOUS): WatchApi {
+export function watchesOf(
+  connection: Connection,
+  streams = streamPool(connection),
+  principal = connection.state.principal,
+): WatchApi {
   return {
     watch: (key, options = {}, namespace) => {
       const create = toCreate(key, options);

@@ -73,6 +73,15 @@ export const withoutCluster = (subject: string): string => subject.slice(subject
 /** The member that a `watchSubject` belongs to. */
 export const memberOfWatch = (subject: string): string | undefined => subject.split('.').at(-3)?.replaceAll('~', '.');
 
+/** One token of a subject, without wildcards. */
+export const isNatsUserName = (name: string): boolean => /^[^\s.*>\p{Cc}]+$/u.test(name);
+
+/** Takes the place of the cluster's name in the subjects of a NATS user. Clients of `<cluster>.>` cannot reach it. */
+export const userRoot = (cluster: string, user: string): string => `_quorate.${cluster}.as.${user}`;
+
+/** The reply subjects of a NATS user's requests are below it. */
+export const userInbox = (user: string): string => `_INBOX.${user}`;
+
 /** The event feed: a key's tokens (machines/event-feed.ts). */
 export const eventSubject = (cluster: string, tokens: readonly string[]): string =>
   `${cluster}.events.${tokens.join('.')}`;

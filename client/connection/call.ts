@@ -1,7 +1,14 @@
 /** The connection's records: a call, an attempt that carries several calls, and the queue in which calls wait. */
 import type { QuorateError } from '../../machines/common/api/errors.js';
+import type { Principal } from '../../machines/common/api/principal.js';
 import type { Answer, Request } from '../../transport/ports/client-api.js';
+import type { CallOptions } from '../base-types.js';
 import type { Destination } from './destination.js';
+
+export interface RequestOptions extends CallOptions {
+  /** Whose token goes with the call, read anew for each attempt. The default is the connection's own. */
+  readonly principal?: Principal | undefined;
+}
 
 export type Succeeded = Extract<Answer, { readonly ok: true }>;
 
@@ -10,6 +17,9 @@ export interface Call {
   readonly number: number;
   readonly request: Request;
   readonly write: boolean;
+  readonly principal: Principal;
+  /** `Login.completed` when it was first refused for its token. -1: it was not. */
+  loginsBefore: number;
   queue: SendQueue;
   /** Size counted against `bounds`: at least the size on the wire. */
   readonly bytes: number;
@@ -40,6 +50,8 @@ export interface Attempt {
   readonly calls: readonly Call[];
   /** The member it was addressed to. */
   readonly member: string | undefined;
+  /** `Login.completed` when it was sent. */
+  readonly logins: number;
   readonly sent_ms: number;
   /** When the first of its calls is overdue. */
   overdue_ms: number;

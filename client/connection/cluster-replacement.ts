@@ -26,12 +26,13 @@ export function checkReplaced(state: ConnectionState, now_ms: number): boolean {
   return true;
 }
 
-/** [safety] No request, revision, log index or lease of the old cluster reaches the new one. */
+/** [safety] No request, revision, log index, lease or token of the old cluster reaches the new one. */
 function resetConnection(state: ConnectionState): void {
   state.replacements++;
   state.refused = null;
   state.clusterId = null;
   state.clusterHeader = '';
+  if (state.login !== null) state.login.principal.token = '';
   state.highestIndex = 0;
   state.indexSeen_ms = -Infinity;
   for (const call of state.calls.values()) fail(state, call, replacedError(call));

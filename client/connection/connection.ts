@@ -5,15 +5,15 @@ import { type Clock, type Random, stallMeter } from '../../machines/common/base/
 import type { QuorateError } from '../../machines/common/api/errors.js';
 import type { ClientLink } from '../../transport/ports/link.js';
 import type { Request } from '../../transport/ports/client-api.js';
-import type { CallOptions } from '../types.js';
-import type { Succeeded } from './call.js';
+import type { RequestOptions, Succeeded } from './call.js';
 import { checkReplaced } from './cluster-replacement.js';
 import { type Destination, unbatchedDestination } from './destination.js';
 import { leaderLossCheck } from './leaderless.js';
+import { logIn } from './login.js';
 import { resendOverdue } from './receive.js';
 import { closedError, deadlineError } from './retry-policy.js';
 import { sendWaiting } from './send.js';
-import { type ConnectionState, fail, newConnectionState } from './state.js';
+import { type ConnectionState, type Credentials, fail, newConnectionState } from './state.js';
 import { type Submission, submit } from './submit.js';
 
 const SWEEP_MS = 10;
@@ -26,6 +26,7 @@ export interface ConnectionParts {
   readonly clock: Clock;
   readonly random: Random;
   readonly cluster: string;
+  readonly credentials?: Credentials | undefined;
   readonly timeout_ms: number;
   readonly watch_buffer_bytes: number;
 }
@@ -38,14 +39,24 @@ export interface Connection {
     request: Request,
     write: boolean,
     destination: Destination,
-    options: CallOptions | undefined,
+    options: RequestOptions | undefined,
     read: (answer: Succeeded) => T,
     attempted?: Submission['attempted'],
   ): Promise<T>;
   close(): Promise<void>;
 }
 
+/** Rejects also if the cluster refuses the login. */
 export async function openConnection(parts: ConnectionParts): Promise<Connection> {
+  const connection = await dialled(parts);
+  const { state } = connection;
+  const refusal = state.login === null ? null : await logIn(state, state.login);
+  if (refusal === null) return connection;
+  await connection.close();
+  throw refusal;
+}
+
+async function dialled(parts: ConnectionParts): Promise<Connection> {
   let sending = false;
   let sweepScheduled = false;
   const wake = (): void => {

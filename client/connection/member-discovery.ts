@@ -6,8 +6,11 @@ const REQUEST_TIMEOUT_MS = 2_000;
 const RETRY_MS = 1_000;
 const STALE_AFTER_MS = 30_000;
 
-/** Refreshes the names periodically, and after a member fell silent. Until they are known, NATS chooses the member. */
-export function refreshMembers(state: ConnectionState, now_ms: number): void {
+/**
+ * Refreshes the names periodically, and after a member fell silent. Until they are known, NATS chooses the member.
+ * Only users may list the members, so it asks as the `principal` who needs them.
+ */
+export function refreshMembers(state: ConnectionState, now_ms: number, principal = state.principal): void {
   const { members } = state;
   if (members.refreshing || members.staleFrom_ms > now_ms) return;
   members.refreshing = true;
@@ -19,7 +22,7 @@ export function refreshMembers(state: ConnectionState, now_ms: number): void {
     request: { op: 'cluster.list', body: { linearizable: false } },
     write: false,
     destination: { type: 'single', op: 'cluster.list', member: undefined },
-    options: { timeoutMs: REQUEST_TIMEOUT_MS },
+    options: { timeoutMs: REQUEST_TIMEOUT_MS, principal },
     succeed: (answer) => {
       refreshAfter(STALE_AFTER_MS);
       if ('truncated' in answer || answer.result.op !== 'cluster.list') return;

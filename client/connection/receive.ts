@@ -1,5 +1,5 @@
 /** Handles answers: an outcome settles its call, and anything else has it resent until its deadline. */
-import { errorOf } from '../../machines/common/api/errors.js';
+import { errorOf, type QuorateError } from '../../machines/common/api/errors.js';
 import { LinkError, type LinkMessage } from '../../transport/ports/link.js';
 import type { Answer } from '../../transport/ports/client-api.js';
 import { decodeBatchAnswers } from '../../transport/wire/batch.js';
@@ -8,10 +8,12 @@ import type { Attempt, Call, Succeeded } from './call.js';
 import { followReplacement } from './cluster-replacement.js';
 import { unbatchedDestination } from './destination.js';
 import { refusalIn } from './large-request.js';
+import { logIn, mayLogInAgain } from './login.js';
 import { markSilent, nextMember } from './members.js';
 import { deniedError, isForeign, isOutcome, outcomeError, refusedUnsent } from './retry-policy.js';
 import { backOff, noteAnswered, resetBackoff } from './send-queue.js';
 import { type ConnectionState, fail, noteAnswer, pinCluster, sendQueueTo, sendAgain, succeed } from './state.js';
+import { errorFor, needsLogin } from './tokens.js';
 
 /** The longest pause allowed between the parts of a large answer or request. */
 const NEXT_PART_MS = 1_000;
@@ -68,6 +70,7 @@ function refuseAll(state: ConnectionState, attempt: Attempt, answer: Answer): vo
 function handleAnswer(state: ConnectionState, attempt: Attempt, call: Call | undefined, answer: Answer): void {
   if (call === undefined || call.settled) return;
   if (answer.ok) accept(state, attempt, call, answer);
+  else if (needsLogin(answer.error)) handleRefusedToken(state, attempt, call, answer.error);
   else if (isOutcome(answer.error)) fail(state, call, outcomeError(call, answer.error));
   else retry(state, attempt, call, answer.error);
 }
@@ -83,6 +86,25 @@ function accept(state: ConnectionState, attempt: Attempt, call: Call, answer: Su
   resetBackoff(attempt.queue);
   succeed(state, call, answer);
 }
+
+/** [safety] The call keeps its request id, because an earlier attempt may have been applied. */
+function handleRefusedToken(state: ConnectionState, attempt: Attempt, call: Call, error: QuorateError): void {
+  const { login } = state;
+  const isOwn = login !== null && call.principal === login.principal;
+  if (isOwn && call.loginsBefore < 0) call.loginsBefore = login.completed;
+  if (!isOwn || !mayLogInAgain(login, call.loginsBefore) || hasEmptyName(call))
+    return fail(state, call, outcomeError(call, errorFor(call.principal, error)));
+  if (call.attempt !== attempt) return;
+  call.possibleDeliveries--;
+  call.lastError = error;
+  if (attempt.logins === login.completed) void logIn(state, login);
+  if (!attempt.failureNoted) backOff(attempt.queue, state.clock.now_ms(), state.random);
+  attempt.failureNoted = true;
+  sendAgain(state, call);
+}
+
+/** Adding a user without a name has the same error as calling without one. */
+const hasEmptyName = ({ request }: Call): boolean => request.op === 'auth.useradd' && request.body.name === '';
 
 /** [safety] The call stays in doubt: `possibleDeliveries` still counts an attempt whose answer was not an outcome. */
 function retry(state: ConnectionState, attempt: Attempt, call: Call, error: Error): void {
@@ -110,6 +132,8 @@ export function endAttempt(state: ConnectionState, attempt: Attempt, error: unkn
     if (error instanceof Error && reason !== 'noResponders') call.lastError = error;
     if (reason === 'denied') deny(state, attempt, call, error as LinkError);
     if (refusal !== undefined) fail(state, call, refusedUnsent(call, refusal));
+    // Members of a version without users never answer a login, so calls must not wait for it.
+    if (reason === 'noResponders' && call === state.login?.call) fail(state, call, errorOf('NoLeader'));
     if (call.settled || call.attempt !== attempt) continue;
     noteFailure(state, attempt);
     sendAgain(state, call);

@@ -2,6 +2,7 @@
 import { errorOf, errors, isError, QuorateError } from '../../machines/common/api/errors.js';
 import type { LinkError } from '../../transport/ports/link.js';
 import type { Call } from './call.js';
+import { needsLogin } from './tokens.js';
 
 /** Texts that say nothing about the request: another member, or the same one later, may serve it. */
 const transient: ReadonlySet<string> = new Set([
@@ -51,7 +52,8 @@ export const isContested = (error: Error): error is QuorateError => isError(erro
 export function outcomeError(call: Call, error: QuorateError): QuorateError {
   if (isRefusedChange(error)) return withDoubt(call, error, call.possibleDeliveries > 1);
   const unsure = error.maybe_applied || !decided.has(error.code) || memberSpecific.has(error.message);
-  const earlier = memberLimits.has(error.message) && call.possibleDeliveries > 1;
+  // An earlier attempt may have come while its token was valid, or while auth was disabled.
+  const earlier = (memberLimits.has(error.message) || needsLogin(error)) && call.possibleDeliveries > 1;
   return withDoubt(call, error, earlier || (unsure && call.possibleDeliveries > 0));
 }
 

@@ -1,9 +1,10 @@
 /** Sends the calls of one turn of the event loop in as few messages as possible, in the order issued. */
 import { NUL } from '../../machines/common/base/bytes.js';
+import { ANONYMOUS } from '../../machines/common/api/principal.js';
 import { limits } from '../../machines/common/limits.js';
 import { declarationOf } from '../../machines/common/api/operations/registry.js';
 import { LinkError, type LinkMessage } from '../../transport/ports/link.js';
-import { encodeBatch } from '../../transport/wire/batch.js';
+import { type BatchRequest, encodeBatch } from '../../transport/wire/batch.js';
 import { encodeRequest, headerNames, MESSAGE_BYTES_MAX } from '../../transport/wire/codec.js';
 import { rangeRequest } from '../convert/requests.js';
 import type { Attempt, Call, SendQueue } from './call.js';
@@ -16,6 +17,7 @@ import { deniedError, isContested, refusedUnsent } from './retry-policy.js';
 import { awaitProbe, backOff, enqueue, isSendingPieces, maySend, noteSent } from './send-queue.js';
 import { bounds, type ConnectionState, fail, markInFlight } from './state.js';
 import { submit } from './submit.js';
+import { tokenToSend } from './tokens.js';
 
 const ATTEMPT_MS = 1_000;
 /** Added for each full message of a large request, which takes long to replicate and much to send again. */
@@ -36,7 +38,7 @@ export function sendWaiting(state: ConnectionState): void {
 }
 
 function flushQueue(state: ConnectionState, queue: SendQueue, now_ms: number): void {
-  if (queue.destination.type === 'anyMember') refreshMembers(state, now_ms);
+  if (queue.destination.type === 'anyMember') refreshMembers(state, now_ms, queue.waiting[0]?.principal);
   const unprimed = now_ms - state.indexSeen_ms > INDEX_FRESH_MS && queue.waiting.some(isNewWrite);
   if (unprimed) queue.primer ??= primer(state, queue);
   const bytes_max = wholeBytes(state.link);
@@ -44,11 +46,12 @@ function flushQueue(state: ConnectionState, queue: SendQueue, now_ms: number): v
   let batch: Call[] = [];
   let bytes = 0;
   let probed = false;
+  const loggingIn = state.login?.pending ? state.login.principal : undefined;
   for (const call of takeWaiting(queue)) {
     state.full ||= isFull(state, call, batch.length, bytes);
     // Once one stays behind, all that were issued after it do.
     probed ||= queue.unserved && batch.length > 0 && bytes + call.bytes > PROBE_BYTES;
-    if (state.full || probed || (unprimed && call.since < 0 && call !== queue.primer)) {
+    if (state.full || probed || call.principal === loggingIn || (unprimed && call.since < 0 && call !== queue.primer)) {
       queue.waiting.push(call);
       continue;
     }
@@ -90,7 +93,8 @@ function primer(state: ConnectionState, queue: SendQueue): Call {
     request: { op: 'kv.range', body: rangeRequest(NUL, { limit: 1, keysOnly: true }) },
     write: false,
     destination: queue.destination,
-    options: undefined,
+    // Its header is open to all.
+    options: { principal: ANONYMOUS },
     succeed: done,
     fail: (error) => {
       const denied = error.cause instanceof LinkError && error.cause.reason === 'denied' ? error.cause : undefined;
@@ -110,13 +114,15 @@ function primer(state: ConnectionState, queue: SendQueue): Call {
 function sendBatch(state: ConnectionState, queue: SendQueue, calls: readonly Call[], now_ms: number): void {
   if (isSendingPieces(queue)) return calls.forEach((call) => enqueue(queue, call));
   for (const call of calls) if (call.since < 0) call.since = state.highestIndex;
-  const body = encode(state, queue, calls);
+  const token = sharedToken(queue, calls);
+  const body = encode(state, queue, calls, token);
   if (body.length > wholeBytes(state.link) && calls.length > 1) return splitBatch(state, queue, calls, now_ms);
   const member = queue.destination.type === 'anyMember' ? nextMember(state.members, now_ms) : undefined;
   const attempt: Attempt = {
     queue,
     calls,
     member,
+    logins: state.login?.completed ?? 0,
     sent_ms: now_ms,
     overdue_ms: Infinity,
     answered: false,
@@ -135,21 +141,27 @@ function sendBatch(state: ConnectionState, queue: SendQueue, calls: readonly Cal
     markInFlight(state, call, attempt);
   }
   state.attempts.set(attempt, attempt);
-  transmit(state, attempt, body, Math.max(1, Math.ceil(deadline_ms - now_ms))).then(
+  transmit(state, attempt, body, token ?? '', Math.max(1, Math.ceil(deadline_ms - now_ms))).then(
     () => endAttempt(state, attempt, undefined),
     (error: unknown) => endAttempt(state, attempt, error),
   );
 }
 
 /** Settles when the attempt will get no more answers. */
-function transmit(state: ConnectionState, attempt: Attempt, body: Uint8Array, timeout_ms: number): Promise<void> {
+function transmit(
+  state: ConnectionState,
+  attempt: Attempt,
+  body: Uint8Array,
+  token: string,
+  timeout_ms: number,
+): Promise<void> {
   const { link } = state;
   const { queue, member } = attempt;
   const onAnswer = (message: LinkMessage) => receive(state, attempt, message);
   const send = (last: Outgoing): Promise<void> =>
     link.requestMany(last.subject, last.body, last.headers, timeout_ms, onAnswer, () => receivePart(state, attempt));
   const subject = subjectOf(state.cluster, queue.destination, member);
-  const request = { subject, body, headers: headers(state, timeout_ms) };
+  const request = { subject, body, headers: headers(state, token, timeout_ms) };
   if (body.length <= wholeBytes(link)) return send(request);
   queue.inPieces = attempt;
   return sendLarge(link, request, timeout_ms, {
@@ -166,11 +178,26 @@ function transmit(state: ConnectionState, attempt: Attempt, body: Uint8Array, ti
   });
 }
 
-function encode(state: ConnectionState, queue: SendQueue, calls: readonly Call[]): Uint8Array {
+/** The token for the message's header. Null: each call carries its own. */
+function sharedToken(queue: SendQueue, calls: readonly Call[]): string | null {
+  const principal = calls[0]?.principal ?? ANONYMOUS;
+  if (!calls.every((call) => call.principal === principal)) return null;
+  const token = tokenToSend(principal);
+  return queue.destination.type === 'single' || token.length <= bounds.headers_bytes / 2 ? token : null;
+}
+
+function encode(state: ConnectionState, queue: SendQueue, calls: readonly Call[], shared: string | null): Uint8Array {
   const [first] = calls;
   if (queue.destination.type === 'single' && first !== undefined) return encodeRequest(first.request, 'msgpack');
-  return encodeBatch({ client: state.client, requests: calls }, 'msgpack');
+  return encodeBatch({ client: state.client, requests: shared === null ? calls.map(withToken) : calls }, 'msgpack');
 }
+
+const withToken = ({ number, since, request, principal }: Call): BatchRequest => ({
+  number,
+  since,
+  request,
+  token: tokenToSend(principal),
+});
 
 /** Halves a batch that exceeds one message. */
 function splitBatch(state: ConnectionState, queue: SendQueue, calls: readonly Call[], now_ms: number): void {
@@ -179,13 +206,14 @@ function splitBatch(state: ConnectionState, queue: SendQueue, calls: readonly Ca
   sendBatch(state, queue, calls.slice(half), now_ms);
 }
 
-function headers(state: ConnectionState, timeout_ms: number): ReadonlyMap<string, string> {
+function headers(state: ConnectionState, token: string, timeout_ms: number): ReadonlyMap<string, string> {
   const fields = new Map<string, string>([
     [headerNames.timeoutMs, String(timeout_ms)],
     [headerNames.pieces, 'yes'],
     [headerNames.acknowledges, 'yes'],
   ]);
   if (state.clusterHeader !== '') fields.set(headerNames.clusterId, state.clusterHeader);
+  if (token !== '') fields.set(headerNames.token, token);
   return fields;
 }
 

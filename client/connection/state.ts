@@ -3,6 +3,7 @@ import type { Clock, Random } from '../../machines/common/base/clock.js';
 import type { Header } from '../../machines/common/api/store-types.js';
 import type { ClusterId } from '../../machines/common/raft-types.js';
 import { QuorateError } from '../../machines/common/api/errors.js';
+import { ANONYMOUS, type Principal } from '../../machines/common/api/principal.js';
 import { type ClientLink, LinkError } from '../../transport/ports/link.js';
 import { formatClusterId } from '../../transport/wire/codec.js';
 import type { OwnMember } from './own-member.js';
@@ -26,12 +27,31 @@ export const bounds = {
   headers_bytes: 1024,
 } as const;
 
+export interface Credentials {
+  readonly name: string;
+  readonly password: string;
+}
+
+export interface Login extends Credentials {
+  /** The token is empty before the first login, and while auth is disabled. */
+  readonly principal: { readonly type: 'token'; token: string };
+  /** The login under way. The calls of `principal` wait for it. */
+  pending: Promise<QuorateError | null> | null;
+  call?: Call;
+  /** The logins that gave a token, or showed that none is needed. */
+  completed: number;
+}
+
 export interface ConnectionState {
   /** `undialled` until the first connection is made. */
   link: ClientLink;
   readonly clock: Clock;
   readonly random: Random;
+  /** What subjects begin with: the cluster's name, or the `userRoot` of a NATS user. */
   readonly cluster: string;
+  readonly login: Login | null;
+  /** Of the calls and watchers that name none. */
+  principal: Principal;
   readonly timeout_ms: number;
   /** Limit on the unread responses of each watcher. */
   readonly watch_buffer_bytes: number;
@@ -81,7 +101,7 @@ export interface ConnectionState {
 export type ConnectionParts = Pick<
   ConnectionState,
   'clock' | 'random' | 'cluster' | 'timeout_ms' | 'watch_buffer_bytes' | 'wake' | 'scheduleSweep'
->;
+> & { readonly credentials?: Credentials | undefined };
 
 const notConnected = (): Promise<never> => Promise.reject(new LinkError('disconnected', 'quorate: not connected yet'));
 
@@ -97,8 +117,15 @@ const undialled: ClientLink = {
   close: () => Promise.resolve(),
 };
 
-export const newConnectionState = (parts: ConnectionParts): ConnectionState => ({
+function identityOf(credentials: Credentials | undefined): Pick<ConnectionState, 'login' | 'principal'> {
+  if (credentials === undefined) return { login: null, principal: ANONYMOUS };
+  const principal = { type: 'token' as const, token: '' };
+  return { login: { ...credentials, principal, pending: null, completed: 0 }, principal };
+}
+
+export const newConnectionState = ({ credentials, ...parts }: ConnectionParts): ConnectionState => ({
   ...parts,
+  ...identityOf(credentials),
   link: undialled,
   client: parts.random.bytes(16),
   calls: new TransientMap(),

@@ -3,9 +3,8 @@ import type { RequestId } from '../../machines/common/api/store-types.js';
 import { badRequest, type QuorateError } from '../../machines/common/api/errors.js';
 import { pairBytes, rangeBytes, txnBytes } from '../../machines/common/api/sizes.js';
 import type { Request } from '../../transport/ports/client-api.js';
-import type { CallOptions } from '../types.js';
 import { onAbort } from './abort-signals.js';
-import type { Call, Succeeded } from './call.js';
+import type { Call, RequestOptions, Succeeded } from './call.js';
 import type { Destination } from './destination.js';
 import { abortError } from './retry-policy.js';
 import { type ConnectionState, fail, admit, sendQueueTo } from './state.js';
@@ -20,7 +19,7 @@ export interface Submission {
   readonly request: Request;
   readonly write: boolean;
   readonly destination: Destination;
-  readonly options: CallOptions | undefined;
+  readonly options: RequestOptions | undefined;
   /** The call was attempted before, elsewhere than over this connection, under this id. */
   readonly attempted?: RequestId | undefined;
   readonly succeed: (answer: Succeeded) => void;
@@ -37,6 +36,8 @@ export function submit(state: ConnectionState, submission: Submission): Call {
     number: attempted?.number ?? ++state.lastNumber,
     request: submission.request,
     write: submission.write,
+    principal: submission.options?.principal ?? state.principal,
+    loginsBefore: -1,
     queue: sendQueueTo(state, submission.destination),
     bytes: bytesOf(submission.request),
     budget_ms,

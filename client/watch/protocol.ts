@@ -1,6 +1,6 @@
 /** The protocol of a watch stream: its state, requests to the member, and dispatch of the member's messages. */
 import type { WatchSessionEvent } from '../../machines/client/watch-session.machine.js';
-import { QuorateError, errorOf } from '../../machines/common/api/errors.js';
+import { QuorateError, errorOf, errors } from '../../machines/common/api/errors.js';
 import type { Principal } from '../../machines/common/api/principal.js';
 import {
   type WatchRequest,
@@ -17,6 +17,7 @@ import { isSilent, markSilent } from '../connection/members.js';
 import { isForeign } from '../connection/retry-policy.js';
 import type { WatchSession } from '../connection/own-member.js';
 import type { ConnectionState } from '../connection/state.js';
+import { errorFor, tokenToSend } from '../connection/tokens.js';
 import { type Subscription, SharedResponse } from './subscription.js';
 import { CompactedWatchError } from './watcher.js';
 
@@ -122,23 +123,26 @@ const LEADERLESS_MAX = 2;
 
 /** Handles a message that came over NATS. */
 export function receiveEncoded(stream: StreamState, { reply, body }: LinkMessage): void {
-  const { session, connection } = stream;
+  const { session } = stream;
   // [safety] An opening request delivered twice creates two streams, each with its own numbering: use only one.
   if (reply !== undefined && session !== null && reply !== session.subject)
-    return void sessionAt(connection, reply).send({ type: 'end' });
+    return void sessionAt(stream, reply).send({ type: 'end' });
   let message: WatchMessage;
   try {
     message = decodeWatchMessage(body);
   } catch (error) {
     return refused(stream, error);
   }
-  receive(stream, message, body.length, session ?? (reply === undefined ? null : sessionAt(connection, reply)));
+  receive(stream, message, body.length, session ?? (reply === undefined ? null : sessionAt(stream, reply)));
 }
 
-const sessionAt = ({ link }: ConnectionState, subject: string): WatchSession => ({
+const sessionAt = ({ connection, principal }: StreamState, subject: string): WatchSession => ({
   subject,
   member: memberOfWatch(subject),
-  send: (request) => link.publish(subject, encodeWatchRequest(request, 'msgpack')),
+  send: (request) => {
+    const token = request.type === 'create' ? tokenToSend(principal) : '';
+    return connection.link.publish(subject, encodeWatchRequest(request, 'msgpack', token));
+  },
 });
 
 export function receive(stream: StreamState, message: WatchMessage, bytes: number, session: WatchSession | null): void {
@@ -183,7 +187,7 @@ function receiveResponse(stream: StreamState, { header }: WatchMessage, response
     if (id < 0) return markAll(stream, header, response.revision, [], true);
     const subscription = stream.accepted.get(id);
     if (subscription === undefined) continue;
-    if (response.canceled) subscription.end(refusalOf(response));
+    if (response.canceled) subscription.end(refusalOf(stream, response));
     else subscription.response(shared);
   }
 }
@@ -196,14 +200,18 @@ function receiveCreated(stream: StreamState, header: WatchMessage['header'], res
   stream.creating.delete(id);
   if (subscription === undefined) return;
   if (stream.subscriptions.get(id) !== subscription) return void sendRequest(stream, { type: 'cancel', watch_id: id });
-  if (response.canceled) return subscription.end(refusalOf(response));
+  if (response.canceled) return subscription.end(refusalOf(stream, response));
   stream.accepted.set(id, subscription);
   subscription.created(header, response.revision);
   subscription.connected(stream.member ?? '');
 }
 
-function refusalOf({ compact_revision, cancel_reason }: WatchResponse): QuorateError {
+const FOR_RIGHTS = ['PermissionDenied', 'InvalidAuthToken', 'UserEmpty'] as const;
+
+function refusalOf({ principal }: StreamState, { compact_revision, cancel_reason }: WatchResponse): QuorateError {
   if (compact_revision > 0) return new CompactedWatchError(compact_revision);
+  const denial = FOR_RIGHTS.find((name) => errors[name].message === cancel_reason);
+  if (denial !== undefined) return errorFor(principal, errorOf(denial));
   return new QuorateError('Canceled', cancel_reason === '' ? errorOf('WatchCanceled').message : cancel_reason);
 }
 

@@ -18,6 +18,7 @@ import { refreshMembers } from '../connection/member-discovery.js';
 import { nextMember } from '../connection/members.js';
 import type { OwnMember } from '../connection/own-member.js';
 import type { ConnectionState } from '../connection/state.js';
+import { tokenToSend } from '../connection/tokens.js';
 import {
   receive,
   receiveEncoded,
@@ -129,7 +130,7 @@ function openAtOwn(stream: StreamState, own: OwnMember, opening: WatchOpening): 
 
 function openOverNats(stream: StreamState, opening: WatchOpening): LinkStream {
   const { connection, member } = stream;
-  refreshMembers(connection, connection.clock.now_ms());
+  refreshMembers(connection, connection.clock.now_ms(), stream.principal);
   const subject =
     member === undefined
       ? clusterSubject(connection.cluster, 'watch.create')
@@ -139,7 +140,7 @@ function openOverNats(stream: StreamState, opening: WatchOpening): LinkStream {
     [headerNames.answersHeartbeats, 'yes'],
   ]);
   if (connection.clusterHeader !== '') headers.set(headerNames.clusterId, connection.clusterHeader);
-  const body = encodeOpening(opening, 'msgpack');
+  const body = encodeOpening(opening, 'msgpack', tokenToSend(stream.principal));
   const link: LinkStream = openStream(connection.link, { subject, body, headers }, OPENING_MS, {
     message: (message) => void (stream.link === link && receiveEncoded(stream, message)),
     ended: (error) => void (stream.link === link && handleLinkError(stream, error)),

@@ -9,7 +9,7 @@ import type { WatchResponse } from '../watch-types.js';
 
 export interface WatchStream {
   readonly requireLeader: boolean;
-  /** Of all its watchers. */
+  /** Of all its watchers. Its token is read anew whenever a watcher is created at a member. */
   readonly principal: Principal;
   readonly hasCapacity: boolean;
   readonly isEmpty: boolean;

@@ -1,6 +1,7 @@
 /** Reads and validates the headers of a request. */
 import type { RequestId } from '../../machines/common/api/store-types.js';
 import { badRequest, errorOf } from '../../machines/common/api/errors.js';
+import { type Principal, principalOf } from '../../machines/common/api/principal.js';
 import { limits } from '../../machines/common/limits.js';
 import type { ClusterId } from '../../machines/common/raft-types.js';
 import type { RequestMessage } from './types.js';
@@ -22,6 +23,14 @@ export function requestId(message: RequestMessage): RequestId | null {
   const since = message.header(headerNames.since);
   if (since === '') throw badRequest(`header ${headerNames.since} is missing beside ${headerNames.request}`);
   return { ...parseRequestId(id), since: parseCount(headerNames.since, since) };
+}
+
+/** Who calls: by `token`, which is a field of the body, or else by the message's header or subject. */
+export function principalIn(message: RequestMessage, token = ''): Principal {
+  const given = token === '' ? message.header(headerNames.token) : token;
+  if (message.sender === undefined) return principalOf(given);
+  if (given === '') return message.sender;
+  throw badRequest("a token is given on a NATS user's subject; it must be one or the other");
 }
 
 const VALIDATED_HEADERS = [headerNames.clusterId, headerNames.pieces, headerNames.acknowledges, headerNames.maxPayload];

@@ -2,9 +2,9 @@
 import { badRequest } from '../../machines/common/api/errors.js';
 import type { Drill } from '../../machines/common/api/inspection.js';
 import { limits } from '../../machines/common/limits.js';
-import { ANONYMOUS } from '../../machines/common/api/principal.js';
 import type { RequestHandlerOptions, RequestMessage } from './types.js';
 import { failure } from './failure.js';
+import { principalIn } from './headers.js';
 import { replyError } from './responses.js';
 import { openSession, type Sessions } from './sessions.js';
 import type { InspectionStream } from '../ports/client-api.js';
@@ -32,7 +32,7 @@ export function openInspection(options: RequestHandlerOptions, sessions: Session
     },
     close: () => session.end(),
   };
-  const listener = options.handlers.inspecting(stream, request, ANONYMOUS);
+  const listener = options.handlers.inspecting(stream, request, principalIn(message));
   session.begin({
     receive: () => replyError(message, badRequest('inspect: an inspection takes no requests'), 'json'),
     gone: () => {
@@ -46,7 +46,7 @@ export function openInspection(options: RequestHandlerOptions, sessions: Session
 export function runDrill({ handlers }: RequestHandlerOptions, message: RequestMessage, drill: Drill): void {
   const for_ms = decodeDrill(drill, message.body);
   const encoding = encodingOf(message.body);
-  handlers.drill(drill, for_ms, ANONYMOUS).then(
+  handlers.drill(drill, for_ms, principalIn(message)).then(
     (outcome) => void message.reply(print({ said: outcome }, encoding), NO_HEADERS),
     (error: unknown) => replyError(message, failure(handlers, error), encoding),
   );

@@ -7,11 +7,10 @@ import { EMPTY } from '../../machines/common/base/bytes.js';
 import { invariant } from '../../machines/common/base/invariant.js';
 import { limits } from '../../machines/common/limits.js';
 import type { ClusterId } from '../../machines/common/raft-types.js';
-import { ANONYMOUS } from '../../machines/common/api/principal.js';
 import { BatchAnswers } from './batch-responses.js';
 import { createRequestMemory, type RequestMemory } from './request-memory.js';
 import { type Outbound, replyError, replyOne } from './responses.js';
-import { checkCluster, requestId, timeout } from './headers.js';
+import { checkCluster, principalIn, requestId, timeout } from './headers.js';
 import { createClientApiCounter } from './metrics.js';
 import { refusalOf } from './endpoint-rules.js';
 import {
@@ -153,18 +152,21 @@ function receiveOne(state: HandlerState, message: RequestMessage, op: Operation)
   const refusal = tooLarge(request, options.request_bytes_max);
   if (refusal !== null) throw refusal;
   const id = requestId(message);
+  const principal = principalIn(message);
   const timeout_ms = timeout(message);
   const release = state.memory.hold(message.body.length, [request]);
   const answer = answerOnce(state, message, kindOf(request), options.clock.now_ms(), release, (given) =>
     replyOne(message, op, given, encoding, state.outbound),
   );
-  options.handlers.received([{ request, principal: ANONYMOUS, id, timeout_ms, term: message.term, answer }]);
+  options.handlers.received([{ request, principal, id, timeout_ms, term: message.term, answer }]);
 }
 
 function receiveBatch(state: HandlerState, message: RequestMessage): void {
   const { handlers, request_bytes_max, clock } = state.options;
   const { client, items, encoding } = decodeBatch(message.body);
   const timeout_ms = timeout(message);
+  const shared = principalIn(message);
+  const principals = items.map((item) => ('token' in item ? principalIn(message, item.token) : shared));
   const operations = new Map<number, Operation>();
   const answers = new BatchAnswers(message, encoding, items.length, operations, state.outbound);
   const requests: PendingRequest[] = [];
@@ -172,7 +174,7 @@ function receiveBatch(state: HandlerState, message: RequestMessage): void {
   const decoded = items.map((item) => ('error' in item ? null : item.request));
   const release = state.memory.hold(message.body.length, decoded);
   const arrived_ms = clock.now_ms();
-  for (const item of items) {
+  for (const [at, item] of items.entries()) {
     const kind = 'error' in item ? null : kindOf(item.request);
     const answer = answerOnce(state, message, kind, arrived_ms, release, (given) =>
       answers.add({ number: item.number, answer: given }),
@@ -184,7 +186,14 @@ function receiveBatch(state: HandlerState, message: RequestMessage): void {
     }
     operations.set(item.number, item.request.op);
     const id = client !== null && isWrite(item.request) ? { client, number: item.number, since: item.since } : null;
-    requests.push({ request: item.request, principal: ANONYMOUS, id, timeout_ms, term: message.term, answer });
+    requests.push({
+      request: item.request,
+      principal: principals[at] ?? shared,
+      id,
+      timeout_ms,
+      term: message.term,
+      answer,
+    });
   }
   if (items.length === 0) answers.end();
   for (const sendRefusal of refused) sendRefusal();

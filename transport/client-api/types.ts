@@ -1,5 +1,6 @@
 /** The types through which an adapter (NATS or memory) hands messages to the request handler. */
 import type { Clock } from '../../machines/common/base/clock.js';
+import type { Principal } from '../../machines/common/api/principal.js';
 import type { Term } from '../../machines/common/raft-types.js';
 import type { ClientApiHandlers } from '../ports/client-api.js';
 import type { Endpoint } from '../subjects.js';
@@ -11,6 +12,8 @@ export interface RequestMessage {
   /** The leadership term of the subscription that received it; null for endpoints that any member serves. */
   readonly term: Term | null;
   readonly body: Uint8Array;
+  /** Set if it came on a NATS user's subject: that user, or nobody where NATS does not vouch for the name. */
+  readonly sender?: Principal | undefined;
   /** The header's value, '' when there is none. */
   header(name: string): string;
   /**
@@ -27,7 +30,7 @@ export interface RequestMessage {
 }
 
 /** A message to the subject of a session. */
-export type SessionMessage = Omit<RequestMessage, 'endpoint' | 'term' | 'tally'>;
+export type SessionMessage = Omit<RequestMessage, 'endpoint' | 'term' | 'tally' | 'sender'>;
 
 export interface RequestHandlerOptions {
   readonly handlers: ClientApiHandlers;

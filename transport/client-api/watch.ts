@@ -2,7 +2,7 @@
 import { concatBytes } from '../../machines/common/base/bytes.js';
 import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
-import { ANONYMOUS } from '../../machines/common/api/principal.js';
+import { principalIn } from './headers.js';
 import { pieceBytes, wholeBytes } from './large-responses.js';
 import { partsOf, pieceHeaders } from '../wire/piece-headers.js';
 import { replyError, sendBody } from './responses.js';
@@ -18,18 +18,19 @@ const NO_HEADERS: ReadonlyMap<string, string> = new Map();
 
 /** Handles `watch.create`. Throws if the request is invalid. */
 export function openWatch(options: RequestHandlerOptions, sessions: Sessions, message: RequestMessage): void {
-  const { opening, encoding } = decodeOpening(message.body);
+  const { opening, token, encoding } = decodeOpening(message.body);
+  const principal = principalIn(message, token);
   const session = openSession(options, sessions, message);
   const liveness = new Liveness(message, encoding);
   const stream = streamTo(options, message, session, encoding, liveness);
-  const listener = options.handlers.watching(stream, opening, ANONYMOUS);
+  const listener = options.handlers.watching(stream, opening, principal);
   session.begin({
     receive: (body) => {
       try {
         if (body.length > options.request_bytes_max) throw errorOf('RequestTooLarge');
-        const request = decodeWatchRequest(body);
+        const { token: own, ...request } = decodeWatchRequest(body);
         liveness.received(request);
-        listener.received(request, ANONYMOUS);
+        listener.received(request, own === undefined ? principal : principalIn(message, own));
       } catch (error) {
         if (!(error instanceof QuorateError)) throw error;
         stream.complain(error);

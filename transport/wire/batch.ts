@@ -11,6 +11,7 @@ import {
   readFlag,
   readInteger,
   readList,
+  readText,
 } from '../../machines/common/formats/read-fields.js';
 import { field } from '../../machines/common/api/operations/field.js';
 import { type WriteList, propertiesOf } from '../../machines/common/api/operations/message.js';
@@ -29,6 +30,8 @@ export interface BatchRequest {
   /** The log index that the client had seen when it first sent this request. */
   readonly since: number;
   readonly request: Request;
+  /** The token of this request alone. It beats the message's header. */
+  readonly token?: string;
 }
 
 export interface Batch {
@@ -50,15 +53,17 @@ export const batchProperties = {
   requests: { type: 'array', items: { type: 'object' } },
 };
 const BATCH_FIELDS = new Set(Object.keys(batchProperties));
-const ITEM_FIELDS = new Set(['number', 'op', 'body', 'since']);
+const ITEM_FIELDS = new Set(['number', 'op', 'body', 'since', 'token']);
 const OPERATION_SET: ReadonlySet<string> = new Set(OPERATIONS);
 const CLIENT_BYTES = 16;
 
 export function encodeBatch(batch: Batch, encoding: Encoding): Uint8Array {
   const since = batch.requests[0]?.since ?? 0;
-  const requests = batch.requests.map(({ number, since: own, request }): Fields => {
-    const item = { number, op: request.op, body: writeRequest(request) };
-    return own === since ? item : { ...item, since: own };
+  const requests = batch.requests.map(({ number, since: own, request, token = '' }): Fields => {
+    const item: Record<string, Value> = { number, op: request.op, body: writeRequest(request) };
+    if (own !== since) item['since'] = own;
+    if (token !== '') item['token'] = token;
+    return item;
   });
   return print({ client: batch.client, since, requests }, encoding);
 }
@@ -97,7 +102,8 @@ function readItem(value: Value, since: number, hasClient: boolean): BatchItem {
     const own = value['since'] === undefined ? since : readInteger('batch', value, 'since');
     const request = readRequest(op, value['body']);
     if (hasClient && isWrite(request)) checkRequestId({ number, since: own });
-    return { number, since: own, request };
+    const token = readText('batch', value, 'token');
+    return token === '' ? { number, since: own, request } : { number, since: own, request, token };
   } catch (error) {
     if (error instanceof QuorateError) return { number, error };
     throw error;

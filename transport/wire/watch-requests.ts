@@ -15,6 +15,7 @@ import {
   readFlag,
   readInteger,
   readList,
+  readText,
 } from '../../machines/common/formats/read-fields.js';
 import { withoutDefaults } from '../../machines/common/api/operations/kv-request-writers.js';
 import { keyRanges, readRanges, writeRanges } from '../../machines/common/api/operations/watch-fields.js';
@@ -34,6 +35,7 @@ const createProperties = propertiesOf({
   initial_state: field.flag,
   initial_after: field.bytes,
   after_index: field.integer,
+  token: field.text,
 });
 /** The request that opens a stream: its first watcher, and the size of its flow-control window. */
 export const openingProperties = { ...createProperties, window_bytes: field.integer.schema };
@@ -43,15 +45,20 @@ const REQUESTS = 'create, cancel, progress, acknowledge, end';
 
 /* ---- reading --------------------------------------------------------------------------------------------------- */
 
-export function decodeOpening(body: Uint8Array): { readonly opening: WatchOpening; readonly encoding: Encoding } {
+export function decodeOpening(body: Uint8Array): {
+  readonly opening: WatchOpening;
+  readonly token: string;
+  readonly encoding: Encoding;
+} {
   const fields = readFields('watch', parse('watch', body), openingFields);
   const window_bytes = readInteger('watch', fields, 'window_bytes');
   if (window_bytes < 0) throw badRequest(`watch: window_bytes is ${window_bytes}; it must be 0 or more`);
-  return { opening: { create: readCreate(fields), window_bytes }, encoding: encodingOf(body) };
+  const token = readText('watch', fields, 'token');
+  return { opening: { create: readCreate(fields), window_bytes }, token, encoding: encodingOf(body) };
 }
 
-/** A message to a session: a map with one of its requests. */
-export function decodeWatchRequest(body: Uint8Array): WatchRequest {
+/** A message to a session: a map with one of its requests. A `create` may have a token of its own. */
+export function decodeWatchRequest(body: Uint8Array): WatchRequest & { readonly token?: string } {
   const value = parse('watch', body);
   const names = isMap(value) ? Object.keys(value) : [];
   const [name] = names;
@@ -59,8 +66,11 @@ export function decodeWatchRequest(body: Uint8Array): WatchRequest {
     throw badRequest(`watch: ${describe(value)} given; it must be a map with one of ${REQUESTS}`);
   }
   switch (name) {
-    case 'create':
-      return { type: 'create', create: readCreate(readFields('watch', value['create'], createFields)) };
+    case 'create': {
+      const fields = readFields('watch', value['create'], createFields);
+      const token = readText('watch', fields, 'token');
+      return { type: 'create', create: readCreate(fields), ...(token !== '' && { token }) };
+    }
     case 'cancel':
       return { type: 'cancel', watch_id: readNumberOf(value['cancel'], 'cancel', 'watch_id') };
     case 'progress':
@@ -100,18 +110,19 @@ function readFilter(value: Value): WatchFilter {
 
 /* ---- writing --------------------------------------------------------------------------------------------------- */
 
-const writeCreate = ({ ranges, ...rest }: WatchCreate): Fields => ({
+const writeCreate = ({ ranges, ...rest }: WatchCreate, token: string): Fields => ({
   ...writeRanges(ranges),
   ...withoutDefaults(rest),
+  ...(token !== '' && { token }),
 });
 
-export const encodeOpening = ({ create, window_bytes }: WatchOpening, encoding: Encoding): Uint8Array =>
-  print({ ...writeCreate(create), ...withoutDefaults({ window_bytes }) }, encoding);
+export const encodeOpening = ({ create, window_bytes }: WatchOpening, encoding: Encoding, token = ''): Uint8Array =>
+  print({ ...writeCreate(create, token), ...withoutDefaults({ window_bytes }) }, encoding);
 
-export function encodeWatchRequest(request: WatchRequest, encoding: Encoding): Uint8Array {
+export function encodeWatchRequest(request: WatchRequest, encoding: Encoding, token = ''): Uint8Array {
   switch (request.type) {
     case 'create':
-      return print({ create: writeCreate(request.create) }, encoding);
+      return print({ create: writeCreate(request.create, token) }, encoding);
     case 'cancel':
       return print({ cancel: { watch_id: request.watch_id } }, encoding);
     case 'acknowledge':

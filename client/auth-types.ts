@@ -1,0 +1,91 @@
+/** The public types of the client's methods for users and roles. */
+import type { Bytes, CallOptions, ResponseHeader } from './base-types.js';
+
+export type PermissionType = 'read' | 'write' | 'readwrite';
+
+export interface Permission {
+  readonly type: PermissionType;
+  readonly key: Uint8Array;
+  /** Exclusive. Empty: the key alone. A single zero byte: all keys from the key on. */
+  readonly rangeEnd: Uint8Array;
+}
+
+/** At most one of these. Without any, a permission is for the key alone. */
+export interface PermissionRange {
+  /** The end of the range, exclusive. */
+  readonly rangeEnd?: Bytes | undefined;
+  /** All keys that begin with the key. */
+  readonly prefix?: boolean | undefined;
+  /** All keys from the key on. */
+  readonly fromKey?: boolean | undefined;
+}
+
+export interface UserAddOptions {
+  /** The user cannot log in, and is known by a certificate or a NATS subject. The password is ignored. */
+  readonly noPassword?: boolean | undefined;
+}
+
+export interface AuthResponse {
+  readonly header: ResponseHeader;
+}
+
+export interface AuthStatusResponse extends AuthResponse {
+  readonly enabled: boolean;
+  /** Counts the changes of users and roles. */
+  readonly authRevision: number;
+}
+
+export interface AuthenticateResponse extends AuthResponse {
+  readonly token: string;
+  /** The token is valid for so long, and at a member that receives it for so long after each use. */
+  readonly ttlMs: number;
+}
+
+export interface UserGetResponse extends AuthResponse {
+  readonly roles: readonly string[];
+}
+
+export interface UserListResponse extends AuthResponse {
+  readonly users: readonly string[];
+}
+
+export interface RoleGetResponse extends AuthResponse {
+  readonly perm: readonly Permission[];
+}
+
+export interface RoleListResponse extends AuthResponse {
+  readonly roles: readonly string[];
+}
+
+/** While auth is enabled these need the role root, except where noted. Keys are never relative to a namespace. */
+export interface Auth {
+  /** Needs a user root who has the role root, and a peer key at the members. */
+  enable(options?: CallOptions): Promise<AuthResponse>;
+  disable(options?: CallOptions): Promise<AuthResponse>;
+  status(options?: CallOptions): Promise<AuthStatusResponse>;
+  /** Gets a token for use elsewhere; open to all. It does not change whom this client calls as. */
+  authenticate(name: string, password: string, options?: CallOptions): Promise<AuthenticateResponse>;
+  userAdd(name: string, password: string, options?: UserAddOptions & CallOptions): Promise<AuthResponse>;
+  /** Every user may ask about itself. */
+  userGet(name: string, options?: CallOptions): Promise<UserGetResponse>;
+  userList(options?: CallOptions): Promise<UserListResponse>;
+  userDelete(name: string, options?: CallOptions): Promise<AuthResponse>;
+  /** Ends the user's tokens. Its clients must connect again with the new password. */
+  userChangePassword(name: string, password: string, options?: CallOptions): Promise<AuthResponse>;
+  userGrantRole(user: string, role: string, options?: CallOptions): Promise<AuthResponse>;
+  userRevokeRole(user: string, role: string, options?: CallOptions): Promise<AuthResponse>;
+  roleAdd(name: string, options?: CallOptions): Promise<AuthResponse>;
+  /** Every user may ask about its own roles. */
+  roleGet(name: string, options?: CallOptions): Promise<RoleGetResponse>;
+  roleList(options?: CallOptions): Promise<RoleListResponse>;
+  roleDelete(name: string, options?: CallOptions): Promise<AuthResponse>;
+  /** Replaces the role's permission for the same range, if it has one. */
+  roleGrantPermission(
+    role: string,
+    key: Bytes,
+    type: PermissionType,
+    options?: PermissionRange & CallOptions,
+  ): Promise<AuthResponse>;
+  /** The range must be exactly one that was granted. */
+  roleRevokePermission(role: string, key: Bytes, options?: PermissionRange & CallOptions): Promise<AuthResponse>;
+}

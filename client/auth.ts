@@ -1,0 +1,43 @@
+/** The client's methods for users and roles. */
+import type { RequestBody } from '../machines/common/api/operations/registry.js';
+import type { Operation, Request } from '../transport/ports/client-api.js';
+import type { Auth } from './auth-types.js';
+import type { Connection } from './connection/connection.js';
+import { rangeOf } from './convert/requests.js';
+import { call, explainOldLeader, readHeader, rejecting, send } from './operation-call.js';
+import type { CallOptions } from './types.js';
+
+const explain = explainOldLeader('has no users and roles');
+
+export function authOf(connection: Connection): Auth {
+  const read = <Op extends Operation>(op: Op, body: RequestBody<Op>, options?: CallOptions) =>
+    call(connection, op, body, options).catch(explain);
+  const change = <Op extends Operation>(op: Op, body: RequestBody<Op>, options?: CallOptions) =>
+    rejecting(() => send(connection, { op, body } as Request, options, readHeader)).catch(explain);
+  return {
+    enable: (options) => change('auth.enable', {}, options),
+    disable: (options) => change('auth.disable', {}, options),
+    status: (options) => read('auth.status', {}, options),
+    authenticate: (name, password, options) => read('auth.authenticate', { name, password }, options),
+    userAdd: (name, password, options) => {
+      const no_password = options?.noPassword === true;
+      const secret = { password: no_password ? '' : password, hashed_password: '' };
+      return change('auth.useradd', { name, ...secret, options: { no_password } }, options);
+    },
+    userGet: (name, options) => read('auth.userget', { name }, options),
+    userList: (options) => read('auth.userlist', {}, options),
+    userDelete: (name, options) => change('auth.userdelete', { name }, options),
+    userChangePassword: (name, password, options) =>
+      change('auth.userchangepassword', { name, password, hashed_password: '' }, options),
+    userGrantRole: (user, role, options) => change('auth.usergrantrole', { user, role }, options),
+    userRevokeRole: (name, role, options) => change('auth.userrevokerole', { name, role }, options),
+    roleAdd: (name, options) => change('auth.roleadd', { name }, options),
+    roleGet: (role, options) => read('auth.roleget', { role }, options),
+    roleList: (options) => read('auth.rolelist', {}, options),
+    roleDelete: (role, options) => change('auth.roledelete', { role }, options),
+    roleGrantPermission: async (name, key, type, options = {}) =>
+      change('auth.rolegrantpermission', { name, perm: { type, ...rangeOf(key, options) } }, options),
+    roleRevokePermission: async (role, key, options = {}) =>
+      change('auth.rolerevokepermission', { role, ...rangeOf(key, options) }, options),
+  };
+}

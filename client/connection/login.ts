@@ -1,0 +1,60 @@
+/** Logs a client in with its name and password: when it connects, and whenever a member refuses its token. */
+import { isError, type QuorateError } from '../../machines/common/api/errors.js';
+import { ANONYMOUS } from '../../machines/common/api/principal.js';
+import type { Succeeded } from './call.js';
+import { isForeign, isOutcome, refusedUnsent } from './retry-policy.js';
+import { type ConnectionState, fail, type Login } from './state.js';
+import { submit } from './submit.js';
+
+/** Independent of the calls' timeouts, which may be shorter than bcrypt takes. */
+const LOGIN_TIMEOUT_MS = 5_000;
+/** A call or a watcher that is still refused after so many logins gets the refusal. */
+const LOGINS_MAX = 3;
+
+/** The login that could help a refused call or watcher. `first`: `Login.completed` at its first refusal. */
+export const mayLogInAgain = (login: Login, first: number): boolean => login.completed - first < LOGINS_MAX;
+
+/**
+ * Starts a login, unless one is under way. Resolves with the cluster's refusal, which has also failed the calls that
+ * waited. Null: they go on, with a new token or, if auth is disabled or the cluster is away, without one.
+ */
+export function logIn(state: ConnectionState, login: Login): Promise<QuorateError | null> {
+  return (login.pending ??= fetchToken(state, login).then((refusal) => {
+    login.pending = null;
+    if (refusal !== null) failWaiting(state, login, refusal);
+    state.wake();
+    return refusal;
+  }));
+}
+
+async function fetchToken(state: ConnectionState, login: Login): Promise<QuorateError | null> {
+  try {
+    const answer = await authenticate(state, login);
+    if (!('result' in answer) || answer.result.op !== 'auth.authenticate') return null;
+    login.principal.token = answer.result.body.token;
+  } catch (thrown) {
+    const error = thrown as QuorateError;
+    if (!isError(error, 'AuthNotEnabled')) return isOutcome(error) && !isForeign(error) ? error : null;
+    login.principal.token = '';
+  }
+  login.completed++;
+  return null;
+}
+
+const authenticate = (state: ConnectionState, login: Login): Promise<Succeeded> =>
+  new Promise((succeed, fail) => {
+    login.call = submit(state, {
+      request: { op: 'auth.authenticate', body: { name: login.name, password: login.password } },
+      write: false,
+      destination: { type: 'single', op: 'auth.authenticate', member: undefined },
+      options: { timeoutMs: LOGIN_TIMEOUT_MS, principal: ANONYMOUS },
+      succeed,
+      fail,
+    });
+  });
+
+function failWaiting(state: ConnectionState, login: Login, refusal: QuorateError): void {
+  for (const call of state.calls.values()) {
+    if (call.principal === login.principal && call.attempt === null) fail(state, call, refusedUnsent(call, refusal));
+  }
+}

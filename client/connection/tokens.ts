@@ -1,0 +1,19 @@
+/** The token that is sent for a principal, and the errors that ask for another one. */
+import { errorOf, isError, type QuorateError } from '../../machines/common/api/errors.js';
+import type { Principal } from '../../machines/common/api/principal.js';
+import { isOwnToken } from '../../machines/common/auth/tokens.js';
+
+/** Empty: none. Only a node with users makes tokens of our form, so a node without them never sees the field. */
+export function tokenToSend(principal: Principal): string {
+  const token = principal.type === 'token' ? principal.token : '';
+  return token !== '' && isOwnToken(token) ? token : '';
+}
+
+export const needsLogin = (error: unknown): boolean =>
+  isError(error, 'UserEmpty') || isError(error, 'InvalidAuthToken');
+
+/** A token of another form was not sent, so the node took its caller for anonymous. */
+export const errorFor = (principal: Principal, error: QuorateError): QuorateError =>
+  isError(error, 'UserEmpty') && principal.type === 'token' && principal.token !== '' && tokenToSend(principal) === ''
+    ? errorOf('InvalidAuthToken')
+    : error;
