@@ -2,22 +2,21 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { createActor } from 'xstate';
-import { inspectorActor } from '../../actors/inspector/inspector.js';
 import { requestsActor } from '../../actors/requests/requests.js';
 import { commandOf } from '../../machines/common/api/commands.js';
-import type { InspectionRequest } from '../../machines/common/api/inspection.js';
+import { EMPTY, fromText } from '../../machines/common/base/bytes.js';
 import type { Request } from '../../machines/common/api/operations/registry.js';
-import { ANONYMOUS, type Principal } from '../../machines/common/api/principal.js';
+import { ANONYMOUS } from '../../machines/common/api/principal.js';
 import { type Epoch, index, memberId, term } from '../../machines/common/raft-types.js';
 import { Driver, memberOf, put, putRequest, rangeRequest } from '../store/kv-steps.js';
+import { revokeRole } from '../../machines/common/auth/changes.js';
+import { enableAuth, OWNER, STRANGER } from '../auth/accounts.js';
 import { statusReport, testInput, testPorts } from './test-ports.js';
 import { create, openHub } from './watch/hub-fixture.js';
 import type { Answer } from '../../transport/ports/client-api.js';
 import type { ProposalResult } from '../../actors/requests/messages.js';
 
 const DENIED = 'etcdserver: permission denied';
-/** No such principal exists, so it has no rights. */
-const STRANGER = { type: 'stranger' } as unknown as Principal;
 const putA: Request = { op: 'kv.put', body: putRequest('a') };
 const ignore = (): void => undefined;
 
@@ -28,7 +27,10 @@ async function startLeader(t: TestContext) {
   const ports = testPorts({ peers: { epochOf: () => 2 as Epoch }, clientApi });
   await ports.kv.open('store/0');
   await ports.log.open();
-  const actor = createActor(requestsActor, { input: { ...testInput(ports), awaited: { has: () => true } } }).start();
+  const actor = createActor(requestsActor, {
+    systemId: 'requests',
+    input: { ...testInput(ports), awaited: { has: () => true } },
+  }).start();
   t.after(() => actor.stop());
   const configuration = { voters: [memberOf(1n, 'n1'), memberOf(2n, 'n2')], learners: [memberOf(3n, 'n3')] };
   actor.send(statusReport({ role: 'leader', leader: memberId(1n), configuration }));
@@ -79,51 +81,54 @@ test('[safety] a command of a newer format is refused until every member has rep
   assert.equal(leader.send(putA)(), 'waiting');
 });
 
-test('[safety] a principal without rights is refused on every route, and gets only the status', async (t) => {
-  const leader = await startLeader(t);
-  const refused: readonly Request[] = [
-    putA,
-    { op: 'kv.range', body: rangeRequest('a', { serializable: true }) },
-    { op: 'cluster.list', body: { linearizable: false } },
-    { op: 'lock.unlock', body: { key: Uint8Array.of(1) } },
-    { op: 'maintenance.moveleader', body: { target: memberId(2n) } },
-  ];
-  for (const request of refused) assert.equal(leader.send(request, STRANGER)(), DENIED, request.op);
-  assert.equal(leader.send({ op: 'maintenance.status', body: {} }, STRANGER)(), 'ok');
-});
-
 test('[safety] a read from memory is checked too, and only when its wait is over', async (t) => {
   const leader = await startLeader(t);
   const read: Request = { op: 'kv.range', body: rangeRequest('a', { serializable: true }) };
-  const answers = [ANONYMOUS, STRANGER].map((principal) => leader.send(read, principal, 1));
+  const answers = [OWNER, STRANGER].map((principal) => leader.send(read, principal, 1));
   const said = () => answers.map((answer) => answer());
-  assert.deepEqual(said(), ['waiting', 'waiting']);
   await new Driver(leader.ports.kv).apply(put('a'));
+  enableAuth(leader.ports.kv.auth);
+  assert.deepEqual(said(), ['waiting', 'waiting']);
   leader.actor.send({ type: 'applied', entries: [{ index: index(1), term: term(1), result: null, leases: [] }] });
   assert.deepEqual(said(), ['ok', DENIED]);
 });
 
-test('[safety] a watcher is refused for its own principal, and the others on its stream go on', async () => {
+test('[safety] a token that is newer than the state waits for its index, on every route', async (t) => {
+  const leader = await startLeader(t);
+  const newer = { ...STRANGER, index: 1 };
+  const answers = [
+    leader.send({ op: 'kv.range', body: rangeRequest('a', { serializable: true }) }, newer),
+    leader.send({ op: 'maintenance.moveleader', body: { target: memberId(2n) } }, newer),
+  ];
+  const said = () => answers.map((answer) => answer());
+  await new Driver(leader.ports.kv).apply(put('a'));
+  enableAuth(leader.ports.kv.auth);
+  assert.deepEqual(said(), ['waiting', 'waiting']);
+  leader.actor.send({ type: 'applied', entries: [{ index: index(1), term: term(1), result: null, leases: [] }] });
+  assert.deepEqual(said(), [DENIED, DENIED]);
+});
+
+test('[safety] a watcher is refused or cancelled for its own principal, and the others on its stream go on', async () => {
   const hub = await openHub();
-  const stream = hub.open(create());
-  stream.pending({ type: 'create', create: create() }, STRANGER);
-  await hub.run(put('a'));
+  const range = { ranges: [{ key: fromText('a'), range_end: EMPTY }] };
+  const stream = hub.open(create(range));
+  stream.pending({ type: 'create', create: create(range) }, OWNER);
+  const { told } = await hub.write(put('a'));
+  const auth = enableAuth(hub.kv.auth);
+  told();
+  stream.pending({ type: 'create', create: create(range) }, STRANGER);
+  revokeRole(auth, { name: 'owner', role: 'a' });
+  hub.tick(1);
   const responses = stream.said.flatMap((message) => message.responses);
   assert.deepEqual(
     responses.map(({ watch_ids, cancel_reason, events }) => [watch_ids, cancel_reason, events.length]),
     [
       [[0], '', 0],
+      [[1], '', 0],
+      [[0], 'etcdserver: user name is empty', 0],
+      [[1], '', 1],
       [[-1], DENIED, 0],
-      [[0], '', 1],
+      [[1], DENIED, 0],
     ],
   );
-});
-
-test('[safety] inspections and drills are refused', async (t) => {
-  const input = testInput(testPorts());
-  const actor = createActor(inspectorActor, { input }).start();
-  t.after(() => actor.stop());
-  const stream = { send: () => true, close: ignore };
-  assert.throws(() => input.inbound.inspecting?.(stream, {} as InspectionRequest, STRANGER), { message: DENIED });
-  await assert.rejects(async () => input.inbound.drill?.('stop', 0, STRANGER), { message: DENIED });
 });

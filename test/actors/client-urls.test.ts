@@ -15,7 +15,7 @@ const entry = (member: MemberId, epoch: number, ...urls: readonly string[]): Cli
   member,
   epoch: epoch as Epoch,
   urls,
-  format: 2,
+  format: 3,
 });
 
 /** n1 after its second boot, and the messages it sends. */

@@ -35,6 +35,7 @@ import { replace } from '../model/replace.js';
 import { memoryDisk } from '../store/engine/memory-disk.js';
 import { small } from '../store/log/log-support.js';
 import { Tokens } from '../../actors/auth/tokens.js';
+import { AuthTable } from '../../store/state/auth-table.js';
 import { instantSecrets } from '../../deploy/testing/simulated/instant-secrets.js';
 
 type StatusReport = Extract<Effect, { type: 'reportStatus' }>;
@@ -120,7 +121,8 @@ export const statusReport = (changes: Partial<StatusReport>): StatusReport => ({
 });
 
 /** The changes for a store that need not be opened, because only its status is read. */
-export const storeAt = (at: number): Pick<KvStore, 'status' | 'unflushed_bytes'> => ({
+export const storeAt = (at: number): Pick<KvStore, 'status' | 'unflushed_bytes' | 'auth'> => ({
+  auth: new AuthTable(),
   status: { revision: revision(at), compact_revision: -1, db_size: 0, db_size_in_use: 0, keys: 0 },
   unflushed_bytes: 0,
 });

@@ -8,6 +8,8 @@ import { fromText } from '../../../machines/common/base/bytes.js';
 import { limits } from '../../../machines/common/limits.js';
 import { index, revision, type Term } from '../../../machines/common/raft-types.js';
 import type { FeedBeat, FeedEvent } from '../../../transport/ports/client-api.js';
+import { EVENTS_ROLE } from '../../../machines/common/auth/accounts.js';
+import { enableAuth } from '../../auth/accounts.js';
 import { startedAt, storeAt, testPorts, testSettings } from '../test-ports.js';
 import { manualClock } from '../../client/manual-clock.js';
 
@@ -40,6 +42,7 @@ function startActor(event_feed = true, commit = 0) {
   const send = (message: EventFeedMessage): void => actor.send(message);
   return {
     clientApi,
+    auth: ports.kv.auth,
     turns,
     open: (term: number) => send({ type: 'startServing', term: term as Term }),
     close: (term: number) => send({ type: 'stopServing', term: term as Term }),
@@ -153,4 +156,18 @@ test('without --event-feed nothing is published', () => {
   actor.write(11, 'a');
   actor.tick(5_000);
   assert.deepEqual(actor.heard(), []);
+});
+
+test('[safety] with auth enabled, only the keys that the events role may read are published, without a gap', () => {
+  for (const [role, expected] of [
+    ['another', []],
+    [EVENTS_ROLE, ['put a1 2 11.0 [1]', 'put a2 2 11.2 [2]']],
+  ] as const) {
+    const feed = startActor();
+    feed.open(2);
+    feed.heard();
+    enableAuth(feed.auth, role);
+    feed.write(11, 'a1', 'b', 'a2');
+    assert.deepEqual(feed.heard(), expected);
+  }
 });
