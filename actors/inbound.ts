@@ -19,6 +19,10 @@ export interface InboundHandlers {
   isInspected: (() => boolean) | null;
   /** Replaces a valid token by its user. [safety] Every principal from outside passes through it. */
   identify: (principal: Principal) => Principal;
+  /** The log format that a new member must know; null while that is not known. */
+  formatNeeded: () => number | null;
+  /** False while the state is so incomplete that it may show auth as off although it is on. */
+  knowsRights: () => boolean;
   drill: ClientApiHandlers['drill'] | null;
   readonly drills: boolean;
   /** Statistics, read synchronously by service discovery and metrics. */
@@ -50,6 +54,8 @@ export const newInboundHandlers = ({ clock, logger, drill }: NodePorts, leaderKn
   inspecting: null,
   isInspected: null,
   identify: (principal) => principal,
+  formatNeeded: () => null,
+  knowsRights: () => false,
   drill: null,
   drills: drill !== null,
   watches: null,
@@ -101,13 +107,15 @@ export const clientApiHandlers = (inbound: InboundHandlers): ClientApiHandlers =
     return { gone: () => listener.gone(), received: (request, by) => listener.received(request, inbound.identify(by)) };
   },
   inspecting: (stream, request, principal) => {
-    if (inbound.inspecting) return inbound.inspecting(stream, request, inbound.identify(principal));
-    throw errorOf('NoLeader');
+    if (!inbound.inspecting) throw errorOf('NoLeader');
+    if (!inbound.knowsRights()) throw errorOf('CatchingUp');
+    return inbound.inspecting(stream, request, inbound.identify(principal));
   },
   drills: inbound.drills,
   drill: async (drill, for_ms, principal) => {
-    if (inbound.drill) return inbound.drill(drill, for_ms, inbound.identify(principal));
-    throw errorOf('NoLeader');
+    if (!inbound.drill) throw errorOf('NoLeader');
+    if (!inbound.knowsRights()) throw errorOf('CatchingUp');
+    return inbound.drill(drill, for_ms, inbound.identify(principal));
   },
   link: (state) => inbound.clientApi?.link(state),
   stats: () => serviceStatsOf(inbound.stats?.() ?? null),

@@ -1,5 +1,6 @@
 /** The revision store: a member's replicated state on an Engine. It joins apply/, read/, state/ and snapshot/. */
 import { invariant } from '../machines/common/base/invariant.js';
+import { hasStarted } from '../machines/common/api/members.js';
 import { limits } from '../machines/common/limits.js';
 import type { Clock } from '../machines/common/base/clock.js';
 import type { ClusterId, Entry, Index, Revision } from '../machines/common/raft-types.js';
@@ -147,6 +148,9 @@ export class MvccStore implements KvStore {
   get auth(): KvStore['auth'] {
     return this.#open().auth;
   }
+
+  readonly hashAuth: KvStore['hashAuth'] = (index) => this.#open().auth.hashAt(index);
+  readonly hasAdmitted: KvStore['hasAdmitted'] = (id) => hasStarted(this.#open().applied_configuration, id);
 
   get leases(): LeaseView {
     return this.#open().leases;

@@ -33,6 +33,7 @@ import type {
   SnapshotMark,
   Term,
 } from '../machines/common/raft-types.js';
+import type { AuthHash } from '../machines/common/api/status.js';
 import type { Accounts } from '../machines/common/auth/accounts.js';
 
 /* ---- backup files ------------------------------------------------------------------------------------------------- */
@@ -310,6 +311,10 @@ export interface KvStore {
   readonly leases: LeaseView;
   /** The users and roles as applied. */
   readonly auth: Accounts;
+  /** Their hash at a log index, or at a later one if they may have changed since. Null before that index is flushed. */
+  hashAuth(index: number): AuthHash | null;
+  /** Whether the entry that took this member in is applied. An earlier state may be from before auth was enabled. */
+  hasAdmitted(member: MemberId): boolean;
   /** The keys attached to a lease in the applied state, in order. */
   leaseKeys(id: bigint): Promise<readonly Uint8Array[]>;
   /** The flushed events. Throws QuorateError (Compacted, or too large). */

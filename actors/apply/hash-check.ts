@@ -1,16 +1,16 @@
 /**
- * The actor that compares this member's state with the others'. The leader begins a comparison; each member sends its
+ * The actor that compares this member's state with the others'. In a comparison each member sends its
  * hash to all, and judges for itself. One that differs from an agreeing majority has its state replaced.
  */
 import { fromCallback } from 'xstate';
-import { findingOf, noComparison, receiveHash, type Finding } from '../../machines/hash-check.js';
+import { type Comparison, findingOf, noComparison, receiveHash, type Finding } from '../../machines/hash-check.js';
 import { QuorateError } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
 import type { StateHash } from '../../machines/common/api/status.js';
 import type { Configuration, MemberId } from '../../machines/common/raft-types.js';
 import { DamagedStateError } from '../../store/errors.js';
 import type { Self } from '../../transport/ports/peers.js';
-import { failIn, post } from '../dispatch.js';
+import { failIn, post, type System } from '../dispatch.js';
 import type { HashCheckMessage } from './messages.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 
@@ -21,74 +21,121 @@ export interface HashCheckInput {
   readonly configuration: Configuration;
 }
 
-export const hashCheckActor = fromCallback<HashCheckMessage, HashCheckInput>(({ receive, input, system }) => {
-  const { kv, clock, peers, logger } = input.ports;
-  const own = input.self.member.id;
-  const rest_ms = input.settings.hash_check_ms;
-  let voters = idsOf(input.configuration);
-  let leads = false;
-  let comparison = noComparison;
-  let finding: Finding = 'agreed';
-  let begun_ms = clock.now_ms();
-  let compacted = kv.status.compact_revision;
+interface HashCheckState extends HashCheckInput {
+  readonly system: System;
+  voters: readonly MemberId[];
+  leads: boolean;
+  readonly comparisons: Record<Part, Comparison>;
+  readonly findings: Record<Part, Finding>;
+  /** This member's last report. */
+  report: StateHash;
+  /** When the last comparison of each part was begun here. */
+  readonly begun_ms: Record<Part, number>;
+  compacted: number;
   /** The revision that is being hashed here, or was last. */
-  let hashed = 0;
+  hashed: number;
+}
 
-  const judge = (): void => {
-    const found = findingOf(comparison, voters, own);
-    if (found === 'open' || found === finding) return;
-    finding = found;
-    const { revision } = comparison;
-    if (found === 'split') logger.error('the members’ states differ, and no majority agrees', { revision });
-    post(system, 'requests', { type: 'stateUpdated', update: { corrupt: found === 'split' } });
-    post(system, 'backupSchedule', { type: 'compared', corrupt: found === 'split' });
-    if (found !== 'wrong') return;
-    const why = `at revision ${revision} it is not what a majority of the members has`;
-    failIn(system, 'requests')(new DamagedStateError(`store: ${why}`));
+/** Keys are compared at a revision, users and roles at a log index. */
+type Part = 'keys' | 'auth';
+
+export const hashCheckActor = fromCallback<HashCheckMessage, HashCheckInput>(({ receive, input, system }) => {
+  const now_ms = input.ports.clock.now_ms();
+  const state: HashCheckState = {
+    ...input,
+    system,
+    voters: idsOf(input.configuration),
+    leads: false,
+    comparisons: { keys: noComparison, auth: noComparison },
+    findings: { keys: 'agreed', auth: 'agreed' },
+    report: { revision: 0, compact_revision: -1, hash: 0 },
+    begun_ms: { keys: now_ms, auth: now_ms },
+    compacted: input.ports.kv.status.compact_revision,
+    hashed: 0,
   };
-
-  const note = (from: MemberId, stateHash: StateHash): void => {
-    comparison = receiveHash(comparison, from, stateHash);
-    judge();
-  };
-
-  /** Sends this member's hash to the others. If the revision is compacted here, it skips this comparison. */
-  const broadcastHash = async (wanted: number): Promise<void> => {
-    hashed = wanted;
-    try {
-      const { hash, hash_revision: revision, compact_revision } = await kv.hashKv(wanted);
-      const stateHash = { revision, compact_revision, hash };
-      const others = voters.filter((voter) => voter !== own);
-      peers.sendHash(others, stateHash);
-      note(own, stateHash);
-    } catch (error) {
-      if (error instanceof QuorateError) return;
-      failIn(system, 'requests')(error);
-    }
-  };
-
   receive((message) => {
     switch (message.type) {
       case 'reportStatus':
-        voters = idsOf(message.configuration);
-        leads = message.role === 'leader';
+        state.voters = idsOf(message.configuration);
+        state.leads = message.role === 'leader';
         return;
       case 'hashed':
-        return note(message.from, message.report);
-      case 'tick': {
-        const { revision, compact_revision } = kv.status;
-        // Join a comparison that another member began, once this one has reached its revision.
-        if (comparison.revision > hashed && revision >= comparison.revision) void broadcastHash(comparison.revision);
-        if (!leads || voters.length < 2 || rest_ms === 0) return;
-        const since_ms = message.now_ms - begun_ms;
-        const isDue = since_ms >= rest_ms || (compact_revision > compacted && since_ms >= limits.hash_check_rest_ms);
-        if (!isDue || revision <= hashed) return;
-        begun_ms = message.now_ms;
-        compacted = compact_revision;
-        void broadcastHash(revision);
-      }
+        return note(state, message.from, message.report);
+      case 'tick':
+        compareKeys(state, message.now_ms);
+        return compareAuth(state, message.now_ms);
     }
   });
 });
+
+function compareKeys(state: HashCheckState, now_ms: number): void {
+  const { revision, compact_revision } = state.ports.kv.status;
+  const rest_ms = state.settings.hash_check_ms;
+  const wanted = state.comparisons.keys.revision;
+  // Join a comparison that another member began, once this one has reached its revision.
+  if (wanted > state.hashed && revision >= wanted) void hashKeys(state, wanted);
+  if (!state.leads || state.voters.length < 2 || rest_ms === 0) return;
+  const since_ms = now_ms - state.begun_ms.keys;
+  const isDue = since_ms >= rest_ms || (compact_revision > state.compacted && since_ms >= limits.hash_check_rest_ms);
+  if (!isDue || revision <= state.hashed) return;
+  state.begun_ms.keys = now_ms;
+  state.compacted = compact_revision;
+  void hashKeys(state, revision);
+}
+
+/** If the revision is compacted here, this member skips the comparison. */
+async function hashKeys(state: HashCheckState, wanted: number): Promise<void> {
+  state.hashed = wanted;
+  try {
+    const { hash, hash_revision: revision, compact_revision } = await state.ports.kv.hashKv(wanted);
+    broadcast(state, { revision, compact_revision, hash });
+  } catch (error) {
+    if (!(error instanceof QuorateError)) failIn(state.system, 'requests')(error);
+  }
+}
+
+/** [safety] Every voter that has users begins comparisons: the leader may be the member that lacks them. */
+function compareAuth(state: HashCheckState, now_ms: number): void {
+  const { ports, settings, voters, self, report } = state;
+  const wanted = state.comparisons.auth.revision;
+  const isDue =
+    ports.kv.auth.isInUse && settings.hash_check_ms > 0 && now_ms - state.begun_ms.auth >= settings.hash_check_ms;
+  if (!isDue && wanted <= (report.auth?.index ?? 0)) return;
+  const auth = voters.length > 1 && voters.includes(self.member.id) && ports.kv.hashAuth(Math.max(wanted, 1));
+  if (!auth) return;
+  state.begun_ms.auth = now_ms;
+  broadcast(state, { auth });
+}
+
+function broadcast(state: HashCheckState, news: Partial<StateHash>): void {
+  const own = state.self.member.id;
+  const others = state.voters.filter((voter) => voter !== own);
+  state.report = { ...state.report, ...news };
+  state.ports.peers.sendHash(others, state.report);
+  note(state, own, state.report);
+}
+
+function note(state: HashCheckState, from: MemberId, report: StateHash): void {
+  const { auth } = report;
+  judge(state, 'keys', from, report);
+  if (auth !== undefined) judge(state, 'auth', from, { revision: auth.index, compact_revision: -1, hash: auth.hash });
+}
+
+function judge(state: HashCheckState, part: Part, from: MemberId, report: StateHash): void {
+  const { comparisons, findings, system } = state;
+  comparisons[part] = receiveHash(comparisons[part], from, report);
+  const found = findingOf(comparisons[part], state.voters, state.self.member.id);
+  if (found === 'open' || found === findings[part]) return;
+  findings[part] = found;
+  const { revision } = comparisons[part];
+  const fields = part === 'keys' ? { revision } : { users_at_index: revision };
+  if (found === 'split') state.ports.logger.error('the members’ states differ, and no majority agrees', fields);
+  const corrupt = Object.values(findings).includes('split');
+  post(system, 'requests', { type: 'stateUpdated', update: { corrupt } });
+  post(system, 'backupSchedule', { type: 'compared', corrupt });
+  if (found !== 'wrong') return;
+  const what = part === 'keys' ? `at revision ${revision} it is` : `at entry ${revision} its users and roles are`;
+  failIn(system, 'requests')(new DamagedStateError(`store: ${what} not what a majority of the members has`));
+}
 
 const idsOf = ({ voters }: Configuration): readonly MemberId[] => voters.map(({ id }) => id);

@@ -17,6 +17,7 @@ import { membersKnowing } from '../../machines/format-gate.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 import type { ClientAddresses, Self } from '../../transport/ports/peers.js';
 import type { System } from '../dispatch.js';
+import type { InboundHandlers } from '../inbound.js';
 import type { LogThrottle } from '../stats/log-throttle.js';
 import { advertisedUrls } from './member-list.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
@@ -27,6 +28,7 @@ export interface MembersInput {
   readonly settings: NodeSettings;
   readonly self: Self;
   readonly cluster: ClusterId;
+  readonly inbound: Pick<InboundHandlers, 'formatNeeded'>;
 }
 
 export interface Caller {
@@ -103,6 +105,7 @@ function viewOf(state: MembersState, raft: RaftContext, hasAnswered: (of: Progre
     answered: withSelf(answering),
     caughtUp: withSelf(answering.filter(([, { matchIndex: match }]) => match >= needed)),
     advertised: advertisedUrls(state.reports),
+    format_needed: state.inbound.formatNeeded(),
     capable: membersKnowing(CONFIGURATION_FORMAT, state.reports, state.ports.peers),
   };
 }

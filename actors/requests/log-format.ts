@@ -1,7 +1,7 @@
 /** What a leader may write into the log: formats that every member knows, and a principal once there are users. */
 import { type Author, type CommandBody, formatOf } from '../../machines/common/api/commands.js';
 import { errorOf, type QuorateError } from '../../machines/common/api/errors.js';
-import { membersOf } from '../../machines/common/api/members.js';
+import { CONFIGURATION_FORMAT, membersOf } from '../../machines/common/api/members.js';
 import type { Principal } from '../../machines/common/api/principal.js';
 import { AUTH_FORMAT } from '../../machines/common/auth/accounts.js';
 import { membersKnowing, notCapable, UNGATED_COMMAND_FORMAT } from '../../machines/format-gate.js';
@@ -15,6 +15,12 @@ export function errorInFormat({ memberState, ports }: RequestsState, body: Comma
   const capable = membersKnowing(format, memberState.reports, ports.peers);
   const lacking = membersOf(memberState.raftStatus.configuration).filter(({ id }) => !capable.has(id));
   return lacking.length === 0 ? null : notCapable(format, lacking);
+}
+
+/** [safety] From the moment that the first auth write is admitted, a node that cannot read it may not join. */
+export function formatNeeded({ ports, hasProposedAuth, reads, servingFrom }: RequestsState): number | null {
+  if (hasProposedAuth || ports.kv.auth.isInUse) return AUTH_FORMAT;
+  return reads.applied < servingFrom ? null : CONFIGURATION_FORMAT;
 }
 
 /** [safety] A cluster that never had users logs no principal, so its entries keep their formats. */

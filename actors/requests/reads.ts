@@ -29,6 +29,7 @@ export interface Reads {
     readonly requestFlush: () => void;
   };
   nextId: number;
+  wasAdmitted: boolean;
   /** The state is flushed up to here. */
   flushed: Index;
   /** It is applied in memory up to here. */
@@ -48,6 +49,7 @@ export const openReads = (of: Reads['of']): Reads => ({
   of,
   // [safety] Ids from before a restart are not reused, because an answer to one may still be in flight.
   nextId: bootCount(of.self.epoch) * 2 ** 32 + 1,
+  wasAdmitted: false,
   flushed: of.applied,
   applied: of.applied,
   // Anything known to be committed may have been answered before the restart.
@@ -64,6 +66,10 @@ export function readsWaiting({ inFlight, gathered, waiting, serving }: Reads): n
   if (inFlight.size > 0) for (const batch of inFlight.values()) count += batch.length;
   return count;
 }
+
+/** [safety] A member that began empty passes through states from before its time, in which auth may be off. */
+export const isAdmitted = (reads: Reads): boolean =>
+  (reads.wasAdmitted ||= reads.of.ports.kv.hasAdmitted(reads.of.self.member.id));
 
 /** These read no keys, so they wait for no flush. */
 const withoutState: ReadonlySet<Operation> = new Set(['maintenance.status', 'snapshot.read', 'snapshot.end']);
@@ -182,6 +188,7 @@ function tryToServe(reads: Reads, read: PendingRead): boolean {
   if (read.index > reads.applied) return false;
   const { request, principal } = read.pending;
   try {
+    if (!isAdmitted(reads) && !withoutState.has(request.op)) return false;
     const denied = denial(reads.of.ports.kv, principal, request);
     if (denied !== null && !isHeaderProbe(request)) throw denied;
     const cached =

@@ -15,6 +15,7 @@ import type { OwnProposal, RequestsMessage } from './messages.js';
 import type { RequestsInput } from './input.js';
 import {
   expireReads,
+  isAdmitted,
   isReadIndexDue,
   noteShown,
   openReads,
@@ -39,7 +40,7 @@ import {
 import { RoundDelay } from './round-delay.js';
 import { trackFailures } from './failures.js';
 import { admitAll } from './admit.js';
-import { authorOf, errorInFormat } from './log-format.js';
+import { authorOf, errorInFormat, formatNeeded } from './log-format.js';
 import { Tokens } from '../auth/tokens.js';
 import { MEMBER } from '../../machines/common/api/principal.js';
 import { type RequestsState, requestsWaiting, statusOf } from './state.js';
@@ -90,6 +91,9 @@ export const requestsActor = fromCallback<RequestsMessage, ActorInput>((actor) =
     link: (change) => linkChanged(input.ports.logger, system, 'door', change),
     status: () => statusOf(state),
   };
+  input.inbound.formatNeeded = () => formatNeeded(state);
+  // Auth cannot be enabled without a peer key.
+  input.inbound.knowsRights = () => !tokens.canSign || (isAdmitted(reads) && reads.applied >= input.committed);
   input.awaited.has = (index) => writes.appended.get(index) !== undefined;
   input.inbound.stats = () =>
     nodeStatsOf({
@@ -149,7 +153,10 @@ function handle(state: RequestsState, message: RequestsMessage): void {
       return serveFlushed(reads, message.flushed.index);
     case 'startServing':
       memberState.serving = message.term;
-      state.servingFrom = statusOf(state)?.commit ?? 0;
+      // Not the commit index: Raft's context is still that from before the step that sends this message.
+      state.servingFrom = raftNow(state.system)?.context.noOpIndex ?? 0;
+      // [safety] A proposal of an earlier term may be lost, and a node of an older format may have joined since.
+      state.hasProposedAuth = false;
       beginTransfers(state.transfers);
       return state.ports.clientApi.lead(message.term);
     case 'stopServing':

@@ -21,8 +21,9 @@ export interface RequestsState extends RequestsInput {
   readonly repeats: Repeats;
   readonly reads: Reads;
   readonly transfers: Transfers;
-  /** The commit index at which it last began to serve as leader. */
+  /** The first entry of the term that it serves, or served last. */
   servingFrom: number;
+  /** In that term. */
   hasProposedAuth: boolean;
   flushing: boolean;
   ticks: number;

@@ -25,9 +25,13 @@ export const restoreOptions = {
   },
   'wal-dir': { help: "etcd's write-ahead log, if it is not in member/wal beside member/snap/db", kind: path },
   'discard-auth': {
-    help: 'restore a file that has authentication enabled, without its users and roles',
+    help: "leave out the file's users and roles: every client may read and write",
     kind: yesOrNo,
     preset: false,
+  },
+  'peer-key-file': {
+    ...serveOptions['peer-key-file'],
+    help: "the new cluster's peer key; needed if the file has authentication enabled, because it signs the tokens",
   },
   'rocksdb-package': serveOptions['rocksdb-package'],
   'config-file': { help: 'YAML file with flags as keys, such as that of `quorate serve`', kind: path },

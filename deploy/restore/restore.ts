@@ -76,12 +76,13 @@ async function readInto(
   const before = await versionOf(path);
   const file = await openEtcdFile(path, { hash: values['skip-hash-check'] ? 'ignored' : 'required', scratch });
   try {
-    const warnings = await checkSource(path, file, values);
-    const imported = await importState(file, engine, values['bump-revision'], () => scratch.signal.throwIfAborted());
+    const auth = values['discard-auth'] ? null : file.accounts();
+    const warnings = await checkSource(path, file, auth, values);
+    const imported = await importState({ ...file, auth }, engine, values['bump-revision'], () => scratch.signal.throwIfAborted());
     if ((await versionOf(path)) !== before) {
       throw new ConfigError(`${path} changed while it was read: stop the program that writes it`);
     }
-    return { ...imported, file_revision: file.revision, size_bytes: await engine.size_bytes(), warnings };
+    return { ...imported, auth, file_revision: file.revision, size_bytes: await engine.size_bytes(), warnings };
   } finally {
     await file.close();
   }

@@ -1,6 +1,10 @@
 /** Decides whether an intact etcd file may be restored. */
 import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
+import { ROOT, type User } from '../../machines/common/auth/accounts.js';
+import { isUsableHash } from '../../machines/common/auth/passwords.js';
+import { limits } from '../../machines/common/limits.js';
+import type { FileAccounts } from '../../store/etcd-file/accounts.js';
 import type { EtcdFile } from '../../store/etcd-file/etcd-file.js';
 import { countUnapplied } from '../../store/restore/etcd-wal.js';
 import { ConfigError } from '../options/config.js';
@@ -8,17 +12,17 @@ import type { RestoreValues } from './options.js';
 
 /** Half of the exact integers stay free for the new cluster's writes. */
 const REVISION_MAX = 2 ** 52;
-const USERS_SHOWN = 10;
+const NAMES_SHOWN = 20;
 const CORRUPT = 'etcd had raised the alarm CORRUPT: its members differed, and this file may hold the wrong state';
 
-/** Throws a ConfigError, or returns warnings. */
-export async function checkSource(path: string, file: EtcdFile, values: RestoreValues): Promise<string[]> {
+/** `auth` is what is restored of its users and roles. Throws a ConfigError, or returns warnings. */
+export async function checkSource(path: string, file: EtcdFile, auth: FileAccounts | null, values: RestoreValues): Promise<string[]> {
   const jump = values['bump-revision'];
   if (file.revision + jump > REVISION_MAX) {
     throw new ConfigError(`--bump-revision: ${jump} takes the file's revision ${file.revision} beyond ${REVISION_MAX}`);
   }
   return [
-    ...checkAuth(path, file, values['discard-auth']),
+    ...(auth === null ? warnDiscarded(file) : checkAuth(path, auth, values)),
     ...(file.kind === 'database' ? await checkLog(path, file, values['wal-dir']) : []),
     ...checkHash(path, file),
     ...(file.hasCorruptAlarm() ? [CORRUPT] : []),
@@ -30,19 +34,42 @@ function checkHash(path: string, { kind, hash_matches }: EtcdFile): string[] {
   return hash_matches ? [] : [`${path} does not match its SHA-256: it is damaged, and keys or values may be wrong`];
 }
 
-/** [safety] Data that was behind passwords is opened to all clients only on request. */
-function checkAuth(path: string, file: EtcdFile, discard: boolean): string[] {
+export const listNames = (names: readonly string[]): string =>
+  names
+    .slice(0, NAMES_SHOWN)
+    .map((name) => JSON.stringify(name))
+    .concat(names.length > NAMES_SHOWN ? [`and ${names.length - NAMES_SHOWN} more`] : [])
+    .join(', ') || 'none';
+
+function warnDiscarded(file: EtcdFile): string[] {
   const users = file.users();
-  const shown = users.slice(0, USERS_SHOWN).map((name) => JSON.stringify(name));
-  const names = `users: ${shown.join(', ') || 'none'}${users.length > shown.length ? ', …' : ''}`;
-  if (file.auth_enabled && !discard) {
+  if (!file.auth_enabled && users.length === 0) return [];
+  const names = `users: ${listNames(users)}`;
+  return [`users and roles were not restored (${names}): every client that reaches the cluster may read and write`];
+}
+
+/** [safety] Data that was behind passwords is opened to all clients only on request. */
+function checkAuth(path: string, { enabled, users }: FileAccounts, values: RestoreValues): string[] {
+  const namesOf = (some: readonly User[]): string => listNames(some.map(({ name }) => name));
+  if (enabled && values['peer-key-file'] === undefined) {
     throw new ConfigError(
-      `${path} has authentication enabled (${names}), and this version has no users: every client that reaches the ` +
-        'cluster could read and write all keys. Restrict access as in docs/access.md, then add --discard-auth',
+      `${path} has authentication enabled (users: ${namesOf(users)}), and tokens are signed with the peer key: give ` +
+        'the --peer-key-file of the new cluster. Or add --discard-auth: then every client may read and write all keys',
     );
   }
-  if (!file.auth_enabled && users.length === 0) return [];
-  return [`users and roles were not restored (${names}): every client that reaches the cluster may read and write`];
+  if (enabled && users.find(({ name }) => name === ROOT)?.roles.includes(ROOT) !== true) {
+    throw new ConfigError(
+      `${path} has authentication enabled, but no user root with the role root, so nobody could manage the cluster: ` +
+        'add --discard-auth, and create the users anew',
+    );
+  }
+  const costs = `${limits.bcrypt_cost_min} to ${limits.bcrypt_cost_max}`;
+  const lockedOut = users.filter(({ hash, no_password }) => !no_password && !isUsableHash(hash));
+  if (lockedOut.length === 0) return [];
+  return [
+    `these users cannot log in, because their hash is not one of bcrypt with a cost of ${costs}: ` +
+      `${namesOf(lockedOut)}. Set their passwords with \`quoratectl user passwd\`, root's with --peer-key-file`,
+  ];
 }
 
 /** [safety] A database file that is behind its log lacks writes that may have been acknowledged. */

@@ -2,6 +2,7 @@
 import { hex16 } from '../common/base/bytes.js';
 import { errorOf } from '../common/api/errors.js';
 import { CONFIGURATION_FORMAT, findMember, type JoinRequest, membersOf } from '../common/api/members.js';
+import { AUTH_FORMAT } from '../common/auth/accounts.js';
 import type { Configuration, Member, MemberId } from '../common/raft-types.js';
 import { holdersOf, isUrlOf } from './peer-urls.js';
 import { addLearner, awaitAnswers, isOnlyVoter, namesOf, promote, refuseWith, remove, update } from './plans.js';
@@ -32,12 +33,12 @@ export function planJoin(view: View, node: Member, { format, volunteers, peer_ur
   if (view.removed.includes(node.id) || findMember(configuration, node.id) !== undefined) {
     return refuseWith(`the identity ${hex16(node.id)} was used before: start ${name} on an empty directory`, true);
   }
-  if (format < CONFIGURATION_FORMAT) {
-    return refuseWith(
-      `${name} knows log format ${format}, and the cluster needs ${CONFIGURATION_FORMAT}: upgrade it`,
-      true,
-    );
+  const needed = view.format_needed ?? CONFIGURATION_FORMAT;
+  if (format < needed) {
+    return refuseWith(`${name} knows log format ${format}, and the cluster needs ${needed}: upgrade it`, true);
   }
+  // [safety] An entry that is not applied yet may be the first auth command.
+  if (view.format_needed === null && format < AUTH_FORMAT) return { type: 'wait', error: errorOf('CatchingUp') };
   const announced = announcedFor(configuration, name, peer_urls);
   const holder = membersOf(configuration).find(
     (member) => member.name === name && member !== announced && member.id !== announced?.replaces,

@@ -35,6 +35,8 @@ export interface View {
   readonly caughtUp: ReadonlySet<MemberId>;
   /** The members that have reported, since their last known start, that they know CONFIGURATION_FORMAT. */
   readonly capable: ReadonlySet<MemberId>;
+  /** The log format that a new member must know. Null until this leader has applied its predecessors' entries. */
+  readonly format_needed: number | null;
   /** The peer URLs that running members were started with. They count where the configuration has none. */
   readonly advertised?: ReadonlyMap<MemberId, readonly string[]>;
 }

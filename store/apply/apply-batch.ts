@@ -65,8 +65,10 @@ function commit(state: StoreState, entry: Entry, { result, record, executed }: S
     pending.changes.push(change);
     bytes += limits.key_memory_bytes + pairBytes(change.kv);
   }
-  if (entry.kind === 'configuration')
+  if (entry.kind === 'configuration') {
     pending.configuration = { index: entry.index, configuration: entry.configuration };
+    state.applied_configuration = entry.configuration;
+  }
   // A short command may change many keys, or keep a large value.
   if (entry.kind === 'command') pending.bytes += Math.max(entry.data.length, bytes);
   state.applied_index = pending.index = entry.index;

@@ -3,6 +3,7 @@ import type { Lease } from '../../machines/common/api/leases.js';
 import { limits } from '../../machines/common/limits.js';
 import type { Refuse } from '../bolt/format.js';
 import type { BoltReader } from '../bolt/reader.js';
+import { type FileAccounts, readAccounts } from './accounts.js';
 import { HistoryCursor } from './history-cursor.js';
 import { ALARM_CORRUPT, alarmTags, compactionMarks, isRevisionKey, leaseTags, readNumber } from './layout.js';
 import { FieldReader } from './protobuf.js';
@@ -21,7 +22,9 @@ export interface EtcdContents {
   readonly auth_enabled: boolean;
   /** Whether etcd had found that its members' states differ. */
   hasCorruptAlarm(): boolean;
+  /** The names alone, which can be read from damaged records too. */
   users(): string[];
+  accounts(): FileAccounts | null;
   leases(): Iterable<Lease>;
   history(): HistoryCursor;
   readonly database: BoltReader;
@@ -39,6 +42,7 @@ export function contentsOf(database: BoltReader, refuse: Refuse): EtcdContents {
   const counter = (name: string): number => metaNumber(name, (value) => value.length === 8) ?? 0;
   const mark = (name: string): number => metaNumber(name, (value) => isRevisionKey(value, 0, value.length)) ?? -1;
   const compact_revision = Math.max(...compactionMarks.map(mark));
+  const auth_enabled = database.get('auth', 'authEnabled')?.[0] === 1;
   const last = new HistoryCursor(database.bucket('key')?.lastLeaf ?? [], refuse);
   while (last.next());
   return {
@@ -47,9 +51,10 @@ export function contentsOf(database: BoltReader, refuse: Refuse): EtcdContents {
     consistent_index: counter('consistent_index'),
     term: counter('term'),
     storage_version: database.get('meta', 'storageVersion')?.toString() ?? '',
-    auth_enabled: database.get('auth', 'authEnabled')?.[0] === 1,
+    auth_enabled,
     hasCorruptAlarm: () => [...database.entries('alarm')].some(([alarm]) => kindOfAlarm(alarm) === ALARM_CORRUPT),
     users: () => Array.from(database.entries('authUsers'), ([name]) => name.toString()),
+    accounts: () => readAccounts(database, auth_enabled, refuse),
     leases: () => leasesOf(database, refuse),
     history: () => new HistoryCursor(database.bucket('key')?.leaves ?? [], refuse),
     database,

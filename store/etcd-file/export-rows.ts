@@ -1,9 +1,10 @@
 /** Converts the store's rows to etcd's entries, bytes to bytes, in the buffer of the page that they go into. */
 import type { TreeWriter } from '../bolt/tree-writer.js';
 import { DamagedStateError } from '../errors.js';
-import { leasePrefix, prefixRange } from '../state/keys.js';
+import { authPrefix, leasePrefix, prefixRange } from '../state/keys.js';
 import type { Tables } from '../state/store-state.js';
 import { recordLayout } from '../state/revision-record.js';
+import { putAccount } from './accounts.js';
 import { kvTags, leaseTags, readNumber, readUint32, REVISION_KEY_BYTES, SEPARATOR, TOMBSTONE_MARK } from './layout.js';
 import { writeField } from './protobuf.js';
 
@@ -20,10 +21,21 @@ export interface TableBucket {
   readonly put: (tree: TreeWriter, row: Uint8Array, value: Uint8Array) => void;
 }
 
+const AUTH_BUCKETS = [
+  ['auth', 'm'],
+  ['authRoles', 'r'],
+  ['authUsers', 'u'],
+] as const;
+
 /** As flushed now. etcd has no place for request records. */
-export const bucketsOf = ({ leases }: Tables): Record<keyof Tables, readonly TableBucket[]> => ({
+export const bucketsOf = ({ leases, auth }: Tables): Record<keyof Tables, readonly TableBucket[]> => ({
   requests: [],
-  auth: [],
+  auth: AUTH_BUCKETS.map(([name, kind]) => ({
+    name,
+    range: [Buffer.from(`${authPrefix}${kind}`), Buffer.from(`${authPrefix}${kind}\xff`, 'latin1')],
+    count: auth.countOf(kind),
+    put: putAccount,
+  })),
   leases: [{ name: 'lease', range: prefixRange(leasePrefix), count: leases.flushed_size, put: putLease }],
 });
 

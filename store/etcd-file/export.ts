@@ -162,5 +162,5 @@ async function copyBucket(state: StoreState, { name, rows, count, put }: Bucket,
     copied++;
   };
   while (await visitSlice(state, rows, copy)) await file.step('writing');
-  checkCount(`${name}s`, copied, count);
+  checkCount(name === 'lease' ? 'leases' : `rows for ${name}`, copied, count);
 }

@@ -6,6 +6,8 @@
  *     lease   id:8                                                       →  Lease, in protobuf
  *     alarm   AlarmMember, in protobuf                                   →  nothing
  *     meta    finishedCompactRev, scheduledCompactRev                    →  a revision key
+ *     auth    authEnabled, authRevision                                  →  one byte, a number:8
+ *     authUsers, authRoles   name                                        →  User, Role, in protobuf
  */
 
 export const HASH_BYTES = 32;
@@ -23,6 +25,10 @@ export const compactionMarks = ['finishedCompactRev', 'scheduledCompactRev'] as 
 /** The byte before each protobuf field: its number and wire type. */
 export const kvTags = { key: 0x0a, create: 0x10, mod: 0x18, version: 0x20, value: 0x2a, lease: 0x30 } as const;
 export const leaseTags = { id: 0x08, ttl: 0x10, remaining: 0x18 } as const;
+export const userTags = { name: 0x0a, password: 0x12, role: 0x1a, options: 0x22 } as const;
+export const optionsTags = { no_password: 0x08 } as const;
+export const roleTags = { name: 0x0a, permission: 0x12 } as const;
+export const permissionTags = { type: 0x08, key: 0x12, range_end: 0x1a } as const;
 export const alarmTags = { member: 0x08, kind: 0x10 } as const;
 
 export const ALARM_CORRUPT = 2;

@@ -4,6 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import type { Lease } from '../../machines/common/api/leases.js';
+import type { FileAccounts } from '../etcd-file/accounts.js';
 import type { EtcdFile } from '../etcd-file/etcd-file.js';
 import type { Engine, EngineWrite } from '../engine/ports.js';
 import { EMPTY_MARK, type Mark, page } from '../state/index-journal.js';
@@ -12,15 +13,18 @@ import { numberPartKey, pagePrefix, toLatin1 } from '../state/keys.js';
 import { moveWrites } from '../state/lease-table.js';
 import { withNewIds } from '../state/rebase.js';
 import { decodeRecord, encodeRecord, revisionKey } from '../state/revision-record.js';
-import { type Base, baseKey, EMPTY_BASE, encodeJson, newTables } from '../state/store-state.js';
+import { type Base, baseKey, EMPTY_BASE, encodeJson, FORMAT_WITH_AUTH, newTables } from '../state/store-state.js';
 import { BulkWriter } from './bulk-writer.js';
 import { ChangeList } from './change-list.js';
 import type { ReplicatedTable } from '../state/replicated-table.js';
 
-export type ImportSource = Pick<EtcdFile, 'sha256' | 'revision' | 'compact_revision' | 'leases' | 'history'>;
+export type ImportSource = Pick<EtcdFile, 'sha256' | 'revision' | 'compact_revision' | 'leases' | 'history'> & {
+  /** The users and roles to restore, if any. */
+  readonly auth?: FileAccounts | null;
+};
 
 export interface Imported {
-  /** Equal for equal files and jumps, which give equal states. */
+  /** Equal for equal files, jumps, users and roles, which give equal states. */
   readonly digest: string;
   readonly revision: number;
   readonly keys: number;
@@ -47,7 +51,10 @@ export async function importState(
   revision_jump: number,
   step: () => void,
 ): Promise<Imported> {
-  const digest = createHash('sha256').update(`${file.sha256} ${revision_jump}`).digest('hex').slice(0, 32);
+  const { auth = null } = file;
+  // The file's hash covers its users and roles, but they may be discarded.
+  const restored = `${file.sha256} ${revision_jump}${auth === null ? '' : ' with users and roles'}`;
+  const digest = createHash('sha256').update(restored).digest('hex').slice(0, 32);
   const stored = new Map(Array.from(file.leases(), (lease) => [lease.id, lease]));
   const leases = revision_jump > 0 ? withNewIds(stored.values(), digest) : stored;
   const writer = new BulkWriter(engine, step);
@@ -57,6 +64,9 @@ export async function importState(
     const { keys, detached, ...pages } = await writeKeys(state, engine);
     const tables = newTables();
     for (const lease of leases.values()) tables.leases.set(lease.id, lease);
+    if (auth !== null) tables.auth.setStatus(auth.enabled, auth.revision);
+    for (const user of auth?.users ?? []) tables.auth.setUser(user.name, user);
+    for (const role of auth?.roles ?? []) tables.auth.setRole(role.name, role);
     for (const table of Object.values<ReplicatedTable>(tables)) {
       table.commit(0);
       for (const write of table.flush(0).writes) if (writer.add(write)) await writer.send();
@@ -64,7 +74,8 @@ export async function importState(
     const revision = file.revision + revision_jump;
     // [safety] Clients may have seen revisions that the file lacks. None of them is ever given another meaning.
     const compact_revision = revision_jump > 0 ? revision : file.compact_revision;
-    const base: Base = { ...EMPTY_BASE, ...pages, mark: { ...EMPTY_MARK, ...counts, revision, compact_revision } };
+    const mark = { ...EMPTY_MARK, ...counts, revision, compact_revision };
+    const base: Base = { ...EMPTY_BASE, ...pages, mark, ...(auth !== null && { format: FORMAT_WITH_AUTH }) };
     await writer.drain();
     await engine.write([{ type: 'put', key: baseKey, value: encodeJson(base) }], true);
     return { digest, revision, keys, leases: leases.size, detached };

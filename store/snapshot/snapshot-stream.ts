@@ -19,7 +19,8 @@ import type { EnginePair } from '../engine/ports.js';
 import type { StoreState } from '../state/store-state.js';
 
 export const STREAM_MAGIC = Buffer.from('QUORATE1', 'latin1');
-const STREAM_FORMAT = 1;
+/** [safety] A state with users and roles has format 2, which a build that would overlook them refuses. */
+const formats = { plain: 1, withAuth: 2 } as const;
 export const CHUNK_HEAD = 8;
 export const PAIR_HEAD = 8;
 export const DIGEST_BYTES = 32;
@@ -28,12 +29,14 @@ export interface SnapshotHead extends SnapshotMark {
   readonly cluster: ClusterId;
   readonly cluster_name: string;
   readonly revision: Revision;
+  readonly has_auth?: true;
 }
 
 function encodeSnapshotHead(head: SnapshotHead): Uint8Array {
   const { cluster, cluster_name, revision, index, term } = head;
   const configuration = configurationToTuple(head.configuration);
-  return pack({ format: STREAM_FORMAT, cluster, cluster_name, revision, index, term, configuration });
+  const format = head.has_auth ? formats.withAuth : formats.plain;
+  return pack({ format, cluster, cluster_name, revision, index, term, configuration });
 }
 
 export function decodeSnapshotHead(bytes: Uint8Array): SnapshotHead {
@@ -41,8 +44,9 @@ export function decodeSnapshotHead(bytes: Uint8Array): SnapshotHead {
   if (typeof value !== 'object' || value === null) return refuse('snapshot head', 'a map', value);
   const fields = value as Record<string, unknown>;
   const format = count(fields['format'], 'snapshot head.format');
-  if (format !== STREAM_FORMAT) throw new UnknownVersionError('snapshot', format, STREAM_FORMAT);
+  if (format < formats.plain || format > formats.withAuth) throw new UnknownVersionError('snapshot', format, formats.withAuth);
   return {
+    ...(format === formats.withAuth && { has_auth: true }),
     cluster: id64(fields['cluster'], 'snapshot head.cluster') as ClusterId,
     cluster_name: text(fields['cluster_name'], 'snapshot head.cluster_name'),
     revision: count(fields['revision'], 'snapshot head.revision') as Revision,
@@ -150,6 +154,7 @@ export async function streamOf(
       index: state.flushed.index as Index,
       term: state.flushed.term as Term,
       configuration: state.configuration.configuration,
+      ...(state.auth.hasRows && { has_auth: true as const }),
     },
     pages: state.engine.iterate(Uint8Array.of(0), AFTER_EVERY_KEY)[Symbol.asyncIterator](),
   }));

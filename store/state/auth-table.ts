@@ -5,6 +5,8 @@
  *     u r <name>                role, as JSON
  *     u u <name>                user, as JSON
  */
+import { crc32c } from '@node-rs/crc32';
+import type { AuthHash } from '../../machines/common/api/status.js';
 import { FIRST_AUTH_REVISION, type Permission, type Role, type User } from '../../machines/common/auth/accounts.js';
 import type { WritableAccounts } from '../../machines/common/auth/accounts.js';
 import type { Engine, EngineWrite } from '../engine/ports.js';
@@ -23,9 +25,28 @@ export class AuthTable implements ReplicatedTable, WritableAccounts {
   readonly users = new Map<string, User>();
   readonly roles = new Map<string, Role>();
   bytes = 0;
-  readonly #sizes = new Map<string, number>();
+  /** The rows that a flush has taken. */
+  readonly #stored = new Map<string, { readonly bytes: number; readonly checksum: number }>();
+  /** The sum of their checksums. They are the same at all log indexes from `from` to `to`. */
+  readonly #sum = { hash: 0, from: 0, to: 0 };
   #changed: Rows | null = null;
   readonly #unflushed: { readonly index: number; readonly rows: Rows }[] = [];
+
+  /** Whether a flush has taken the first auth command. */
+  get hasRows(): boolean {
+    return this.#stored.size > 0;
+  }
+
+  /** How many rows of this kind the engine holds. */
+  countOf(kind: 'm' | 'r' | 'u'): number {
+    return [...this.#stored.keys()].filter((name) => name.startsWith(kind)).length;
+  }
+
+  /** At `index`, or at a later one if the rows may have changed since. Null before that index is flushed. */
+  hashAt(index: number): AuthHash | null {
+    const { hash, from, to } = this.#sum;
+    return index > to ? null : { index: Math.max(index, from), hash };
+  }
 
   setStatus(enabled: boolean, revision: number): void {
     this.#change('m', { enabled, revision });
@@ -39,12 +60,13 @@ export class AuthTable implements ReplicatedTable, WritableAccounts {
     this.#change(`r${name}`, role);
   }
 
-  async load(engine: Engine): Promise<void> {
+  async load(engine: Engine, index: number): Promise<void> {
+    this.#sum.from = this.#sum.to = index;
     for await (const rows of engine.iterate(...prefixRange(authPrefix), PAGE_BYTES)) {
       for (const [key, value] of rows) {
         const name = Buffer.from(key).toString('utf8', 1);
         this.#set(name, decodeRow(name, value));
-        this.#count(name, value.length);
+        this.#count(name, value);
       }
     }
   }
@@ -59,9 +81,11 @@ export class AuthTable implements ReplicatedTable, WritableAccounts {
     const writes = [...new Map(entries.flatMap(({ rows }) => [...rows]))].map(([name, row]): EngineWrite => {
       const key = Buffer.from(`${authPrefix}${name}`);
       const value = row === null ? null : encodeRow(row);
-      this.#count(name, value?.length ?? null);
+      this.#count(name, value);
       return value === null ? { type: 'delete', key } : { type: 'put', key, value };
     });
+    this.#sum.from = entries.at(-1)?.index ?? this.#sum.from;
+    this.#sum.to = index;
     return { writes, done: () => undefined };
   }
 
@@ -83,11 +107,13 @@ export class AuthTable implements ReplicatedTable, WritableAccounts {
     this.generation = {};
   }
 
-  #count(name: string, value_bytes: number | null): void {
-    this.bytes -= this.#sizes.get(name) ?? 0;
-    if (value_bytes === null) return void this.#sizes.delete(name);
-    this.#sizes.set(name, name.length + value_bytes + ROW_BYTES);
-    this.bytes += name.length + value_bytes + ROW_BYTES;
+  #count(name: string, value: Uint8Array | null): void {
+    const old = this.#stored.get(name);
+    const row = value && { bytes: name.length + value.length + ROW_BYTES, checksum: crc32c(value, crc32c(name)) };
+    if (row === null) this.#stored.delete(name);
+    else this.#stored.set(name, row);
+    this.bytes += (row?.bytes ?? 0) - (old?.bytes ?? 0);
+    this.#sum.hash = (this.#sum.hash + (row?.checksum ?? 0) - (old?.checksum ?? 0)) >>> 0;
   }
 }
 
@@ -99,7 +125,8 @@ function encodeRow(row: Status | User | Role): Buffer {
   return Buffer.from(JSON.stringify(permissions));
 }
 
-function decodeRow(row: string, value: Uint8Array): Status | User | Role {
+/** `row` is the key without the table's prefix. */
+export function decodeRow(row: string, value: Uint8Array): Status | User | Role {
   const [name, values] = [row.slice(1), JSON.parse(Buffer.from(value).toString()) as unknown];
   if (row === 'm') {
     const [enabled, revision] = values as [boolean, number];

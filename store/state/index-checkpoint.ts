@@ -47,7 +47,7 @@ export async function checkpointIndex(state: StoreState, clock: Clock): Promise<
   }
   await state.inTurn(async () => {
     if (state.closed) return;
-    const base: Base = { format: 1, mark, generation, pages, page_bytes, pages_to: state.flushed.index };
+    const base: Base = { ...state.base, mark, generation, pages, page_bytes, pages_to: state.flushed.index };
     const switched: EngineWrite[] = [{ type: 'put', key: baseKey, value: encodeJson(base) }];
     // [safety] Synced, after all its pages in the same log: from here on the chain begins at `mark`.
     await state.engine.write(switched, true);

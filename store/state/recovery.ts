@@ -20,6 +20,7 @@ import {
   decodeJson,
   decodeStoredConfiguration,
   EMPTY_BASE,
+  FORMAT_WITH_AUTH,
   makeQueue,
   newTables,
   NOT_CONFIGURED,
@@ -42,6 +43,7 @@ export async function recoverState(
   const named = newTables();
   const tables: readonly ReplicatedTable[] = Object.values(named);
   for (const table of tables) await table.load(engine, flushed.index);
+  const configuration = configurationRow === undefined ? NOT_CONFIGURED : decodeStoredConfiguration(configurationRow);
   const cache = makeValueCache(limits.value_cache_bytes);
   const budget = makeReadBudget(clock, {
     read_bytes_max: limits.read_bytes_max,
@@ -57,13 +59,14 @@ export async function recoverState(
     pace: makePace(clock),
     memory_bytes_max,
     applied_index: flushed.index,
+    applied_configuration: configuration.configuration,
     cache,
     ranges: new RangeCache(index, cache, limits.range_cache_bytes),
     budget,
     fetches: new Map(),
     fetch_count: 0,
     ...readCompactionRow(compactionRow, flushed),
-    configuration: configurationRow === undefined ? NOT_CONFIGURED : decodeStoredConfiguration(configurationRow),
+    configuration,
     base,
     journal_bytes,
     sweepHolds: new Set(),
@@ -74,9 +77,9 @@ export async function recoverState(
 
 function readBase(row: Uint8Array): Base {
   const base = decodeJson(row) as Base;
-  if ((base.format as number) === 1) return base;
+  if ([1, FORMAT_WITH_AUTH].includes(base.format)) return base;
   throw new DirectoryError(
-    `the store has format ${String(base.format)}; this build knows format 1: start a newer build`,
+    `the store has format ${String(base.format)}; this build knows format ${FORMAT_WITH_AUTH}: start a newer build`,
   );
 }
 

@@ -17,9 +17,15 @@ import type { RangeCache } from './range-cache.js';
 import type { ReplicatedTable } from './replicated-table.js';
 import { AuthTable } from './auth-table.js';
 
+/**
+ * [safety] The format of a state from its first auth command on. An earlier build would overlook the users and roles,
+ * and serve everybody. Format 2 is not a state's: it is the engine's, for its checksums.
+ */
+export const FORMAT_WITH_AUTH = 3;
+
 /** Where the chain begins: everything up to `mark` is in the pages of `generation`. */
 export interface Base {
-  readonly format: 1;
+  readonly format: 1 | typeof FORMAT_WITH_AUTH;
   readonly mark: Mark;
   readonly generation: number;
   readonly pages: number;
@@ -57,6 +63,8 @@ export interface StoreState extends Tables {
   readonly memory_bytes_max: number;
   /** The last entry applied, flushed or not. */
   applied_index: number;
+  /** The membership at that entry. */
+  applied_configuration: Configuration;
   readonly cache: ValueCache;
   readonly ranges: RangeCache;
   readonly budget: ReadBudget;

@@ -10,7 +10,8 @@ import type { FlushResult } from '../ports.js';
 import type { EngineWrite } from '../engine/ports.js';
 import type { TableFlush } from './replicated-table.js';
 import { type Change, encodeRecord, eventOf, revisionKey } from './revision-record.js';
-import { configurationKey, encodeStoredConfiguration, type StoreState } from './store-state.js';
+import { type Base, baseKey, configurationKey, encodeJson, encodeStoredConfiguration } from './store-state.js';
+import { FORMAT_WITH_AUTH, type StoreState } from './store-state.js';
 
 export interface Pending {
   readonly changes: Change[];
@@ -50,16 +51,19 @@ async function* slicesOf({ pace }: StoreState, changes: readonly Change[]): Asyn
 /** What a batch leads to. */
 export interface WrittenBatch {
   readonly mark: Mark;
+  readonly base: Base;
   readonly journal_bytes: number;
   readonly tables: readonly TableFlush[];
 }
 
-/** [safety] One synced batch: data, link, tables; all of it or none of it. Call it in turn. */
+/** [safety] One synced batch: data, link, tables, format; all of it or none of it. Call it in turn. */
 export async function writeBatch(state: StoreState, pending: Pending): Promise<WrittenBatch> {
   const { index, term, revision, compact_revision, changes } = pending;
   const { records, record_bytes } = state.flushed;
   const mark = { index, term, revision, compact_revision, records: records + changes.length, record_bytes };
   const tables = state.tables.map((table) => table.flush(index));
+  const raisesFormat = state.auth.hasRows && state.base.format !== FORMAT_WITH_AUTH;
+  const base: Base = raisesFormat ? { ...state.base, format: FORMAT_WITH_AUTH } : state.base;
   let journal_bytes = 0;
   async function* pages(): AsyncGenerator<readonly EngineWrite[]> {
     const journal: Buffer[] = [];
@@ -76,10 +80,11 @@ export async function writeBatch(state: StoreState, pending: Pending): Promise<W
     }
     const link = encodeLink(state.flushed.index, mark, journal);
     journal_bytes = link.length;
+    if (raisesFormat) yield [{ type: 'put', key: baseKey, value: encodeJson(base) }];
     yield otherWrites(tables, pending, link);
   }
   await state.engine.write(pages(), true);
-  return { mark, journal_bytes, tables };
+  return { mark, base, journal_bytes, tables };
 }
 
 function otherWrites(tables: readonly TableFlush[], pending: Pending, link: Buffer): readonly EngineWrite[] {
@@ -99,7 +104,7 @@ function otherWrites(tables: readonly TableFlush[], pending: Pending, link: Buff
 export async function makeVisible(
   state: StoreState,
   pending: Pending,
-  { mark, journal_bytes, tables }: WrittenBatch,
+  { mark, base, journal_bytes, tables }: WrittenBatch,
 ): Promise<FlushResult> {
   const events: RevisionOfEvents[] = [];
   for await (const some of slicesOf(state, pending.changes)) {
@@ -114,6 +119,7 @@ export async function makeVisible(
   for (const table of tables) table.done();
   state.overlay.renew();
   state.flushed = mark;
+  state.base = base;
   if (pending.configuration !== null) state.configuration = pending.configuration;
   state.journal_bytes += journal_bytes;
   return { ...nothingNew(state), events };

@@ -24,7 +24,7 @@ const all = ids(1, 2, 3, 4, 5);
 const healthy: View = {
   ...of(3),
   ...{ self: id(1), cluster_name: 'c', learners_max: 1, base: index(7), commit: index(9), removed: [] },
-  ...{ answered: all, caughtUp: all, capable: all },
+  ...{ answered: all, caughtUp: all, capable: all, format_needed: 2 },
 };
 
 function command(op: MemberOperation, body: Fields, view: Partial<View> = {}): Decision {
@@ -98,6 +98,18 @@ test('a node is matched by its peer URL, and refused for an older format', () =>
   assert.deepEqual(claim.type === 'append' && claim.proposal.change, { type: 'update', member: claimed });
   assert.match(textOf(join({ peer_urls: [] })), /n8 is not announced/);
   assert.match(textOf(join({ format: 1 })), /upgrade it/);
+});
+
+test('once there are users, a node of format 2 neither joins nor claims an announced member', () => {
+  const join = (format: number, format_needed: number | null, ...learners: Member[]): string => {
+    const request = { type: 'join.requested', cluster: null, format, volunteers: true, peer_urls: [] } as const;
+    const view = { ...healthy, ...of(3, ...learners), format_needed };
+    return textOf(decide(view, { type: 'join', node: member(8), request }));
+  };
+  const refusal = 'quorate: n8 knows log format 2, and the cluster needs 3: upgrade it';
+  assert.deepEqual([join(2, 3), join(2, 3, member(4, { name: 'n8', unstarted: true }))], [refusal, refusal]);
+  assert.deepEqual([join(2, 2), join(3, 2), join(3, 3), join(3, null)], Array(4).fill('append'));
+  assert.equal(join(2, null), errors.CatchingUp.message);
 });
 
 test('format 1 keeps its bytes, format 2 keeps every field, and format 3 is refused', () => {

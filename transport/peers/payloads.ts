@@ -182,7 +182,10 @@ export function readHash(value: Value): StateHash {
   const body = mapOf(value);
   // -1 stands for no compaction.
   const compact_revision = body['compact_revision'] === -1 ? -1 : countOf(body['compact_revision']);
-  return { revision: countOf(body['revision']), compact_revision, hash: countOf(body['hash']) };
+  const keys = { revision: countOf(body['revision']), compact_revision, hash: countOf(body['hash']) };
+  if (body['auth'] === undefined) return keys;
+  const auth = mapOf(body['auth']);
+  return { ...keys, auth: { index: countOf(auth['index']), hash: countOf(auth['hash']) } };
 }
 
 export function readBackupReport(value: Value): BackupReport {

@@ -118,8 +118,8 @@ export abstract class PeerProtocol implements PeerTransport {
     this.sendValue(to, 'addresses', 'addresses', addressesBody(known));
   }
 
-  sendHash(to: readonly MemberId[], { revision, compact_revision, hash }: StateHash): void {
-    this.sendValue(to, 'hashes', 'hash', { revision, compact_revision, hash });
+  sendHash(to: readonly MemberId[], { revision, compact_revision, hash, auth }: StateHash): void {
+    this.sendValue(to, 'hashes', 'hash', { revision, compact_revision, hash, ...(auth && { auth: { ...auth } }) });
   }
 
   sendBackupReport(to: readonly MemberId[], report: BackupReport): void {

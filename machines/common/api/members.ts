@@ -14,10 +14,14 @@ export const findMember = (configuration: Configuration, id: MemberId | undefine
 
 export const hasVoter = ({ voters }: Configuration, id: MemberId): boolean => voters.some((voter) => voter.id === id);
 
-/** The node is on its way to becoming a voter, or its log has not reached the entry that added it. */
+/** It is a member, and not merely announced. */
+export const hasStarted = (configuration: Configuration, id: MemberId): boolean =>
+  membersOf(configuration).some((member) => member.id === id && member.unstarted !== true);
+
+/** The node is on its way to becoming a voter, or its log has not reached the entry that took it in. */
 export function isJoining({ configuration, role }: EffectOf<'reportStatus'>, self: MemberId): boolean {
   const member = findMember(configuration, self);
-  return member === undefined ? role !== 'removed' : member.auto_promote === true;
+  return member === undefined ? role !== 'removed' : member.auto_promote === true || member.unstarted === true;
 }
 
 /** Format 1 has no list of removed ids. Nor can it gain members, so they are the first members that it lacks. */

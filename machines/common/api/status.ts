@@ -10,6 +10,14 @@ export interface StateHash {
   readonly revision: number;
   readonly compact_revision: number;
   readonly hash: number;
+  /** Only in a cluster that has had users or roles. */
+  readonly auth?: AuthHash;
+}
+
+/** The hash of the users and roles at one log index: their changes make no revision. */
+export interface AuthHash {
+  readonly index: number;
+  readonly hash: number;
 }
 
 export const BACKUP_PHASES = ['idle', 'volunteering', 'writing'] as const;
