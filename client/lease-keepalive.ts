@@ -1,6 +1,6 @@
 /** Keeps leases alive: one timer for all of a client's leases, and one message for all that are due together. */
 import type { Clock } from '../machines/common/base/clock.js';
-import { errorOf, QuorateError } from '../machines/common/api/errors.js';
+import { errorOf, isError, QuorateError } from '../machines/common/api/errors.js';
 import { limits } from '../machines/common/limits.js';
 import { onAbort } from './connection/abort-signals.js';
 import { ttlMs } from './convert/requests.js';
@@ -152,6 +152,12 @@ async function renewBatch(state: KeeperState, batch: readonly KeptLease[], sent_
     (renewed) => ({ renewed }),
     (error: unknown) => ({ error }),
   );
+  // One lease without the right fails its whole message. Halving finds it, and renews the others.
+  if ('error' in outcome && isError(outcome.error, 'PermissionDenied') && batch.length > 1) {
+    for (const half of [batch.slice(0, batch.length >> 1), batch.slice(batch.length >> 1)])
+      void renewBatch(state, half, state.clock.now_ms());
+    return;
+  }
   // State is updated before listeners run, so that one that throws does not stop the renewals.
   for (const lease of batch) lease.renewing = false;
   if ('error' in outcome) for (const lease of batch) fail(state, lease, outcome.error);

@@ -79,6 +79,18 @@ export const isNatsUserName = (name: string): boolean => /^[^\s.*>\p{Cc}]+$/u.te
 /** Takes the place of the cluster's name in the subjects of a NATS user. Clients of `<cluster>.>` cannot reach it. */
 export const userRoot = (cluster: string, user: string): string => `_quorate.${cluster}.as.${user}`;
 
+/** The user of a subject below a `userRoot`, and the same subject below the cluster's name. Null for any other. */
+export function splitUserSubject(given: string): { readonly user: string; readonly subject: string } | null {
+  const [, cluster, user, rest] = /^_quorate\.([^.]+)\.as\.([^.]+)\.(.+)$/s.exec(given) ?? [];
+  return user === undefined ? null : { user, subject: `${cluster}.${rest}` };
+}
+
+/**
+ * On the subjects of NATS users all members share only these, which carry load. The leader serves the rest of
+ * `MEMBER_ENDPOINTS` there, so that a node needs few subscriptions.
+ */
+export const SHARED_FOR_USERS: readonly Endpoint[] = ['batch.read', 'watch.create', 'watch.history'];
+
 /** The reply subjects of a NATS user's requests are below it. */
 export const userInbox = (user: string): string => `_INBOX.${user}`;
 

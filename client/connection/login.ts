@@ -11,8 +11,11 @@ const LOGIN_TIMEOUT_MS = 5_000;
 /** A call or a watcher that is still refused after so many logins gets the refusal. */
 const LOGINS_MAX = 3;
 
-/** The login that could help a refused call or watcher. `first`: `Login.completed` at its first refusal. */
-export const mayLogInAgain = (login: Login, first: number): boolean => login.completed - first < LOGINS_MAX;
+/** Notes that a call or a watcher was refused for its token. False: further logins would not help. */
+export function mayLogInAgain(login: Login, refused: { loginsBefore: number }): boolean {
+  if (refused.loginsBefore < 0) refused.loginsBefore = login.completed;
+  return login.completed - refused.loginsBefore < LOGINS_MAX;
+}
 
 /**
  * Starts a login, unless one is under way. Resolves with the cluster's refusal, which has also failed the calls that

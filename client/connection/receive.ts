@@ -90,9 +90,7 @@ function accept(state: ConnectionState, attempt: Attempt, call: Call, answer: Su
 /** [safety] The call keeps its request id, because an earlier attempt may have been applied. */
 function handleRefusedToken(state: ConnectionState, attempt: Attempt, call: Call, error: QuorateError): void {
   const { login } = state;
-  const isOwn = login !== null && call.principal === login.principal;
-  if (isOwn && call.loginsBefore < 0) call.loginsBefore = login.completed;
-  if (!isOwn || !mayLogInAgain(login, call.loginsBefore) || hasEmptyName(call))
+  if (login?.principal !== call.principal || !mayLogInAgain(login, call) || hasEmptyName(call))
     return fail(state, call, outcomeError(call, errorFor(call.principal, error)));
   if (call.attempt !== attempt) return;
   call.possibleDeliveries--;

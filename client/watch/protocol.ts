@@ -1,6 +1,6 @@
 /** The protocol of a watch stream: its state, requests to the member, and dispatch of the member's messages. */
 import type { WatchSessionEvent } from '../../machines/client/watch-session.machine.js';
-import { QuorateError, errorOf, errors } from '../../machines/common/api/errors.js';
+import { QuorateError, errorOf } from '../../machines/common/api/errors.js';
 import type { Principal } from '../../machines/common/api/principal.js';
 import {
   type WatchRequest,
@@ -17,9 +17,9 @@ import { isSilent, markSilent } from '../connection/members.js';
 import { isForeign } from '../connection/retry-policy.js';
 import type { WatchSession } from '../connection/own-member.js';
 import type { ConnectionState } from '../connection/state.js';
-import { errorFor, tokenToSend } from '../connection/tokens.js';
+import { tokenToSend } from '../connection/tokens.js';
+import { handleCancel } from './refusals.js';
 import { type Subscription, SharedResponse } from './subscription.js';
-import { CompactedWatchError } from './watcher.js';
 
 export interface StreamState {
   readonly connection: ConnectionState;
@@ -187,7 +187,7 @@ function receiveResponse(stream: StreamState, { header }: WatchMessage, response
     if (id < 0) return markAll(stream, header, response.revision, [], true);
     const subscription = stream.accepted.get(id);
     if (subscription === undefined) continue;
-    if (response.canceled) subscription.end(refusalOf(stream, response));
+    if (response.canceled) cancelled(stream, subscription, response);
     else subscription.response(shared);
   }
 }
@@ -200,19 +200,19 @@ function receiveCreated(stream: StreamState, header: WatchMessage['header'], res
   stream.creating.delete(id);
   if (subscription === undefined) return;
   if (stream.subscriptions.get(id) !== subscription) return void sendRequest(stream, { type: 'cancel', watch_id: id });
-  if (response.canceled) return subscription.end(refusalOf(stream, response));
+  if (response.canceled) return cancelled(stream, subscription, response);
   stream.accepted.set(id, subscription);
   subscription.created(header, response.revision);
   subscription.connected(stream.member ?? '');
 }
 
-const FOR_RIGHTS = ['PermissionDenied', 'InvalidAuthToken', 'UserEmpty'] as const;
-
-function refusalOf({ principal }: StreamState, { compact_revision, cancel_reason }: WatchResponse): QuorateError {
-  if (compact_revision > 0) return new CompactedWatchError(compact_revision);
-  const denial = FOR_RIGHTS.find((name) => errors[name].message === cancel_reason);
-  if (denial !== undefined) return errorFor(principal, errorOf(denial));
-  return new QuorateError('Canceled', cancel_reason === '' ? errorOf('WatchCanceled').message : cancel_reason);
+function cancelled(stream: StreamState, subscription: Subscription, response: WatchResponse): void {
+  const [{ id }, { session }] = [subscription, stream];
+  stream.accepted.delete(id);
+  handleCancel(stream, subscription, response, () => {
+    // A stream that has moved to another member has created all its watchers there.
+    if (stream.session === session && stream.subscriptions.get(id) === subscription) sendCreate(stream, subscription);
+  });
 }
 
 function markAll(

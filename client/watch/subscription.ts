@@ -57,6 +57,8 @@ export class Subscription {
   position: ResumePosition = firstPosition;
   /** Assigned by the stream on each `attach`. */
   id = 0;
+  /** `Login.completed` when it was first refused for its token. -1: not since it was last accepted. */
+  loginsBefore = -1;
   /** Null while detached. */
   private stream: WatchStream | null = null;
   private begun = false;
@@ -129,6 +131,7 @@ export class Subscription {
 
   created(header: Header, revision: number): void {
     this.dropFragments();
+    this.loginsBefore = -1;
     this.position = afterCreated(this.create, this.position, revision);
     if (this.begun) return;
     this.begun = true;

@@ -15,25 +15,36 @@ export interface Operator {
   readonly config: string;
   /** The content of a credentials file. */
   credentials(user: string): string;
+  /** The same for a user whose permissions come from the template of the account's scoped signing key. */
+  scopedCredentials(user: string): string;
 }
 
-export function newOperator(): Operator {
-  const [operator, account] = [make.createOperator(), make.createAccount()];
+export function newOperator(template: object = {}): Operator {
+  const [operator, account, scoped] = [make.createOperator(), make.createAccount(), make.createAccount()];
   const unlimited = { subs: -1, data: -1, payload: -1 };
   const accountLimits = { ...unlimited, imports: -1, exports: -1, wildcards: true, conn: -1, leaf: -1 };
-  const accountJwt = jwt(account, 'quorate', operator, { type: 'account', version: 2, limits: accountLimits });
+  const scope = {
+    kind: 'user_scope',
+    key: scoped.getPublicKey(),
+    role: 'app',
+    template: { ...unlimited, ...template },
+  };
+  const claims = { type: 'account', version: 2, limits: accountLimits, signing_keys: [scope] };
+  const accountJwt = jwt(account, 'quorate', operator, claims);
+  const credentials = (name: string, issuer: KeyPair, more: object): string => {
+    const user = make.createUser();
+    const userJwt = jwt(user, name, issuer, { type: 'user', version: 2, ...more });
+    const seed = new TextDecoder().decode(user.getSeed());
+    return `${block('NATS USER JWT', userJwt)}\n${block('USER NKEY SEED', seed)}`;
+  };
   return {
     config: [
       `operator: ${jwt(operator, 'operator', operator, { type: 'operator', version: 2 })}`,
       'resolver: MEMORY',
       `resolver_preload: { ${account.getPublicKey()}: ${accountJwt} }`,
     ].join('\n'),
-    credentials: (name) => {
-      const user = make.createUser();
-      const userJwt = jwt(user, name, account, { type: 'user', version: 2, ...unlimited });
-      const seed = new TextDecoder().decode(user.getSeed());
-      return `${block('NATS USER JWT', userJwt)}\n${block('USER NKEY SEED', seed)}`;
-    },
+    credentials: (name) => credentials(name, account, unlimited),
+    scopedCredentials: (name) => credentials(name, scoped, { issuer_account: account.getPublicKey() }),
   };
 }
 

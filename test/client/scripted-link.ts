@@ -195,7 +195,7 @@ function open(
   reject: (error: Error) => void,
 ): Sent {
   const batch = /\.batch(\.read)?$/.test(subject);
-  const op = /(cluster|maintenance)\.[a-z]+$/.exec(subject)?.[0] as Operation | undefined;
+  const op = /(auth|cluster|maintenance)\.[a-z]+$/.exec(subject)?.[0] as Operation | undefined;
   const { client, items } = batch
     ? decodeBatch(body)
     : { client: null, items: [{ number: 0, since: 0, request: decodeRequest(op ?? 'kv.range', body).request }] };

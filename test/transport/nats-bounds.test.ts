@@ -84,7 +84,7 @@ for (const max_control_line of [4096, 1000, 256]) {
 }
 
 test('a leader serves with the documented number of subscriptions, also in its next term', async (t) => {
-  assert.equal(SUBSCRIPTIONS_MAX, 25);
+  assert.equal(SUBSCRIPTIONS_MAX, 33);
   const refusals: string[] = [];
   const refused = (_: string, reason: string) => void refusals.push(reason);
   const { api, request } = await openLeader(t, { config: `max_subscriptions: ${SUBSCRIPTIONS_MAX}` }, { refused });
@@ -103,7 +103,7 @@ test('with one subscription less it says why, and counts as silent', async (t) =
     { config: `max_subscriptions: ${SUBSCRIPTIONS_MAX - 1}` },
     { refused: (_, reason) => void reported.push(reason), link: (state) => void reported.push(state) },
   );
-  assert.match(reported[0] ?? '', /maximum subscriptions exceeded; a node needs 25 on one connection/i);
+  assert.match(reported[0] ?? '', /maximum subscriptions exceeded; a node needs 33 on one connection/i);
   assert.equal(reported[1], 'silent');
   assert.equal(api.meters.links[0]?.connected, false);
 });

@@ -5,13 +5,13 @@
 import { errorOf, type QuorateError } from '../../machines/common/api/errors.js';
 import { EMPTY } from '../../machines/common/base/bytes.js';
 import { invariant } from '../../machines/common/base/invariant.js';
-import { limits } from '../../machines/common/limits.js';
 import type { ClusterId } from '../../machines/common/raft-types.js';
 import { BatchAnswers } from './batch-responses.js';
 import { createRequestMemory, type RequestMemory } from './request-memory.js';
 import { type Outbound, replyError, replyOne } from './responses.js';
 import { checkCluster, principalIn, requestId, timeout } from './headers.js';
 import { createClientApiCounter } from './metrics.js';
+import { OpenRequests } from './open-requests.js';
 import { refusalOf } from './endpoint-rules.js';
 import {
   type Answer,
@@ -51,15 +51,13 @@ interface HandlerState {
   readonly options: RequestHandlerOptions;
   readonly failed: Map<Endpoint, number>;
   readonly counter: ClientApiCounter;
-  readonly waiting: Set<() => void>;
   cluster: ClusterId | null;
   requiresClusterId: boolean;
   readonly memory: RequestMemory;
   readonly outbound: Outbound;
   readonly sessions: Sessions;
   readonly largeRequests: LargeRequests;
-  /** Unanswered requests, plus large answers that are being sent. */
-  open: number;
+  readonly open: OpenRequests;
 }
 
 export function createRequestHandler(options: RequestHandlerOptions): RequestHandler {
@@ -68,19 +66,18 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
   const sendLarge = (answer: LargeAnswer): void => {
     const ended = (): void => {
       answer.ended();
-      close(state);
+      state.open.end();
     };
-    state.open += 1;
+    state.open.begin();
     large.send({ ...answer, ended });
   };
   const state: HandlerState = {
     options,
     failed: new Map(),
     counter: createClientApiCounter(),
-    waiting: new Set(),
     cluster: null,
     requiresClusterId: false,
-    open: 0,
+    open: new OpenRequests(options.clock),
     memory: createRequestMemory(options.request_memory_bytes_max),
     outbound: {
       clock: options.clock,
@@ -98,7 +95,7 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
     requireClusterId: (required) => void (state.requiresClusterId = required),
     receive: (message) => receive(state, message, false),
     receiveAtSession: (name, message) => receiveAtSession(state, name, message),
-    settled: () => settled(state),
+    settled: () => state.open.settled(),
     errors: (endpoint) => state.failed.get(endpoint) ?? 0,
     counter: state.counter,
   };
@@ -210,7 +207,7 @@ function answerOnce(
   send: (given: Answer) => void,
 ): (given: Answer) => void {
   let answered = false;
-  state.open += 1;
+  state.open.begin();
   return (given) => {
     invariant(!answered, 'a request is answered once', { endpoint: message.endpoint });
     answered = true;
@@ -224,27 +221,8 @@ function answerOnce(
     const took_ms = state.options.clock.now_ms() - arrived_ms;
     if (kind !== null) state.counter.answered(kind, took_ms, given.ok);
     if (isLast && message.tally !== undefined) message.tally.took_ms += took_ms;
-    close(state);
+    state.open.end();
   };
-}
-
-function close(state: HandlerState): void {
-  state.open -= 1;
-  if (state.open === 0) for (const resolve of [...state.waiting]) resolve();
-}
-
-function settled(state: HandlerState): Promise<void> {
-  const { clock } = state.options;
-  return new Promise((resolve) => {
-    if (state.open === 0) return resolve();
-    const done = () => {
-      clock.clearTimeout(timer);
-      state.waiting.delete(done);
-      resolve();
-    };
-    const timer = clock.setTimeout(done, limits.drain_max_ms);
-    state.waiting.add(done);
-  });
 }
 
 function countError(state: HandlerState, { endpoint, tally }: RequestMessage, { message }: QuorateError): void {

@@ -13,6 +13,8 @@ import {
   memberPrefix,
   memberSubject,
   OPERATIONS,
+  SHARED_FOR_USERS,
+  userRoot,
 } from '../subjects.js';
 import { formatClusterId } from '../wire/codec.js';
 
@@ -24,7 +26,7 @@ export interface Plan {
   /** Empty: none. */
   readonly queue: string;
   readonly term: Term | null;
-  /** What it subscribes to: the subjects of its endpoints, with wildcards where that takes fewer. */
+  /** What it subscribes to: the subjects of its endpoints, with wildcards where that takes fewer, also for NATS users. */
   readonly subscriptions: readonly string[];
   subject(endpoint: Endpoint): string;
 }
@@ -32,7 +34,7 @@ export interface Plan {
 export const planKey = (plan: Pick<Plan, 'service' | 'term'>): string => `${plan.service} ${plan.term ?? ''}`;
 
 /** One wildcard, such as `kv.*`, for endpoints that share their first token, unless it would cover one of `avoided`. */
-function byGroup(self: Self, endpoints: readonly Endpoint[], avoided: readonly Endpoint[]): readonly string[] {
+function byGroup(root: string, endpoints: readonly Endpoint[], avoided: readonly Endpoint[]): readonly string[] {
   const wildcardOf = (endpoint: Endpoint): string => endpoint.replace(/\..*/, '.*');
   const count = (list: readonly Endpoint[], wildcard: string): number =>
     list.filter((each) => wildcardOf(each) === wildcard).length;
@@ -40,8 +42,10 @@ function byGroup(self: Self, endpoints: readonly Endpoint[], avoided: readonly E
     const wildcard = wildcardOf(endpoint);
     return count(endpoints, wildcard) > 1 && count(avoided, wildcard) === 0 ? wildcard : endpoint;
   });
-  return [...new Set(subjects)].map((subject) => `${self.cluster_name}.${subject}`);
+  return [...new Set(subjects)].map((subject) => `${root}.${subject}`);
 }
+
+const anyUser = (self: Self): string => userRoot(self.cluster_name, '*');
 
 export const memberService = (self: Self, drills: boolean): Plan => ({
   service: 'quorate',
@@ -57,7 +61,7 @@ export const memberService = (self: Self, drills: boolean): Plan => ({
   // The subscription also receives the messages to sessions, and NATS sends "no responders" to no queue group.
   queue: '',
   term: null,
-  subscriptions: [`${memberPrefix(self.cluster_name, self.member.name)}>`],
+  subscriptions: [self.cluster_name, anyUser(self)].map((root) => `${memberPrefix(root, self.member.name)}>`),
   subject: (endpoint) => memberSubject(self.cluster_name, self.member.name, endpoint),
 });
 
@@ -68,7 +72,10 @@ export const readyService = (self: Self): Plan => ({
   queue: MEMBERS_GROUP,
   term: null,
   // While nobody leads, NATS itself must answer that nobody serves the leader's subjects.
-  subscriptions: byGroup(self, MEMBER_ENDPOINTS, LEADER_ENDPOINTS),
+  subscriptions: [
+    ...byGroup(self.cluster_name, MEMBER_ENDPOINTS, LEADER_ENDPOINTS),
+    ...byGroup(anyUser(self), SHARED_FOR_USERS, LEADER_ENDPOINTS),
+  ],
   subject: (endpoint) => clusterSubject(self.cluster_name, endpoint),
 });
 
@@ -79,7 +86,7 @@ export const leaderlessService = (self: Self): Plan => ({
   endpoints: ['maintenance.status'],
   queue: 'leaderless',
   term: null,
-  subscriptions: [leaderlessSubject(self.cluster_name)],
+  subscriptions: [self.cluster_name, anyUser(self)].map(leaderlessSubject),
   subject: () => leaderlessSubject(self.cluster_name),
 });
 
@@ -90,7 +97,11 @@ export const leaderService = (self: Self, term: Term): Plan => ({
   // [safety] A queue group of this term alone: no request passes from one term's leader to the next.
   queue: leaderGroup(self.member.name, term),
   term,
-  subscriptions: byGroup(self, LEADER_ENDPOINTS, []),
+  subscriptions: [
+    ...byGroup(self.cluster_name, LEADER_ENDPOINTS, []),
+    `${anyUser(self)}.batch`,
+    `${anyUser(self)}.*.*`,
+  ],
   subject: (endpoint) => clusterSubject(self.cluster_name, endpoint),
 });
 

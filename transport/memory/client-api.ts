@@ -1,5 +1,6 @@
 /** The in-process client API: the same request handler and services as on NATS, over a MemoryNetwork. */
 import { EMPTY } from '../../machines/common/base/bytes.js';
+import { userBy } from '../../machines/common/api/principal.js';
 import type { Clock } from '../../machines/common/base/clock.js';
 import type { ClusterId, Term } from '../../machines/common/raft-types.js';
 import { createFeed } from '../client-api/event-feed.js';
@@ -19,7 +20,7 @@ import {
 import { LinkError } from '../ports/link.js';
 import type { ClientApi, ClientApiHandlers, ClientApiMeters, EventFeed, ServingMember } from '../ports/client-api.js';
 import type { Self } from '../ports/peers.js';
-import { probeSubject, watchSubject } from '../subjects.js';
+import { probeSubject, splitUserSubject, watchSubject } from '../subjects.js';
 import { formatClusterId } from '../wire/codec.js';
 
 interface Opened {
@@ -167,7 +168,10 @@ export class MemoryClientApi implements ClientApi {
   /** A request in flight when its service stopped still arrives, with its term, unless the API is closed. */
   private receive(plan: Plan, endpoint: Plan['endpoints'][number], request: MemoryRequest): void {
     if (this.opened === null) return;
-    this.opened.handler.receive({ endpoint, term: plan.term, ...this.messageOf(request) });
+    // This network has no credentials, and believes the subject.
+    const user = splitUserSubject(request.subject)?.user;
+    const sender = user === undefined ? undefined : userBy('nats', user);
+    this.opened.handler.receive({ endpoint, term: plan.term, sender, ...this.messageOf(request) });
   }
 
   private messageOf(request: MemoryRequest): SessionMessage {

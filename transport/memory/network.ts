@@ -2,8 +2,7 @@
 import type { Clock } from '../../machines/common/base/clock.js';
 import { limits } from '../../machines/common/limits.js';
 import type { ServingMember } from '../ports/client-api.js';
-import type { Channel } from '../subjects.js';
-import type { JoinRoute } from '../subjects.js';
+import { type Channel, type JoinRoute, splitUserSubject } from '../subjects.js';
 
 /** One message between two parties, each by its name. */
 export interface MemoryMessage {
@@ -111,7 +110,7 @@ export class MemoryNetwork {
   /** One member of each queue group receives it; false when there is none. */
   request(from: string, request: MemoryRequest): boolean {
     const groups = new Map<string, Subscription[]>();
-    for (const each of this.bySubject.get(request.subject) ?? []) {
+    for (const each of this.bySubject.get(splitUserSubject(request.subject)?.subject ?? request.subject) ?? []) {
       const group = groups.get(each.group);
       if (group === undefined) groups.set(each.group, [each]);
       else group.push(each);

@@ -12,7 +12,7 @@
  *   round; for another member's state, address that member by name or use `batch.read`.
  * - `quorate-leaderless`, while no leader has been known for longer than an election takes.
  *
- * There is one service for each thing that comes and goes.
+ * There is one service for each thing that comes and goes. Each also serves NATS users, below their `userRoot`.
  */
 import { randomBytes } from 'node:crypto';
 import { nuid } from 'nats';
@@ -24,6 +24,7 @@ import { createFeed } from '../client-api/event-feed.js';
 import { createRequestHandler } from '../client-api/request-handler.js';
 import { findForeignCluster } from './discovery.js';
 import { ControlLine } from './control-line.js';
+import { CredentialsCheck } from './credentials-check.js';
 import type { Receiver } from './inbound.js';
 import { ProbedConnection } from './probed-connection.js';
 import { RunningServices } from './running-services.js';
@@ -86,7 +87,8 @@ export class NatsClientApi implements ClientApi {
     const prefix = `${probeSubject(cluster_name, self.member.id, 'control', nuid.next())}.`;
     const line = new ControlLine(settings.connection, `${cluster_name} ${name} line test`, prefix, clock);
     const feed = createFeed(cluster_name, link, (subject) => line.fits(subject));
-    const receiver: Receiver = { self, handlers, handler, link, line, clock, misdirected: 0 };
+    const credentials = new CredentialsCheck(link, settings.connection, `${cluster_name} ${name} credentials test`);
+    const receiver: Receiver = { self, handlers, handler, link, line, credentials, clock, misdirected: 0 };
     const running: RunningServices = new RunningServices(receiver, settings.version);
     this.opened = { receiver, running, feed };
     await link.open();

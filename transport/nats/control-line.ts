@@ -33,7 +33,7 @@ export class ControlLine {
   ) {}
 
   fits(subject: string, reply = ''): boolean {
-    return Buffer.byteLength(subject) + reply.length + SIZES_BYTES <= this.bytes_max;
+    return Buffer.byteLength(subject) + Buffer.byteLength(reply) + SIZES_BYTES <= this.bytes_max;
   }
 
   /** Measures at `server` (host:port) if that is among the configured ones. A failure leaves the bound as it is. */

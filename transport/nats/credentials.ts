@@ -5,6 +5,7 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { Authenticator, ConnectionOptions as NatsOptions } from 'nats';
+import { isNatsUserName } from '../subjects.js';
 import { credentialsOf, pemOf, seedIn } from './access-files.js';
 import { credsAuthenticator, nkeyAuthenticator } from './nkey.js';
 import { isAddress, readAddress, secretsIn, withoutSecrets } from './server-urls.js';
@@ -58,7 +59,7 @@ function wrongAddresses(servers: readonly string[], name: string): readonly stri
 export function wrongAccess(options: ConnectionOptions, names: AccessNames): readonly string[] {
   const { user, password, tls = {} } = options;
   const prefix = options.inbox_prefix;
-  const wrongPrefix = prefix !== undefined && !/^[\w-]+(\.[\w-]+)*$/.test(prefix);
+  const wrongPrefix = prefix !== undefined && !isInboxPrefix(prefix);
   return [
     ...wrongAddresses(options.servers, names.servers),
     ...(user === '' ? [`${names.user}: it takes a text that is not empty`] : []),
@@ -73,6 +74,10 @@ export function wrongAccess(options: ConnectionOptions, names: AccessNames): rea
       : []),
   ];
 }
+
+/** Below `_INBOX` it may have the name of a NATS user. */
+const isInboxPrefix = (prefix: string): boolean =>
+  /^[\w-]+(\.[\w-]+)*$/.test(prefix) || (prefix.startsWith('_INBOX.') && prefix.split('.').every(isNatsUserName));
 
 function halfPair(one: string, oneValue: unknown, other: string, otherValue: unknown): readonly string[] {
   if ((oneValue === undefined) === (otherValue === undefined)) return [];

@@ -4,7 +4,7 @@ import { secretsIn } from './server-urls.js';
 import type { ConnectionOptions } from './credentials.js';
 
 /** The subscriptions on a leader's client connection, including the inbox for finding other clusters of its name. */
-export const SUBSCRIPTIONS_MAX = 28;
+export const SUBSCRIPTIONS_MAX = 33;
 
 interface DialFailure {
   /** `refused`: retrying will not help until the configuration changes. */

@@ -2,7 +2,8 @@
 import { headers as natsHeaders, type Msg } from 'nats';
 import { EMPTY } from '../../machines/common/base/bytes.js';
 import type { Clock } from '../../machines/common/base/clock.js';
-import { badRequest } from '../../machines/common/api/errors.js';
+import { badRequest, QuorateError } from '../../machines/common/api/errors.js';
+import { ANONYMOUS, type Principal, userBy } from '../../machines/common/api/principal.js';
 import { failure } from '../client-api/failure.js';
 import type { RequestHandler } from '../client-api/request-handler.js';
 import { replyError } from '../client-api/responses.js';
@@ -12,16 +13,23 @@ import type { ClientApiHandlers } from '../ports/client-api.js';
 import type { Self } from '../ports/peers.js';
 import {
   clusterSubject,
+  type Endpoint,
   isDiscoveryInbox,
   isImported,
+  isNatsUserName,
   MEMBER_ENDPOINTS,
+  SHARED_FOR_USERS,
+  splitUserSubject,
   takesAnswers,
+  userInbox,
+  userRoot,
   watchSubject,
   withoutCluster,
 } from '../subjects.js';
 import { encodingOf, headerNames, messageBytes } from '../wire/codec.js';
 import { plainBytes } from './connection.js';
 import type { ControlLine } from './control-line.js';
+import type { CredentialsCheck } from './credentials-check.js';
 import { headerIn, headersOf, toNatsHeaders } from './headers.js';
 import { NO_RESPONDERS } from './messages.js';
 import type { ProbedConnection } from './probed-connection.js';
@@ -32,6 +40,7 @@ export interface Receiver {
   readonly handler: RequestHandler;
   readonly link: ProbedConnection;
   readonly line: ControlLine;
+  readonly credentials: CredentialsCheck;
   readonly clock: Clock;
   /** Requests that were dropped for their reply subject. */
   misdirected: number;
@@ -42,37 +51,81 @@ const SESSION_NAME = 'x'.repeat(24);
 /** The server keeps a record of each reply subject that passes an import, for minutes. So few messages have one. */
 const IMPORTED_REPLY_EVERY_MS = 1_000;
 
+/** What a message is for. */
+interface Target {
+  /** Below the cluster's name, also if it came below a user's root. */
+  readonly subject: string;
+  /** What the subjects of its sessions begin with. */
+  readonly root: string;
+  readonly sender?: Principal;
+}
+
 /** Handles a message that a subscription of `service` has received. With wildcards it may be for no endpoint of it. */
-export function receiveAtService(receiver: Receiver, { plan, endpoints }: Service, message: Msg): void {
-  const { self, handler, line, link } = receiver;
-  const { subject, reply = '' } = message;
-  const served = endpoints.get(subject);
+export function receiveAtService(receiver: Receiver, service: Service, message: Msg): void {
+  const { self } = receiver;
+  const asUser = splitUserSubject(message.subject);
+  const subject = asUser?.subject ?? message.subject;
   // The leader's wildcards cover some subjects of all members, whose queue group receives the request too.
-  if (served === undefined && plan.term !== null && isForAnyMember(self, subject)) return;
+  const shared = asUser === null ? MEMBER_ENDPOINTS : SHARED_FOR_USERS;
+  if (service.plan.term !== null && !service.endpoints.has(subject) && endpointAt(self, subject, shared)) return;
   if (!mayAnswer(receiver, message)) return;
-  const sessions = watchSubject(self.cluster_name, self.member.name, '');
+  if (asUser === null) serve(receiver, service, message, { subject, root: self.cluster_name });
+  else receiveFromUser(receiver, service, message, asUser.user, subject);
+}
+
+const endpointAt = ({ cluster_name }: Self, subject: string, endpoints: readonly Endpoint[]): Endpoint | undefined =>
+  endpoints.find((endpoint) => clusterSubject(cluster_name, endpoint) === subject);
+
+/**
+ * [safety] The subject alone does not show who sent a message: another service can be made to send its answer to any
+ * subject. Such an answer has no reply subject in the user's inbox. A session is safe by its secret name.
+ */
+function receiveFromUser(receiver: Receiver, service: Service, message: Msg, user: string, subject: string): void {
+  const { cluster_name, member } = receiver.self;
+  const root = userRoot(cluster_name, user);
+  const refuse = (error: QuorateError): void =>
+    replyError(toSessionMessage(receiver, message, root), error, encodingOf(message.data));
+  if (!isNatsUserName(user)) return refuse(badRequest('the user in the subject must be a name without wildcards'));
+  const isSession = !service.endpoints.has(subject) && subject.startsWith(watchSubject(cluster_name, member.name, ''));
+  if (isSession) return serve(receiver, service, message, { subject, root });
+  if (message.reply?.startsWith(`${userInbox(user)}.`) !== true) {
+    const text = `the reply subject of a NATS user's request must begin with "${userInbox(user)}.": set the inbox prefix`;
+    return refuse(badRequest(text));
+  }
+  receiver.credentials.whenKnown((asks) => {
+    if (asks === null)
+      return refuse(new QuorateError('Unavailable', 'quorate: cannot tell now whether NATS asks for credentials'));
+    serve(receiver, service, message, { subject, root, sender: asks ? userBy('nats', user) : ANONYMOUS });
+  });
+}
+
+function serve(receiver: Receiver, { plan, endpoints }: Service, message: Msg, target: Target): void {
+  const { self, handler, line, link } = receiver;
+  const { subject, root, sender } = target;
+  const { reply = '' } = message;
+  const request = toSessionMessage(receiver, message, root);
+  const served = endpoints.get(subject);
   if (served === undefined) {
-    if (subject.startsWith(sessions)) {
-      return handler.receiveAtSession(subject.slice(sessions.length), toSessionMessage(receiver, message));
-    }
+    const sessions = watchSubject(self.cluster_name, self.member.name, '');
+    if (subject.startsWith(sessions)) return handler.receiveAtSession(subject.slice(sessions.length), request);
+    // For NATS users the leader stands in for the members; see SHARED_FOR_USERS.
+    const endpoint = plan.term === null ? undefined : endpointAt(self, subject, MEMBER_ENDPOINTS);
+    if (endpoint !== undefined) return handler.receive({ endpoint, term: null, sender, ...request });
     // What NATS would have answered without the wildcard.
     if (reply !== '') link.publish(reply, EMPTY, { headers: natsHeaders(NO_RESPONDERS, 'No Responders') });
     return;
   }
   const { endpoint, tally } = served;
   tally.messages += 1;
-  const request = toSessionMessage(receiver, message);
   // A stream ends when NATS reports to its session that nobody listens, so its messages must name that session.
-  if ((endpoint === 'watch.create' || endpoint === 'inspect.start') && !line.fits(reply, sessions + SESSION_NAME)) {
+  const isStream = endpoint === 'watch.create' || endpoint === 'inspect.start';
+  if (isStream && !line.fits(reply, watchSubject(root, self.member.name, SESSION_NAME))) {
     const text = `a reply subject of ${reply.length} characters is too long for a stream, whose protocol lines`;
     const error = badRequest(`${text} also name its session and may have ${line.bytes_max} bytes (max_control_line)`);
     return replyError(request, error, encodingOf(request.body));
   }
-  handler.receive({ endpoint, term: plan.term, tally, ...request });
+  handler.receive({ endpoint, term: plan.term, tally, sender, ...request });
 }
-
-const isForAnyMember = ({ cluster_name }: Self, subject: string): boolean =>
-  MEMBER_ENDPOINTS.some((endpoint) => clusterSubject(cluster_name, endpoint) === subject);
 
 export function receiveDiscovery(receiver: Receiver, services: Iterable<Service>, message: Msg): void {
   const { handlers, handler, link } = receiver;
@@ -103,12 +156,12 @@ function mayAnswer(receiver: Receiver, { subject, reply = '' }: Msg): boolean {
   return false;
 }
 
-function toSessionMessage({ self, link, line, clock }: Receiver, message: Msg): SessionMessage {
+function toSessionMessage({ self, link, line, clock }: Receiver, message: Msg, root: string): SessionMessage {
   const { reply = '' } = message;
   const imported = isImported(reply);
   let replied_ms = -Infinity;
   const withSession = (given: ReadonlyMap<string, string>, session: string) => {
-    const subject = watchSubject(self.cluster_name, self.member.name, session);
+    const subject = watchSubject(root, self.member.name, session);
     const fits = line.fits(reply, subject);
     if (fits && !imported) return { reply: subject, ...(given.size > 0 && { headers: toNatsHeaders(given) }) };
     const headers = toNatsHeaders(new Map([...given, [headerNames.session, withoutCluster(subject)]]));

@@ -3,7 +3,7 @@ import { type Msg, type NatsConnection, nuid, type Subscription } from 'nats';
 import { newTally } from '../client-api/metrics.js';
 import { ALL_SERVICES, discoverySubjects, type Service } from '../client-api/service-discovery.js';
 import { type Plan, planKey } from '../client-api/services.js';
-import { probeSubject, watchSubject } from '../subjects.js';
+import { probeSubject, userRoot, watchSubject } from '../subjects.js';
 import { guarded } from './connection.js';
 import { SUBSCRIPTIONS_MAX } from './errors.js';
 import { type Receiver, receiveAtService, receiveDiscovery } from './inbound.js';
@@ -54,8 +54,10 @@ export class RunningServices {
     const member = this.running.get(MEMBER_KEY);
     for (const { plan } of [...this.running.values()]) this.remove(plan);
     const { self } = this.receiver;
-    const sessions = watchSubject(self.cluster_name, self.member.name, '*');
-    if (member !== undefined) this.subscribe(sessions, '', (sent) => receiveAtService(this.receiver, member, sent));
+    for (const root of [self.cluster_name, userRoot(self.cluster_name, '*')]) {
+      const sessions = watchSubject(root, self.member.name, '*');
+      if (member !== undefined) this.subscribe(sessions, '', (sent) => receiveAtService(this.receiver, member, sent));
+    }
     await Promise.allSettled([...this.stopping]);
   }
 

@@ -1,6 +1,7 @@
 /** Converts between the bytes of a message, in JSON or MessagePack, and plain values. */
 import { badRequest, tooManyValues } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
+import { SECRET_FIELD } from '../../machines/common/formats/read-fields.js';
 import { pack } from './msgpack-encode.js';
 import { type Fields, MalformedError, unpack, type Value } from '../../machines/common/formats/msgpack-decode.js';
 
@@ -34,8 +35,15 @@ function parseWithin(what: string, bytes: Uint8Array, values_max: number): Value
   try {
     return JSON.parse(utf8.decode(bytes)) as Value;
   } catch (error) {
-    throw badRequest(`${what}: the body is not JSON: ${error instanceof Error ? error.message : String(error)}`);
+    throw badRequest(`${what}: the body is not JSON: ${syntaxErrorIn(bytes, error)}`);
   }
+}
+
+/** [safety] `JSON.parse` quotes the text around an error, which may be a part of a secret. */
+function syntaxErrorIn(bytes: Uint8Array, error: unknown): string {
+  const text = error instanceof Error ? error.message : String(error);
+  const isSecret = text.includes('"') && SECRET_FIELD.test(new TextDecoder().decode(bytes));
+  return isSecret ? 'it has an unexpected character, which is not shown because it may be of a secret' : text;
 }
 
 const [QUOTE, BACKSLASH, COMMA, LIST, MAP] = toUtf8.encode('"\\,[{');

@@ -107,8 +107,13 @@ export function readList(what: string, fields: Fields, name: string): readonly V
 export const readTexts = (what: string, fields: Fields, name: string): string[] =>
   readList(what, fields, name).map((text) => (typeof text === 'string' ? text : describe(text)));
 
-const wrongType = (what: string, name: string, given: Value, right: string): QuorateError =>
-  badRequest(`${what}: field "${name}": ${describe(given)} given; it must be ${right}`);
+/** [safety] Errors reach logs and statistics, so they never repeat the values of these fields. */
+export const SECRET_FIELD = /password|token/i;
+
+function wrongType(what: string, name: string, given: Value, right: string): QuorateError {
+  const shown = SECRET_FIELD.test(name) && typeof given !== 'object' ? `a ${typeof given}` : describe(given);
+  return badRequest(`${what}: field "${name}": ${shown} given; it must be ${right}`);
+}
 
 const quote = (text: string): string => JSON.stringify(text.length > 40 ? `${text.slice(0, 40)}…` : text);
 

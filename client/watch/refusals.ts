@@ -1,0 +1,39 @@
+/** What becomes of a watcher that a member has refused or cancelled: it ends, or goes on after a login. */
+import { errorOf, errors, QuorateError } from '../../machines/common/api/errors.js';
+import type { Principal } from '../../machines/common/api/principal.js';
+import type { WatchResponse } from '../../machines/common/api/watch-types.js';
+import { logIn, mayLogInAgain } from '../connection/login.js';
+import type { ConnectionState } from '../connection/state.js';
+import { errorFor, needsLogin } from '../connection/tokens.js';
+import type { Subscription } from './subscription.js';
+import { CompactedWatchError } from './watcher.js';
+
+/** The pause after a login that no member has answered. */
+const RETRY_MS = 200;
+const FOR_RIGHTS = ['PermissionDenied', 'InvalidAuthToken', 'UserEmpty'] as const;
+
+export function handleCancel(
+  { connection, principal }: { readonly connection: ConnectionState; readonly principal: Principal },
+  subscription: Subscription,
+  response: WatchResponse,
+  createAgain: () => void,
+): void {
+  const error = errorFor(principal, errorIn(response));
+  const { login, clock } = connection;
+  if (login?.principal !== principal || !needsLogin(error) || !mayLogInAgain(login, subscription))
+    return subscription.end(error);
+  if (!response.created) subscription.disconnected(error.message);
+  const { completed } = login;
+  void logIn(connection, login).then((refusal) => {
+    if (refusal !== null) subscription.end(refusal);
+    else if (login.completed > completed) createAgain();
+    else clock.setTimeout(createAgain, RETRY_MS);
+  });
+}
+
+function errorIn({ compact_revision, cancel_reason }: WatchResponse): QuorateError {
+  if (compact_revision > 0) return new CompactedWatchError(compact_revision);
+  const denial = FOR_RIGHTS.find((name) => errors[name].message === cancel_reason);
+  if (denial !== undefined) return errorOf(denial);
+  return new QuorateError('Canceled', cancel_reason === '' ? errorOf('WatchCanceled').message : cancel_reason);
+}

@@ -1,0 +1,58 @@
+/**
+ * Whether a node's NATS server asks its clients for credentials. [safety] Where it does not, anybody can publish on the
+ * subjects of any user.
+ */
+import { ErrorCode, type NatsConnection, type NatsError } from 'nats';
+import { connectNats } from './connection.js';
+import type { ConnectionOptions } from './credentials.js';
+import type { ProbedConnection } from './probed-connection.js';
+import { secretsIn, withoutSecrets } from './server-urls.js';
+
+/** Null: it could not be found out. */
+type Verdict = boolean | null;
+
+export class CredentialsCheck {
+  /** For the link's connection after so many interruptions. The next one may be to another server. */
+  private last: { readonly interruptions: number; verdict: Verdict; waiting: ((asks: Verdict) => void)[] } | undefined;
+
+  constructor(
+    private readonly link: Pick<ProbedConnection, 'nats' | 'interruptions'>,
+    private readonly connection: ConnectionOptions,
+    private readonly name: string,
+  ) {}
+
+  /** Calls back in the order of the calls, and at once if the verdict is known. */
+  whenKnown(use: (asks: Verdict) => void): void {
+    const { interruptions, nats } = this.link;
+    if (this.last?.interruptions === interruptions) {
+      const { verdict, waiting } = this.last;
+      return verdict === null ? void waiting.push(use) : use(verdict);
+    }
+    const check = { interruptions, verdict: null as Verdict, waiting: [use] };
+    this.last = check;
+    void this.asks(nats).then((verdict) => {
+      check.verdict = verdict;
+      if (verdict === null && this.last === check) this.last = undefined;
+      for (const each of check.waiting.splice(0)) each(verdict);
+    });
+  }
+
+  /** A server with `no_auth_user` may say `auth_required` and still admit anybody, so that is tried. */
+  private async asks(nats: NatsConnection | null): Promise<Verdict> {
+    if (nats?.info === undefined) return null;
+    if (nats.info.auth_required !== true) return false;
+    const { servers, tls, user, token, nkey_seed, credentials_file } = this.connection;
+    // The node itself was admitted by its certificate, or by nothing.
+    if ((user ?? token ?? nkey_seed ?? credentials_file ?? secretsIn(servers)) === undefined)
+      return nats.info.tls_verify === true;
+    const all = servers.map(withoutSecrets);
+    const same = all.filter((url) => url.endsWith(nats.getServer()));
+    try {
+      await (await connectNats({ servers: same.length > 0 ? same : all, tls }, this.name)).close();
+      return false;
+    } catch (error) {
+      const { code } = Object((error as Error).cause) as Partial<NatsError>;
+      return code === (ErrorCode.AuthorizationViolation as string) ? true : null;
+    }
+  }
+}
