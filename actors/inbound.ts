@@ -2,7 +2,7 @@
 import { errorOf } from '../machines/common/api/errors.js';
 import type { Principal } from '../machines/common/api/principal.js';
 import type { ClientApiHandlers, PendingRequest } from '../transport/ports/client-api.js';
-import type { NodeStatus } from '../transport/ports/own-node.js';
+import type { NodeStatus, OwnNode } from '../transport/ports/own-node.js';
 import type { PeerHandlers } from '../transport/ports/peers.js';
 import { serviceStatsOf, type NodeStats } from './stats/node-stats.js';
 import { post, type System } from './dispatch.js';
@@ -19,6 +19,7 @@ export interface InboundHandlers {
   isInspected: (() => boolean) | null;
   /** Replaces a valid token by its user. [safety] Every principal from outside passes through it. */
   identify: (principal: Principal) => Principal;
+  vouchFor: OwnNode['vouchFor'];
   /** The log format that a new member must know; null while that is not known. */
   formatNeeded: () => number | null;
   /** False while the state is so incomplete that it may show auth as off although it is on. */
@@ -54,6 +55,7 @@ export const newInboundHandlers = ({ clock, logger, drill }: NodePorts, leaderKn
   inspecting: null,
   isInspected: null,
   identify: (principal) => principal,
+  vouchFor: () => null,
   formatNeeded: () => null,
   knowsRights: () => false,
   drill: null,

@@ -20,6 +20,7 @@ export function ownNodeOf({ clientApi, clock }: NodePorts, inbound: InboundHandl
       clientApi.counter.streamOpened();
       return handlers.watching(...opening);
     },
+    vouchFor: (user) => inbound.vouchFor(user),
     onStepDown: (listener) => void (inbound.steppedDown = listener),
   };
 }

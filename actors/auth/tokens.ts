@@ -4,6 +4,7 @@ import type { Principal, UserPrincipal } from '../../machines/common/api/princip
 import { readToken, type Sign, writeToken } from '../../machines/common/auth/tokens.js';
 import { limits } from '../../machines/common/limits.js';
 import type { ClusterId } from '../../machines/common/raft-types.js';
+import type { OwnNode } from '../../transport/ports/own-node.js';
 import type { NodePorts } from '../ports.js';
 
 export const withoutPeerKey = (): QuorateError =>
@@ -18,7 +19,7 @@ export class Tokens {
   readonly #sign: Sign | null;
 
   constructor(
-    private readonly ports: Pick<NodePorts, 'secrets' | 'clock'>,
+    private readonly ports: Pick<NodePorts, 'secrets' | 'clock' | 'kv'>,
     cluster: ClusterId,
     readonly ttl_ms: number,
   ) {
@@ -35,6 +36,9 @@ export class Tokens {
     if (this.#sign === null) throw withoutPeerKey();
     return writeToken({ user, expires_ms: this.ports.clock.wall_ms() + this.ttl_ms }, this.#sign);
   }
+
+  readonly vouchFor: OwnNode['vouchFor'] = (user) =>
+    this.canSign && this.ports.kv.auth.isInUse ? { token: this.issue(user), ttl_ms: this.ttl_ms } : null;
 
   /** Replaces a valid token by its user. As in etcd, each use extends it. Any other principal stays as it is. */
   readonly identify = (principal: Principal): Principal => {

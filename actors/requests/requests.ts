@@ -57,7 +57,7 @@ export const requestsActor = fromCallback<RequestsMessage, ActorInput>((actor) =
   const requestFlush = (): void => post(system, 'state', { type: 'flushRequested' });
   const authLog = openAuthLog(input.ports);
   const tokens = new Tokens(input.ports, input.cluster, input.settings.token_ttl_ms);
-  input.inbound.identify = tokens.identify;
+  Object.assign(input.inbound, { identify: tokens.identify, vouchFor: tokens.vouchFor });
   const reads = openReads({
     ...input,
     tokens,

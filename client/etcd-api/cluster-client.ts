@@ -10,7 +10,9 @@ import { requestLeaderlessStatus } from '../connection/leaderless.js';
 import { routeFrom } from '../connection/routing.js';
 import { kvOf } from '../kv.js';
 import type { Client } from '../types.js';
-import { streamPool, watchesOf } from '../watch.js';
+import type { Watcher } from '../watch-types.js';
+import { type StreamPool, streamPool, watchesOf } from '../watch.js';
+import { certifiedCallers } from './certified-callers.js';
 import { contend } from './lock-by-lease.js';
 import { ownCalls } from './own-calls.js';
 import { ownWatches } from './own-watches.js';
@@ -34,38 +36,53 @@ export async function openClusterClient(
   clock?: Clock,
 ): Promise<ClusterClient> {
   const connection = await connectionOver({ link, clusterName, clock }, () => Promise.resolve(link));
+  const client = clientOn(connection);
   const streams = streamPool(connection);
-  const client = clientOn(connection, connection, watchesOf(connection, streams));
-  const remote = clusterClientOn(connection, client);
+  const remote = clusterClientOn(connection, client, { streams });
   if (own === null) return remote;
   const { state } = connection;
   const checkPermission = permissionsOf(state);
   state.members.preferred = own.name;
   state.staysWithCluster = true;
   state.own = ownWatches(state, own.node, own.name, checkPermission);
-  const request = ownCalls({ ...own, connection, checkPermission });
+  const overNats = certifiedCallers(own.node, state.clock);
+  const request = ownCalls({ ...own, connection, checkPermission, overNats });
   /** The steps of a lock are calls and watches of its caller. */
   const clientOf = (principal: Principal): Client => {
     const direct: Connection['request'] = (given, _write, _destination, options, read) =>
       request(given, { principal, timeout_ms: state.timeout_ms, signal: options?.signal }).then(read);
-    const { watch } = watchesOf(connection, streams, principal);
+    const { watch } = watchesOf(connection, streams, overNats(principal));
     return { ...client, kv: kvOf({ ...connection, request: direct }), watch };
   };
   return {
     ...remote,
     request,
+    watch: (create, principal, listener) => remote.watch(create, overNats(principal), listener),
     contend: (name, lease, value, { principal, signal }) => contend(clientOf(principal), name, lease, value, signal),
   };
 }
 
-/** `client` must use `connection`; it waits for locks. */
-export function clusterClientOn(connection: Connection, client: Client, observe?: WatchObserver): ClusterClient {
-  const streams = streamPool(connection);
+interface ClusterClientOptions {
+  readonly streams?: StreamPool;
+  /** For a test cluster: the watchers of etcd's clients, and those with which locks wait. */
+  readonly observe?: WatchObserver;
+  readonly observeWatcher?: (watcher: Watcher) => Watcher;
+}
+
+/** `client` must use `connection`, and is closed with the result. */
+export function clusterClientOn(connection: Connection, client: Client, options: ClusterClientOptions): ClusterClient {
+  const { streams = streamPool(connection), observe, observeWatcher = (watcher) => watcher } = options;
   const { state } = connection;
+  const clientOf = (principal: Principal): Client => {
+    const request: Connection['request'] = (given, write, destination, how, read) =>
+      connection.request(given, write, destination, { ...how, principal }, read);
+    const { watch } = watchesOf(connection, streams, principal);
+    return { ...client, kv: kvOf({ ...connection, request }), watch: (key, how) => observeWatcher(watch(key, how)) };
+  };
   return {
     request: async (request, how) => {
       const { write, destination } = routeFrom(how.member, request);
-      const call = { timeoutMs: how.timeout_ms, signal: how.signal };
+      const call = { timeoutMs: how.timeout_ms, signal: how.signal, principal: how.principal };
       return connection.request(request, write, destination, call, (answer) => answer);
     },
     hasLostLeader: () =>
@@ -75,7 +92,7 @@ export function clusterClientOn(connection: Connection, client: Client, observe?
       ),
     watch: (create, principal, listener) =>
       listen(create, () => streams.take(create, false, principal), state, listener, observe),
-    contend: (name, lease, value, { signal }) => contend(client, name, lease, value, signal),
+    contend: (name, lease, value, { principal, signal }) => contend(clientOf(principal), name, lease, value, signal),
     onReplaced: (listener) => void state.onReplaced.add(listener),
     close: () => {
       streams.close();

@@ -4,6 +4,7 @@
  */
 import type { RequestId } from '../../machines/common/api/store-types.js';
 import { errorOf, isError } from '../../machines/common/api/errors.js';
+import type { Principal } from '../../machines/common/api/principal.js';
 import { routeOf } from '../../machines/common/api/operations/registry.js';
 import { TransientMap } from '../../machines/common/base/transient-map.js';
 import type { ClusterPort, RequestOptions } from '../../transport/etcd-api/cluster-port.js';
@@ -26,6 +27,7 @@ interface Calls {
   readonly node: OwnNode;
   readonly name: string;
   readonly checkPermission: CheckPermission;
+  readonly overNats: (principal: Principal) => Principal;
   /** The calls that the node has taken as leader, by number. */
   readonly open: TransientMap<number, (answer: Answer) => void>;
 }
@@ -63,7 +65,11 @@ async function call(calls: Calls, request: Request, options: RequestOptions): Re
     if (!othersMayServe || route === 'transfer' || timeoutMs <= 0) throw error;
   }
   const { write, destination } = routeFrom(options.member, request);
-  const rest = { timeoutMs: Math.max(1, timeoutMs), signal: options.signal };
+  const rest = {
+    timeoutMs: Math.max(1, timeoutMs),
+    signal: options.signal,
+    principal: calls.overNats(options.principal),
+  };
   return connection.request(request, write, destination, rest, (answer) => answer, attempt?.first);
 }
 

@@ -9,6 +9,7 @@ import type { OwnNode } from '../../transport/ports/own-node.js';
 import { memberSubject } from '../../transport/subjects.js';
 import type { OwnMember, WatchSession } from '../connection/own-member.js';
 import type { ConnectionState } from '../connection/state.js';
+import { atOwnNode } from './certified-callers.js';
 import type { CheckPermission } from './permissions.js';
 
 /** What a message or an event counts in the stream's window beside its keys and values. */
@@ -24,7 +25,7 @@ export function ownWatches(state: ConnectionState, node: OwnNode, name: string, 
         subject: null,
         member: name,
         send: (request) => {
-          listener?.received(request, principal);
+          listener?.received(request, atOwnNode(principal));
           return true;
         },
       };
@@ -33,7 +34,7 @@ export function ownWatches(state: ConnectionState, node: OwnNode, name: string, 
         if (!stream.isOpen) return;
         if (refusal !== null) to.ended(refusal);
         else if (node.status() === null) to.refused(errorOf('NoLeader'));
-        else listener = node.watch(stream, opening, principal);
+        else listener = node.watch(stream, opening, atOwnNode(principal));
       });
       return {
         close: () => {

@@ -35,6 +35,8 @@ export async function gateway(given: Given): Promise<number> {
   const clusterName = values['cluster-name'];
   const logger = openLogger('gateway', values['log-level'], values['log-format']);
   warnOfUnprotectedAccess(listeners, logger);
+  if (values['client-cert-auth'])
+    logger.info("a certificate's common name is no user at a gateway: with auth enabled, clients need a password");
   if (ownUrls.urls.length === 0) {
     logger.warn(
       '--advertise-client-urls is missing: where the nodes advertise nothing either, the member list names no endpoint',

@@ -10,6 +10,8 @@ import type { ListenerTls } from './tls-files.js';
 export interface EtcdApiListener extends ListenAddress {
   readonly url: string;
   readonly tls: ListenerTls | null;
+  /** The common name of a client's certificate is its user. */
+  readonly namesUser: boolean;
 }
 
 /** Null: the etcd API is off. Throws a ConfigError that says what would be right. */
@@ -27,7 +29,8 @@ export function etcdApiListeners(values: EtcdApiValues): readonly EtcdApiListene
           '--insecure-listen where only those reach it who may',
       );
     }
-    return { url, ...address, tls: protocol === 'https:' ? tls : null };
+    const isSecure = protocol === 'https:';
+    return { url, ...address, tls: isSecure ? tls : null, namesUser: isSecure && values['client-cert-auth'] };
   });
 }
 

@@ -30,6 +30,7 @@ export async function openNodeEtcdApi(
     status: () => node?.own.status() ?? null,
     request: (pending) => node?.own.request(pending),
     watch: (...opening) => (node as RunningNode).own.watch(...opening),
+    vouchFor: (user) => node?.own.vouchFor(user) ?? null,
     onStepDown: (listener) => void (steppedDown = listener),
   };
   let start = (): void => undefined;

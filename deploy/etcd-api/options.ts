@@ -14,12 +14,12 @@ export const etcdApiTlsOptions = {
     kind: path,
   },
   'client-cert-auth': {
-    help: 'etcd clients must have a certificate; needs --trusted-ca-file, which also implies it',
+    help: 'etcd clients must have a certificate, whose common name is their user at a node; needs --trusted-ca-file',
     kind: yesOrNo,
     preset: false,
   },
   'insecure-listen': {
-    help: 'listen for etcd clients without TLS on addresses that other machines reach; any client can read and write',
+    help: 'listen for etcd clients without TLS on addresses that other machines reach; passwords travel unencrypted',
     kind: yesOrNo,
     preset: false,
   },

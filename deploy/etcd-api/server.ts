@@ -67,6 +67,7 @@ export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi> {
     cluster,
     member,
     isLearner: settings.isLearner,
+    hasCertifiedUsers: own !== null && listeners.some(({ namesUser }) => namesUser),
     version: etcdVersion,
     request_bytes_max: settings.request_bytes_max,
     request_memory_bytes_max: requestMemoryBytesMax(),

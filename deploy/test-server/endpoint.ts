@@ -36,7 +36,8 @@ export async function openEndpoint(
 ): Promise<Endpoint> {
   const callers = new Callers(cluster);
   const { host, client, awaited, recovery } = await openTestClient(cluster, callers, { name });
-  const remote = atLivingMember(cluster, clusterClientOn(withRealDeadlines(awaited), client, recovery.note));
+  const observers = { observe: recovery.note, observeWatcher: recovery.observeWatcher.bind(recovery) };
+  const remote = atLivingMember(cluster, clusterClientOn(withRealDeadlines(awaited), client, observers));
   const leases = new KeptLeases(client.lease);
   const api = openEtcdServer({
     cluster: nameGateway(remote, { urls: [port.url], given: true }),

@@ -32,6 +32,7 @@ async function apiOf(status: NodeStatus | null) {
     status: () => own.status,
     request: (pending: PendingRequest) => void own.received.push(pending),
     watch: () => assert.fail('no watch'),
+    vouchFor: () => null,
     onStepDown: (listener: () => void) => void (own.stepDown = listener),
   };
   const api = await openClusterClient(link, 'quorate', { name: 'n1', node }, clock);

@@ -1,13 +1,26 @@
-/** Tracks the newest state that each client connection has seen, so that its serializable reads are never older. */
+/** What the server knows of a client's connection: the newest state that it has seen, and its certificate's user. */
+import type { Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
+import { ANONYMOUS, type Principal, userBy } from '../../machines/common/api/principal.js';
 import type { Header } from '../../machines/common/api/store-types.js';
 
 export interface Connection {
-  /** The highest index of the log that an answer had. */
+  /** The highest index of the log that an answer had. Its serializable reads are never older. */
   seen_index: number;
+  /** The caller of its gRPC calls that have no token. */
+  readonly principal: Principal;
 }
 
 export function noteSeen(connection: Connection, { raft_index }: Header): void {
   connection.seen_index = Math.max(connection.seen_index, raft_index);
 }
 
-export const newConnection = (): Connection => ({ seen_index: 0 });
+export const newConnection = (principal = ANONYMOUS): Connection => ({ seen_index: 0, principal });
+
+/** The user that the common name of a verified client certificate names. As in etcd, the last of several counts. */
+export function certifiedUser(socket: Socket): Principal {
+  if (!(socket instanceof TLSSocket) || !socket.authorized) return ANONYMOUS;
+  const { subject } = socket.getPeerCertificate() as { readonly subject?: { readonly CN?: string | string[] } };
+  const name = [subject?.CN ?? ''].flat().at(-1) ?? '';
+  return name === '' ? ANONYMOUS : userBy('certificate', name);
+}

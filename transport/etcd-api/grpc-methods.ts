@@ -2,8 +2,9 @@
 import { isUtf8 } from 'node:buffer';
 import { errorOf } from '../../machines/common/api/errors.js';
 import { invariant } from '../../machines/common/base/invariant.js';
-import { ANONYMOUS } from '../../machines/common/api/principal.js';
+import type { Principal } from '../../machines/common/api/principal.js';
 import type { CallListener, GrpcCall, GrpcMethod } from '../grpc/types.js';
+import type { Logins } from './auth/logins.js';
 import type { Connection } from './connections.js';
 import { isLong, writeLong, writeParts } from './long-responses.js';
 import type { Pacer } from './pacer.js';
@@ -17,24 +18,24 @@ type Call = GrpcCall<Connection>;
 type Method = GrpcMethod<Connection>;
 
 /** By path. Long responses are encoded in turns. */
-export function grpcMethods(services: readonly Service[], pacer: Pacer): Map<string, Method> {
+export function grpcMethods(services: readonly Service[], pacer: Pacer, logins: Logins): Map<string, Method> {
   const methodOf = (service: Service, schema: MethodSchema): Method => {
     const [unary, stream] = [service.unary[schema.name], service.streams[schema.name]];
-    if (unary !== undefined) return unaryMethod(unary, schema, pacer);
+    if (unary !== undefined) return unaryMethod(unary, schema, pacer, logins);
     invariant(stream !== undefined, 'every method of the schema is served', { path: schema.path });
     const kind = schema.requestStream ? 'bidiStream' : 'serverStream';
-    return { kind, open: (call) => openStream(stream, schema, call) };
+    return { kind, open: (call) => openStream(stream, schema, call, logins) };
   };
   return new Map(
     services.flatMap((each) => methodsOf(each.name).map((one) => [one.path, methodOf(each, one)] as const)),
   );
 }
 
-function unaryMethod(method: UnaryMethod, { request, response }: MethodSchema, pacer: Pacer): Method {
+function unaryMethod(method: UnaryMethod, { request, response }: MethodSchema, pacer: Pacer, logins: Logins): Method {
   const answer = async (decoded: Message, call: Call): Promise<void> => {
     try {
       if (!hasValidVersion(call)) throw errorOf('InvalidClientAPIVersion');
-      const message = await method(decoded as never, new GrpcCaller(call));
+      const message = await method(decoded as never, new GrpcCaller(call, logins));
       if (isLong(message)) {
         await pacer.holding(message, async () => void call.sendParts(await writeLong(response, message, pacer.turn)));
       } else {
@@ -52,12 +53,17 @@ function unaryMethod(method: UnaryMethod, { request, response }: MethodSchema, p
   return { kind: 'unary', run: (bytes, call) => void answer(decodeMessage(request, bytes), call) };
 }
 
-function openStream(method: StreamMethod, { request, response }: MethodSchema, call: Call): CallListener {
+function openStream(
+  method: StreamMethod,
+  { request, response }: MethodSchema,
+  call: Call,
+  logins: Logins,
+): CallListener {
   if (!hasValidVersion(call)) {
     call.end(statusOf(errorOf('InvalidClientAPIVersion')));
     return { ...noopListener, received: () => undefined };
   }
-  const { principal, remaining_ms, requireLeader, signal, connection } = new GrpcCaller(call);
+  const { principal, remaining_ms, requireLeader, signal, connection } = new GrpcCaller(call, logins);
   const listener = method({
     principal,
     remaining_ms,
@@ -80,11 +86,16 @@ function openStream(method: StreamMethod, { request, response }: MethodSchema, c
 
 /** A class, because every call makes one: a literal with getters costs a hundred times as much. */
 class GrpcCaller implements Caller {
-  readonly principal = ANONYMOUS;
+  readonly principal: Principal;
   readonly requireLeader: boolean;
   readonly connection: Connection;
 
-  constructor(private readonly call: Call) {
+  constructor(
+    private readonly call: Call,
+    logins: Logins,
+  ) {
+    const token = call.metadata('token') ?? call.metadata('authorization') ?? '';
+    this.principal = token === '' ? call.peer.principal : logins.principalOf(token);
     this.connection = call.peer;
     this.requireLeader = call.metadata('hasleader') === 'true';
   }

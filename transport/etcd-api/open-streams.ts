@@ -1,6 +1,6 @@
 /** Tracks open streams, so that a closing server can end them with an error after which clients reconnect. */
 import type { QuorateError } from '../../machines/common/api/errors.js';
-import type { Service, Streaming, StreamMethod } from './service-types.js';
+import { type Service, type Streaming, type StreamMethod, whenClosed } from './service-types.js';
 
 export interface OpenStreams {
   /** Wraps a service so that its streams are tracked. */
@@ -19,15 +19,7 @@ export function createOpenStreams(): OpenStreams {
       open.add(streaming);
       // Deferred until the caller has the listener.
       if (ended !== null) queueMicrotask(() => streaming.end(ended ?? undefined));
-      return {
-        drained: () => listener.drained(),
-        received: (message) => listener.received(message),
-        finished: () => listener.finished(),
-        closed: () => {
-          open.delete(streaming);
-          listener.closed();
-        },
-      };
+      return whenClosed(listener, () => open.delete(streaming));
     };
   return {
     follow: (service) => ({

@@ -4,9 +4,10 @@
  */
 import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
 import type { Clock } from '../../machines/common/base/clock.js';
-import { wrapMethods } from './service-types.js';
+import { whenClosed, wrapMethods } from './service-types.js';
 import type { Caller, Service, Streaming, StreamListener, StreamMethod, UnaryMethod } from './service-types.js';
 import type { ServiceContext } from './service-context.js';
+import { startLater } from './start-later.js';
 import { asQuorateError } from './status-codes.js';
 
 const POLL_MS = 1_000;
@@ -84,30 +85,13 @@ function guardStreams(
   };
 
   return (streaming, listener) => {
-    let early: (() => void)[] | null = [];
-    const deliver = (call: () => void): void => void (early === null ? call() : early.push(call));
-    const begin = (): void => {
-      if (early === null) return;
-      const queued = early;
-      early = null;
-      for (const call of queued) call();
-      streaming.resume();
-    };
-    open.set(streaming, begin);
-    streaming.pause();
-    if (polling) void knowsLeader().then((hasLeader) => hasLeader === true && open.has(streaming) && begin());
+    const later = startLater(streaming, listener);
+    open.set(streaming, later.start);
+    if (polling) void knowsLeader().then((hasLeader) => hasLeader === true && later.start());
     else {
       polling = true;
       void poll();
     }
-    return {
-      drained: () => listener.drained(),
-      received: (message) => deliver(() => listener.received(message)),
-      finished: () => deliver(() => listener.finished()),
-      closed: () => {
-        open.delete(streaming);
-        listener.closed();
-      },
-    };
+    return whenClosed(later.listener, () => open.delete(streaming));
   };
 }

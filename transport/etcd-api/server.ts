@@ -7,11 +7,16 @@ import type { HttpListener } from './json/http-types.js';
 import { createGrpcServer, isGrpc } from '../grpc/server.js';
 import { type Acceptor, type AcceptorOptions, createAcceptor } from '../http2/acceptor.js';
 import { createHttp2Server } from '../http2/server.js';
+import { callerChecks } from './auth/caller-checks.js';
+import { guardLogins } from './auth/login-guard.js';
+import { createLogins } from './auth/logins.js';
+import { withEtcdRefusals } from './auth/refusals.js';
+import { renewalsOver } from './auth/renewals.js';
 import { authService } from './services/auth.js';
 import type { Service } from './service-types.js';
 import type { ClusterPort } from './cluster-port.js';
 import { clusterService } from './services/cluster.js';
-import { newConnection } from './connections.js';
+import { certifiedUser, newConnection } from './connections.js';
 import { createServiceContext, type ServiceContext } from './service-context.js';
 import { electionService } from './services/election.js';
 import { createGateway } from './json/gateway.js';
@@ -41,13 +46,15 @@ export interface EtcdServerOptions extends Pick<AcceptorOptions, 'onRefusal'> {
   readonly member: string | null;
   /** Whether that member is a learner that waits for `member promote`. */
   readonly isLearner?: (() => boolean) | undefined;
+  /** The common name of a client's certificate is its user. Only a node can vouch for that. */
+  readonly hasCertifiedUsers?: boolean | undefined;
   /** The etcd version that is reported to clients. */
   readonly version: string;
   readonly request_bytes_max: number;
   /** Where the heap allows less than the limit of that name. */
   readonly request_memory_bytes_max?: number;
   readonly clock: Clock;
-  /** Times how long there has been no leader, for a cluster whose time is not that of the sockets. */
+  /** Times tokens and how long there has been no leader, for a cluster whose time is not that of the sockets. */
   readonly clusterClock?: Clock;
   /** Wraps each service, before the check for a leader. */
   readonly intercept?: (service: Service) => Service;
@@ -70,20 +77,23 @@ export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
   const message_bytes_max = options.request_bytes_max + OVERHEAD_BYTES;
   const { member, version, started, clock, otherwise, onError, intercept = (service) => service } = options;
   const waiters = createLockWaiters(options.cluster, clock);
-  const cluster = { ...options.cluster, contend: waiters.contend };
+  const cluster = withEtcdRefusals({ ...options.cluster, contend: waiters.contend });
+  const logins = createLogins(options.clusterClock ?? clock, renewalsOver(options.cluster, member));
   const pacer = new Pacer(clock, new HeldMessages(options.request_memory_bytes_max));
   const context = createServiceContext({ cluster, member, version, message_bytes_max, started });
   const guard = guardLeader(context, options.clusterClock ?? clock, started ?? Promise.resolve());
   const streams = createOpenStreams();
-  const services = servicesOf(context, options, pacer).map((service) => streams.follow(intercept(guard(service))));
-  const grpc = createGrpcServer({ clock, message_bytes_max, onError, methods: grpcMethods(services, pacer) });
-  const routes = createGateway({ pacer, services, body_bytes_max: 2 * message_bytes_max, otherwise });
+  const services = servicesOf(context, options, pacer).map((service) =>
+    streams.follow(intercept(guard(guardLogins(service, started)))),
+  );
+  const grpc = createGrpcServer({ clock, message_bytes_max, onError, methods: grpcMethods(services, pacer, logins) });
+  const routes = createGateway({ pacer, logins, services, body_bytes_max: 2 * message_bytes_max, otherwise });
   const http1 = createHttp1Server(routes);
   const http2 = createHttp2Server({ clock, onError });
   const detector = createProtocolDetector({
     http1: (socket) => http1.serve(socket),
     http2: (socket) => {
-      const connection = newConnection();
+      const connection = options.hasCertifiedUsers ? newConnection(certifiedUser(socket)) : newConnection();
       http2.serve(socket, (stream) =>
         isGrpc(stream.head) ? grpc(stream, connection) : routeStream(routes, stream, connection),
       );
@@ -101,6 +111,7 @@ export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
       // Clients do not reconnect after a clean end or a cancelled watch, so end with an error.
       streams.end(errorOf('Stopped'));
       waiters.end();
+      logins.close();
       clock.setTimeout(() => http1.destroy(), grace_ms);
     },
   };
@@ -108,10 +119,12 @@ export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
 
 function servicesOf(context: ServiceContext, options: EtcdServerOptions, pacer: Pacer): readonly Service[] {
   const { clock, member, isLearner = () => false } = options;
-  const maintenance = (): Service => maintenanceService(context, { clock, member, isLearner });
+  const checks = callerChecks(context);
+  const auth = (): Service => authService(context, checks);
+  const maintenance = (): Service => maintenanceService(context, checks, { clock, member, isLearner });
   const kv = (): Service => kvService(context, pacer.turn, new HeldMessages(options.request_memory_bytes_max));
   const watch = (): Service => watchService(context, clock, pacer.turn);
-  const etcd = [kv, watch, leaseService, clusterService, maintenance, authService];
+  const etcd = [kv, watch, leaseService, clusterService, maintenance, auth];
   const made = [...etcd, lockService, electionService].map((service) => guardLearner(service(context), isLearner));
   return [...made, healthService(new Set(made.map(({ name }) => name)))];
 }

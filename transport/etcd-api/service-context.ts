@@ -1,6 +1,6 @@
 /** The context that all etcd services share: the cluster, and the member in whose name they answer. */
 import type { Header } from '../../machines/common/api/store-types.js';
-import { errorOf, errors, QuorateError, truncatedError } from '../../machines/common/api/errors.js';
+import { errorOf, errors, QuorateError, truncatedError, withoutDetail } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
 import { MEMBER } from '../../machines/common/api/principal.js';
 import type { Request, Result } from '../ports/client-api.js';
@@ -140,6 +140,15 @@ export function resultOf<Op extends Result['op']>(answered: Answered, op: Op): R
   if (answered.result.op === op) return answered.result.body as ResultOf<Op>;
   throw new QuorateError('Internal', `quorate: ${answered.result.op} was answered where ${op} was asked`);
 }
+
+/** For services whose errors clients compare by their whole text. */
+export const withoutDetails = (context: ServiceContext): ServiceContext => ({
+  ...context,
+  request: (...call) =>
+    context.request(...call).catch((error: unknown) => {
+      throw error instanceof QuorateError ? withoutDetail(error) : error;
+    }),
+});
 
 /** A method that answers Unimplemented. */
 export const unbuilt = (what: string) => (): Promise<never> =>

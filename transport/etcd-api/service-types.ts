@@ -48,6 +48,17 @@ export const noopListener: Omit<StreamListener, 'received'> = {
   closed: () => undefined,
 };
 
+/** Calls `closing` before the listener learns that its stream is over. */
+export const whenClosed = (listener: StreamListener, closing: () => void): StreamListener => ({
+  drained: () => listener.drained(),
+  received: (message) => listener.received(message),
+  finished: () => listener.finished(),
+  closed: () => {
+    closing();
+    listener.closed();
+  },
+});
+
 export type UnaryMethod = (request: never, caller: Caller) => Promise<Message>;
 export type StreamMethod = (streaming: Streaming) => StreamListener;
 

@@ -1,4 +1,5 @@
 /** The port through which a node's etcd API reaches that node. Everything passes as objects. */
+import type { UserPrincipal } from '../../machines/common/api/principal.js';
 import type { ClusterId, Index } from '../../machines/common/raft-types.js';
 import type { ClientApiHandlers, PendingRequest } from './client-api.js';
 
@@ -18,6 +19,11 @@ export interface OwnNode {
   request(pending: PendingRequest): void;
   /** Only while there is a status. */
   readonly watch: ClientApiHandlers['watching'];
+  /**
+   * A token for a user whose certificate the caller has verified. Null while the cluster has no users, because members
+   * of earlier versions refuse tokens, and while the node's actors are not running.
+   */
+  vouchFor(user: UserPrincipal): { readonly token: string; readonly ttl_ms: number } | null;
   /** Calls back whenever the node stops accepting writes. */
   onStepDown(listener: () => void): void;
 }

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { openClusterClient } from '../../../client/etcd-api/cluster-client.js';
 import { errorOf, type QuorateError } from '../../../machines/common/api/errors.js';
 import type { Caller, Service, Streaming } from '../../../transport/etcd-api/service-types.js';
+import { newConnection } from '../../../transport/etcd-api/connections.js';
 import { createServiceContext, type ServiceContext } from '../../../transport/etcd-api/service-context.js';
 import { guardLeader } from '../../../transport/etcd-api/require-leader.js';
 import { createOpenStreams } from '../../../transport/etcd-api/open-streams.js';
@@ -58,7 +59,7 @@ const callerOf = (requireLeader: boolean, signal = new AbortController().signal)
   principal: ANONYMOUS,
   remaining_ms: Infinity,
   requireLeader,
-  connection: { seen_index: 0 },
+  connection: newConnection(),
   signal,
 });
 

@@ -11,6 +11,7 @@ import type { Header } from '../../../machines/common/api/store-types.js';
 import { errors, QuorateError } from '../../../machines/common/api/errors.js';
 import type { ClusterPort } from '../../../transport/etcd-api/cluster-port.js';
 import { type Message, messageType } from '../../../transport/etcd-api/schema.js';
+import { newConnection } from '../../../transport/etcd-api/connections.js';
 import { createServiceContext } from '../../../transport/etcd-api/service-context.js';
 import { rangeStreamMethod } from '../../../transport/etcd-api/services/range-stream.js';
 import { Status } from '../../../transport/grpc/status.js';
@@ -70,7 +71,7 @@ function streamSlowly(meanwhile: () => Promise<unknown>, through: ClusterPort = 
       principal: ANONYMOUS,
       remaining_ms: Infinity,
       requireLeader: false,
-      connection: { seen_index: 0 },
+      connection: newConnection(),
       signal: new AbortController().signal,
       sendInSteps: () => [],
       pause: () => undefined,

@@ -9,6 +9,7 @@ import { limits } from '../../../machines/common/limits.js';
 import { revision } from '../../../machines/common/raft-types.js';
 import { type WatchEvent, watchResponse } from '../../../machines/common/api/watch-types.js';
 import type { StreamListener } from '../../../transport/etcd-api/service-types.js';
+import { newConnection } from '../../../transport/etcd-api/connections.js';
 import { createServiceContext } from '../../../transport/etcd-api/service-context.js';
 import { fromJson } from '../../../transport/etcd-api/json/json-codec.js';
 import { messageType } from '../../../transport/etcd-api/schema.js';
@@ -35,7 +36,7 @@ beforeEach(async () => {
     principal: ANONYMOUS,
     remaining_ms: Infinity,
     requireLeader: false,
-    connection: { seen_index: 0 },
+    connection: newConnection(),
     signal: new AbortController().signal,
     send: (message) => {
       sent = [...sent, lineOf(message instanceof Uint8Array ? message : type().encode(message).finish())];

@@ -1,11 +1,11 @@
 /** etcd's JSON gateway: its services over HTTP, with the paths of grpc-gateway. */
 import { STATUS_CODES } from 'node:http';
 import { badRequest, errorOf, httpStatus, type QuorateError } from '../../../machines/common/api/errors.js';
-import { ANONYMOUS } from '../../../machines/common/api/principal.js';
 import { parseTimeout } from '../../grpc/metadata.js';
 import { Status } from '../../grpc/status.js';
 import type { HttpListener, HttpRequest, HttpResponse, HttpRoutes } from './http-types.js';
 import type { Caller, Service, Streaming, UnaryMethod } from '../service-types.js';
+import type { Logins } from '../auth/logins.js';
 import type { Connection } from '../connections.js';
 import { isGatewayPath, type Route, routes } from './gateway-routes.js';
 import { fromJson, toJson } from './json-codec.js';
@@ -21,9 +21,12 @@ export interface Gateway {
   readonly body_bytes_max: number;
   readonly services: readonly Service[];
   readonly pacer: Pacer;
+  readonly logins: Logins;
   /** Handles paths outside /v3/. */
   readonly otherwise: HttpListener;
 }
+
+const WITH_PASSWORD: ReadonlySet<string> = new Set(['Authenticate', 'UserAdd', 'UserChangePassword']);
 
 export function createGateway(gateway: Gateway): HttpRoutes {
   const byPath = new Map(routes().map((route) => [route.path, route]));
@@ -43,7 +46,7 @@ export function createGateway(gateway: Gateway): HttpRoutes {
     const stream = service?.streams[route.method];
     if (unary === undefined && stream === undefined) return refuse(response, 404, 'Not Found');
     try {
-      const caller = callerOf(connection, request, response);
+      const caller = callerOf(gateway, connection, request, response);
       if (unary !== undefined) void answerOnce(gateway, route, unary, request, response, caller);
       else if (stream !== undefined) openStream(gateway, route, stream, request, response, caller);
     } catch (error) {
@@ -77,8 +80,7 @@ async function answerOnce(
 ): Promise<void> {
   try {
     if (request.http2?.retain() === false) throw errorOf('RequestTooManyRequests');
-    const text = await bodyOf(request, body_bytes_max);
-    const message = fromJson(route.request, text.trim() === '' ? {} : parse(text));
+    const message = readMessage(route, await bodyOf(request, body_bytes_max));
     const answer = await method(message as never, caller);
     if (isLong(answer)) {
       await pacer.holding(answer, () => sendLongJson(response, toJson(route.response, answer), pacer.turn));
@@ -90,6 +92,16 @@ async function answerOnce(
     sendError(response, asQuorateError(error));
   } finally {
     request.http2?.release();
+  }
+}
+
+function readMessage({ request, method }: Route, text: string): unknown {
+  try {
+    return fromJson(request, text.trim() === '' ? {} : parse(text));
+  } catch (error) {
+    // The error may quote the body.
+    if (!WITH_PASSWORD.has(method)) throw error;
+    throw badRequest(`the body is no ${request} in JSON; it must be like {"name": "NAME", "password": "PASSWORD"}`);
   }
 }
 
@@ -194,12 +206,12 @@ const errorLine = ({ code, message }: QuorateError) => ({
 
 /* ---- the caller ------------------------------------------------------------------------------------------------- */
 
-/** gRPC's metadata comes in headers: `Grpc-Timeout`, and the rest behind `Grpc-Metadata-`. */
-function callerOf(connection: Connection, request: HttpRequest, response: HttpResponse): Caller {
+/** gRPC's metadata comes in headers, most behind `Grpc-Metadata-`. As in etcd, a certificate names no user here. */
+function callerOf({ logins }: Gateway, connection: Connection, request: HttpRequest, response: HttpResponse): Caller {
   const controller = new AbortController();
   response.on('close', () => controller.abort());
   return {
-    principal: ANONYMOUS,
+    principal: logins.principalOf(headerOf(request, 'grpc-metadata-token') || headerOf(request, 'authorization')),
     remaining_ms: readTimeout(headerOf(request, 'grpc-timeout')),
     requireLeader: headerOf(request, 'grpc-metadata-hasleader') === 'true',
     signal: controller.signal,

@@ -1,31 +1,28 @@
-/** etcd's Auth service. Users and roles are not implemented, and their methods answer with that error. */
-import { errorOf } from '../../../machines/common/api/errors.js';
-import type { Service } from '../service-types.js';
-import { type ServiceContext, unbuilt } from '../service-context.js';
+/** etcd's Auth service: users, roles and logins. */
+import { errorOf, QuorateError } from '../../../machines/common/api/errors.js';
+import type { CallerChecks } from '../auth/caller-checks.js';
+import type { Service, UnaryMethod } from '../service-types.js';
+import { type ServiceContext, withoutDetails } from '../service-context.js';
 import { declaredMethods } from './declared-methods.js';
-
-const users = unbuilt('authentication by users and roles');
 
 /** etcd's auth revision before any user or role is changed. */
 const UNCHANGED = 1;
 
-const METHODS = [
-  ...['AuthEnable', 'AuthDisable'],
-  ...['UserAdd', 'UserGet', 'UserList', 'UserDelete', 'UserChangePassword', 'UserGrantRole', 'UserRevokeRole'],
-  ...['RoleAdd', 'RoleGet', 'RoleList', 'RoleDelete', 'RoleGrantPermission', 'RoleRevokePermission'],
-];
+/** The leader runs a version without users. */
+const isUnknownOperation = (error: unknown): boolean =>
+  error instanceof QuorateError && error.message.includes('unknown op "');
 
-export const authService = (context: ServiceContext): Service => ({
-  name: 'etcdserverpb.Auth',
-  unary: {
-    ...Object.fromEntries(METHODS.map((method) => [method, users])),
-    AuthStatus: async (_message, caller) => {
-      const answered = await context.request({ op: 'maintenance.status', body: {} }, caller);
-      return { header: context.header(answered.header), authRevision: UNCHANGED };
-    },
+export function authService(context: ServiceContext, checks: CallerChecks): Service {
+  const declared = declaredMethods(withoutDetails(context), 'Auth');
+  const Authenticate: UnaryMethod = async (message, caller) => {
     // A client that brings a name and a password learns that none is wanted, and goes on without.
-    Authenticate: () => Promise.reject(errorOf('AuthNotEnabled')),
-    ...declaredMethods(context, 'Auth'),
-  },
-  streams: {},
-});
+    if (await checks.isOpenToAll(caller)) throw errorOf('AuthNotEnabled');
+    return (declared['Authenticate'] as UnaryMethod)(message, caller);
+  };
+  const AuthStatus: UnaryMethod = (message, caller) =>
+    (declared['AuthStatus'] as UnaryMethod)(message, caller).catch((error: unknown) => {
+      if (!isUnknownOperation(error)) throw error;
+      return { header: context.header(context.latest.header), authRevision: UNCHANGED };
+    });
+  return { name: 'etcdserverpb.Auth', unary: { ...declared, Authenticate, AuthStatus }, streams: {} };
+}

@@ -9,7 +9,14 @@ import type { Caller } from '../service-types.js';
 
 type Read = Extract<Request, { readonly op: 'kv.range' | 'kv.txn' }>;
 
-export function readFresh(context: ServiceContext, request: Read, caller: Caller): Promise<Answered> {
+/** A limit means nothing for a single key. With it, a read of the key `\0` would get its header without any right. */
+const withoutIdleLimit = (request: Read): Read =>
+  request.op === 'kv.range' && request.body.limit === 1 && request.body.range_end.length === 0
+    ? { op: request.op, body: { ...request.body, limit: 0 } }
+    : request;
+
+export function readFresh(context: ServiceContext, given: Read, caller: Caller): Promise<Answered> {
+  const request = withoutIdleLimit(given);
   const serializable = request.op === 'kv.range' ? request.body.serializable : isSerializable(request.body);
   return serializable ? readSerializably(context, request, caller) : context.request(request, caller);
 }

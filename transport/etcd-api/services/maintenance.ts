@@ -1,6 +1,7 @@
 /** etcd's Maintenance service. */
 import { badRequest, QuorateError } from '../../../machines/common/api/errors.js';
 import { hasNoSpace, isCorrupt } from '../../../machines/common/api/status.js';
+import type { CallerChecks } from '../auth/caller-checks.js';
 import type { Service } from '../service-types.js';
 import { type ServiceContext, resultOf, unbuilt } from '../service-context.js';
 import { fromId } from '../int64.js';
@@ -22,10 +23,15 @@ const ALARM_CORRUPT = 2;
 /** Rewriting a large store takes longer than other requests may. */
 const DEFRAGMENT_MS_MAX = 600_000;
 
-export const maintenanceService = (context: ServiceContext, snapshots: SnapshotOptions): Service => ({
+export const maintenanceService = (
+  context: ServiceContext,
+  checks: CallerChecks,
+  snapshots: SnapshotOptions,
+): Service => ({
   name: 'etcdserverpb.Maintenance',
   unary: {
     Status: async (_message, caller) => {
+      await checks.requireUser(caller);
       const answered = await context.request({ op: 'maintenance.status', body: {} }, caller);
       const status = resultOf(answered, 'maintenance.status');
       return {
@@ -51,6 +57,7 @@ export const maintenanceService = (context: ServiceContext, snapshots: SnapshotO
     },
     /** Alarms need no disarming: a member refuses writes only for as long as it has no space. */
     Alarm: async ({ action, alarm }: AlarmMessage, caller) => {
+      await (action === ALARM_GET ? checks.requireUser(caller) : checks.requireRoot(caller));
       if (action === ALARM_ACTIVATE)
         throw new QuorateError('Unimplemented', 'quorate: raising an alarm is not built yet');
       if (action !== ALARM_GET && action !== ALARM_DEACTIVATE) {

@@ -7,6 +7,7 @@ import { limits } from '../../../machines/common/limits.js';
 import { NO_WATCH_ID } from '../../../machines/common/api/watch-types.js';
 import { isEmptyRange, NUL } from '../../../machines/common/base/bytes.js';
 import { defaultRange } from '../../../machines/common/api/default-requests.js';
+import { cancelReason } from '../auth/refusals.js';
 import type { Service, Streaming, StreamListener } from '../service-types.js';
 import type { WatchEnd, WatchListener } from '../cluster-port.js';
 import { type ServiceContext, resultOf } from '../service-context.js';
@@ -154,7 +155,8 @@ async function sendRevision(stream: Stream): Promise<void> {
   stream.revisionsAwaited++;
   try {
     // [safety] A read, because a member that rebuilds its state answers none, while its status has an old revision.
-    const body = { ...defaultRange(NUL), serializable: true, count_only: true };
+    // This one needs no right.
+    const body = { ...defaultRange(NUL), serializable: true, keys_only: true, limit: 1 };
     const answered = await context.request({ op: 'kv.range', body }, streaming);
     const { revision } = resultOf(answered, 'kv.range');
     // [safety] A watcher that was created meanwhile may not have reached this revision.
@@ -220,12 +222,13 @@ function sendEnd(stream: Stream, watcher: WatcherRecord, { compact_revision, err
     watcher.turn.run(() => sendLatest(stream, { watch_id: watcher.id, created: true }));
     watcher.turn.end();
   }
-  if (!watcher.begun) return refuse(stream, error.message, watcher.turn);
+  const cancel_reason = cancelReason(error);
+  if (!watcher.begun) return refuse(stream, cancel_reason, watcher.turn);
   const fields = { watch_id: watcher.id, canceled: true };
   // After a compaction etcd sends the revision to resume from, and not the store's revision.
   watcher.turn.run(() => {
     if (compact_revision > 0) sendResponse(stream, stream.context.latest.header, 0, { ...fields, compact_revision });
-    else sendLatest(stream, { ...fields, cancel_reason: error.message });
+    else sendLatest(stream, { ...fields, cancel_reason });
   });
 }
 

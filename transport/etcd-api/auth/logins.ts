@@ -1,0 +1,134 @@
+/**
+ * Keeps the tokens of etcd's clients valid while they are in use, because some clients never log in again. A token has
+ * a signed expiry, which only a member that receives it extends. So calls go with a fresh token in its place, which
+ * holds at every member.
+ */
+import { isError } from '../../../machines/common/api/errors.js';
+import { ANONYMOUS, type Principal, principalOf } from '../../../machines/common/api/principal.js';
+import { isOwnToken } from '../../../machines/common/auth/tokens.js';
+import type { Clock } from '../../../machines/common/base/clock.js';
+import { limits } from '../../../machines/common/limits.js';
+import type { Renewals } from './renewals.js';
+
+const RETRY_MS = 1_000;
+
+interface Server {
+  readonly clock: Clock;
+  readonly renewals: Renewals;
+  /** By the client's token. */
+  readonly logins: Map<string, Login>;
+}
+
+/** The principal of all calls with one token of a client. */
+export class Login {
+  readonly type = 'token';
+  /** The newest token. Calls and watchers read it each time that they are sent. */
+  token: string;
+  readonly #server: Server;
+  readonly #given: string;
+  #ready: Promise<void> | null;
+  /** 0 before the first renewal. */
+  #ttl_ms = 0;
+  #used_ms: number;
+  #extended_ms = -Infinity;
+  #holds = 0;
+  #timer: unknown;
+
+  constructor(server: Server, given: string) {
+    this.#server = server;
+    this.token = this.#given = given;
+    this.#used_ms = server.clock.now_ms();
+    this.#ready = this.#renew().then(() => void (this.#ready = null));
+  }
+
+  /** The first renewal, while it is under way. Calls wait for it: the client's token may be valid elsewhere only. */
+  get ready(): Promise<void> | null {
+    return this.#ready;
+  }
+
+  /** Notes a use. False, and it ends, if it was unused for its TTL. */
+  use(): boolean {
+    const now_ms = this.#server.clock.now_ms();
+    if (this.#ready === null && this.#isIdle(now_ms)) {
+      this.end();
+      return false;
+    }
+    this.#used_ms = now_ms;
+    if (now_ms - this.#extended_ms > this.#ttl_ms / 4 && this.token !== this.#given) {
+      this.#extended_ms = now_ms;
+      this.#server.renewals.extend(principalOf(this.#given));
+    }
+    return true;
+  }
+
+  /** It counts as in use until the result is called. */
+  hold(): () => void {
+    this.#holds++;
+    return () => {
+      if (this.#isKept) this.use();
+      this.#holds--;
+    };
+  }
+
+  end(): void {
+    if (this.#isKept) this.#server.logins.delete(this.#given);
+    if (this.#timer !== undefined) this.#server.clock.clearTimeout(this.#timer);
+  }
+
+  get #isKept(): boolean {
+    return this.#server.logins.get(this.#given) === this;
+  }
+
+  #isIdle(now_ms: number): boolean {
+    return this.#holds === 0 && now_ms - this.#used_ms >= this.#ttl_ms;
+  }
+
+  async #renew(): Promise<void> {
+    const { clock, renewals } = this.#server;
+    let next_ms: number;
+    try {
+      const { token, ttl_ms } = await renewals.renew(this);
+      // There is no new token while auth is disabled.
+      if (token !== '') this.token = token;
+      this.#ttl_ms = ttl_ms;
+      next_ms = ttl_ms / 2;
+    } catch (error) {
+      if (isError(error, 'InvalidAuthToken')) return this.end();
+      next_ms = Math.min(RETRY_MS, this.#ttl_ms / 8 || RETRY_MS);
+    }
+    if (!this.#isKept) return;
+    this.#timer = clock.setTimeout(() => (this.#isIdle(clock.now_ms()) ? this.end() : void this.#renew()), next_ms);
+    if (this.#holds > 0 || this.#ready !== null) this.use();
+  }
+}
+
+export interface Logins {
+  /** For the value of `token` or `authorization`; empty if the call has neither. */
+  principalOf(header: string): Principal;
+  close(): void;
+}
+
+const BEARER = 'Bearer ';
+
+export function createLogins(clock: Clock, renewals: Renewals): Logins {
+  const logins = new Map<string, Login>();
+  const server = { clock, renewals, logins };
+  let capacity: number = limits.tokens_remembered_max;
+  return {
+    principalOf: (header) => {
+      if (header === '') return ANONYMOUS;
+      const token = header.startsWith(BEARER) ? header.slice(BEARER.length) : header;
+      const known = logins.get(token);
+      if (known?.use()) return known;
+      // A token of another form is never sent. One beyond the capacity still works until its own expiry.
+      if (!isOwnToken(token) || logins.size >= capacity) return principalOf(token);
+      const login = new Login(server, token);
+      logins.set(token, login);
+      return login;
+    },
+    close: () => {
+      capacity = 0;
+      for (const login of logins.values()) login.end();
+    },
+  };
+}
