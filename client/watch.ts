@@ -1,6 +1,5 @@
 /** The client's watch API, and the pool of streams that its watchers share. */
 import { errorOf } from '../machines/common/api/errors.js';
-import type { Principal } from '../machines/common/api/principal.js';
 import { rangeBytes } from '../machines/common/api/sizes.js';
 import type { WatchCreate } from '../machines/common/api/watch-types.js';
 import type { Connection } from './connection/connection.js';
@@ -21,8 +20,8 @@ export interface WatchApi {
 }
 
 export interface StreamPool {
-  /** A stream with capacity for one more watcher. */
-  take(create: WatchCreate, requireLeader: boolean, principal: Principal): WatchStream;
+  /** A stream with capacity for one more watcher. Watchers of different users share streams. */
+  take(create: WatchCreate, requireLeader: boolean): WatchStream;
   close(): void;
 }
 
@@ -33,15 +32,14 @@ export function streamPool({ state }: Connection): StreamPool {
   });
   return {
     /** Watchers that require a leader get their own streams, which end without one while the others wait. */
-    take: (create, requireLeader, principal) => {
+    take: (create, requireLeader) => {
       // Only the request that opens a stream can go in pieces, and it has the stream's first watcher.
       const bytes = create.ranges.reduce((sum, range) => sum + rangeBytes(range), 0);
       const mustOpen = state.link.connected && bytes > wholeBytes(state.link) / 2;
       for (const stream of streams) {
-        const isAlike = stream.requireLeader === requireLeader && stream.principal === principal;
-        if (isAlike && (mustOpen ? stream.isEmpty : stream.hasCapacity)) return stream;
+        if (stream.requireLeader === requireLeader && (mustOpen ? stream.isEmpty : stream.hasCapacity)) return stream;
       }
-      const stream = openWatchStream(state, requireLeader, principal);
+      const stream = openWatchStream(state, requireLeader);
       streams.add(stream);
       return stream;
     },
@@ -60,8 +58,8 @@ export function watchesOf(
     watch: (key, options = {}, namespace) => {
       const create = toCreate(key, options);
       const within = namespace === undefined ? create : { ...create, ranges: create.ranges.map(namespace.range) };
-      const takeStream = () => streams.take(within, options.requireLeader === true, principal);
-      return makeWatcher(within, takeStream, connection.state, options.signal, namespace?.response);
+      const takeStream = () => streams.take(within, options.requireLeader === true);
+      return makeWatcher(within, takeStream, connection.state, principal, options.signal, namespace?.response);
     },
     close: () => streams.close(),
   };

@@ -10,8 +10,8 @@ export interface WatchSession {
   /** Null at the own member. */
   readonly subject: string | null;
   readonly member: string | undefined;
-  /** False: it was not sent. */
-  send(request: WatchRequest): boolean;
+  /** False: it was not sent. Only a `create` needs a principal. */
+  send(request: WatchRequest, principal: Principal): boolean;
 }
 
 export interface OwnStreamHandlers {

@@ -91,7 +91,7 @@ export function clusterClientOn(connection: Connection, client: Client, options:
         () => false,
       ),
     watch: (create, principal, listener) =>
-      listen(create, () => streams.take(create, false, principal), state, listener, observe),
+      listen(create, () => streams.take(create, false), state, principal, listener, observe),
     contend: (name, lease, value, { principal, signal }) => contend(clientOf(principal), name, lease, value, signal),
     onReplaced: (listener) => void state.onReplaced.add(listener),
     close: () => {

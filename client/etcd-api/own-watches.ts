@@ -24,8 +24,8 @@ export function ownWatches(state: ConnectionState, node: OwnNode, name: string, 
       const session: WatchSession = {
         subject: null,
         member: name,
-        send: (request) => {
-          listener?.received(request, atOwnNode(principal));
+        send: (request, by) => {
+          listener?.received(request, atOwnNode(by));
           return true;
         },
       };

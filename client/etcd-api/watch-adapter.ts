@@ -1,5 +1,6 @@
 /** Adapts a subscription to the etcd API's `WatchListener`. It buffers nothing: a slow listener pauses it. */
 import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
+import type { Principal } from '../../machines/common/api/principal.js';
 import type { WatchCreate } from '../../machines/common/api/watch-types.js';
 import type { ClusterWatch, WatchListener } from '../../transport/etcd-api/cluster-port.js';
 import type { ConnectionState } from '../connection/state.js';
@@ -15,6 +16,7 @@ export function listen(
   create: WatchCreate,
   takeStream: () => WatchStream,
   connection: ConnectionState,
+  principal: Principal,
   listener: WatchListener,
   observe?: WatchObserver,
 ): ClusterWatch {
@@ -41,7 +43,7 @@ export function listen(
       });
     },
   };
-  const subscription = new Subscription(subscriber, create, takeStream, connection);
+  const subscription = new Subscription(subscriber, create, takeStream, connection, principal);
   const report = observe?.bind(null, progressOf(subscription));
   report?.('new');
   subscription.attach();

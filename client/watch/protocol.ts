@@ -1,7 +1,7 @@
 /** The protocol of a watch stream: its state, requests to the member, and dispatch of the member's messages. */
 import type { WatchSessionEvent } from '../../machines/client/watch-session.machine.js';
 import { QuorateError, errorOf } from '../../machines/common/api/errors.js';
-import type { Principal } from '../../machines/common/api/principal.js';
+import { ANONYMOUS } from '../../machines/common/api/principal.js';
 import {
   type WatchRequest,
   NO_WATCH_ID,
@@ -24,7 +24,6 @@ import { type Subscription, SharedResponse } from './subscription.js';
 export interface StreamState {
   readonly connection: ConnectionState;
   readonly requireLeader: boolean;
-  readonly principal: Principal;
   readonly subscriptions: Map<number, Subscription>;
   /** The subscriptions that the member has accepted. */
   readonly accepted: Map<number, Subscription>;
@@ -54,12 +53,10 @@ const LEADERLESS_MS = 5_000;
 export const newStream = (
   connection: ConnectionState,
   requireLeader: boolean,
-  principal: Principal,
   send: StreamState['send'],
 ): StreamState => ({
   connection,
   requireLeader,
-  principal,
   subscriptions: new Map(),
   accepted: new Map(),
   creating: new Map(),
@@ -79,11 +76,11 @@ export const newStream = (
 });
 
 /** Returns false if the request was not sent, as when the stream has no member. */
-export const sendRequest = (stream: StreamState, request: WatchRequest): boolean =>
-  stream.session?.send(request) ?? false;
+export const sendRequest = (stream: StreamState, request: WatchRequest, principal = ANONYMOUS): boolean =>
+  stream.session?.send(request, principal) ?? false;
 
 export function sendCreate(stream: StreamState, subscription: Subscription): void {
-  const sent = sendRequest(stream, { type: 'create', create: subscription.request() });
+  const sent = sendRequest(stream, { type: 'create', create: subscription.request() }, subscription.principal);
   if (sent) stream.creating.set(subscription.id, { subscription, sent_ms: stream.connection.clock.now_ms() });
   // A lost connection is reported separately. Any other failure means that the request is too large.
   else if (stream.connection.link.connected) subscription.end(errorOf('RequestTooLarge'));
@@ -126,7 +123,7 @@ export function receiveEncoded(stream: StreamState, { reply, body }: LinkMessage
   const { session } = stream;
   // [safety] An opening request delivered twice creates two streams, each with its own numbering: use only one.
   if (reply !== undefined && session !== null && reply !== session.subject)
-    return void sessionAt(stream, reply).send({ type: 'end' });
+    return void sessionAt(stream, reply).send({ type: 'end' }, ANONYMOUS);
   let message: WatchMessage;
   try {
     message = decodeWatchMessage(body);
@@ -136,13 +133,11 @@ export function receiveEncoded(stream: StreamState, { reply, body }: LinkMessage
   receive(stream, message, body.length, session ?? (reply === undefined ? null : sessionAt(stream, reply)));
 }
 
-const sessionAt = ({ connection, principal }: StreamState, subject: string): WatchSession => ({
+const sessionAt = ({ connection }: StreamState, subject: string): WatchSession => ({
   subject,
   member: memberOfWatch(subject),
-  send: (request) => {
-    const token = request.type === 'create' ? tokenToSend(principal) : '';
-    return connection.link.publish(subject, encodeWatchRequest(request, 'msgpack', token));
-  },
+  send: (request, principal) =>
+    connection.link.publish(subject, encodeWatchRequest(request, 'msgpack', tokenToSend(principal))),
 });
 
 export function receive(stream: StreamState, message: WatchMessage, bytes: number, session: WatchSession | null): void {

@@ -1,6 +1,5 @@
 /** What becomes of a watcher that a member has refused or cancelled: it ends, or goes on after a login. */
 import { errorOf, errors, QuorateError } from '../../machines/common/api/errors.js';
-import type { Principal } from '../../machines/common/api/principal.js';
 import type { WatchResponse } from '../../machines/common/api/watch-types.js';
 import { logIn, mayLogInAgain } from '../connection/login.js';
 import type { ConnectionState } from '../connection/state.js';
@@ -13,11 +12,12 @@ const RETRY_MS = 200;
 const FOR_RIGHTS = ['PermissionDenied', 'InvalidAuthToken', 'UserEmpty'] as const;
 
 export function handleCancel(
-  { connection, principal }: { readonly connection: ConnectionState; readonly principal: Principal },
+  { connection }: { readonly connection: ConnectionState },
   subscription: Subscription,
   response: WatchResponse,
   createAgain: () => void,
 ): void {
+  const { principal } = subscription;
   const error = errorFor(principal, errorIn(response));
   const { login, clock } = connection;
   if (login?.principal !== principal || !needsLogin(error) || !mayLogInAgain(login, subscription))

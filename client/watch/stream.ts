@@ -40,12 +40,8 @@ const CHECK_MS = 250;
 const WAIT_FIRST_MS = 10;
 const WAIT_LAST_MS = 500;
 
-export function openWatchStream(
-  connection: ConnectionState,
-  requireLeader: boolean,
-  principal: Principal,
-): WatchStream {
-  const stream = newStream(connection, requireLeader, principal, (event) => {
+export function openWatchStream(connection: ConnectionState, requireLeader: boolean): WatchStream {
+  const stream = newStream(connection, requireLeader, (event) => {
     // XState's development build warns of each event to a chart that has ended.
     if (actor.getSnapshot().status === 'active') actor.send(event);
   });
@@ -62,7 +58,6 @@ export function openWatchStream(
   actor.start();
   return {
     requireLeader,
-    principal,
     get hasCapacity() {
       return stream.subscriptions.size < limits.watchers_per_session_max;
     },
@@ -109,18 +104,22 @@ function open(stream: StreamState): void {
   if (first === undefined) return;
   const now = connection.clock.now_ms();
   const { own, members } = connection;
+  const { principal } = first;
   const opening = { create: first.request(), window_bytes: WINDOW_BYTES };
   stream.member = nextMember(members, now);
   stream.creating.clear();
   stream.creating.set(first.id, { subscription: first, sent_ms: now });
   stream.number = 0;
   stream.received_ms = now;
-  stream.link = own && own.name === stream.member ? openAtOwn(stream, own, opening) : openOverNats(stream, opening);
+  stream.link =
+    own && own.name === stream.member
+      ? openAtOwn(stream, own, opening, principal)
+      : openOverNats(stream, opening, principal);
   scheduleCheck(stream);
 }
 
-function openAtOwn(stream: StreamState, own: OwnMember, opening: WatchOpening): LinkStream {
-  const link: LinkStream = own.openStream(opening, stream.principal, {
+function openAtOwn(stream: StreamState, own: OwnMember, opening: WatchOpening, principal: Principal): LinkStream {
+  const link: LinkStream = own.openStream(opening, principal, {
     message: (...received) => void (stream.link === link && receive(stream, ...received)),
     refused: (error) => void (stream.link === link && refused(stream, error)),
     ended: (error) => void (stream.link === link && handleLinkError(stream, error)),
@@ -128,9 +127,9 @@ function openAtOwn(stream: StreamState, own: OwnMember, opening: WatchOpening): 
   return link;
 }
 
-function openOverNats(stream: StreamState, opening: WatchOpening): LinkStream {
+function openOverNats(stream: StreamState, opening: WatchOpening, principal: Principal): LinkStream {
   const { connection, member } = stream;
-  refreshMembers(connection, connection.clock.now_ms(), stream.principal);
+  refreshMembers(connection, connection.clock.now_ms(), principal);
   const subject =
     member === undefined
       ? clusterSubject(connection.cluster, 'watch.create')
@@ -140,7 +139,7 @@ function openOverNats(stream: StreamState, opening: WatchOpening): LinkStream {
     [headerNames.answersHeartbeats, 'yes'],
   ]);
   if (connection.clusterHeader !== '') headers.set(headerNames.clusterId, connection.clusterHeader);
-  const body = encodeOpening(opening, 'msgpack', tokenToSend(stream.principal));
+  const body = encodeOpening(opening, 'msgpack', tokenToSend(principal));
   const link: LinkStream = openStream(connection.link, { subject, body, headers }, OPENING_MS, {
     message: (message) => void (stream.link === link && receiveEncoded(stream, message)),
     ended: (error) => void (stream.link === link && handleLinkError(stream, error)),

@@ -9,8 +9,6 @@ import type { WatchResponse } from '../watch-types.js';
 
 export interface WatchStream {
   readonly requireLeader: boolean;
-  /** Of all its watchers. Its token is read anew whenever a watcher is created at a member. */
-  readonly principal: Principal;
   readonly hasCapacity: boolean;
   readonly isEmpty: boolean;
   add(subscription: Subscription): void;
@@ -75,6 +73,8 @@ export class Subscription {
     private readonly create: WatchCreate,
     private readonly takeStream: () => WatchStream,
     private readonly connection: ConnectionState,
+    /** Its token is read anew whenever the watcher is created at a member. */
+    readonly principal: Principal,
   ) {
     this.replacements = connection.replacements;
     this.progressFrom = create.start_revision;

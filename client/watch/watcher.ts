@@ -2,6 +2,7 @@
 import type { Header } from '../../machines/common/api/store-types.js';
 import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
 import type { WatchCreate } from '../../machines/common/api/watch-types.js';
+import type { Principal } from '../../machines/common/api/principal.js';
 import { onAbort } from '../connection/abort-signals.js';
 import { closedClient } from '../connection/retry-policy.js';
 import type { ConnectionState } from '../connection/state.js';
@@ -43,9 +44,10 @@ class WatcherState implements Subscriber, BufferOwner {
     create: WatchCreate,
     takeStream: () => WatchStream,
     connection: ConnectionState,
+    principal: Principal,
     private readonly view: View | undefined,
   ) {
-    this.subscription = new Subscription(this, create, takeStream, connection);
+    this.subscription = new Subscription(this, create, takeStream, connection, principal);
     this.buffer = new WatchBuffer(connection.watch_buffer_bytes, this);
     this.begun = new Promise((resolve, reject) => ([this.begin, this.refuse] = [resolve, reject]));
     // A caller that does not await it gets the failure from the iterator or the `error` event.
@@ -133,10 +135,11 @@ export function makeWatcher(
   create: WatchCreate,
   takeStream: () => WatchStream,
   connection: ConnectionState,
+  principal: Principal,
   signal: AbortSignal | undefined,
   view?: View,
 ): Watcher {
-  const state = new WatcherState(create, takeStream, connection, view);
+  const state = new WatcherState(create, takeStream, connection, principal, view);
   const abort = (): void => state.subscription.end(connection.closed ? closedClient() : null);
   if (connection.closed || signal?.aborted === true) connection.clock.soon(abort);
   else {

@@ -22,7 +22,10 @@ export function warnOfSetting({ initial_members }: NodeSettings, directory: stri
 export function warnOfUnprotectedAccess(apiListeners: readonly EtcdApiListener[], logger: Logger): void {
   const urls = openToOthers(apiListeners);
   if (urls.length === 0) return;
-  logger.warn('etcd clients need no certificate: whoever reaches these addresses can read and write', { urls });
+  logger.warn(
+    'etcd clients need no certificate: whoever reaches these addresses can read and write unless auth is enabled',
+    { urls },
+  );
 }
 
 /** A variable that has our prefix and sets nothing is probably a typo. */

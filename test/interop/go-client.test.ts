@@ -18,7 +18,7 @@ const topics = [
   ...['put', 'get', 'delete', 'txn', 'large', 'errors', 'raw-errors', 'deadlines'],
   ...['watch', 'watch-past', 'watch-many', 'watch-raw', 'lease', 'lease-expiry', 'lease-raw'],
   ...['session', 'mutex', 'election', 'stm', 'namespace', 'ordering', 'leasing', 'mirror', 'naming', 'recipes'],
-  ...['members', 'maintenance', 'unbuilt', 'coordination', 'compact', 'headers'],
+  ...['members', 'maintenance', 'no-users', 'coordination', 'compact', 'headers'],
 ] as const;
 
 const skip =

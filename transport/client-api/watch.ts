@@ -30,7 +30,8 @@ export function openWatch(options: RequestHandlerOptions, sessions: Sessions, me
         if (body.length > options.request_bytes_max) throw errorOf('RequestTooLarge');
         const { token: own, ...request } = decodeWatchRequest(body);
         liveness.received(request);
-        listener.received(request, own === undefined ? principal : principalIn(message, own));
+        // [safety] The first watcher's token is its own: one stream carries the watchers of many users.
+        listener.received(request, principalIn(message, own));
       } catch (error) {
         if (!(error instanceof QuorateError)) throw error;
         stream.complain(error);

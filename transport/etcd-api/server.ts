@@ -10,7 +10,6 @@ import { createHttp2Server } from '../http2/server.js';
 import { callerChecks } from './auth/caller-checks.js';
 import { guardLogins } from './auth/login-guard.js';
 import { createLogins } from './auth/logins.js';
-import { withEtcdRefusals } from './auth/refusals.js';
 import { renewalsOver } from './auth/renewals.js';
 import { authService } from './services/auth.js';
 import type { Service } from './service-types.js';
@@ -77,7 +76,7 @@ export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
   const message_bytes_max = options.request_bytes_max + OVERHEAD_BYTES;
   const { member, version, started, clock, otherwise, onError, intercept = (service) => service } = options;
   const waiters = createLockWaiters(options.cluster, clock);
-  const cluster = withEtcdRefusals({ ...options.cluster, contend: waiters.contend });
+  const cluster = { ...options.cluster, contend: waiters.contend };
   const logins = createLogins(options.clusterClock ?? clock, renewalsOver(options.cluster, member));
   const pacer = new Pacer(clock, new HeldMessages(options.request_memory_bytes_max));
   const context = createServiceContext({ cluster, member, version, message_bytes_max, started });

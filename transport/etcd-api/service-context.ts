@@ -4,6 +4,7 @@ import { errorOf, errors, QuorateError, truncatedError, withoutDetail } from '..
 import { limits } from '../../machines/common/limits.js';
 import { MEMBER } from '../../machines/common/api/principal.js';
 import type { Request, Result } from '../ports/client-api.js';
+import { refusalOfRequest } from './auth/refusals.js';
 import type { Caller } from './service-types.js';
 import type { Answered, ClusterPort } from './cluster-port.js';
 import { noteSeen } from './connections.js';
@@ -54,11 +55,13 @@ export function createServiceContext({ cluster, member, started, ...rest }: Serv
   const latest = { header: NONE };
   const [clusterId, memberId] = [cachedFromId(), cachedFromId()];
   const send = async (request: Request, timeout_ms: number, caller?: Caller): Promise<Answered> => {
-    const answered = await cluster.request(request, {
-      principal: caller?.principal ?? MEMBER,
-      timeout_ms,
-      member: name,
-    });
+    const principal = caller?.principal ?? MEMBER;
+    let answered: Answered;
+    try {
+      answered = await cluster.request(request, { principal, timeout_ms, member: name });
+    } catch (error) {
+      throw refusalOfRequest(request, principal, error);
+    }
     if (caller !== undefined) noteSeen(caller.connection, answered.header);
     const { revision, cluster_id } = answered.header;
     // A cluster that was replaced by a new one counts anew.

@@ -15,6 +15,9 @@ const TOKEN = /^(q1\.([a-z]+)\.(\d{1,15})\.(\d{1,15})\.(\d{1,15})\.([\w%!~*'()-]
 /** Whether it has the form of our tokens. Others, such as those of an etcd, are not passed on. */
 export const isOwnToken = (token: string): boolean => TOKEN.test(token);
 
+/** Of a token of our form. The signature is not checked. */
+export const expiryOf = (token: string): number => Number(TOKEN.exec(token)?.[5]);
+
 export function writeToken({ user, expires_ms }: Claims, sign: Sign): string {
   const name = encodeURIComponent(user.name).replaceAll('.', '%2E');
   const content = ['q1', user.proof, user.password_revision, user.index, Math.floor(expires_ms), name].join('.');

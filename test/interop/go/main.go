@@ -35,7 +35,7 @@ var topics = map[string]func(*teller){
 	"session": tellSession, "mutex": tellMutex, "election": tellElection, "stm": tellStm,
 	"namespace": tellNamespace, "ordering": tellOrdering, "leasing": tellLeasing, "mirror": tellMirror,
 	"naming": tellNaming, "recipes": tellRecipes,
-	"members": tellMembers, "maintenance": tellMaintenance, "unbuilt": tellUnbuilt, "coordination": tellCoordination,
+	"members": tellMembers, "maintenance": tellMaintenance, "no-users": tellWithoutUsers, "coordination": tellCoordination,
 	"failover": tellFailover, "cluster-changes": clusterChanges, "cluster-refusals": clusterRefusals,
 	"cluster-learner": clusterLearner,
 }

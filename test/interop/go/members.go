@@ -88,8 +88,8 @@ func tellMaintenance(t *teller) {
 	t.say("disarmed: %d", len(disarmed.Alarms))
 }
 
-// What a cluster of etcd has and Quorate has not yet: the code and the text on the wire.
-func tellUnbuilt(t *teller) {
+// What a cluster without users answers: the code and the text on the wire.
+func tellWithoutUsers(t *teller) {
 	connection := t.client.ActiveConnection()
 	auth := pb.NewAuthClient(connection)
 	ask := func(what string, err error) {

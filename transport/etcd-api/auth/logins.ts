@@ -5,7 +5,7 @@
  */
 import { isError } from '../../../machines/common/api/errors.js';
 import { ANONYMOUS, type Principal, principalOf } from '../../../machines/common/api/principal.js';
-import { isOwnToken } from '../../../machines/common/auth/tokens.js';
+import { expiryOf, isOwnToken } from '../../../machines/common/auth/tokens.js';
 import type { Clock } from '../../../machines/common/base/clock.js';
 import { limits } from '../../../machines/common/limits.js';
 import type { Renewals } from './renewals.js';
@@ -30,7 +30,8 @@ export class Login {
   /** 0 before the first renewal. */
   #ttl_ms = 0;
   #used_ms: number;
-  #extended_ms = -Infinity;
+  /** When the client's own token was issued, or last extended at all members. */
+  #extended_ms = Infinity;
   #holds = 0;
   #timer: unknown;
 
@@ -46,6 +47,10 @@ export class Login {
     return this.#ready;
   }
 
+  get isHeld(): boolean {
+    return this.#holds > 0;
+  }
+
   /** Notes a use. False, and it ends, if it was unused for its TTL. */
   use(): boolean {
     const now_ms = this.#server.clock.now_ms();
@@ -54,7 +59,7 @@ export class Login {
       return false;
     }
     this.#used_ms = now_ms;
-    if (now_ms - this.#extended_ms > this.#ttl_ms / 4 && this.token !== this.#given) {
+    if (now_ms - this.#extended_ms > this.#ttl_ms / 4) {
       this.#extended_ms = now_ms;
       this.#server.renewals.extend(principalOf(this.#given));
     }
@@ -83,13 +88,19 @@ export class Login {
     return this.#holds === 0 && now_ms - this.#used_ms >= this.#ttl_ms;
   }
 
+  #replaceToken(token: string): void {
+    const age_ms = expiryOf(token) - expiryOf(this.#given);
+    if (this.#extended_ms === Infinity) this.#extended_ms = this.#server.clock.now_ms() - age_ms;
+    this.token = token;
+  }
+
   async #renew(): Promise<void> {
     const { clock, renewals } = this.#server;
     let next_ms: number;
     try {
       const { token, ttl_ms } = await renewals.renew(this);
       // There is no new token while auth is disabled.
-      if (token !== '') this.token = token;
+      if (token !== '') this.#replaceToken(token);
       this.#ttl_ms = ttl_ms;
       next_ms = ttl_ms / 2;
     } catch (error) {
@@ -110,24 +121,37 @@ export interface Logins {
 
 const BEARER = 'Bearer ';
 
-export function createLogins(clock: Clock, renewals: Renewals): Logins {
+/** Ends the oldest login of a full table, unless a stream holds it. Its client's next call begins another. */
+function makeSpace(logins: Map<string, Login>, capacity: number): boolean {
+  if (logins.size < capacity) return true;
+  const [[token, oldest]] = logins as Iterable<[string, Login]> as [[string, Login]];
+  if (!oldest.isHeld) oldest.end();
+  else if (logins.delete(token)) logins.set(token, oldest);
+  return logins.size < capacity;
+}
+
+export function createLogins(
+  clock: Clock,
+  renewals: Renewals,
+  capacity: number = limits.tokens_remembered_max,
+): Logins {
   const logins = new Map<string, Login>();
   const server = { clock, renewals, logins };
-  let capacity: number = limits.tokens_remembered_max;
+  let isClosed = false;
   return {
     principalOf: (header) => {
       if (header === '') return ANONYMOUS;
       const token = header.startsWith(BEARER) ? header.slice(BEARER.length) : header;
       const known = logins.get(token);
       if (known?.use()) return known;
-      // A token of another form is never sent. One beyond the capacity still works until its own expiry.
-      if (!isOwnToken(token) || logins.size >= capacity) return principalOf(token);
+      // A token that is not kept works until its own expiry. One of another form is never sent.
+      if (isClosed || !isOwnToken(token) || !makeSpace(logins, capacity)) return principalOf(token);
       const login = new Login(server, token);
       logins.set(token, login);
       return login;
     },
     close: () => {
-      capacity = 0;
+      isClosed = true;
       for (const login of logins.values()) login.end();
     },
   };

@@ -2,11 +2,10 @@
 import { errorOf, isError, type QuorateError } from '../../../machines/common/api/errors.js';
 import type { Principal } from '../../../machines/common/api/principal.js';
 import type { Request } from '../../ports/client-api.js';
-import type { ClusterPort } from '../cluster-port.js';
 
 const REFUSALS = ['PermissionDenied', 'UserEmpty', 'InvalidAuthToken'] as const;
 
-function refusalFor(principal: Principal, error: unknown): unknown {
+export function refusalFor(principal: Principal, error: unknown): unknown {
   if (!isError(error, 'UserEmpty') && !isError(error, 'InvalidAuthToken')) return error;
   // [safety] etcd's clients would log in and send the write again under a new id, so it could be applied twice.
   if ((error as QuorateError).maybe_applied) return errorOf('Timeout', true);
@@ -17,17 +16,8 @@ function refusalFor(principal: Principal, error: unknown): unknown {
 /** Its `user name is empty` is about the new user. */
 const addsNameless = (request: Request): boolean => request.op === 'auth.useradd' && request.body.name === '';
 
-export const withEtcdRefusals = (cluster: ClusterPort): ClusterPort => ({
-  ...cluster,
-  request: (request, options) =>
-    cluster.request(request, options).catch((error: unknown) => {
-      throw addsNameless(request) ? error : refusalFor(options.principal, error);
-    }),
-  contend: (name, lease, value, caller) =>
-    cluster.contend(name, lease, value, caller).catch((error: unknown) => {
-      throw refusalFor(caller.principal, error);
-    }),
-});
+export const refusalOfRequest = (request: Request, principal: Principal, error: unknown): unknown =>
+  addsNameless(request) ? error : refusalFor(principal, error);
 
 /** Clients compare the whole text of a refusal, which is Go's for a gRPC error. */
 export const cancelReason = (error: QuorateError): string =>

@@ -1,5 +1,6 @@
 /** The part that etcd's Lock and Election services share: waiting in a queue of keys that are bound to leases. */
 import { QuorateError } from '../../../machines/common/api/errors.js';
+import { refusalFor } from '../auth/refusals.js';
 import type { Caller } from '../service-types.js';
 import type { QueuedKey } from '../cluster-port.js';
 import { noteSeen } from '../connections.js';
@@ -33,7 +34,9 @@ export async function contend(
 ): Promise<QueuedKey & { readonly lease: bigint }> {
   const given = toId(message.lease);
   const lease = given === 0n ? await grant(context, caller) : given;
-  const queued = await context.cluster.contend(toBytes(message.name), lease, value, caller);
+  const queued = await context.cluster.contend(toBytes(message.name), lease, value, caller).catch((error: unknown) => {
+    throw refusalFor(caller.principal, error);
+  });
   noteSeen(caller.connection, queued.header);
   return { ...queued, lease };
 }
