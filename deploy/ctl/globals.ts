@@ -21,6 +21,10 @@ export interface Globals {
   /** Milliseconds. */
   readonly dialTimeout: number;
   readonly commandTimeout: number;
+  /** A user of the cluster, as `name` or `name:password`. */
+  readonly user: string;
+  readonly password: string;
+  readonly asNatsUser: string;
   readonly natsUser: string;
   readonly natsPassword: string;
   readonly natsToken: string;
@@ -45,6 +49,9 @@ export const globalFlags = (): readonly Option[] => [
   boolFlag('--debug', false, 'print every global setting to stderr'),
   durationFlag('--dial-timeout', '2s', 'dial timeout for client connections'),
   durationFlag('--command-timeout', '5s', 'timeout for short running command (excluding dial timeout)'),
+  secretFlag('--user', 'name[:password] of a user of the cluster; a missing password is asked for'),
+  secretFlag('--password', 'password of --user, which is then taken whole as the name'),
+  nameFlag('--as-nats-user', '', 'be this user of the cluster without a password, if NATS permits it'),
   nameFlag('--nats-user', '', 'user name for the NATS servers'),
   secretFlag('--nats-password', 'password for the NATS servers'),
   secretFlag('--nats-token', 'token for the NATS servers'),
@@ -66,7 +73,21 @@ export const contextFlags = (): readonly string[] =>
     .map((flag) => flag.name())
     .filter((name) => !outputFlags.has(name));
 
-export const secretFlags: ReadonlySet<string> = new Set(['nats-password', 'nats-token']);
+const secretFlags: ReadonlySet<string> = new Set(['password', 'nats-password', 'nats-token']);
+
+/** A setting's value without its secrets. */
+export function shownSetting(flag: string, text: string): string {
+  if (flag === 'servers') return shownServers(text);
+  if (flag === 'user') return text.replace(/:.*/s, ':***');
+  return secretFlags.has(flag) && text !== '' ? '***' : text;
+}
+
+/** As in etcdctl, a name may have a colon only if the password is given separately. */
+export function loginOf({ user, password }: Pick<Globals, 'user' | 'password'>): { name: string; password?: string } {
+  if (password !== '') return { name: user, password };
+  const colon = user.indexOf(':');
+  return colon < 0 ? { name: user } : { name: user.slice(0, colon), password: user.slice(colon + 1) };
+}
 
 /** Splits a comma-separated list; a trailing comma is allowed. */
 export const namesIn = (list: string): readonly string[] =>
@@ -83,7 +104,6 @@ const tls = 'give a tls:// address in --servers, or --cacert, --cert and --key';
 const pings = 'the connection to NATS has its own pings; leave it out';
 const sizes = "the members' --max-request-bytes counts; leave it out";
 const tlsThere = 'give a tls:// address in --dest-servers, or --dest-cacert, --dest-cert and --dest-key';
-const users = 'members have no users yet; for the NATS servers there are --nats-user and --nats-password';
 
 /** What to use instead of a flag of etcdctl's. */
 export const refusedFlags: ReadonlyMap<string, string> = new Map([
@@ -97,12 +117,8 @@ export const refusedFlags: ReadonlyMap<string, string> = new Map([
   ['keepalive-timeout', pings],
   ['max-request-bytes', sizes],
   ['max-recv-bytes', sizes],
-  ['user', users],
-  ['password', users],
-  ['auth-jwt-token', users],
+  ['auth-jwt-token', 'the members accept only their own tokens; give --user'],
   ['dest-insecure-transport', tlsThere],
-  ['dest-user', 'for the NATS servers there is --dest-nats-user'],
-  ['dest-password', 'for the NATS servers there is --dest-nats-password'],
   ['auto-defrag', 'the store gives its room back by itself; leave it out'],
 ]);
 

@@ -1,5 +1,8 @@
 /** quoratectl as a tree of commands. */
 import type { Command } from 'commander';
+import { authCommand } from './commands/auth/auth.js';
+import { roleCommand } from './commands/auth/role.js';
+import { userCommand } from './commands/auth/user.js';
 import { checkCommand } from './commands/check/check.js';
 import { findSubcommand } from './support/command-names.js';
 import { compactionCommand } from './commands/compaction.js';
@@ -53,6 +56,9 @@ export function buildProgram(): Command {
     snapshotCommand(),
     versionCommand(),
     memberCommand(),
+    authCommand(),
+    userCommand(),
+    roleCommand(),
     contextCommand(),
     completionCommand(),
     defineCommand('help', 'Help about any command', showUsage, ['commands']).usage('[command]'),

@@ -1,16 +1,18 @@
 /** Runs one command line from its words to an exit code. */
 import type { Command } from 'commander';
+import { isError } from '../../machines/common/api/errors.js';
 import { readCommandLine } from './support/arguments.js';
 import type { CommandLine } from './support/arguments.js';
 import { unknownCommandText } from './support/command-names.js';
 import type { Connection } from './support/connect.js';
 import { explanationOf } from './output/explain-errors.js';
 import { CommandFailure, exitCodes, SilentFailure } from './support/command-error.js';
-import { secretFlags, shownServers, variableOf } from './globals.js';
+import { shownSetting, variableOf } from './globals.js';
 import type { Globals } from './globals.js';
 import { formatOf, loadPrinter } from './output/printer.js';
 import { buildProgram } from './program.js';
 import { type CommandContext, runOf } from './support/command-context.js';
+import { completeLogin, type Login } from './support/login.js';
 import { settingsBeside } from './support/settings.js';
 import type { Terminal } from './support/terminal.js';
 import { usageOf } from './output/usage.js';
@@ -88,10 +90,12 @@ function openContext(
 ): CommandContext {
   const globals = line.flags as Globals;
   let connecting: Promise<Connection> | undefined;
-  const connectOnce = (): Promise<Connection> => {
+  let asking: Promise<Login> | undefined;
+  const login = (): Promise<Login> => (asking ??= completeLogin(globals, terminal, ''));
+  const connectOnce = async (): Promise<Connection> => {
     format();
     if (globals.debug) showSettings(program, globals, terminal);
-    return connect(globals);
+    return connect({ ...globals, ...(await login()) });
   };
   const format = (): ReturnType<typeof formatOf> => formatOf(globals.writeOut);
   const printer: CommandContext['printer'] = (output) => loadPrinter(output, format(), globals.hex, terminal);
@@ -103,6 +107,7 @@ function openContext(
     dashAt: line.dashAt,
     settings: line.settings,
     format,
+    login,
     connect,
     client: () => (connecting ??= connectOnce()),
     printer,
@@ -113,9 +118,7 @@ function openContext(
 function showSettings(program: Command, globals: Globals, terminal: Terminal): void {
   for (const option of program.options) {
     const value = globals[option.attributeName() as keyof Globals];
-    const text = option.name() === 'servers' ? shownServers(String(value)) : String(value);
-    const shown = secretFlags.has(option.name()) && value !== '' ? '***' : text;
-    terminal.complain(`${variableOf(option.name())}=${shown}\n`);
+    terminal.complain(`${variableOf(option.name())}=${shownSetting(option.name(), String(value))}\n`);
   }
 }
 
@@ -130,5 +133,7 @@ function report(
   const message = error instanceof Error ? error.message : String(error);
   const reason = absent === undefined ? explanationOf(error, firstGlobals) : message === absent ? '' : `: ${absent}`;
   terminal.complain(`Error: ${message}${reason}\n`);
+  // etcdctl logs in while it connects.
+  if (isError(error, 'AuthFailed')) return exitCodes.badConnection;
   return error instanceof CommandFailure ? error.exitCode : exitCodes.error;
 }

@@ -1,19 +1,23 @@
 /** `quorate inspect`: the inspector of a running cluster, as a web page on this machine, until Ctrl-C. */
 import { fileURLToPath } from 'node:url';
-import { connect } from '../../client/index.js';
+import { clientOn, connectionOver } from '../../client/client.js';
+import { isError } from '../../machines/common/api/errors.js';
 import { connectLink } from '../../transport/nats/link.js';
 import { realClock } from '../clock.js';
-import { type Given, type Options, resolveOptions } from '../options/config.js';
+import { loginOf } from '../ctl/globals.js';
+import { ConfigError, type Given, type Options, resolveOptions, type Values } from '../options/config.js';
 import { isLoopback } from '../etcd-api/listeners.js';
 import { exitCodes } from '../exit-codes.js';
 import { natsAccess } from '../options/nats-options.js';
 import { clusterOptions, inboxOptions, natsOptions, serveOptions } from '../options/node-options.js';
 import { openLogger } from '../logger.js';
 import { onStop } from '../process-control.js';
-import { anyText, oneOf, pageUrl, path, wholeNumber } from '../options/flag-types.js';
+import { anyText, oneOf, pageUrl, path, secretText, wholeNumber } from '../options/flag-types.js';
 import { warnOfVariables } from '../serve/startup-warnings.js';
-import { defaultAccess, KEY_MODES } from './keys/access.js';
+import { KEY_MODES, keyAccess } from './keys/access.js';
+import { Readable } from './keys/readable.js';
 import { keyRoutes } from './keys/routes.js';
+import { userLink } from './login.js';
 import { openRelay } from './relay.js';
 import { servePage } from './server.js';
 
@@ -30,6 +34,8 @@ export const inspectOptions = {
     help: 'what everybody who reaches the page may do with keys; by default the printed link reads them, on loopback',
     kind: { ...oneOf(...KEY_MODES), takes: 'off, read or edit (read where nothing is said)', alone: 'read' },
   },
+  user: { help: 'name[:password] of a user of the cluster, if authentication is enabled', kind: secretText },
+  password: { help: 'password of --user', kind: secretText },
   stately: {
     help: 'also forward the feed to the Stately inspector, a page hosted by Stately',
     kind: pageUrl,
@@ -46,11 +52,20 @@ export async function inspect(given: Given): Promise<number> {
   const logger = openLogger('inspect', 'warn', undefined);
   warnOfVariables(given.environment, known, logger);
   const access = { ...natsAccess(values, values.servers), inbox_prefix: values['inbox-prefix'] };
-  const link = await connectLink(access, realClock);
-  const client = await connect({ link, clusterName: values['cluster-name'] });
+  const options = { clusterName: values['cluster-name'], ...credentialsIn(values) };
+  const connection = await connectionOver(options, () => connectLink(access, realClock)).catch((error: unknown) => {
+    throw isError(error, 'AuthFailed') ? new ConfigError(`--user: ${(error as Error).message}`) : error;
+  });
+  const client = clientOn(connection);
+  const { login } = connection.state;
+  const readable = new Readable(client, () => (login?.principal.token ? login.name : undefined));
   const onLoopback = isLoopback(values.host) || values.host === '::1';
-  const keys = values.keys === undefined ? defaultAccess(onLoopback, given.environment) : { mode: values.keys };
-  if (!onLoopback && keys.mode !== 'off') {
+  const keys = keyAccess({ mode: values.keys, onLoopback, hasUser: login !== null }, given.environment);
+  if (!onLoopback && login !== null) {
+    logger.warn("the Cluster view has no login: everybody who reaches it uses it with the user's rights", {
+      host: values.host,
+    });
+  } else if (!onLoopback && keys.mode !== 'off') {
     logger.warn(`the page has no login: everybody who reaches it can ${keys.mode} all keys`, { host: values.host });
   }
   const page = await servePage({
@@ -58,9 +73,11 @@ export async function inspect(given: Given): Promise<number> {
     port: values.port,
     directory: fileURLToPath(new URL('page', import.meta.url)),
     framed: values.stately === undefined ? [] : [new URL(values.stately).origin],
-    keys: keyRoutes(client, values['cluster-name'], keys),
+    keys: keyRoutes(client, readable, values['cluster-name'], keys),
   });
-  const relay = openRelay(link, values['cluster-name'], realClock, (message) => page.broadcast(message));
+  const relay = openRelay(userLink(connection.state), values['cluster-name'], realClock, (message) =>
+    page.broadcast(message),
+  );
   page.open(relay);
   process.stdout.write(`inspecting cluster ${values['cluster-name']}: open ${page.url}\n`);
   if (values.stately !== undefined) {
@@ -76,4 +93,11 @@ export async function inspect(given: Given): Promise<number> {
   await page.close();
   await client.close();
   return exitCodes.stopped;
+}
+
+function credentialsIn({ user = '', password = '' }: Values<typeof inspectOptions>) {
+  if (user === '') return {};
+  const login = loginOf({ user, password });
+  if (login.name !== '' && login.password) return { username: login.name, userPassword: login.password };
+  throw new ConfigError('--user: it takes name:password, or a name and the password in QUORATE_PASSWORD or --password');
 }

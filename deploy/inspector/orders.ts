@@ -3,10 +3,11 @@ import { fromText, toText } from '../../machines/common/base/bytes.js';
 import type { Drill } from '../../machines/common/api/inspection.js';
 import { limits } from '../../machines/common/limits.js';
 import type { Clock } from '../../machines/common/base/clock.js';
-import { type ClientLink, LinkError } from '../../transport/ports/link.js';
+import { LinkError } from '../../transport/ports/link.js';
 import { clusterSubject, memberSubject } from '../../transport/subjects.js';
 import { errorText } from '../error-text.js';
 import type { PutAnswer } from './feed.js';
+import type { UserLink } from './login.js';
 
 const DRILL_WITHIN_MS = 2_000;
 const PUT_WITHIN_MS = 5_000;
@@ -21,7 +22,7 @@ interface Failure {
 
 /** Returns the member's response; throws if the member refuses or is absent. */
 export async function requestDrill(
-  link: ClientLink,
+  link: UserLink,
   cluster: string,
   member: string,
   drill: Drill,
@@ -36,7 +37,7 @@ export async function requestDrill(
 }
 
 /** One attempt without retries, so that the page traces exactly this request. */
-export async function putHello(link: ClientLink, cluster: string, clock: Clock): Promise<PutAnswer> {
+export async function putHello(link: UserLink, cluster: string, clock: Clock): Promise<PutAnswer> {
   const began_ms = clock.now_ms();
   const value = `hello at ${new Date(clock.wall_ms()).toISOString()}`;
   const body = fromText(JSON.stringify({ key: HELLO_KEY, value }));

@@ -5,11 +5,12 @@
 import type { ActorReport, Drill, InspectionFrame, MemberSummaryReport } from '../../machines/common/api/inspection.js';
 import { fromText, toText } from '../../machines/common/base/bytes.js';
 import type { Clock } from '../../machines/common/base/clock.js';
-import { LinkError, type ClientLink } from '../../transport/ports/link.js';
+import { LinkError } from '../../transport/ports/link.js';
 import { readMemberInfo } from '../../transport/nats/member-info.js';
 import { memberSubject } from '../../transport/subjects.js';
 import { errorText } from '../error-text.js';
 import type { FeedMessage, PutAnswer } from './feed.js';
+import type { UserLink } from './login.js';
 import { requestDrill, putHello } from './orders.js';
 
 export interface Relay {
@@ -50,18 +51,20 @@ interface Known {
 }
 
 interface Watch {
-  readonly link: ClientLink;
+  readonly link: UserLink;
   readonly cluster: string;
   readonly clock: Clock;
   readonly trackedMembers: Map<string, TrackedMember>;
   readonly broadcast: (message: FeedMessage) => void;
   trouble: string;
+  /** Why the members refuse their inspections; empty: they do not. */
+  refusal: string;
   watched: boolean;
   closed: boolean;
 }
 
 export function openRelay(
-  link: ClientLink,
+  link: UserLink,
   cluster: string,
   clock: Clock,
   broadcast: (message: FeedMessage) => void,
@@ -73,6 +76,7 @@ export function openRelay(
     trackedMembers: new Map(),
     broadcast,
     trouble: '',
+    refusal: '',
     watched: false,
     closed: false,
   };
@@ -176,7 +180,7 @@ async function findMembers(watch: Watch): Promise<void> {
   }
   if (trackedMembers.size === 0)
     return reportTrouble(watch, `no member of a cluster ${JSON.stringify(cluster)} answers`);
-  reportTrouble(watch, '');
+  reportTrouble(watch, watch.refusal);
   if (trackedMembers.size > before) watch.broadcast(membersOf(watch));
 }
 
@@ -200,6 +204,8 @@ function keepInspecting(watch: Watch, tracked: TrackedMember): void {
 
 function receiveFrame(watch: Watch, tracked: TrackedMember, body: Uint8Array): void {
   const frame = JSON.parse(toText(body) ?? '{}') as InspectionFrame | { readonly error: { readonly message: string } };
+  watch.refusal = watch.link.refused('error' in frame ? frame.error.message : frame.ended);
+  if (watch.refusal !== '') reportTrouble(watch, watch.refusal);
   if ('error' in frame) return tracked.stop?.();
   const now_ms = watch.clock.now_ms();
   const changed = now_ms - tracked.reported_ms > SILENT_AFTER_MS || tracked.drill !== frame.drill;

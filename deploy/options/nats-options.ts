@@ -43,10 +43,18 @@ export function natsAccess(values: AccessValues, servers: readonly string[]): Co
 }
 
 /** Whether other machines can reach the servers without any credentials. */
-export function isOpenToOthers({ servers, user, token, nkey_seed, credentials_file, tls }: ConnectionOptions): boolean {
-  if (user ?? token ?? nkey_seed ?? credentials_file ?? tls?.cert_file ?? secretsIn(servers)) return false;
-  return servers.some((server) => readAddress(server)?.isLocal === false);
-}
+export const isOpenToOthers = (access: ConnectionOptions): boolean =>
+  !hasCredentials(access) && access.servers.some((server) => readAddress(server)?.isLocal === false);
+
+export const hasCredentials = ({
+  servers,
+  user,
+  token,
+  nkey_seed,
+  credentials_file,
+  tls,
+}: ConnectionOptions): boolean =>
+  Boolean(user ?? token ?? nkey_seed ?? credentials_file ?? tls?.cert_file ?? secretsIn(servers));
 
 export function readSeed(file: string | undefined, refusal: (text: string) => Error): string | undefined {
   if (file === undefined) return undefined;

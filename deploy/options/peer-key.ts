@@ -15,8 +15,7 @@ export function readPeerKey(file: string | undefined, settings: NodeSettings, lo
       const advice = 'give all members the very same --peer-key-file, better one from: openssl rand -hex 32 > peer.key';
       logger.warn(doubt, { file, do: advice });
     }
-    const key = hkdfSync('sha256', new TextEncoder().encode(secret), settings.cluster_name, 'quorate peer frames', 32);
-    return new Uint8Array(key);
+    return keyOf(secret, settings.cluster_name);
   }
   if (settings.initial_members.length !== 1) {
     logger.warn('peer frames are not authenticated: whoever may publish at NATS can speak as a member', {
@@ -25,6 +24,12 @@ export function readPeerKey(file: string | undefined, settings: NodeSettings, lo
   }
   return null;
 }
+
+/** The same key, for a program that is no member. Throws ConfigError. */
+export const peerKeyIn = (file: string, cluster: string): Uint8Array => keyOf(readSecret(file), cluster);
+
+const keyOf = (secret: string, cluster: string): Uint8Array =>
+  new Uint8Array(hkdfSync('sha256', new TextEncoder().encode(secret), cluster, 'quorate peer frames', 32));
 
 function doubtAbout(secret: string): string | undefined {
   if (/-----BEGIN [\w ]*(KEY|CERTIFICATE)-----/.test(secret)) {

@@ -3,8 +3,10 @@ import type { Connection } from '../../client/connection/connection.js';
 import { deadlineError } from '../../client/connection/retry-policy.js';
 import { fail } from '../../client/connection/state.js';
 import { type ClusterClient, clusterClientOn } from '../../client/etcd-api/cluster-client.js';
+import { leasesOf } from '../../client/lease.js';
 import { limits } from '../../machines/common/limits.js';
 import { openEtcdServer } from '../../transport/etcd-api/server.js';
+import { withToken } from '../auth/as-root.js';
 import { realClock } from '../clock.js';
 import { nameGateway } from '../etcd-api/gateway-members.js';
 import { gatewayPages } from '../etcd-api/gateway-pages.js';
@@ -32,13 +34,17 @@ export async function openEndpoint(
   cluster: MemoryCluster,
   name: string,
   port: Port,
+  rootToken: string,
   onError: (error: unknown) => void,
 ): Promise<Endpoint> {
   const callers = new Callers(cluster);
-  const { host, client, awaited, recovery } = await openTestClient(cluster, callers, { name });
+  const { host, client, awaited, background, recovery } = await openTestClient(cluster, callers, { name });
   const observers = { observe: recovery.note, observeWatcher: recovery.observeWatcher.bind(recovery) };
   const remote = atLivingMember(cluster, clusterClientOn(withRealDeadlines(awaited), client, observers));
-  const leases = new KeptLeases(client.lease);
+  // A lease is kept only once its client's own renewal has passed the check of rights, or the test has asked for it.
+  const asRoot = withToken(background, rootToken);
+  const own = leasesOf(asRoot, asRoot);
+  const leases = new KeptLeases(own.leases);
   const api = openEtcdServer({
     cluster: nameGateway(remote, { urls: [port.url], given: true }),
     member: null,
@@ -54,6 +60,7 @@ export async function openEndpoint(
   port.handTo(server);
   const close = async (): Promise<void> => {
     leases.reportAllLost();
+    own.close();
     api.close(CLOSE_GRACE_MS);
     await Promise.all([remote.close(), port.drained(server)]);
     host.kill();

@@ -2,6 +2,7 @@
 import { clientOn, connectionOver } from '../../client/client.js';
 import { routeTo } from '../../client/connection/routing.js';
 import type { Client } from '../../client/types.js';
+import { rootToken, withToken } from '../auth/as-root.js';
 import { pause, realClock } from '../clock.js';
 import type { Host } from '../testing/host.js';
 import type { Member } from '../testing/member.js';
@@ -17,6 +18,8 @@ const RECOVERY_MS_MAX = 60_000;
 /** Real time. A client that grants leases without a break must not hold the time still. */
 const UNDECIDED_MS_MAX = 1_500;
 const UNDECIDED_POLL_MS = 2;
+/** Later than any `advance` gets. */
+const NEVER_MS = 1e14;
 
 const nextTurn = (): Promise<void> => new Promise((resolve) => realClock.soon(resolve));
 const closedError = (): Refusal => new Refusal(409, 'the cluster was reset or stopped during this request');
@@ -24,6 +27,8 @@ const closedError = (): Refusal => new Refusal(409, 'the cluster was reset or st
 export class ServedCluster {
   readonly endpoints = new Map<string, Endpoint>();
   readonly #own: ReturnType<MemoryCluster['connect']>;
+  /** The server's own calls work whoever the test's users are. */
+  readonly #rootToken: string;
   #queue: Promise<unknown> = Promise.resolve();
   #isClosed = false;
 
@@ -32,6 +37,7 @@ export class ServedCluster {
     private readonly onError: (error: unknown) => void,
   ) {
     this.#own = core.connect('control requests');
+    this.#rootToken = rootToken(core.members[0]?.sign ?? null, NEVER_MS);
     // Calls that cannot succeed move no time: clients repeat them in the background, and leases would end at random.
     core.scheduler.needsTime = () =>
       core.hasQuorum &&
@@ -39,7 +45,7 @@ export class ServedCluster {
   }
 
   async serve(name: string, port: Port): Promise<Endpoint> {
-    const endpoint = await openEndpoint(this.core, name, port, this.onError);
+    const endpoint = await openEndpoint(this.core, name, port, this.#rootToken, this.onError);
     this.endpoints.set(name, endpoint);
     return endpoint;
   }
@@ -94,7 +100,10 @@ export class ServedCluster {
     const leader = this.core.leader()?.name;
     if (leader === undefined) return null;
     // A new client each time: one whose last call failed would wait before its next attempt.
-    const connection = await connectionOver(this.#own, () => Promise.resolve(this.#own.link));
+    const connection = withToken(
+      await connectionOver(this.#own, () => Promise.resolve(this.#own.link)),
+      this.#rootToken,
+    );
     // By name, since a former leader that is paused or cut off still takes its share of the requests.
     const client = clientOn({
       ...connection,

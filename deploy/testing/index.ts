@@ -80,7 +80,13 @@ class RunningCluster implements TestCluster {
 
   async client(options: TestClientOptions = {}): Promise<Client> {
     this.#beginAction();
-    checkOptions('client()', options, { name: 'string', timeoutMs: 'number', watchBufferBytes: 'number' });
+    checkOptions('client()', options, {
+      name: 'string',
+      timeoutMs: 'number',
+      watchBufferBytes: 'number',
+      username: 'string',
+      userPassword: 'string',
+    });
     const name = options.name ?? `client ${++this.#clientCount}`;
     const hosted = await openTestClient(this.#core, this.#callers, { ...options, name });
     this.#clients.set(clockOf(hosted.client), hosted);

@@ -4,6 +4,7 @@ import { postIfOpen } from '../../actors/dispatch.js';
 import { newCounts } from '../../actors/stats/metric-counters.js';
 import { type RunningNode, startNode } from '../../actors/node.js';
 import type { Logger, NodePorts, NodeSettings } from '../../actors/ports.js';
+import type { Sign } from '../../machines/common/auth/tokens.js';
 import type { Clock } from '../../machines/common/base/clock.js';
 import { limits } from '../../machines/common/limits.js';
 import type { MemberId } from '../../machines/common/raft-types.js';
@@ -76,6 +77,8 @@ interface MemberParts {
 export class Member extends Host {
   /** Null while it is down. */
   node: RunningNode | null = null;
+  /** Signs its cluster's tokens; null until it has joined. */
+  sign: Sign | null = null;
   #ports: MemoryPorts | null = null;
   #revisionAtKill = 0;
   readonly #disk: SimulatedDisk;
@@ -197,7 +200,7 @@ export class Member extends Host {
       random,
       logger,
       vitals: { ...stillVitals, counts: newCounts() },
-      secrets: instantSecrets,
+      secrets: { ...instantSecrets, signerFor: (cluster) => (this.sign = instantSecrets.signerFor(cluster)) },
       drill: null,
     };
   }

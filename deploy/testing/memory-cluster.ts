@@ -114,6 +114,12 @@ export class MemoryCluster {
     };
   }
 
+  /** Frees the name of a client that was not let in. */
+  disconnect(host: Host): void {
+    host.kill();
+    this.#hosts.delete(host.name);
+  }
+
   /** A member that is cut off or paused leads nobody, whatever it believes. Nor does one of an earlier term. */
   leader(): Member | undefined {
     const reachable = this.members.filter((member) => member.isReachable).map((member) => member.status());

@@ -19,6 +19,8 @@ export interface HostedClient {
   readonly host: Host;
   /** For the etcd API, which makes calls and watches without the client. */
   readonly awaited: Connection;
+  /** The same connection, for calls that move no time. */
+  readonly background: Connection;
   readonly recovery: WatchRecovery;
 }
 
@@ -29,7 +31,17 @@ export async function openTestClient(
 ): Promise<HostedClient> {
   const { host, link, random, clock: plain } = cluster.connect(options.name);
   const clock = withAwaitedTimers(plain, host, callers);
-  const connection = await connectionOver({ ...options, clock, random }, () => Promise.resolve(link));
+  // A login may need time, as any call does.
+  const login = options.username === undefined ? undefined : callers.begin(host, 'auth.authenticate');
+  let connection: Connection;
+  try {
+    connection = await connectionOver({ ...options, clock, random }, () => Promise.resolve(link));
+  } catch (error) {
+    cluster.disconnect(host);
+    throw error;
+  } finally {
+    if (login !== undefined) callers.end(login, false);
+  }
   const recovery = new WatchRecovery(cluster, host);
   recovery.observeLink(link);
   callers.watches.add(() => recovery.needsTime());
@@ -39,7 +51,7 @@ export async function openTestClient(
     ...watches,
     watch: (...given) => recovery.observeWatcher(watches.watch(...given)),
   });
-  return { client, host, awaited, recovery };
+  return { client, host, awaited, background: connection, recovery };
 }
 
 function withAwaitedTimers(clock: Clock, host: Host, callers: Callers): Required<ClientClock> {

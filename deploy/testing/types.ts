@@ -33,7 +33,10 @@ export interface TestClusterOptions {
   readonly log?: ((line: string) => void) | undefined;
 }
 
-export interface TestClientOptions extends Pick<ConnectOptions, 'timeoutMs' | 'watchBufferBytes'> {
+export interface TestClientOptions extends Pick<
+  ConnectOptions,
+  'timeoutMs' | 'watchBufferBytes' | 'username' | 'userPassword'
+> {
   /** Names it in errors; default `client 1`, `client 2`, … */
   readonly name?: string | undefined;
 }

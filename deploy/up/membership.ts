@@ -1,11 +1,16 @@
 /** The requests of `quorate up` to its cluster: waits for a leader, lists members, and replaces wiped ones. */
 import { fromText, hex16, toText } from '../../machines/common/base/bytes.js';
-import { errorOf } from '../../machines/common/api/errors.js';
+import { errorOf, errors } from '../../machines/common/api/errors.js';
+import type { ClusterId } from '../../machines/common/raft-types.js';
 import type { ConnectionOptions } from '../../transport/nats/credentials.js';
 import { connectLink } from '../../transport/nats/link.js';
 import { type ClientLink, LinkError } from '../../transport/ports/link.js';
 import { clusterSubject, memberSubject } from '../../transport/subjects.js';
+import { headerNames } from '../../transport/wire/codec.js';
+import { rootToken } from '../auth/as-root.js';
+import { signerOf } from '../auth/secrets.js';
 import { pause, realClock } from '../clock.js';
+import { peerKeyIn } from '../options/peer-key.js';
 import { report } from './cluster.js';
 import { readNode, readNodes } from './node-directories.js';
 
@@ -13,6 +18,7 @@ export interface ClusterAddress {
   readonly clusterName: string;
   readonly access: ConnectionOptions;
   readonly directory: string;
+  readonly peerKeyFile: string;
 }
 
 /** Ids are decimal, as on the wire. An unstarted member has no name. */
@@ -37,11 +43,13 @@ const LOOKS_BEFORE_REPLACING = 4;
  * Resolves once a linearizable read is answered, however long that takes. Credentials that may not read, such as a
  * node's, end the wait.
  */
-export async function awaitLeader({ clusterName, access }: ClusterAddress): Promise<void> {
+export async function awaitLeader(address: ClusterAddress): Promise<void> {
+  const { clusterName, access } = address;
   const subject = clusterSubject(clusterName, 'kv.range');
   const isAnswered = (link: ClientLink): Promise<boolean> =>
-    request(link, subject, { key: 'quorate', count_only: true }, LEADER_ATTEMPT_MS).then(
-      ({ error }) => error === undefined,
+    requestAsRoot(link, address, subject, { key: 'quorate', count_only: true }, LEADER_ATTEMPT_MS).then(
+      // Another cluster of this name refuses the token for good.
+      ({ error }) => error === undefined || error.message === errors.InvalidAuthToken.message,
       (error: unknown) => {
         // A missing responder or connection is waited out.
         if (error instanceof LinkError && error.reason !== 'closed' && error.reason !== 'denied') return false;
@@ -95,17 +103,19 @@ async function lostMember(link: ClientLink, address: ClusterAddress, name: strin
   );
 }
 
-async function replace(link: ClientLink, { clusterName }: ClusterAddress, { id }: Listed): Promise<Answer> {
-  const answer = await request(link, clusterSubject(clusterName, 'cluster.replace'), { id });
+async function replace(link: ClientLink, address: ClusterAddress, { id }: Listed): Promise<Answer> {
+  const { clusterName } = address;
+  const answer = await requestAsRoot(link, address, clusterSubject(clusterName, 'cluster.replace'), { id });
   // A cluster's first change needs the version of every other member, which a second lost one never reports.
   // A removal does not, and frees the name for the node to join under.
   const lacksVersions = answer.error?.message.startsWith(errorOf('NotCapable').message) === true;
-  return lacksVersions ? request(link, clusterSubject(clusterName, 'cluster.remove'), { id }) : answer;
+  return lacksVersions ? requestAsRoot(link, address, clusterSubject(clusterName, 'cluster.remove'), { id }) : answer;
 }
 
 /** [safety] Another cluster of the same name may answer on shared NATS servers. Its members are left alone. */
-async function listMembers(link: ClientLink, { clusterName, directory }: ClusterAddress): Promise<readonly Listed[]> {
-  const { header, members = [] } = await request(link, clusterSubject(clusterName, 'cluster.list'), {
+async function listMembers(link: ClientLink, address: ClusterAddress): Promise<readonly Listed[]> {
+  const { clusterName, directory } = address;
+  const { header, members = [] } = await requestAsRoot(link, address, clusterSubject(clusterName, 'cluster.list'), {
     linearizable: true,
   });
   const isOwn =
@@ -115,8 +125,31 @@ async function listMembers(link: ClientLink, { clusterName, directory }: Cluster
 
 const hexOf = (id: string): string => hex16(BigInt(id));
 
-async function request(link: ClientLink, subject: string, body: object, within_ms = ANSWER_WITHIN_MS): Promise<Answer> {
-  const answer = await link.request(subject, fromText(JSON.stringify(body)), new Map(), within_ms);
+/** Signs a token with the nodes' peer key, but only once the cluster has asked for a user. */
+async function requestAsRoot(
+  link: ClientLink,
+  address: ClusterAddress,
+  subject: string,
+  body: object,
+  within_ms?: number,
+): Promise<Answer> {
+  const answer = await request(link, subject, body, within_ms);
+  if (answer.error?.message !== errors.UserEmpty.message) return answer;
+  const { clusterName, peerKeyFile } = address;
+  const { header } = await request(link, clusterSubject(clusterName, 'maintenance.status'), {}, within_ms);
+  if (header === undefined) return answer;
+  const sign = signerOf(peerKeyIn(peerKeyFile, clusterName))(BigInt(header.cluster_id) as ClusterId);
+  return request(link, subject, body, within_ms, new Map([[headerNames.token, rootToken(sign)]]));
+}
+
+async function request(
+  link: ClientLink,
+  subject: string,
+  body: object,
+  within_ms = ANSWER_WITHIN_MS,
+  headers = new Map<string, string>(),
+): Promise<Answer> {
+  const answer = await link.request(subject, fromText(JSON.stringify(body)), headers, within_ms);
   return JSON.parse(toText(answer.body) ?? '{}') as Answer;
 }
 

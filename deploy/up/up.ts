@@ -81,7 +81,8 @@ export async function up(given: Given): Promise<number> {
   stopOnSignals(cluster);
   try {
     const servers = values.servers ?? (await startNats(cluster, directory, values));
-    const nodes = nodeFlags(plan, directory, { ...values, servers }, await makePeerKey(directory));
+    const peerKeyFile = await makePeerKey(directory);
+    const nodes = nodeFlags(plan, directory, { ...values, servers }, peerKeyFile);
     const shared = forwardedTexts(given);
     const running: Running = {
       names,
@@ -96,7 +97,7 @@ export async function up(given: Given): Promise<number> {
     process.stderr.write(whatRuns(running, ownShell()));
     reportPlan(plan);
     writeList(directory, names);
-    const address = { clusterName: running.clusterName, access: natsAccess(values, servers), directory };
+    const address = { clusterName: running.clusterName, access: natsAccess(values, servers), directory, peerKeyFile };
     for (const flags of nodes) cluster.startNode(flags, shared, nodeEvents(cluster, address));
     if (await untilReady(cluster, running, address)) process.stderr.write(whatToTry(running, ownShell()));
     return await cluster.ended;

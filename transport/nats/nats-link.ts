@@ -46,6 +46,11 @@ export class NatsLink extends BaseLink {
     return this.nats.info?.max_payload ?? 0;
   }
 
+  get isOpenToAll(): boolean {
+    const { info } = this.nats;
+    return info !== undefined && info.auth_required !== true && info.tls_verify !== true;
+  }
+
   get connected(): boolean {
     return this.online && this.nats.info !== undefined;
   }

@@ -26,6 +26,8 @@ export interface ClientLink {
   readonly connected: boolean;
   /** Set while the server refuses the connection. */
   readonly trouble?: LinkError | undefined;
+  /** The server asks for neither credentials nor a certificate. */
+  readonly isOpenToAll?: boolean;
   /** One answer; rejects with NoResponders, Timeout or Disconnected (LinkError). */
   request(
     subject: string,

@@ -5,7 +5,7 @@ import { lackOf, savedContexts } from '../support/context-files.js';
 import type { Contexts } from '../support/context-files.js';
 import { badArguments, CommandFailure, exitCodes, wrongWords } from '../support/command-error.js';
 import { boolFlag, takesFile, textFlag } from '../support/flags.js';
-import { contextFlags, DEFAULT_SERVERS, secretFlags, shownServers } from '../globals.js';
+import { contextFlags, DEFAULT_SERVERS, shownServers, shownSetting } from '../globals.js';
 import type { Settings } from '../globals.js';
 import type { Json } from '../go-format/json.js';
 import { tabular } from '../output/printer.js';
@@ -127,9 +127,6 @@ const edit: Run<unknown> = async (context, words) => {
 
 /* ---- what is shown ----------------------------------------------------------------------------------------------- */
 
-const shown = (flag: string, text: string): string =>
-  secretFlags.has(flag) ? '***' : flag === 'servers' ? shownServers(text) : text;
-
 const show: Run<unknown> = async (context, words) => {
   const name = words[0] ?? contextsOf(context).selected();
   if (!name) throw badArguments('no context is selected; it takes a name: quoratectl context ls has them');
@@ -138,7 +135,7 @@ const show: Run<unknown> = async (context, words) => {
 
 async function showContext(context: CommandContext, name: string): Promise<void> {
   const contexts = contextsOf(context);
-  const settings = [...contexts.read(name)].map(([flag, text]) => [flag, shown(flag, text)] as const);
+  const settings = [...contexts.read(name)].map(([flag, text]) => [flag, shownSetting(flag, text)] as const);
   const selected = contexts.selected() === name;
   const file = contexts.fileOf(name);
   const rows = [['name', name], ['selected', String(selected)], ['file', file], ...settings];

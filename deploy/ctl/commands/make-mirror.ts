@@ -7,9 +7,10 @@ import { badArguments, CommandFailure, exitCodes } from '../support/command-erro
 import { boolFlag, countFlag, fileFlag, nameFlag, secretFlag, textFlag } from '../support/flags.js';
 import type { Globals } from '../globals.js';
 import { quote } from '../go-format/quote.js';
+import { completeLogin } from '../support/login.js';
 import { mirror } from '../support/mirror-sync.js';
 import { defineCommand } from '../support/command-context.js';
-import type { Run } from '../support/command-context.js';
+import type { CommandContext, Run } from '../support/command-context.js';
 
 interface MirrorFlags {
   readonly prefix: string;
@@ -20,6 +21,9 @@ interface MirrorFlags {
   readonly noDestPrefix: boolean;
   readonly destServers: string;
   readonly destClusterName: string;
+  readonly destUser: string;
+  readonly destPassword: string;
+  readonly destAsNatsUser: string;
   readonly destNatsUser: string;
   readonly destNatsPassword: string;
   readonly destNatsToken: string;
@@ -41,7 +45,8 @@ leaves, and --prune deletes that too: all keys there that are not here.
 
 The other cluster is named by --dest-servers, --dest-cluster-name or both.
 Without --dest-servers it hangs on the same NATS servers, with the same way in;
-with them the --dest-… flags say how to get in.`;
+with them the --dest-… flags say how to get in. Another cluster has its own
+users: name one with --dest-user or --dest-as-nats-user.`;
 
 const REPORT_MS = 30_000;
 /** The mirror ends if the destination does not accept a change within this time. */
@@ -65,6 +70,9 @@ export const makeMirrorCommand = (): Command =>
     .addOption(boolFlag('--no-dest-prefix', false, 'mirror key-values to the root of the destination cluster'))
     .addOption(nameFlag('--dest-servers', '', 'NATS servers of the destination cluster, separated by commas'))
     .addOption(nameFlag('--dest-cluster-name', '', 'name of the destination cluster (default: that of this one)'))
+    .addOption(secretFlag('--dest-user', 'name[:password] of a user of the destination cluster'))
+    .addOption(secretFlag('--dest-password', 'password of --dest-user, which is then taken whole as the name'))
+    .addOption(nameFlag('--dest-as-nats-user', '', 'be this user there without a password, if NATS permits it'))
     .addOption(nameFlag('--dest-nats-user', '', 'user name for the NATS servers there'))
     .addOption(secretFlag('--dest-nats-password', 'password for the NATS servers there'))
     .addOption(secretFlag('--dest-nats-token', 'token for the NATS servers there'))
@@ -85,7 +93,7 @@ const makeMirror: Run<MirrorFlags> = async (context, words, flags) => {
   const from = fromText(flags.prefix);
   const to = fromText(flags.noDestPrefix ? '' : flags.destPrefix === '' ? flags.prefix : flags.destPrefix);
   const source = await context.client();
-  const destination = await context.connect(destinationOf(context.globals, flags));
+  const destination = await connectDestination(context, flags);
   await refuseItself(source, destination, from, to);
   const { terminal } = context;
   let total = 0;
@@ -120,6 +128,16 @@ const wrongDestination = (what: string): CommandFailure =>
     `make-mirror takes its destination from --dest-servers (NATS servers), --dest-cluster-name or both, and ${what}`,
   );
 
+/** [safety] The source's password is sent to no other cluster. */
+async function connectDestination(context: CommandContext, flags: MirrorFlags): Promise<Client> {
+  const there = destinationOf(context.globals, flags);
+  const given = { user: flags.destUser, password: flags.destPassword, asNatsUser: flags.destAsNatsUser };
+  const isSameCluster = flags.destServers === '' && there.clusterName === context.globals.clusterName;
+  const isSameUser = isSameCluster && given.user === '' && given.asNatsUser === '';
+  const login = isSameUser ? await context.login() : await completeLogin(given, context.terminal, 'dest-');
+  return context.connect({ ...there, ...login });
+}
+
 /** A destination with its own servers uses its own credentials. */
 function destinationOf(globals: Globals, flags: MirrorFlags): Globals {
   const clusterName = flags.destClusterName === '' ? globals.clusterName : flags.destClusterName;
@@ -142,7 +160,9 @@ function destinationOf(globals: Globals, flags: MirrorFlags): Globals {
 
 /** Writing into the range that is read would copy the same keys for ever. */
 async function refuseItself(source: Client, destination: Client, from: Uint8Array, to: Uint8Array): Promise<void> {
-  const [here, there] = await Promise.all([source, destination].map(({ kv }) => kv.get(NUL)));
+  const [here, there] = await Promise.all(
+    [source, destination].map(({ kv }) => kv.get(NUL, { keysOnly: true, limit: 1 })),
+  );
   if (here?.header.clusterId !== there?.header.clusterId) return;
   const [shorter, longer] = from.length < to.length ? [from, to] : [to, from];
   if (!shorter.every((byte, at) => byte === longer[at])) return;

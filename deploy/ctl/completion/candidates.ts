@@ -1,6 +1,7 @@
 /** Completion candidates: commands, flags and their values, and names from the cluster. */
 import type { Command, Option } from 'commander';
 import type { Client } from '../../../client/types.js';
+import { PERMISSION_TYPES } from '../../../machines/common/auth/accounts.js';
 import { fromText, NUL, prefixEnd } from '../../../machines/common/base/bytes.js';
 import { actionOf } from '../commands/history/log-output.js';
 import { pathOf } from '../support/command-names.js';
@@ -121,6 +122,12 @@ async function candidatesOf(
       return command?.parent === null || command?.parent === undefined ? [] : commandCandidates(command.parent);
     case 'keys':
       return plain(await keysBelow(await sources.client(), typed));
+    case 'users':
+      return plain((await (await sources.client()).auth.userList()).users);
+    case 'roles':
+      return plain((await (await sources.client()).auth.roleList()).roles);
+    case 'permissionTypes':
+      return plain(PERMISSION_TYPES);
     case 'leases':
       return plain((await (await sources.client()).lease.list()).leases.map(leaseHex));
     case 'members':

@@ -1,7 +1,7 @@
 /** Explanations for etcd's error texts. The original text comes first, since programs match it. */
 import { errors, QuorateError } from '../../../machines/common/api/errors.js';
 import { formatDuration } from '../go-format/numbers.js';
-import { shownServers } from '../globals.js';
+import { loginOf, shownServers } from '../globals.js';
 import type { Globals } from '../globals.js';
 
 type Meaning = (globals: Globals) => string;
@@ -29,6 +29,20 @@ const meanings: ReadonlyMap<string, Meaning> = new Map<string, Meaning>([
   [errors.MemberBadURLs.message, () => 'a peer URL has a scheme, a host, a port and no path, such as http://n4:2380'],
   [errors.TooManyLearners.message, () => 'promote or remove a learner, or raise --max-learners of the members'],
   [errors.LearnerNotReady.message, () => 'quoratectl member list -w table shows its progress'],
+  [errors.UserEmpty.message, () => 'while authentication is enabled, name a user with --user or --as-nats-user'],
+  [errors.AuthFailed.message, () => 'check --user and --password; for a lost root password see docs/access.md'],
+  [errors.PermissionDenied.message, deniedMeaning],
+  [errors.InvalidAuthToken.message, () => 'the password was changed meanwhile, or the user was deleted'],
+  [errors.RootUserNotExist.message, () => 'add it first: quoratectl user add root'],
+  [errors.UserNotFound.message, () => 'quoratectl user list shows the users'],
+  [errors.RoleNotFound.message, () => 'quoratectl role list shows the roles, and role add makes one'],
+  [errors.PermissionNotGranted.message, () => 'name the range exactly as it was granted; quoratectl role get shows it'],
+  [
+    errors.InvalidAuthMgmt.message,
+    () =>
+      'a range must end after its key, no user has both root and quorate:nats, and while authentication is enabled ' +
+      'the user root and its role stay',
+  ],
   [errors.RequestTooLarge.message, () => '--max-request-bytes of the members is the bound'],
   [errors.TooManyOps.message, () => '--max-txn-ops of the members is the bound'],
   [
@@ -36,6 +50,13 @@ const meanings: ReadonlyMap<string, Meaning> = new Map<string, Meaning>([
     () => 'delete keys and compact, or raise --quota-backend-bytes of the members; no alarm has to be disarmed',
   ],
 ]);
+
+function deniedMeaning(globals: Globals): string {
+  const name = globals.asNatsUser || loginOf(globals).name;
+  if (name === '') return 'name a user who has the right with --user';
+  const role = globals.asNatsUser === '' ? '' : ', and --as-nats-user needs the role quorate:nats';
+  return `quoratectl user get ${name} --detail shows what the user may do${role}`;
+}
 
 /** Empty if the text needs no explanation. */
 export function explanationOf(error: unknown, globals: Globals | undefined): string {

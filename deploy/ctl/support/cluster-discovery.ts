@@ -1,4 +1,5 @@
 /** While no member answers, finds out whether the named cluster exists or its name is mistyped. */
+import { isError } from '../../../machines/common/api/errors.js';
 import { fromText } from '../../../machines/common/base/bytes.js';
 import { type ClientLink, LinkError } from '../../../transport/ports/link.js';
 import { readMemberInfo } from '../../../transport/nats/member-info.js';
@@ -7,6 +8,8 @@ import { every, realClock } from '../../clock.js';
 import { CommandFailure, exitCodes } from './command-error.js';
 
 const LOOK_EVERY_MS = 300;
+/** Errors that only a member sends. */
+const REFUSALS = ['UserEmpty', 'AuthFailed', 'PermissionDenied'] as const;
 const NO_HEADERS = new Map<string, string>();
 
 /** The search for a cluster that does not answer. */
@@ -57,7 +60,7 @@ export function searchCluster({
   const isAnswered = (): Promise<boolean> =>
     request(LOOK_EVERY_MS / 2).then(
       () => true,
-      () => false,
+      (error: unknown) => REFUSALS.some((name) => isError(error, name)),
     );
   const look = async (): Promise<void> => {
     const others = (await isAnswered()) || isOver ? undefined : await othersThan(cluster, await (link ??= dial()));

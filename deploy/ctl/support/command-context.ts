@@ -3,6 +3,7 @@ import { Command } from 'commander';
 import type { Connection } from './connect.js';
 import type { Globals, Settings } from '../globals.js';
 import type { Format, Output, Printer } from '../output/printer.js';
+import type { Login } from './login.js';
 import type { Terminal } from './terminal.js';
 
 export interface CommandContext {
@@ -19,6 +20,8 @@ export interface CommandContext {
   readonly dashAt: number | undefined;
   /** Connects at the first call. An unknown format is refused first, so that no write is made and then not shown. */
   client(): Promise<Connection>;
+  /** The user and its password, which is asked for once. */
+  login(): Promise<Login>;
   /** Connects with other settings; closed with the first connection. */
   connect(globals: Globals): Promise<Connection>;
   /** Prints a result in the format that `-w` selects. */
@@ -39,6 +42,9 @@ export type CompletionSource =
   | 'memberIds'
   | 'anyMember'
   | 'learners'
+  | 'users'
+  | 'roles'
+  | 'permissionTypes'
   | 'contexts'
   | 'natsContexts'
   | 'commands';

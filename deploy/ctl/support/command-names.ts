@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { didYouMean, listed } from './suggestions.js';
 
 /** etcdctl's commands that come in later versions. A prefix that also fits one of these is not unique. */
-const laterCommands = ['alarm', 'auth', 'downgrade', 'role', 'user'];
+const laterCommands = ['alarm', 'downgrade'];
 
 /** Commands that only their whole name selects, so that `lo` is `lock`, as in etcdctl. */
 const wholeNames = ['log'];

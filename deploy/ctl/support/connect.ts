@@ -1,15 +1,20 @@
 /** Connects to a cluster by the global flags. Loaded on demand; `version` and `help` do without it. */
 import { accessOf } from '../../../client/convert/connect-options.js';
-import { connect, observeLeader } from '../../../client/index.js';
+import { authOf } from '../../../client/auth.js';
+import type { Auth } from '../../../client/auth-types.js';
+import { clientOn, connectionOver } from '../../../client/client.js';
+import { observeLeader } from '../../../client/index.js';
 import type { Client, ConnectOptions, KeyValue } from '../../../client/types.js';
+import type { Clock } from '../../../machines/common/base/clock.js';
 import { wrongAccess } from '../../../transport/nats/credentials.js';
 import { connectLink } from '../../../transport/nats/link.js';
-import { LinkError } from '../../../transport/ports/link.js';
+import { type ClientLink, LinkError } from '../../../transport/ports/link.js';
+import { withToken } from '../../auth/as-root.js';
 import { realClock, within } from '../../clock.js';
-import { accessFlags, readSeed } from '../../options/nats-options.js';
+import { accessFlags, hasCredentials, readSeed } from '../../options/nats-options.js';
 import { campaign, type Held, type HoldOptions, lock } from './lock-session.js';
 import { badArguments, CommandFailure, exitCodes } from './command-error.js';
-import { namesIn, shownServers } from '../globals.js';
+import { loginOf, namesIn, shownServers } from '../globals.js';
 import type { Globals } from '../globals.js';
 import { type Absence, searchCluster } from './cluster-discovery.js';
 
@@ -21,6 +26,10 @@ const STARTING_PART = 0.4;
 /** The client, and the recipes that commands use: they too are loaded only with it. */
 export interface Connection extends Client {
   readonly absence?: Absence;
+  /** The NATS server asks for no credentials. */
+  readonly isOpenToAll?: boolean;
+  /** The calls for users and roles, with this token in place of a login. */
+  authWith(token: string): Auth;
   /** Resolves when the lock is held. */
   lock(name: string, options: HoldOptions): Promise<Held>;
   /** Resolves when the election is won. */
@@ -33,14 +42,14 @@ export async function connectCluster(globals: Globals): Promise<Connection> {
   const options = connectOptions(globals);
   const wrong = wrongAccess(accessOf(options), accessFlags);
   if (wrong.length > 0) throw badArguments(`${wrong.join('\n')}${inContext(globals)}`);
-  const connecting = connect(options);
-  const client = await within(globals.dialTimeout + REASON_MS, connecting).catch((error: unknown) => {
-    throw noConnection(globals, error);
-  });
-  if (client === undefined) {
-    connecting.then((late) => late.close()).catch(() => undefined); // it is too late for either outcome to matter
-    throw noConnection(globals, `no answer within --dial-timeout ${globals.dialTimeout} ms`);
-  }
+  let link: ClientLink | undefined;
+  const connection = await connectionOver(options, async (clock) => (link = await dial(globals, options, clock))).catch(
+    (error: unknown) => {
+      // Once the link is open, only the login can fail.
+      throw link === undefined ? noConnection(globals, error) : error;
+    },
+  );
+  const client = clientOn(connection);
   const absence = searchCluster({
     cluster: globals.clusterName,
     servers: shownServers(globals.servers),
@@ -51,11 +60,21 @@ export async function connectCluster(globals: Globals): Promise<Connection> {
   return {
     ...client,
     absence,
+    isOpenToAll: link?.isOpenToAll === true || !hasCredentials(accessOf(options)),
+    authWith: (token) => authOf(withToken(connection, token)),
     lock: (name, options) => lock(client, name, options),
     campaign: (name, proposal, options) => campaign(client, name, proposal, options),
     observe: (name, signal) => observeLeader(client, name, signal),
     close: () => Promise.all([absence.stop(), client.close()]).then(() => undefined),
   };
+}
+
+async function dial(globals: Globals, options: ConnectOptions, clock: Clock): Promise<ClientLink> {
+  const connecting = connectLink(accessOf(options), clock, options.name);
+  const link = await within(globals.dialTimeout + REASON_MS, connecting);
+  if (link !== undefined) return link;
+  connecting.then((late) => late.close()).catch(() => undefined); // it is too late for either outcome to matter
+  throw new Error(`no answer within --dial-timeout ${globals.dialTimeout} ms`);
 }
 
 const noConnection = (globals: Globals, why: unknown): CommandFailure =>
@@ -89,11 +108,15 @@ export function connectOptions(globals: Globals): ConnectOptions {
   const given = (text: string): string | undefined => (text === '' ? undefined : text);
   const servers = namesIn(globals.servers);
   const tls = { ca: given(globals.cacert), cert: given(globals.cert), key: given(globals.key) };
+  const login = loginOf(globals);
   return {
     servers: servers.length === 0 ? [globals.servers] : servers,
     clusterName: globals.clusterName,
     timeoutMs: globals.commandTimeout,
     name: 'quoratectl',
+    // Completion asks for no password, and goes without a user then.
+    ...(login.name !== '' && login.password ? { username: login.name, userPassword: login.password } : {}),
+    natsUser: given(globals.asNatsUser),
     user: given(globals.natsUser),
     password: given(globals.natsPassword),
     token: given(globals.natsToken),

@@ -12,6 +12,13 @@ export interface Input {
   readLine(): Promise<string | undefined>;
 }
 
+/** The next line as UTF-8 without its line end, which the last line may lack. */
+export async function readText(input: Input): Promise<string> {
+  const line = await input.readLine();
+  const bytes = line === undefined ? Buffer.from(await input.readAll()) : Buffer.from(line, 'latin1');
+  return bytes.toString().replace(/\r?\n$|\r$/, '');
+}
+
 /** More than any request may be. */
 const INPUT_BYTES_MAX = 64 * 1024 * 1024;
 const [LF, CR] = [0x0a, 0x0d];

@@ -9,7 +9,7 @@ import { pathOf } from './command-names.js';
 import { savedContexts } from './context-files.js';
 import { badArguments } from './command-error.js';
 import { whatIsWrong } from './flags.js';
-import { namesIn, shownServers, variableOf } from '../globals.js';
+import { loginOf, namesIn, shownServers, variableOf } from '../globals.js';
 import type { Environment, Settings } from '../globals.js';
 import { quoteText } from '../go-format/quote.js';
 import { readNatsContext } from './nats-context.js';
@@ -93,6 +93,7 @@ const authMethods = [['nats-user', 'nats-password'], ['nats-token'], ['nats-nkey
 /** The saved settings that fit the given ones: given credentials replace the saved ones. */
 export function besides(saved: Settings, given: Settings): Settings {
   const rest = new Map([...saved].filter(([flag, text]) => !given.has(flag) && bare(text) !== ''));
+  dropOtherLogin(rest, saved, given);
   const isInAddress = secretsIn(namesIn(given.get('servers') ?? '')) !== undefined;
   const method = authMethods.find((flags) => flags.some((flag) => given.has(flag))) ?? (isInAddress ? [] : undefined);
   if (method === undefined) return rest;
@@ -100,4 +101,13 @@ export function besides(saved: Settings, given: Settings): Settings {
   for (const flag of others) rest.delete(flag);
   const servers = rest.get('servers');
   return servers === undefined ? rest : rest.set('servers', shownServers(servers));
+}
+
+/** [safety] A saved password goes only with the user that it was saved for. */
+function dropOtherLogin(rest: Map<string, string>, saved: Settings, given: Settings): void {
+  const { name } = loginOf({ user: saved.get('user') ?? '', password: saved.get('password') ?? '' });
+  if (given.get('password') && rest.has('user')) rest.set('user', name);
+  if (given.has('user') && given.get('user') !== name) rest.delete('password');
+  if (given.get('user')) rest.delete('as-nats-user');
+  if (given.get('as-nats-user')) for (const flag of ['user', 'password']) rest.delete(flag);
 }

@@ -2,12 +2,15 @@
 import { runChild } from './child-process.js';
 import type { ChildEnd, ChildRun } from './child-process.js';
 import { exitCodes } from './command-error.js';
-import { createInput } from './input.js';
+import { hiddenInput } from './hidden-input.js';
+import { createInput, readText } from './input.js';
 import type { Input } from './input.js';
 
 export interface Terminal extends Input {
   out(chunk: string | Uint8Array): void;
   complain(text: string): void;
+  /** Reads a line, which a terminal does not show. A prompt goes to the output, as in etcdctl; it may be empty. */
+  readSecret(prompt: string): Promise<string>;
   /** Writes everything that was passed to `out`. */
   flush(): void;
   /** In characters; undefined where the output is no terminal. */
@@ -23,10 +26,12 @@ export interface Terminal extends Input {
 
 export function processTerminal(): Terminal & { close(): void } {
   let stdin: AsyncIterator<Buffer, undefined> | undefined;
-  const input = createInput(async () => {
+  const next = async (): Promise<Buffer | undefined> => {
     stdin ??= process.stdin[Symbol.asyncIterator]() as AsyncIterator<Buffer, undefined>;
     return (await stdin.next()).value;
-  });
+  };
+  const input = createInput(next);
+  let readHidden: ReturnType<typeof hiddenInput> | undefined;
   let chunks: (string | Uint8Array)[] = [];
   const flush = (): void => {
     if (chunks.length > 0) process.stdout.write(Buffer.concat(chunks.map((chunk) => Buffer.from(chunk as string))));
@@ -46,6 +51,19 @@ export function processTerminal(): Terminal & { close(): void } {
     complain: (text) => {
       flush();
       process.stderr.write(text);
+    },
+    readSecret: async (prompt) => {
+      const show = (text: string): void => {
+        if (prompt !== '') chunks.push(text);
+        flush();
+      };
+      try {
+        if (process.stdin.isTTY) return await (readHidden ??= hiddenInput(process.stdin, next))(() => show(prompt));
+        show(prompt);
+        return await readText(input);
+      } finally {
+        show('\n');
+      }
     },
     readAll: () => input.readAll(),
     readLine: () => {

@@ -8,8 +8,8 @@ import type { IncomingMessage } from 'node:http';
 import { dirname, join } from 'node:path';
 import { toHex } from '../../../machines/common/base/bytes.js';
 import { realRandom } from '../../clock.js';
+import type { Environment } from '../../ctl/globals.js';
 import { configDirectory } from '../../ctl/support/context-files.js';
-import type { Given } from '../../options/config.js';
 import { isFromOwnPage } from '../json-http.js';
 
 export const KEY_MODES = ['off', 'read', 'edit'] as const;
@@ -18,10 +18,22 @@ export interface KeyAccess {
   readonly mode: (typeof KEY_MODES)[number];
   /** What a request must present, if anything. */
   readonly token?: string;
+  /** The inspector has a `--user`, so no flag waives the token. */
+  readonly hasUser?: boolean;
 }
 
-export function defaultAccess(onLoopback: boolean, environment: Given['environment']): KeyAccess {
-  return onLoopback ? { mode: 'read', token: lastingToken(configDirectory(environment)) } : { mode: 'off' };
+interface Given {
+  /** `--keys`. */
+  readonly mode: KeyAccess['mode'] | undefined;
+  readonly onLoopback: boolean;
+  readonly hasUser: boolean;
+}
+
+/** [safety] A user's rights are lent only to a browser that has the token, whatever `--keys` says. */
+export function keyAccess({ mode, onLoopback, hasUser }: Given, environment: Environment): KeyAccess {
+  const chosen = mode ?? (onLoopback ? 'read' : 'off');
+  const needsToken = chosen !== 'off' && (mode === undefined || hasUser);
+  return needsToken ? { mode: chosen, token: lastingToken(configDirectory(environment)), hasUser } : { mode: chosen };
 }
 
 /** Kept in a file if possible, so that open pages and bookmarks outlast a restart. */
@@ -47,16 +59,18 @@ function savedToken(file: string): string | undefined {
 }
 
 /** Why a request is refused, or undefined if it is allowed. */
-export function refusalOf({ mode, token }: KeyAccess, request: IncomingMessage, writes: boolean): string | undefined {
+export function refusalOf(
+  { mode, token, hasUser }: KeyAccess,
+  request: IncomingMessage,
+  writes: boolean,
+): string | undefined {
   if (!isFromOwnPage(request) || !isSameOrigin(request)) return 'Keys are served by POST to the inspector’s own page.';
   if (mode === 'off') {
     return 'This inspector shows no keys. Start it with --keys to show them to everybody who can reach this page.';
   }
   if (token !== undefined && !timingSafeEqual(digest(token), digest(String(request.headers['x-quorate-token'])))) {
-    return (
-      'Open the “browse its keys” link that quorate inspect printed, once in this browser. ' +
-      'Or start it with --keys to show them to everybody who can reach this page.'
-    );
+    const open = 'Open the “browse its keys” link that quorate inspect printed, once in this browser.';
+    return hasUser ? open : `${open} Or start it with --keys to show them to everybody who can reach this page.`;
   }
   return writes && mode !== 'edit' ? 'This inspector only reads keys. Start it with --keys edit.' : undefined;
 }

@@ -2,18 +2,17 @@
  * Lists one page of a folder. It reads a few keys at a time and jumps over each subfolder, so a page costs about two
  * small reads for each entry at most, however many keys there are. They name no revision, so no compaction fails them.
  */
-import type { GetOptions, GetResponse, KeyValue } from '../../../client/index.js';
+import type { KeyValue } from '../../../client/index.js';
 import { compareBytes, concatBytes, NUL, prefixEnd } from '../../../machines/common/base/bytes.js';
 import { keyBytes, keyText } from './key-text.js';
 import type { Entry, Listing, ListRequest } from './protocol.js';
+import type { GetRange } from './readable.js';
 
 const PAGE_ENTRIES = 50;
 /** A page of very long keys has fewer entries. */
 const PAGE_BYTES = 256 * 1024;
 const FIRST_READ_KEYS = 4;
 const SLASH = 0x2f;
-
-type Get = (key: Uint8Array, options: GetOptions) => Promise<GetResponse>;
 
 interface Range {
   readonly start: Uint8Array;
@@ -26,7 +25,7 @@ interface Child extends Range {
   readonly kv: KeyValue | null;
 }
 
-export async function listFolder(get: Get, request: ListRequest): Promise<Listing> {
+export async function listFolder(get: GetRange, request: ListRequest): Promise<Listing> {
   const prefix = keyBytes(request.prefix);
   const whole = { start: prefix.length === 0 ? NUL : prefix, end: prefixEnd(prefix) };
   const backwards = 'before' in request;
@@ -57,7 +56,7 @@ export async function listFolder(get: Get, request: ListRequest): Promise<Listin
 }
 
 /** The first or last children in a range, in key order. */
-async function scan(get: Get, prefixLength: number, range: Range, backwards: boolean): Promise<Child[]> {
+async function scan(get: GetRange, prefixLength: number, range: Range, backwards: boolean): Promise<Child[]> {
   const children: Child[] = [];
   let { start, end } = range;
   let bytes = 0;

@@ -7,6 +7,7 @@ import { shownDifference } from './diff-lines.js';
 import { keyIn, revisionIn, textIn } from './fields.js';
 import { listFolder } from './listing.js';
 import type { Change, LeaseFacts, ResultOf, StoredValue, StoreStatus } from './protocol.js';
+import type { GetRange, Readable } from './readable.js';
 
 const LEADER_WITHIN_MS = 2_000;
 const HISTORY_PAGE_CHANGES = 20;
@@ -16,18 +17,20 @@ const getter = (client: Client, body: JsonBody) => (key: Uint8Array, options?: G
   client.kv.get(key, { ...options, serializable: body['stale'] === true });
 
 /** Without a leader, any member's state is better than none. */
-export async function readStatus(client: Client): Promise<Omit<StoreStatus, 'cluster' | 'editable'>> {
+export async function readStatus(readable: Readable): Promise<Omit<StoreStatus, 'cluster' | 'editable'>> {
   const read = async (stale: boolean) => {
-    const options = { fromKey: true, countOnly: true, serializable: stale, timeoutMs: LEADER_WITHIN_MS };
-    const { header, count } = await client.kv.get(NUL, options);
+    if (!stale) await readable.refresh(LEADER_WITHIN_MS);
+    const options = { rangeEnd: NUL, countOnly: true, serializable: stale, timeoutMs: LEADER_WITHIN_MS };
+    const { header, count } = await readable.get(NUL, options);
     return { clusterId: hex16(header.clusterId), revision: header.revision, count, stale };
   };
   return read(false).catch((error: Error) => read(true).catch(() => Promise.reject(error)));
 }
 
-export function readListing(client: Client, body: JsonBody): Promise<ResultOf<'list'>> {
+export function readListing(readable: Readable, body: JsonBody): Promise<ResultOf<'list'>> {
   const cursor = 'before' in body ? { before: textIn(body, 'before') } : { from: textIn(body, 'from') };
-  return listFolder(getter(client, body), { prefix: textIn(body, 'prefix'), ...cursor });
+  const get: GetRange = (key, options) => readable.get(key, { ...options, serializable: body['stale'] === true });
+  return listFolder(get, { prefix: textIn(body, 'prefix'), ...cursor });
 }
 
 export async function readFacts(client: Client, body: JsonBody): Promise<ResultOf<'facts'>> {

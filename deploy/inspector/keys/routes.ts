@@ -1,9 +1,12 @@
 /** Serves `/keys/NAME`: checks the access, makes the call, and sends its result or error. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { needsLogin } from '../../../client/connection/tokens.js';
 import { type Client, QuorateError } from '../../../client/index.js';
+import { isError } from '../../../machines/common/api/errors.js';
 import { type JsonBody, readJson, respond } from '../json-http.js';
 import { type KeyAccess, refusalOf } from './access.js';
 import type { CallName, ResultOf } from './protocol.js';
+import type { Readable } from './readable.js';
 import { readDifference, readFacts, readHistory, readListing, readOldValue, readStatus, readValue } from './reads.js';
 import { deleteKey, putKey, undoKey } from './writes.js';
 
@@ -15,10 +18,12 @@ type Handlers = { readonly [Name in CallName]: (client: Client, body: JsonBody) 
 
 const writes = { put: putKey, delete: deleteKey, undo: undoKey };
 
-export function keyRoutes(client: Client, cluster: string, access: KeyAccess): KeyRoutes {
+const needsUser = (error: QuorateError): boolean => needsLogin(error) || isError(error, 'AuthFailed');
+
+export function keyRoutes(client: Client, readable: Readable, cluster: string, access: KeyAccess): KeyRoutes {
   const handlers: Handlers = {
-    status: async () => ({ ...(await readStatus(client)), cluster, editable: access.mode === 'edit' }),
-    list: readListing,
+    status: async () => ({ ...(await readStatus(readable)), cluster, editable: access.mode === 'edit' }),
+    list: (_, body) => readListing(readable, body),
     facts: readFacts,
     value: readValue,
     history: readHistory,
@@ -36,7 +41,9 @@ export function keyRoutes(client: Client, cluster: string, access: KeyAccess): K
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error;
       const doubt = error.maybe_applied ? '; it may have been written all the same' : '';
-      respond(response, 200, { ok: false, code: error.code, error: `${error.message}${doubt}` });
+      const code = needsUser(error) ? 'PermissionDenied' : error.code;
+      const advice = needsUser(error) ? '; start quorate inspect with --user and its present password' : '';
+      respond(response, 200, { ok: false, code, error: `${error.message}${doubt}${advice}` });
     }
   };
 }

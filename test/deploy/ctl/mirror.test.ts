@@ -146,9 +146,6 @@ test('a destination is named by its NATS servers or its name, and nothing else',
     both.stderr,
     /^Error: `--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one\n$/,
   );
-  const user = await runCtl(['make-mirror', '--dest-user=a']);
-  assert.match(
-    user.stderr,
-    /^Error: --dest-user has no meaning here: for the NATS servers there is --dest-nats-user\n$/,
-  );
+  const insecure = await runCtl(['make-mirror', '--dest-insecure-transport']);
+  assert.match(insecure.stderr, /^Error: --dest-insecure-transport has no meaning here: give a tls:\/\/ address/);
 });

@@ -1,6 +1,6 @@
 /** A terminal whose input is given and whose output is kept. */
 import { runChild } from '../../../deploy/ctl/support/child-process.js';
-import { createInput } from '../../../deploy/ctl/support/input.js';
+import { createInput, readText } from '../../../deploy/ctl/support/input.js';
 import type { Terminal } from '../../../deploy/ctl/support/terminal.js';
 
 export interface ScriptedTerminal extends Terminal {
@@ -18,6 +18,7 @@ export function scriptedTerminal(stdin: string | Buffer = ''): ScriptedTerminal 
   const notify = (chunk: string | Uint8Array): void =>
     void out.push(typeof chunk === 'string' ? Buffer.from(chunk) : chunk);
   const complain = (text: string): void => void (complaints += text);
+  const input = createInput(async () => chunks.shift());
   return {
     out: notify,
     complain,
@@ -26,7 +27,11 @@ export function scriptedTerminal(stdin: string | Buffer = ''): ScriptedTerminal 
     interrupt: (signal) => interruption.abort(signal),
     run: (child) => runChild(child, { out: notify, complain }),
     flush: () => undefined,
-    ...createInput(async () => chunks.shift()),
+    ...input,
+    readSecret: (prompt) => {
+      if (prompt !== '') notify(`${prompt}\n`);
+      return readText(input);
+    },
     stdout: () => Buffer.concat(out),
     stderr: () => complaints,
   };

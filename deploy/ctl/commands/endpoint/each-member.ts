@@ -1,4 +1,5 @@
 /** Selects the members that an `endpoint` command is about, and sends a request to each. */
+import { isError } from '../../../../machines/common/api/errors.js';
 import { namesIn } from '../../globals.js';
 import type { CommandContext } from '../../support/command-context.js';
 import { CommandFailure, exitCodes } from '../../support/command-error.js';
@@ -54,7 +55,11 @@ export async function endpoints(
   const outcome = await settle((await context.client()).cluster.memberList({ linearizable: false }));
   if ('error' in outcome) {
     const why = textOf(outcome.error);
-    throw new CommandFailure(exitCodes.error, `failed to fetch the members from the cluster's member list: ${why}`);
+    const cause =
+      isError(outcome.error, 'UserEmpty') || isError(outcome.error, 'PermissionDenied') ? outcome.error : undefined;
+    throw new CommandFailure(exitCodes.error, `failed to fetch the members from the cluster's member list: ${why}`, {
+      cause,
+    });
   }
   const names = new Set<string>();
   for (const { id, name, state } of outcome.response.members) {

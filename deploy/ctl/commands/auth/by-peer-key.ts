@@ -1,0 +1,33 @@
+/** `--peer-key-file`: the way back in when root's password is lost. Loaded on demand. */
+import type { Auth } from '../../../../client/auth-types.js';
+import { isError } from '../../../../machines/common/api/errors.js';
+import type { ClusterId } from '../../../../machines/common/raft-types.js';
+import { rootToken } from '../../../auth/as-root.js';
+import { signerOf } from '../../../auth/secrets.js';
+import { peerKeyIn } from '../../../options/peer-key.js';
+import type { CommandContext } from '../../support/command-context.js';
+import { badArguments, CommandFailure, exitCodes } from '../../support/command-error.js';
+
+/** Reads the file at once, so that a wrong path is reported before a password is asked for. */
+export function byPeerKey(context: CommandContext, file: string) {
+  const key = readKey(file, context.globals.clusterName);
+  return async <T>(call: (auth: Auth) => Promise<T>): Promise<T> => {
+    // A context may still have the lost password.
+    const client = await context.connect({ ...context.globals, user: '', password: '', asNatsUser: '' });
+    const { header } = await client.maintenance.status();
+    const token = rootToken(signerOf(key)(header.clusterId as ClusterId));
+    return call(client.authWith(token)).catch((error: unknown) => {
+      if (!isError(error, 'InvalidAuthToken')) throw error;
+      const causes = `${file} is not the members' --peer-key-file, or this machine's clock is minutes behind theirs`;
+      throw new CommandFailure(exitCodes.error, `${(error as Error).message}; ${causes}`);
+    });
+  };
+}
+
+function readKey(file: string, cluster: string): Uint8Array {
+  try {
+    return peerKeyIn(file, cluster);
+  } catch (error) {
+    throw badArguments((error as Error).message);
+  }
+}

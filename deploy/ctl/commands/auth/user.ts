@@ -1,0 +1,147 @@
+/** `user add | delete | get | list | passwd | grant-role | revoke-role`. */
+import type { Command } from 'commander';
+import { loginOf } from '../../globals.js';
+import { omitEmpty } from '../../go-format/json.js';
+import { type CommandContext, defineCommand, defineGroup, type Run } from '../../support/command-context.js';
+import { badArguments } from '../../support/command-error.js';
+import { boolFlag, fileFlag, secretFlag } from '../../support/flags.js';
+import { roleOutput } from './role-output.js';
+import { authOutput, changeOutput, expectWords } from './shared.js';
+
+interface AddFlags {
+  readonly interactive: boolean;
+  readonly newUserPassword: string;
+  readonly noPassword: boolean;
+}
+
+interface PasswdFlags {
+  readonly interactive: boolean;
+  readonly peerKeyFile: string;
+}
+
+const passwdDescription = `Ends the user's tokens. Only a user with the role root may change a password.
+If root's is lost, --peer-key-file with the members' key stands in for it.`;
+
+const interactiveFlag = () =>
+  boolFlag('--interactive', true, 'ask for the password twice; false: read one line from standard input');
+
+export const userCommand = (): Command =>
+  defineGroup('user', 'User related commands')
+    .addCommand(
+      defineCommand('add', 'Adds a new user', add)
+        .usage('<user name or user:password> [options]')
+        .addOption(interactiveFlag())
+        .addOption(secretFlag('--new-user-password', 'password of the new user, instead of asking for it'))
+        .addOption(boolFlag('--no-password', false, 'a user who is known by a certificate or as a NATS user')),
+    )
+    .addCommand(defineCommand('delete', 'Deletes a user', remove, ['users']).usage('<user name>'))
+    .addCommand(
+      defineCommand('get', "Shows a user's roles", get, ['users'])
+        .usage('<user name> [options]')
+        .addOption(boolFlag('--detail', false, 'show the permissions of each role')),
+    )
+    .addCommand(defineCommand('list', 'Lists all users', list))
+    .addCommand(
+      defineCommand('passwd', "Changes a user's password", passwd, ['users'])
+        .usage('<user name> [options]')
+        .summary(passwdDescription)
+        .addOption(interactiveFlag())
+        .addOption(fileFlag('--peer-key-file', "act as root without a password, by the members' peer key")),
+    )
+    .addCommand(
+      defineCommand('grant-role', 'Grants a role to a user', grant, ['users', 'roles']).usage(
+        '<user name> <role name>',
+      ),
+    )
+    .addCommand(
+      defineCommand('revoke-role', 'Revokes a role from a user', revoke, ['users', 'roles']).usage(
+        '<user name> <role name>',
+      ),
+    );
+
+function nameIn(words: readonly string[], command: string): string {
+  expectWords(words, 1, `user ${command} command requires user name as its argument`, `user ${command} alice`);
+  return words[0] ?? '';
+}
+
+async function readNewPassword({ terminal }: CommandContext, name: string, interactive: boolean): Promise<string> {
+  const password = await terminal.readSecret(interactive ? `Password of ${name}: ` : '');
+  if (password === '') throw badArguments('empty password');
+  if (interactive && password !== (await terminal.readSecret(`Type password of ${name} again for confirmation: `))) {
+    throw badArguments('given passwords are different');
+  }
+  return password;
+}
+
+const add: Run<AddFlags> = async (context, words, { interactive, newUserPassword, noPassword }) => {
+  const word = nameIn(words, 'add');
+  const { name, password: given } = noPassword
+    ? { name: word, password: '' }
+    : loginOf({ user: word, password: newUserPassword });
+  if (name === '' && word !== '') throw badArguments('empty user name is not allowed');
+  const password = given ?? (await readNewPassword(context, name, interactive));
+  const response = await (await context.client()).auth.userAdd(name, password, { noPassword });
+  await context.print(changeOutput('UserAdd', `User ${name} created`), response);
+};
+
+const remove: Run<unknown> = async (context, words) => {
+  const name = nameIn(words, 'delete');
+  const response = await (await context.client()).auth.userDelete(name);
+  await context.print(changeOutput('UserDelete', `User ${name} deleted`), response);
+};
+
+const get: Run<{ readonly detail: boolean }> = async (context, words, { detail }) => {
+  const name = nameIn(words, 'get');
+  const { auth } = await context.client();
+  const response = await auth.userGet(name);
+  if (!detail) {
+    const output = authOutput<typeof response>(
+      'UserGet',
+      ({ roles }) => [`User: ${name}`, ['Roles:', ...roles].join(' ')],
+      ({ roles }) => omitEmpty({ roles }),
+    );
+    return context.print(output, response);
+  }
+  context.terminal.out(`User: ${name}\n`);
+  for (const role of response.roles) {
+    context.terminal.out('\n');
+    await context.print(roleOutput(role), await auth.roleGet(role));
+  }
+};
+
+const list: Run<unknown> = async (context, words) => {
+  expectWords(words, 0, 'user list command requires no arguments', 'user list');
+  const response = await (await context.client()).auth.userList();
+  const output = authOutput<typeof response>(
+    'UserList',
+    ({ users }) => users,
+    ({ users }) => omitEmpty({ users }),
+  );
+  await context.print(output, response);
+};
+
+const passwd: Run<PasswdFlags> = async (context, words, { interactive, peerKeyFile }) => {
+  const name = nameIn(words, 'passwd');
+  const asRoot = peerKeyFile === '' ? undefined : (await import('./by-peer-key.js')).byPeerKey(context, peerKeyFile);
+  const password = await readNewPassword(context, name, interactive);
+  const response = await (asRoot === undefined
+    ? (await context.client()).auth.userChangePassword(name, password)
+    : asRoot((auth) => auth.userChangePassword(name, password)));
+  await context.print(changeOutput('UserChangePassword', 'Password updated'), response);
+};
+
+const grant: Run<unknown> = async (context, words) => {
+  const message = 'user grant command requires user name and role name as its argument';
+  expectWords(words, 2, message, 'user grant-role alice shop');
+  const [name = '', role = ''] = words;
+  const response = await (await context.client()).auth.userGrantRole(name, role);
+  await context.print(changeOutput('UserGrantRole', `Role ${role} is granted to user ${name}`), response);
+};
+
+const revoke: Run<unknown> = async (context, words) => {
+  const message = 'user revoke-role requires user name and role name as its argument';
+  expectWords(words, 2, message, 'user revoke-role alice shop');
+  const [name = '', role = ''] = words;
+  const response = await (await context.client()).auth.userRevokeRole(name, role);
+  await context.print(changeOutput('UserRevokeRole', `Role ${role} is revoked from user ${name}`), response);
+};
