@@ -78,7 +78,9 @@ async function readInto(
   try {
     const auth = values['discard-auth'] ? null : file.accounts();
     const warnings = await checkSource(path, file, auth, values);
-    const imported = await importState({ ...file, auth }, engine, values['bump-revision'], () => scratch.signal.throwIfAborted());
+    const imported = await importState({ ...file, auth }, engine, values['bump-revision'], () =>
+      scratch.signal.throwIfAborted(),
+    );
     if ((await versionOf(path)) !== before) {
       throw new ConfigError(`${path} changed while it was read: stop the program that writes it`);
     }

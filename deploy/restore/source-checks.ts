@@ -16,7 +16,12 @@ const NAMES_SHOWN = 20;
 const CORRUPT = 'etcd had raised the alarm CORRUPT: its members differed, and this file may hold the wrong state';
 
 /** `auth` is what is restored of its users and roles. Throws a ConfigError, or returns warnings. */
-export async function checkSource(path: string, file: EtcdFile, auth: FileAccounts | null, values: RestoreValues): Promise<string[]> {
+export async function checkSource(
+  path: string,
+  file: EtcdFile,
+  auth: FileAccounts | null,
+  values: RestoreValues,
+): Promise<string[]> {
   const jump = values['bump-revision'];
   if (file.revision + jump > REVISION_MAX) {
     throw new ConfigError(`--bump-revision: ${jump} takes the file's revision ${file.revision} beyond ${REVISION_MAX}`);

@@ -44,7 +44,8 @@ export function decodeSnapshotHead(bytes: Uint8Array): SnapshotHead {
   if (typeof value !== 'object' || value === null) return refuse('snapshot head', 'a map', value);
   const fields = value as Record<string, unknown>;
   const format = count(fields['format'], 'snapshot head.format');
-  if (format < formats.plain || format > formats.withAuth) throw new UnknownVersionError('snapshot', format, formats.withAuth);
+  if (format < formats.plain || format > formats.withAuth)
+    throw new UnknownVersionError('snapshot', format, formats.withAuth);
   return {
     ...(format === formats.withAuth && { has_auth: true }),
     cluster: id64(fields['cluster'], 'snapshot head.cluster') as ClusterId,

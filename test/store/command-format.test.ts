@@ -7,7 +7,8 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { decodeCommand } from '../../machines/common/formats/codec.js';
-import type { CommandBody } from '../../machines/common/api/commands.js';
+import type { Author, CommandBody } from '../../machines/common/api/commands.js';
+import { userBy } from '../../machines/common/api/principal.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
 import { numberKey, requestsPrefix } from '../../store/state/keys.js';
@@ -30,6 +31,7 @@ import {
 const LARGE_ID = 2n ** 62n + 5n;
 const grant = (id: bigint, ttl_ms: number): CommandBody => ({ type: 'lease.grant', id, ttl_ms });
 const revoke = (id: bigint, expired: boolean): CommandBody => ({ type: 'lease.revoke', id, expired });
+const granted = { key: Uint8Array.of(0x68), range_end: Uint8Array.of(0xff) };
 const sorted = { range_end: ALL, limit: 2, sort_order: 'descend', sort_target: 'mod', min_mod_revision: 2 } as const;
 
 /** Applied in this order, each on the state that those before it leave. New cases go at the end. */
@@ -68,6 +70,32 @@ const cases: Readonly<Record<string, CommandBody>> = {
   expiry: revoke(-8n, true),
   'revoke that fails': revoke(9n, false),
   'refused put': put('g', '6'),
+  'user add': { type: 'auth.useradd', name: 'root', hash: 'first', no_password: false },
+  'user add without a password': { type: 'auth.useradd', name: 'ü', hash: '', no_password: true },
+  'user add that fails': { type: 'auth.useradd', name: 'root', hash: 'again', no_password: false },
+  'new password': { type: 'auth.userchangepassword', name: 'root', hash: 'second' },
+  'role add': { type: 'auth.roleadd', name: 'r' },
+  'grant of a permission': { type: 'auth.rolegrantpermission', role: 'r', access: 'write', ...granted },
+  'grant of a role': { type: 'auth.usergrantrole', name: 'ü', role: 'r' },
+  'grant of root': { type: 'auth.usergrantrole', name: 'root', role: 'root' },
+  enable: { type: 'auth.enable' },
+  'put by nobody': put('h', '7'),
+  'put by a certificate': put('h', '7'),
+  'denied put by a NATS user': put('h', '7'),
+  'revoke by the member': revoke(7n, true),
+  'revoke of a permission by root': { type: 'auth.rolerevokepermission', role: 'r', ...granted },
+  'revoke of a role by root': { type: 'auth.userrevokerole', name: 'ü', role: 'r' },
+  'role delete by root': { type: 'auth.roledelete', role: 'r' },
+  'user delete by root': { type: 'auth.userdelete', name: 'ü' },
+  'disable by root': { type: 'auth.disable' },
+};
+
+/** By the end of a case's name. */
+const principals: Readonly<Record<string, Author>> = {
+  'a certificate': userBy('certificate', 'ü'),
+  'a NATS user': userBy('nats', 'ü'),
+  'the member': { type: 'member' },
+  root: { type: 'user', name: 'root', proof: 'password', password_revision: 4, index: 0 },
 };
 
 const hex = (bytes: Uint8Array = new Uint8Array()): string =>
@@ -87,7 +115,13 @@ test('every command is stored as released builds store it', async (t) => {
     const request = { client: Uint8Array.of(1, 2, 3), number: driver.index + 1, since: 0 };
     // Only the leader proposes checkpoints, and without a request id.
     const id = name === 'checkpoint' ? {} : { request };
-    await driver.run({ operation, ...id, ...(name === 'refused put' && { refused: 'NoSpace' }) });
+    const principal = principals[name.split(' by ')[1] ?? ''];
+    await driver.run({
+      operation,
+      ...id,
+      ...(principal && { principal }),
+      ...(name === 'refused put' && { refused: 'NoSpace' }),
+    });
     const entry = driver.entries.at(-1);
     assert.ok(entry?.kind === 'command' && engine !== undefined);
     assert.deepEqual(plain(decodeCommand(entry.data).operation), plain(operation), name);

@@ -11,7 +11,7 @@ import type {
   TxnOperation,
   TxnRequest,
 } from '../../machines/common/api/store-types.js';
-import type { CommandResult, CommandBody } from '../../machines/common/api/commands.js';
+import type { Author, CommandResult, CommandBody } from '../../machines/common/api/commands.js';
 import { defaultCompare, defaultPut, defaultRange } from '../../machines/common/api/default-requests.js';
 import type { ErrorName } from '../../machines/common/api/errors.js';
 import type { Clock } from '../../machines/common/base/clock.js';
@@ -95,16 +95,23 @@ export const entryOf = (
   operation: CommandBody,
   request: RequestId | null = null,
   refused: ErrorName | null = null,
+  principal?: Author,
 ): Entry => ({
   index: index as Index,
   term: 1 as Term,
   kind: 'command',
-  data: encodeCommand({ request, refused, operation }).slice(),
+  data: encodeCommand({ request, refused, operation, principal }).slice(),
 });
 
 /** An operation, with its request id where it has one. */
 export type Step =
-  CommandBody | { readonly operation: CommandBody; readonly request?: RequestId; readonly refused?: ErrorName };
+  | CommandBody
+  | {
+      readonly operation: CommandBody;
+      readonly request?: RequestId;
+      readonly refused?: ErrorName;
+      readonly principal?: Author;
+    };
 
 /** Drives one store through a log: each operation is the next entry. */
 export class Driver {
@@ -122,7 +129,7 @@ export class Driver {
   async apply(...operations: readonly Step[]): Promise<CommandResult[]> {
     const entries = operations.map((given) => {
       const full = 'type' in given ? { operation: given } : given;
-      return entryOf(++this.index, full.operation, full.request ?? null, full.refused ?? null);
+      return entryOf(++this.index, full.operation, full.request ?? null, full.refused ?? null, full.principal);
     });
     this.entries.push(...entries);
     let applied: readonly AppliedEntry[] = [];

@@ -27,9 +27,9 @@ export const newPath = (name: string): string => join(directory, `${++paths}-${n
 export const freeUrls = async (count: number): Promise<string[]> =>
   (await freePorts(count)).map((port) => `http://127.0.0.1:${port}`);
 
-export async function saveWithEtcdctl(url: string): Promise<string> {
+export async function saveWithEtcdctl(url: string, ...flags: readonly string[]): Promise<string> {
   const file = newPath('snapshot.db');
-  await etcdctl(url, 'snapshot', 'save', file);
+  await etcdctl(url, 'snapshot', 'save', file, ...flags);
   return file;
 }
 
@@ -68,7 +68,8 @@ async function untilServing(child: ChildProcess, url: string): Promise<void> {
   let log = '';
   child.stderr?.on('data', (chunk: Buffer) => (log = (log + chunk.toString()).slice(-4_000)));
   while (!hasEnded(child)) {
-    if (await call(url, 'kv/range', { key: 'AA==' }).catch(() => false)) return;
+    const isGuarded = (error: unknown): boolean => String(error).includes('user name is empty');
+    if (await call(url, 'kv/range', { key: 'AA==' }).catch(isGuarded)) return;
     await pause(50);
   }
   throw new Error(`etcd ended before it served:\n${log}`);

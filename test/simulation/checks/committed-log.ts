@@ -8,9 +8,10 @@ import { toHex } from '../../../machines/common/base/bytes.js';
 import type { Entry } from '../../../machines/common/raft-types.js';
 import type { AppliedEntry, KvStore } from '../../../store/ports.js';
 import { replace } from '../../model/replace.js';
+import { AuthModel } from './auth-model.js';
 import { must } from './failure.js';
 import type { LocalRead } from './history.js';
-import { type ForeignOutcome, isForeign, nothingHeld, stepForeign } from './lease-model.js';
+import { type ForeignOutcome, isForeign, nothing, nothingHeld, stepForeign } from './lease-model.js';
 import { emptyState, type Input, type Output, sameOutput, type State, step } from './model.js';
 import { inputOf, outputOfDecision, tagOf } from '../engine/operations.js';
 import { request_window } from '../engine/small-limits.js';
@@ -55,10 +56,17 @@ interface Known {
   readonly output: Output | 'expired' | ForeignOutcome | null;
 }
 
+interface Recorded {
+  readonly output: Output | ForeignOutcome;
+  readonly index: number;
+  readonly user: string;
+}
+
 /** `now_ms` is the world's time. */
 export function createTruth(now_ms: () => number): Truth {
   const known = new Map<number, Known>();
-  const outcomes = new Map<string, { readonly output: Output | ForeignOutcome; readonly index: number }>();
+  const outcomes = new Map<string, Recorded>();
+  const auth = new AuthModel();
   const hashes = new Map<number, { member: string; hash: number }>();
   const made = new Map<string, number | null | undefined>();
   let state = emptyState;
@@ -73,19 +81,21 @@ export function createTruth(now_ms: () => number): Truth {
     if (entry.kind !== 'command') return fresh;
     const command = decodeCommand(entry.data);
     const id = requestKey(command);
+    const user = command.principal?.type === 'user' ? command.principal.name : '';
     const before = id === null ? undefined : outcomes.get(id);
     const oldest = Math.max(0, entry.index - request_window);
     if (before !== undefined && before.index > oldest) {
       counts.repeated++;
-      return { ...fresh, output: before.output };
+      return { ...fresh, output: before.user === user ? before.output : nothing(state, 'RequestIdReused') };
     }
     if (command.request !== null && command.request.since < oldest) {
       counts.expired++;
       return { ...fresh, output: 'expired' };
     }
-    if (isForeign(command.operation)) {
-      const output = learnForeign(command.operation);
-      if (id !== null) outcomes.set(id, { output, index: entry.index });
+    const denied = auth.denial(command);
+    if (denied !== null || isForeign(command.operation)) {
+      const output = denied === null ? learnForeign(command.operation) : nothing(state, denied);
+      if (id !== null && denied !== 'UserEmpty') outcomes.set(id, { output, index: entry.index, user });
       return { ...fresh, output };
     }
     const input = inputOf(command);
@@ -97,11 +107,12 @@ export function createTruth(now_ms: () => number): Truth {
     }
     state = next.state;
     if (input.type === 'compact' && next.output.type === 'done') counts.compacted++;
-    if (id !== null) outcomes.set(id, { output: next.output, index: entry.index });
+    if (id !== null) outcomes.set(id, { output: next.output, index: entry.index, user });
     return { ...fresh, output: next.output };
   };
 
   const learnForeign = (operation: CommandBody): ForeignOutcome => {
+    if (auth.apply(operation)) return nothing(state, null);
     const outcome = stepForeign(state, held, operation);
     state = outcome.state;
     if (outcome.changes.length > 0) {
@@ -129,7 +140,7 @@ export function createTruth(now_ms: () => number): Truth {
     must(expired === (truth.output === 'expired'), 'a request that came too late is refused, and no other', facts);
     if (truth.output === 'expired') return;
     if ('changes' in truth.output) {
-      must(sameForeign(result, truth.output), 'a decision on a lease is what the model says', {
+      must(sameForeign(result, truth.output), 'a decision on a lease or on rights is what the model says', {
         ...facts,
         decision: result.type,
         model: [truth.output.error, truth.output.state.revision],

@@ -5,6 +5,7 @@
 import { toText } from '../../../machines/common/base/bytes.js';
 import type { Compare, PutRequest, TxnOperation } from '../../../machines/common/api/store-types.js';
 import type { CommandBody } from '../../../machines/common/api/commands.js';
+import type { ErrorName } from '../../../machines/common/api/errors.js';
 import { changeKeys, type KeyChange, type State } from './model.js';
 
 /** Leases that are there, and which key hangs on which. */
@@ -19,7 +20,7 @@ export interface ForeignOutcome {
   readonly state: State;
   readonly changes: readonly KeyChange[];
   /** The error's name, or null. */
-  readonly error: 'LeaseNotFound' | 'LeaseExist' | null;
+  readonly error: ErrorName | null;
   readonly succeeded: boolean;
 }
 
@@ -76,7 +77,7 @@ export function stepForeign(state: State, held: Held, operation: CommandBody): F
   }
 }
 
-const nothing = (state: State, error: ForeignOutcome['error']): ForeignOutcome => ({
+export const nothing = (state: State, error: ForeignOutcome['error']): ForeignOutcome => ({
   state,
   changes: [],
   error,

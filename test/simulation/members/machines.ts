@@ -2,7 +2,7 @@
 import { raftNow } from '../../../actors/raft/raft.js';
 import type { NodeSettings } from '../../../actors/ports.js';
 import { clientOver } from '../../../client/client.js';
-import type { Client } from '../../../client/index.js';
+import type { Client, ConnectOptions } from '../../../client/index.js';
 import { findMember, membersOf } from '../../../machines/common/api/members.js';
 import type { Configuration, Member } from '../../../machines/common/raft-types.js';
 import type { RaftContext } from '../../../machines/raft/context.js';
@@ -24,10 +24,12 @@ export function startMachine(cluster: Cluster, name: string, settings: Partial<N
   return machine;
 }
 
-export function connectClient({ world, switchboard }: Cluster, timeoutMs: number): Promise<Client> {
+type Login = Pick<ConnectOptions, 'username' | 'userPassword'>;
+
+export function connectClient({ world, switchboard }: Cluster, timeoutMs: number, login: Login = {}): Promise<Client> {
   const { clock } = createIncarnation(world);
   const link = new MemoryLink(switchboard, clock, clients);
-  const options = { link, clusterName: 'simulated', timeoutMs, clock, random: world.chance.fork() };
+  const options = { link, clusterName: 'simulated', timeoutMs, clock, random: world.chance.fork(), ...login };
   return clientOver(options, () => Promise.resolve(link));
 }
 

@@ -1,5 +1,6 @@
 /** Every broken variant, in the order of the design's list, and those that the list does not have after them. */
 import '../engine/small-limits.js';
+import { authVariants } from '../auth/auth-variants.js';
 import { backupVariants } from './backup-variants.js';
 import { clientVariants, type ClientVariant } from './client-variants.js';
 import { clusterVariants, type ClusterVariant } from './cluster-variants.js';
@@ -24,6 +25,7 @@ export const allVariants: readonly Variant[] = [
   ...backupVariants,
   ...successionVariants,
   ...restoreVariants,
+  ...authVariants,
 ].sort((a, b) => positionOf(a) - positionOf(b));
 
 export const isListed = (variant: Variant): boolean => positions.has(variant.name);

@@ -58,9 +58,16 @@ test('a directory that is not empty is left as it is', () => {
   assert.deepEqual(readdirSync(cluster.dataDirectory('used')), ['store']);
 });
 
-test('a file with authentication becomes an open cluster only on request', () => {
-  const bytes = withHash(boltBytes({ auth: [['authEnabled', '\x01']], authUsers: [['root', '']], key: [], meta: [] }));
-  assertRefused(2, /has authentication enabled \(users: "root"\)/, bytes);
+test('a file with authentication needs a peer key and a root, and becomes an open cluster only on request', () => {
+  const withRoot = (record: string) =>
+    withHash(boltBytes({ auth: [['authEnabled', '\x01']], authUsers: [['root', `\n\x04root${record}`]], key: [] }));
+  const [bytes, key] = [withRoot('\x12\x06$2junk\x1a\x04root'), '--peer-key-file=peer.key'];
+  assertRefused(2, /has authentication enabled \(users: "root"\).*--peer-key-file/, bytes);
+  assertRefused(2, /no user root with the role root/, withRoot(''), key);
+  const kept = restore(bytes, 'kept', key);
+  assert.match(kept.stderr, /^warning: these users cannot log in.*: "root"\./);
+  assert.match(kept.stdout, /quorate serve .*--peer-key-file=/);
+  assert.doesNotMatch(kept.stdout + kept.stderr, /junk/);
   const { status, stderr } = restore(bytes, 'open', '--discard-auth');
   assert.match(stderr, /warning: users and roles were not restored/);
   assert.equal(status, 0);

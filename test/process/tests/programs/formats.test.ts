@@ -18,7 +18,9 @@ const archives = {
   '2-forced.tgz': { identityFormat: 2, hash: 456_055_446, revision: 1_000_000_213 },
   '2-restored-unstarted.tgz': { ...original, identityFormat: 3 },
   '2-restored.tgz': { ...original, identityFormat: 3 },
+  '3-auth.tgz': original,
 };
+const root = { username: 'root', userPassword: 'of root' };
 /** Name, state, announced peer URLs, and the position in this list of the member that it replaces. */
 const changedMembers = [
   ['n1', 'voter', 'http://n1:2380', -1],
@@ -51,7 +53,7 @@ for (const [archive, expected] of Object.entries(archives)) {
     // Twice: the first start may have brought it to another format.
     for (const start of ['first', 'second']) {
       await cluster.start('n1');
-      client ??= await cluster.connect({ timeoutMs: 20_000 });
+      client ??= await cluster.connect({ timeoutMs: 20_000, ...(archive === '3-auth.tgz' && root) });
       const { hash, header } = await client.maintenance.hashKv('n1');
       assert.deepEqual([hash, header.revision], [expected.hash, expected.revision], start);
       if (start === 'first') await cluster.kill('n1', 'SIGTERM');
@@ -62,6 +64,11 @@ for (const [archive, expected] of Object.entries(archives)) {
     // Each start rewrites the file: the ids and the lineage must survive that.
     if ('cluster_id' in stored) assert.deepEqual(identity, { ...stored, epoch: Number(stored['epoch']) + 2 });
     if (archive === '2-members.tgz') assert.deepEqual(await membersOf(client), changedMembers);
+    if (archive === '3-auth.tgz') {
+      const reader = await cluster.connect({ username: 'reader', userPassword: 'of reader' });
+      assert.equal((await reader.kv.get('key/', { prefix: true })).count, 40);
+      await assert.rejects(reader.kv.get('after'), /permission denied/);
+    }
     const { kvs } = await client.kv.get('key/', { prefix: true });
     assert.equal(kvs.length, 40);
     for (const { key, value } of kvs) assert.equal(text(value), `value ${150 + Number(text(key).slice(4))}`);

@@ -1,0 +1,157 @@
+/** A script for each safety rule of users and roles that random faults do not reach. */
+import type { ClientAddresses } from '../../../machines/common/api/members.js';
+import { errors } from '../../../machines/common/api/errors.js';
+import { ANONYMOUS, principalOf, userBy } from '../../../machines/common/api/principal.js';
+import { fromText } from '../../../machines/common/base/bytes.js';
+import type { AuthTable } from '../../../store/state/auth-table.js';
+import { replace } from '../../model/replace.js';
+import { putRequest } from '../../store/kv-steps.js';
+import { must } from '../checks/failure.js';
+import type { ClusterTwist } from '../engine/cluster.js';
+import { announced, volunteer } from '../members/machines.js';
+import { type Scene, scripted } from '../members/scene.js';
+import { enableAuth, grant, localRead, passwordOf, scriptedWithHolds, send, textOf, withPorts } from './scene.js';
+
+const failureOf = (s: Scene, work: Promise<unknown>): Promise<string> => s.done(work.then(() => 'ok', String));
+
+/** The member has not heard of the user yet when the token arrives. */
+export const playNewToken = scriptedWithHolds(async (s, hold) => {
+  const { leader, one } = s.first;
+  const root = await enableAuth(s);
+  await s.level(s.cluster.members);
+  const release = hold(one.name);
+  await s.done(root.auth.userAdd('new', passwordOf('new')).then(() => grant(root, 'new', 'key')));
+  const login = { op: 'auth.authenticate', body: { name: 'new', password: passwordOf('new') } } as const;
+  const { result } = (await s.done(send(leader, ANONYMOUS, login))) as { result: { body: { token: string } } };
+  const read = send(one, principalOf(result.body.token), localRead('key'));
+  await s.pass(100);
+  release();
+  const answer = textOf(await s.done(read));
+  must(answer === 'ok', 'a new token holds at a member that lags', { answer });
+});
+
+export const playBorrowedId = scripted(async (s) => {
+  const root = await enableAuth(s, 'owner', 'other');
+  await s.done(grant(root, 'owner', 'key').then(() => root.kv.put('key', 'secret')));
+  const request = { op: 'kv.put', body: putRequest('key', '', { prev_kv: true }) } as const;
+  const id = { client: fromText('sixteen bytes id'), number: 1, since: 0 };
+  const as = async (name: string) =>
+    textOf(await s.done(send(s.first.leader, userBy('certificate', name), request, id)));
+  const answers = [await as('owner'), await as('other'), await as('owner')];
+  must(answers.join() === ['ok', errors.RequestIdReused.message, 'ok'].join(), 'a result goes to its user', {
+    answers,
+  });
+});
+
+export const playSnapshot = scripted(async (s) => {
+  const { leader, one, two } = s.first;
+  await s.level(s.cluster.members);
+  s.cluster.stop(two, false);
+  const root = await enableAuth(s);
+  while (leader.witness.log.start.index <= 10) await s.done(root.kv.put('key', 'secret'));
+  s.cluster.start(two);
+  await s.until('the snapshot is installed', () => s.cluster.counts.installed > 0);
+  for (const member of [one, two]) {
+    const answer = textOf(await s.done(send(member, ANONYMOUS, localRead('key'))));
+    must(answer === errors.UserEmpty.message, 'a member that was filled from a snapshot checks rights', { answer });
+  }
+});
+
+/** A member gains a role that no entry added, while no key changes. */
+export const playDivergedRoles = (who: 'leader' | 'one') =>
+  scripted(async (s) => {
+    const root = await enableAuth(s);
+    await s.level(s.cluster.members);
+    const member = s.first[who];
+    (member.kv?.auth as AuthTable).setRole('stray', { name: 'stray', permissions: [] });
+    await s.done(root.auth.roleAdd('proper'));
+    const hasStray = (): boolean => {
+      try {
+        return member.kv?.auth.roles.has('stray') !== false || !member.kv.auth.roles.has('proper');
+      } catch {
+        // Its store is closed while the state is replaced.
+        return true;
+      }
+    };
+    await s.until('a member whose roles differ has its state replaced', () => !hasStray());
+  });
+
+/** The learner has its admission in its log, and has applied nothing. */
+export const playEarlyRead = scriptedWithHolds(async (s, hold) => {
+  for (const member of s.cluster.members) {
+    member.settings = { log_entries_before_trim: 1_000 };
+    s.restart(member);
+  }
+  const root = await enableAuth(s);
+  await s.done(root.cluster.memberAdd({ name: 'n4', isLearner: true }));
+  const release = hold('n4');
+  const learner = s.start('n4', announced);
+  await s.until('n4 is a learner', () => learner.role === 'learner');
+  await s.pass(500);
+  const read = send(learner, ANONYMOUS, localRead('key'));
+  await s.pass(100);
+  release();
+  const answer = textOf(await s.done(read));
+  must(!/^ok|catching/.test(answer), 'a new member serves no keys before it has applied its admission', { answer });
+});
+
+/** The nodes in `old` say that they know log format 2, as released ones do. */
+const withOldNodes = (twist: ClusterTwist | undefined, old: ReadonlySet<string>): ClusterTwist =>
+  withPorts(twist, ({ peers }, name) => {
+    if (!old.has(name)) return {};
+    const asOld = (report: ClientAddresses) => (report.urls.includes(`http://${name}:2379`) ? { format: 2 } : {});
+    return {
+      peers: replace(peers, {
+        sendClientUrls: (to, known) =>
+          peers.sendClientUrls(
+            to,
+            known.map((report) => ({ ...report, ...asOld(report) })),
+          ),
+        sendMembership: (message) =>
+          peers.sendMembership(message.type === 'join.requested' ? { ...message, format: 2 } : message),
+      }),
+    };
+  });
+
+export function playOldMember(seed: number, twist?: ClusterTwist) {
+  const old = new Set(['n4']);
+  const play = scripted(async (s) => {
+    const isRefused = async (beside: string): Promise<void> => {
+      const answer = await failureOf(s, s.client.auth.roleAdd('first'));
+      const isTold = answer.includes('log format 3 is not confirmed by n4');
+      must(isTold, 'the first auth write waits for every member', { beside, answer });
+    };
+    await s.done(s.client.cluster.memberAdd({ name: 'n4', isLearner: true }));
+    await isRefused('an unstarted member');
+    const learner = s.start('n4', announced);
+    await s.until('n4 is a learner', () => learner.role === 'learner');
+    await s.pass(500);
+    await isRefused('an old member');
+    old.clear();
+    s.restart(learner);
+    await s.pass(1_000);
+    await s.done(s.client.auth.roleAdd('first'));
+  });
+  return play(seed, withOldNodes(twist, old));
+}
+
+/** The first auth write is acknowledged, and the leader that the old node asks has not applied it yet. */
+export function playOldJoiner(seed: number, twist?: ClusterTwist) {
+  const play = scriptedWithHolds(async (s, hold) => {
+    const { leader, one, two } = s.first;
+    await s.level(s.cluster.members);
+    await s.pass(200);
+    const releases = [hold(one.name), hold(two.name)];
+    await s.done(s.client.auth.roleAdd('first'));
+    s.cluster.stop(leader, false);
+    await s.leader([one, two]);
+    const node = s.start('n4', volunteer);
+    await s.pass(2_000);
+    for (const release of releases) release();
+    await s.until('n4 is refused or added', () => node.ending !== null || s.inForce(one).learners.length > 0);
+    const reason = node.ending?.ok === false ? String(node.ending.error) : '';
+    const isTold = reason.includes('n4 knows log format 2, and the cluster needs 3');
+    must(isTold, 'after the first auth write no older node joins', { reason });
+  });
+  return play(seed, withOldNodes(twist, new Set(['n4'])));
+}
