@@ -313,7 +313,7 @@ export interface KvStore {
   readonly auth: Accounts;
   /** Their hash at a log index, or at a later one if they may have changed since. Null before that index is flushed. */
   hashAuth(index: number): AuthHash | null;
-  /** Whether the entry that took this member in is applied. An earlier state may be from before auth was enabled. */
+  /** Whether the entry that took this member in is applied. [safety] No keys are served before: auth may be off. */
   hasAdmitted(member: MemberId): boolean;
   /** The keys attached to a lease in the applied state, in order. */
   leaseKeys(id: bigint): Promise<readonly Uint8Array[]>;

@@ -185,7 +185,6 @@ function needsStore({ ports, previous, readingPrevious, behind, reading, session
 
 function opened(hub: Hub, stream: WatchStream, { create, window_bytes }: WatchOpening, principal: Principal): void {
   if (hub.draining) return stream.refuse(errorOf('Stopped'));
-  // [safety] In a state from before this member's admission, auth may be off.
   const isNew = hub.joining || !hub.ports.kv.hasAdmitted(hub.member);
   if (isNew || isFetchingState(hub.system)) return stream.refuse(errorOf('CatchingUp'));
   if (hub.learner) return stream.refuse(errorOf('NotSupportedForLearner'));

@@ -60,7 +60,8 @@ export function testPorts(
   return {
     identity: port('identity', new FileIdentity(disk, lock, () => testSelf.member.id)),
     log: port('log', new RaftLog(disk, small)),
-    kv: port('kv', new MvccStore(engines, clock)),
+    // The actors' tests apply no membership.
+    kv: port('kv', Object.assign(new MvccStore(engines, clock), { hasAdmitted: () => true })),
     snapshots: port('snapshots', new StateDirectories(disk, engines)),
     copyFiles: port('copyFiles', new MemoryCopyFiles()),
     peers: port('peers', new MemoryPeers(network, clock)),
