@@ -1,7 +1,7 @@
 /** Clients with a name and a password, and plain NATS requests with tokens, at real nodes. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { connect as connectRaw, headers } from 'nats';
+import { connect as connectRaw, headers, RequestStrategy } from 'nats';
 import { connect, createMutex, openSession, type Watcher } from '../../client/index.js';
 import { pause } from '../../deploy/clock.js';
 import { leaderOf } from '../process/support/cluster.js';
@@ -96,7 +96,7 @@ test('a header has the token of a request or a batch, and that of an item beats 
   assert.doesNotMatch(await request('test.watch.create', { key: 'a/' }, await token('anna')), /"canceled":true/);
   assert.match(await request('test.watch.create', { key: 'b', token: await token('anna') }), /permission denied/);
   assert.match(await request('test.member.n1.inspect.start', {}, await token('anna')), /permission denied/);
-  assert.doesNotMatch(await request('test.member.n1.inspect.start', {}, await token('root')), /"error"/);
+  assert.match((await request('test.member.n1.inspect.start', {}, await token('root'))).slice(0, 80), /"number":1/);
 });
 
 test('[safety] errors and statistics repeat no password and no token', async () => {
@@ -112,8 +112,8 @@ test('[safety] errors and statistics repeat no password and no token', async () 
     assert.match(error, /a number given; it must be a string|the body is not JSON/);
     outputs.push(error);
   }
-  for await (const stats of await raw.requestMany('$SRV.STATS.quorate', '', { maxMessages: 3, maxWait: 60_000 }))
-    outputs.push(stats.string());
+  const fromAll = { strategy: RequestStrategy.Count, maxMessages: 3, maxWait: 60_000 };
+  for await (const stats of await raw.requestMany('$SRV.STATS.quorate', '', fromAll)) outputs.push(stats.string());
   assert.match(outputs.join(), /"last_error":"[^,]*hashed_password/);
   assert.doesNotMatch(outputs.join(), /9876543|-secret|q1\.password/);
 });
@@ -128,6 +128,8 @@ test('a denied lease is lost alone, and a watcher ends when its right is taken a
   for (const each of kept) each.stop();
 
   await root.auth.roleGrantPermission('a', 'c', 'read');
+  // The member that takes the watcher has applied what its client has seen.
+  await anna.kv.get('c');
   const watcher = anna.watch('c');
   await watcher.created;
   const ended = assert.rejects(keysOf(watcher), denied);

@@ -5,13 +5,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { connect as connectRaw, headers } from 'nats';
-import { type Client, type ConnectOptions, createMutex, openSession } from '../../client/index.js';
+import { type Client, connect, type ConnectOptions, createMutex, openSession } from '../../client/index.js';
 import { leaderOf } from '../process/support/cluster.js';
 import { startNatsServer } from '../process/support/nats-server.js';
 import { withCluster } from '../process/support/with-cluster.js';
 import { newOperator } from './operator.js';
 
-const timeout = 60_000;
+const timeout = 30_000;
 const denied = { code: 'PermissionDenied', message: 'etcdserver: permission denied' };
 const notAllowed = /the NATS server does not allow this user/;
 
@@ -85,7 +85,10 @@ test('with static permissions', async (t) => {
 
   await t.test('[safety] not as another user, as root, without the role, or with a token', async () => {
     const access = { user: 'alice', password: 'pw' };
-    await assert.rejects(as('bob', access), notAllowed);
+    raw.publish('_quorate.quorate.as.zoë@shop.kv.put', '{"key":"zoë@shop/forged"}', { reply: '_INBOX.zoë@shop.1' });
+    await request('kv.put', '{"key":"alice/later"}');
+    assert.equal((await root.kv.get('zoë@shop/forged')).count, 0);
+    await assert.rejects(connect({ servers: nats.url, natsUser: 'bob', ...access }), notAllowed);
     for (const name of ['bob', 'root']) await assert.rejects((await as(name)).kv.get(`${name}/a`), denied);
     const [withToken, withInfo] = [headers(), headers()];
     withToken.set('Quorate-Token', (await root.auth.authenticate('root', 'secret')).token);
@@ -125,10 +128,10 @@ test('with the template of a scoped signing key', async (t) => {
   const [node, alice] = [join(directory, 'node'), join(directory, 'alice')];
   writeFileSync(node, operator.credentials('node'));
   writeFileSync(alice, operator.scopedCredentials('alice'));
-  const { as } = await start(t, operator.config, { 'nats-creds': node }, { creds: node });
+  const { nats, as } = await start(t, operator.config, { 'nats-creds': node }, { creds: node });
   t.after(() => rmSync(directory, { recursive: true }));
   await assertServed(await as('alice', { creds: alice }), 'alice');
-  await assert.rejects(as('zoë@shop', { creds: alice }), notAllowed);
+  await assert.rejects(connect({ servers: nats.url, natsUser: 'bob', creds: alice }), notAllowed);
 });
 
 test('[safety] the name counts only while the server asks for credentials', async (t) => {
