@@ -36,6 +36,7 @@ export function startMember(
   directory: string,
   ports: { readonly rest: number; readonly sql: number },
   endpoints: readonly string[],
+  login: { readonly username: string; readonly password: string },
 ): PatroniMember {
   const home = join(directory, name);
   const data = join(home, 'data');
@@ -48,7 +49,7 @@ export function startMember(
     scope: 'things',
     name,
     restapi: { listen: rest, connect_address: rest },
-    etcd3: { hosts: endpoints },
+    etcd3: { hosts: endpoints, ...login },
     bootstrap: {
       dcs: { ttl: 20, loop_wait: 1, retry_timeout: 9, synchronous_mode: true },
       initdb: [{ encoding: 'UTF8' }, { locale: 'C' }],

@@ -1,10 +1,11 @@
-/** Patroni chooses PostgreSQL's leader through the etcd API, also while nodes are killed (docs/runs-on-quorate.md). */
+/** Patroni, with a user of its own, chooses PostgreSQL's leader through the etcd API, also while nodes are killed. */
 import assert from 'node:assert/strict';
 import { chmodSync, rmSync } from 'node:fs';
 import { after, before, test } from 'node:test';
 import { pause } from '../../deploy/clock.js';
 import { freePorts } from '../../deploy/up/nats-server.js';
 import { makeRealDirectory } from '../process/support/real-directory.js';
+import { enableAuth, passwordOf } from './auth/calls.js';
 import { type PatroniMember, postgres, startMember } from './patroni-member.js';
 import { type Served, startEtcdApis } from './served.js';
 import { missing } from './side-by-side.js';
@@ -16,11 +17,14 @@ let cluster: Served;
 before(async () => {
   if (skip !== false) return;
   chmodSync(directory, 0o755);
-  cluster = await startEtcdApis();
+  // Its tokens reach their signed expiry several times during the test.
+  cluster = await startEtcdApis({ 'auth-token-ttl': '15', 'bcrypt-cost': '4' });
+  await enableAuth(cluster.endpoints[0] ?? '', { patroni: '/service/things/' });
+  const login = { username: 'patroni', password: passwordOf('patroni') };
   const [rest1 = 0, sql1 = 0, rest2 = 0, sql2 = 0] = await freePorts(4);
-  members.push(startMember('p1', directory, { rest: rest1, sql: sql1 }, cluster.endpoints));
+  members.push(startMember('p1', directory, { rest: rest1, sql: sql1 }, cluster.endpoints, login));
   await untilTaken('create table things (n int)');
-  members.push(startMember('p2', directory, { rest: rest2, sql: sql2 }, cluster.endpoints));
+  members.push(startMember('p2', directory, { rest: rest2, sql: sql2 }, cluster.endpoints, login));
 });
 after(async () => {
   await Promise.all(members.map((member) => member.stop()));

@@ -14,9 +14,9 @@ PATIENCE_S = 20
 TOPIC, ENDPOINTS = sys.argv[1], sys.argv[2].split(',')
 
 
-def connect(place=0):
+def connect(place=0, **login):
     host, port = ENDPOINTS[place % len(ENDPOINTS)].split(':')
-    return etcd3.client(host=host, port=int(port), timeout=PATIENCE_S)
+    return etcd3.client(host=host, port=int(port), timeout=PATIENCE_S, **login)
 
 
 def key(name):
@@ -180,6 +180,18 @@ def cluster(client):
     print('nobody there', why(lambda: nobody.get('a')))
 
 
+def users(nobody):
+    print('without a user', why(lambda: nobody.get(key('a'))))
+    print('a wrong password', why(lambda: connect(user='python', password='wrong')))
+    client = connect(1, user='python', password='python-secret')
+    events, cancel = client.watch(key('a'))
+    lease = client.lease(30)
+    client.put(key('a'), 'one', lease=lease)
+    print('get', client.get(key('a'))[0], 'event', next(events).value, 'renewed', lease.refresh()[0].TTL)
+    cancel()
+    print('elsewhere', why(lambda: client.put('other', 'x')))
+
+
 logging.disable(logging.CRITICAL)
-TOPICS = {each.__name__: each for each in (values, transactions, leases, locks, watches, cluster)}
+TOPICS = {each.__name__: each for each in (values, transactions, leases, locks, watches, cluster, users)}
 TOPICS[TOPIC](connect())

@@ -1,7 +1,7 @@
 /** Three members that etcd's clients can talk to: of etcd itself, or of Quorate with the etcd API on each node. */
 import { freePorts } from '../../deploy/up/nats-server.js';
 import { startEtcd } from '../bench/etcd.js';
-import { startTestCluster } from '../process/support/cluster.js';
+import { startTestCluster, type TestCluster } from '../process/support/cluster.js';
 import { shortLivedFlags } from '../process/support/with-cluster.js';
 
 export interface Served {
@@ -16,17 +16,21 @@ export interface Served {
 const members = [0, 1, 2] as const;
 
 /** A node each, begun with `--listen-client-urls`. */
-export async function startEtcdApis(): Promise<Served & { readonly nats: string }> {
+export async function startEtcdApis(
+  flags: Readonly<Record<string, string>> = {},
+): Promise<Served & { readonly nats: string; readonly cluster: TestCluster }> {
   const ports = await freePorts(members.length);
   const endpoints = ports.map((port) => `127.0.0.1:${port}`);
+  const scheme = 'cert-file' in flags ? 'https' : 'http';
   const indexOf = (name: string) => Number(name.slice(1)) - 1;
   const cluster = await startTestCluster({
     runtimeFlags: shortLivedFlags,
     clusterName: 'interop',
-    flags: (name) => ({ 'listen-client-urls': `http://${endpoints[indexOf(name)]}` }),
+    flags: (name) => ({ ...flags, 'listen-client-urls': `${scheme}://${endpoints[indexOf(name)]}` }),
   });
   return {
     endpoints,
+    cluster,
     nats: cluster.servers.join(','),
     kill: (index) => cluster.kill(`n${index + 1}`),
     start: (index) => cluster.start(`n${index + 1}`),
@@ -34,8 +38,8 @@ export async function startEtcdApis(): Promise<Served & { readonly nats: string 
   };
 }
 
-export async function startEtcds(): Promise<Served> {
-  const cluster = await startEtcd();
+export async function startEtcds(flags: Readonly<Record<string, string>> = {}): Promise<Served> {
+  const cluster = await startEtcd({ flags: Object.entries(flags).map(([name, value]) => `--${name}=${value}`) });
   const nameOf = (index: number): string => cluster.members[index] ?? '';
   await cluster.leader();
   return {

@@ -37,8 +37,8 @@ export async function runSideBySide(t: TestContext, { topics, otherLines, run }:
   }
 }
 
-export async function startBoth(): Promise<readonly [Served, Served]> {
-  const [etcd, quorate] = await Promise.allSettled([startEtcds(), startEtcdApis()]);
+export async function startBoth(flags: Readonly<Record<string, string>> = {}): Promise<readonly [Served, Served]> {
+  const [etcd, quorate] = await Promise.allSettled([startEtcds(flags), startEtcdApis(flags)]);
   if (etcd.status === 'fulfilled' && quorate.status === 'fulfilled') return [etcd.value, quorate.value];
   for (const each of [etcd, quorate]) if (each.status === 'fulfilled') await each.value.stop();
   throw (etcd.status === 'rejected' ? etcd : (quorate as PromiseRejectedResult)).reason;

@@ -37,7 +37,7 @@ var topics = map[string]func(*teller){
 	"naming": tellNaming, "recipes": tellRecipes,
 	"members": tellMembers, "maintenance": tellMaintenance, "no-users": tellWithoutUsers, "coordination": tellCoordination,
 	"failover": tellFailover, "cluster-changes": clusterChanges, "cluster-refusals": clusterRefusals,
-	"cluster-learner": clusterLearner,
+	"cluster-learner": clusterLearner, "users": tellUsers,
 }
 
 func main() {
@@ -55,7 +55,7 @@ func main() {
 	defer cancel()
 	t := &teller{ctx: ctx, endpoints: endpoints, client: connect(endpoints), name: name}
 	defer t.client.Close()
-	first, err := t.client.Get(ctx, "where we are")
+	first, err := t.client.Get(ctx, t.key("where we are"))
 	t.must("the first get", err)
 	t.base = first.Header.Revision
 	topics[name](t)
@@ -65,6 +65,8 @@ func connect(endpoints []string) *clientv3.Client {
 	client, err := clientv3.New(clientv3.Config{
 		Endpoints:   endpoints,
 		DialTimeout: 20 * time.Second,
+		Username:    os.Getenv("INTEROP_USER"),
+		Password:    os.Getenv("INTEROP_PASSWORD"),
 		DialOptions: []grpc.DialOption{grpc.WithBlock(), grpc.WithChainUnaryInterceptor(repeatDroppedChange)},
 	})
 	if err != nil {

@@ -1,0 +1,91 @@
+/** How an API server renews tokens, and what it makes of a refusal. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { errorOf } from '../../../machines/common/api/errors.js';
+import { ANONYMOUS, type Principal, userBy } from '../../../machines/common/api/principal.js';
+import { writeToken } from '../../../machines/common/auth/tokens.js';
+import { createLogins, Login } from '../../../transport/etcd-api/auth/logins.js';
+import { refusalFor } from '../../../transport/etcd-api/auth/refusals.js';
+import { manualClock, turn } from '../../client/manual-clock.js';
+
+const TTL_MS = 60_000;
+
+function serverOf(capacity?: number) {
+  const clock = manualClock();
+  const issue = (name = 'app') =>
+    writeToken({ user: userBy('certificate', name), expires_ms: clock.now_ms() + TTL_MS }, () => 'signature');
+  const cluster = { renewals: 0, extended: [] as Principal[], error: null as Error | null };
+  const renew = () => {
+    cluster.renewals++;
+    return cluster.error ? Promise.reject(cluster.error) : Promise.resolve({ token: issue(), ttl_ms: TTL_MS });
+  };
+  const logins = createLogins(clock, { renew, extend: (principal) => void cluster.extended.push(principal) }, capacity);
+  return { clock, issue, cluster, logins, use: (token: string) => logins.principalOf(token) as Login };
+}
+
+test('calls cost no request: a token is renewed at half of its TTL, and extended only when it is used', async () => {
+  const { clock, issue, cluster, use } = serverOf();
+  const token = issue();
+  const login = use(token);
+  await login.ready;
+  for (let call = 0; call < 100; call++) assert.equal(use(token), login);
+  await clock.pass(TTL_MS / 2);
+  assert.deepEqual([cluster.renewals, cluster.extended, login.token], [2, [], issue()]);
+  use(token);
+  use(token);
+  assert.deepEqual(cluster.extended, [{ type: 'token', token }]);
+});
+
+test('an unused login ends after its TTL, and one that a stream holds does not', async () => {
+  const { clock, issue, cluster, use } = serverOf();
+  const token = issue();
+  const login = use(token);
+  const release = login.hold();
+  await clock.pass(10.25 * TTL_MS);
+  release();
+  await clock.pass(TTL_MS - 1);
+  assert.equal(use(token), login);
+  await clock.pass(TTL_MS);
+  assert.notEqual(use(token), login);
+  await clock.pass(2 * TTL_MS);
+  const { renewals } = cluster;
+  await clock.pass(10 * TTL_MS);
+  assert.equal(cluster.renewals, renewals);
+});
+
+test('a renewal is repeated while the cluster is away, and not after a refusal or when the server closes', async () => {
+  const { clock, issue, cluster, logins, use } = serverOf();
+  cluster.error = errorOf('NoLeader');
+  const login = use(issue());
+  login.hold();
+  await clock.pass(5_000);
+  cluster.error = null;
+  await clock.pass(1_000);
+  assert.equal(login.token, issue());
+  cluster.error = errorOf('InvalidAuthToken');
+  await clock.pass(TTL_MS / 2);
+  cluster.error = null;
+  use(issue('other')).hold();
+  logins.close();
+  const { renewals } = cluster;
+  await clock.pass(2 * TTL_MS);
+  assert.equal(cluster.renewals, renewals);
+});
+
+test('a full table gives up its oldest login, but none that a stream holds', async () => {
+  const { issue, use } = serverOf(2);
+  const [held, oldest] = [use(issue('held')), use(issue('oldest'))];
+  held.hold();
+  await turn();
+  assert.ok(!(use(issue('a')) instanceof Login));
+  assert.ok(use(issue('b')) instanceof Login);
+  assert.equal(use(issue('held')), held);
+  assert.notEqual(use(issue('oldest')), oldest);
+});
+
+test('a refused token is a timeout if an earlier attempt may have been applied', () => {
+  for (const name of ['InvalidAuthToken', 'UserEmpty'] as const) {
+    assert.deepEqual(refusalFor(ANONYMOUS, errorOf(name, true)), errorOf('Timeout', true));
+    assert.deepEqual(refusalFor(ANONYMOUS, errorOf(name)), errorOf(name));
+  }
+});
