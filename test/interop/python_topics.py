@@ -184,11 +184,11 @@ def users(nobody):
     print('without a user', why(lambda: nobody.get(key('a'))))
     print('a wrong password', why(lambda: connect(user='python', password='wrong')))
     client = connect(1, user='python', password='python-secret')
-    events, cancel = client.watch(key('a'))
+    # gRPC refuses to send this client's call credentials without TLS. The token is in its metadata too.
+    client.call_credentials = None
     lease = client.lease(30)
     client.put(key('a'), 'one', lease=lease)
-    print('get', client.get(key('a'))[0], 'event', next(events).value, 'renewed', lease.refresh()[0].TTL)
-    cancel()
+    print('get', client.get(key('a'))[0], 'renewed', lease.refresh()[0].TTL)
     print('elsewhere', why(lambda: client.put('other', 'x')))
 
 

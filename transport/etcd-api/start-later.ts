@@ -11,7 +11,12 @@ export interface LaterStream {
 export function startLater(streaming: Streaming, listener: StreamListener): LaterStream {
   let early: (() => void)[] | null = [];
   let isClosed = false;
-  const deliver = (call: () => void): void => void (early === null ? call() : early.push(call));
+  const deliver = (call: () => void): void => {
+    if (early === null) return call();
+    early.push(call);
+    // Another guard of the same stream may have resumed it.
+    streaming.pause();
+  };
   streaming.pause();
   return {
     start: () => {

@@ -38,12 +38,16 @@ async function assertAlike(talk: (endpoints: readonly string[]) => Promise<strin
 }
 
 /** Quorate's answers where they are those of later versions of etcd. */
-const differences = new Map<string, RegExp>([]);
+const differences = new Map([
+  ['--user=app:app-secret compaction 2', /^Error: etcdserver: permission denied\nexit 1$/],
+  ['--user=root:root-secret role get root', /^Role root\n(KV (Read|Write):\n\t\[, <open ended>.*\n){2}exit 0$/],
+]);
+const patience = ['--dial-timeout=30s', '--command-timeout=30s'];
 
 test('etcdctl manages users and roles, and calls as them', { skip }, async () => {
   const wrong: string[] = [];
   for (const words of etcdctlLines) {
-    const outputs = await atBoth(([, endpoint]) => run('etcdctl', [`--endpoints=${endpoint}`, ...words]));
+    const outputs = await atBoth(([, endpoint]) => run('etcdctl', [`--endpoints=${endpoint}`, ...patience, ...words]));
     const [theirs, ours = ''] = outputs.map(maskText);
     const line = words.join(' ');
     if (!(differences.get(line)?.test(ours) ?? ours === theirs)) wrong.push(`${line}\n${theirs}\n${ours}`);

@@ -104,7 +104,7 @@ test('B-86: health is open, the status needs a user, and administration needs ro
     snapshot.close();
   });
   const { names, untilOutput, output } = served.cluster;
-  await untilOutput(() => names.some((name) => /refused.*kv\.compact.*app/.test(output(name))));
+  await untilOutput(() => names.some((name) => /kv\.compact.*app.*refused/.test(output(name))));
 });
 
 test('every page of a range stream is read as its caller', async () => {

@@ -6,7 +6,7 @@ import { gatewayBefore, startGateway } from '../../transport/etcd-api/gateway-pr
 import { startEtcdApis } from '../served.js';
 import { below, bytes, Caller, enableAuth, INVALID, leaderAmong } from './calls.js';
 
-const TTL_S = 6;
+const TTL_S = 10;
 const key = bytes('app/a');
 const watch = { create_request: below('app/a') };
 
@@ -16,20 +16,26 @@ test('a token ends only when it is unused', async (t) => {
   t.after(() => gateway.stop().then(() => served.stop()));
   const { endpoints } = served;
   const nobody = new Caller(`127.0.0.1:${gateway.port}`);
-  await enableAuth(nobody, { app: 'app/' });
-  const leader = await leaderAmong(await nobody.logIn('app'), endpoints);
+  const names = ['idle', 'reader', 'watcher', 'keeper', 'locker'].flatMap((name) => [`${name}0`, `${name}1`]);
+  await enableAuth(nobody, Object.fromEntries(names.map((name) => [name, 'app/'])));
+  const leader = await leaderAmong(await nobody.logIn('root'), endpoints);
   const follower = (leader + 1) % 3;
   const users = await Promise.all(
-    [nobody, nobody.at(endpoints[follower] ?? '')].map(async (at) => {
-      const logIn = () => at.logIn('app');
-      const [idle, reader, watcher, keeper, locker] = await Promise.all([logIn(), logIn(), logIn(), logIn(), logIn()]);
+    [nobody, nobody.at(endpoints[follower] ?? '')].map(async (at, place) => {
+      // Two logins of a user in one millisecond give the same token.
+      const logIn = (name: string) => at.logIn(`${name}${place}`);
+      const idle = await logIn('idle');
       await idle.call('Range', { key });
+      const watcher = await logIn('watcher');
+      const events = watcher.open('Watch', watch);
+      const keeper = await logIn('keeper');
       const { ID } = await keeper.call('LeaseGrant', { TTL: 600 });
+      const renewals = keeper.open('LeaseKeepAlive', { ID });
+      await Promise.all([events.next(), renewals.next()]);
       const name = bytes(`app/lock/${at.endpoint}`);
       const held = await keeper.call('Lock', { name, lease: ID });
-      const streams = { events: watcher.open('Watch', watch), renewals: keeper.open('LeaseKeepAlive', { ID }) };
-      await Promise.all([streams.events.next(), streams.renewals.next()]);
-      return { idle, reader, watcher, ID, held, ...streams, locked: locker.outcome('Lock', { name }) };
+      const locked = (await logIn('locker')).outcome('Lock', { name, lease: (await keeper.call('LeaseGrant', { TTL: 600 })).ID });
+      return { idle, reader: await logIn('reader'), watcher, ID, held, events, renewals, locked };
     }),
   );
   t.after(() => users.forEach(({ events, renewals }) => [events, renewals].forEach((stream) => stream.close())));

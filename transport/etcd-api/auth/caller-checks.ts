@@ -4,8 +4,10 @@
  */
 import { isError } from '../../../machines/common/api/errors.js';
 import { ANONYMOUS } from '../../../machines/common/api/principal.js';
+import { limits } from '../../../machines/common/limits.js';
 import type { ServiceContext } from '../service-context.js';
 import type { Caller } from '../service-types.js';
+import { refusalFor } from './refusals.js';
 
 export interface CallerChecks {
   /** True if auth is disabled. False if it is enabled, or has been. */
@@ -14,23 +16,30 @@ export interface CallerChecks {
   requireRoot(caller: Caller): Promise<void>;
 }
 
+const LIST = { op: 'cluster.list', body: { linearizable: false } } as const;
+
 export function callerChecks(context: ServiceContext): CallerChecks {
   let wasEnabled = false;
-  const listMembers = async (caller: Caller, linearizable: boolean): Promise<void> =>
-    void (await context.request({ op: 'cluster.list', body: { linearizable } }, caller));
   const isOpenToAll = async ({ remaining_ms, requireLeader, signal, connection }: Caller): Promise<boolean> => {
+    const nobody = { principal: ANONYMOUS, remaining_ms, requireLeader, signal, connection };
     try {
-      if (!wasEnabled)
-        await listMembers({ principal: ANONYMOUS, remaining_ms, requireLeader, signal, connection }, true);
+      if (!wasEnabled) await context.request({ ...LIST, body: { linearizable: true } }, nobody);
     } catch (error) {
       if (!isError(error, 'UserEmpty')) throw error;
       wasEnabled = true;
     }
     return !wasEnabled;
   };
+  /** Names no member, so that another one answers for a node that is still joining. */
+  const requireUser = async ({ principal, remaining_ms }: Caller): Promise<void> => {
+    const timeout_ms = Math.max(1, Math.min(limits.request_timeout_ms, remaining_ms));
+    await context.cluster.request(LIST, { principal, timeout_ms }).catch((error: unknown) => {
+      throw refusalFor(principal, error);
+    });
+  };
   return {
     isOpenToAll,
-    requireUser: (caller) => listMembers(caller, false),
+    requireUser,
     requireRoot: async (caller) => {
       if (!(await isOpenToAll(caller))) await context.request({ op: 'auth.status', body: {} }, caller);
     },

@@ -31,8 +31,8 @@ export const maintenanceService = (
   name: 'etcdserverpb.Maintenance',
   unary: {
     Status: async (_message, caller) => {
-      await checks.requireUser(caller);
       const answered = await context.request({ op: 'maintenance.status', body: {} }, caller);
+      await checks.requireUser(caller);
       const status = resultOf(answered, 'maintenance.status');
       return {
         header: context.header(answered.header, status.revision),
