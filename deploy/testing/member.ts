@@ -54,7 +54,7 @@ export const defaultSettings = (name: string, initial_members: readonly string[]
   auto_compaction: { mode: 'off' },
   min_lease_ttl_ms: 2_000,
   token_ttl_ms: 86_400_000,
-  bcrypt_cost: 4,
+  bcrypt_cost: 10,
   hash_check_ms: 12 * 3_600_000,
   watch_progress_ms: limits.watch_progress_ms,
   client_urls: [],

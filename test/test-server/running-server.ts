@@ -18,6 +18,7 @@ interface EtcdResponse {
   readonly ID: string;
   readonly TTL: string;
   readonly key: string;
+  readonly token: string;
   readonly error?: string;
   readonly count?: string;
   readonly members: readonly { readonly clientURLs: readonly string[] }[];

@@ -170,6 +170,24 @@ scenario('a reset interrupts an advance and leaves nothing, and a seed repeats t
   assert.notEqual(await grant(endpoint), id);
 });
 
+scenario('with authentication enabled, leases are kept, listed and ended, and a reset removes the users', async () => {
+  const root = { name: 'root', password: 'r' };
+  await callJson(endpoint, 'auth/user/add', root);
+  await callJson(endpoint, 'auth/user/grant', { user: 'root', role: 'root' });
+  await callJson(endpoint, 'auth/enable', {});
+  assert.match((await callJson(endpoint, 'kv/put', { key })).error ?? '', /user name is empty/);
+  const headers = { authorization: (await callJson(endpoint, 'auth/authenticate', root)).token };
+  const { ID } = await callJson(endpoint, 'lease/grant', { TTL: 30 }, headers);
+  await callJson(endpoint, 'kv/put', { key, lease: ID }, headers);
+  await post('keep?key=job');
+  await post('advance?by=5m');
+  assert.deepEqual(await leaseIds(), [ID]);
+  await post('expire?key=job');
+  assert.deepEqual(await leaseIds(), []);
+  await post('reset');
+  await put(endpoint);
+});
+
 scenario('bad requests are refused with the reason, and change nothing', async () => {
   await put(endpoint);
   const before = await state();

@@ -3,4 +3,5 @@ import './time.suite.js';
 import './faults.suite.js';
 import './regranted-lease.suite.js';
 import './programs.suite.js';
+import './users.suite.js';
 import './isolation.suite.js';

@@ -6,6 +6,7 @@ import { omitEmpty } from '../go-format/json.js';
 import type { Json } from '../go-format/json.js';
 import { quote, quoteText } from '../go-format/quote.js';
 import { runForwardingSignals } from '../job/forward-signals.js';
+import { explanationOf, isAboutRights } from '../output/explain-errors.js';
 import type { Output, Printer } from '../output/printer.js';
 import {
   field,
@@ -68,12 +69,13 @@ function show(
 
 /** As with etcd, the header of the last response has no revision. */
 function printEnd(
-  { terminal }: CommandContext,
+  { terminal, globals }: CommandContext,
   print: Printer<WatchResult>,
   error: Error & Partial<CompactedError>,
   created: ResponseHeader | undefined,
 ): void {
-  terminal.complain(`watch was canceled (${error.message})\n`);
+  const hint = isAboutRights(error) ? explanationOf(error, globals) : '';
+  terminal.complain(`watch was canceled (${error.message})${hint}\n`);
   const header = created === undefined ? undefined : withoutRevision(created);
   const { compactRevision = 0 } = error;
   print({ header, events: [], initial: false, canceled: true, compactRevision });

@@ -1,15 +1,13 @@
 /** While no member answers, finds out whether the named cluster exists or its name is mistyped. */
-import { isError } from '../../../machines/common/api/errors.js';
 import { fromText } from '../../../machines/common/base/bytes.js';
 import { type ClientLink, LinkError } from '../../../transport/ports/link.js';
 import { readMemberInfo } from '../../../transport/nats/member-info.js';
 import { clusterSubject } from '../../../transport/subjects.js';
 import { every, realClock } from '../../clock.js';
+import { isAboutRights } from '../output/explain-errors.js';
 import { CommandFailure, exitCodes } from './command-error.js';
 
 const LOOK_EVERY_MS = 300;
-/** Errors that only a member sends. */
-const REFUSALS = ['UserEmpty', 'AuthFailed', 'PermissionDenied'] as const;
 const NO_HEADERS = new Map<string, string>();
 
 /** The search for a cluster that does not answer. */
@@ -60,7 +58,8 @@ export function searchCluster({
   const isAnswered = (): Promise<boolean> =>
     request(LOOK_EVERY_MS / 2).then(
       () => true,
-      (error: unknown) => REFUSALS.some((name) => isError(error, name)),
+      // Only a member refuses a user.
+      isAboutRights,
     );
   const look = async (): Promise<void> => {
     const others = (await isAnswered()) || isOver ? undefined : await othersThan(cluster, await (link ??= dial()));

@@ -1,6 +1,6 @@
 /** Selects the members that an `endpoint` command is about, and sends a request to each. */
-import { isError } from '../../../../machines/common/api/errors.js';
 import { namesIn } from '../../globals.js';
+import { isAboutRights } from '../../output/explain-errors.js';
 import type { CommandContext } from '../../support/command-context.js';
 import { CommandFailure, exitCodes } from '../../support/command-error.js';
 
@@ -14,18 +14,18 @@ export async function requestEach<T>(
   context: CommandContext,
   what: 'status' | 'hash',
   request: (endpoint: string) => Promise<T>,
-): Promise<{ readonly answers: readonly MemberResponse<T>[]; readonly failed: string | undefined }> {
+): Promise<{ readonly answers: readonly MemberResponse<T>[]; readonly failed: Error | undefined }> {
   const names = await endpoints(context, what);
   const outcomes = await Promise.all(
     names.map(async (endpoint) => ({ endpoint, outcome: await settle(request(endpoint)) })),
   );
   const answers: MemberResponse<T>[] = [];
-  let failed: string | undefined;
+  let failed: Error | undefined;
   for (const { endpoint, outcome } of outcomes) {
     if ('response' in outcome) answers.push({ endpoint, response: outcome.response });
     else {
-      failed = textOf(outcome.error);
-      context.terminal.complain(`Failed to get the ${what} of endpoint ${endpoint} (${failed})\n`);
+      failed = failureOf(textOf(outcome.error), outcome.error);
+      context.terminal.complain(`Failed to get the ${what} of endpoint ${endpoint} (${failed.message})\n`);
     }
   }
   return { answers, failed };
@@ -38,6 +38,11 @@ export const settle = <T>(pending: Promise<T>): Promise<MemberReply<T>> =>
     (response) => ({ response }),
     (error: unknown) => ({ error }),
   );
+
+/** An error about rights gets its hint. Those of other errors would point back to these commands. */
+function failureOf(message: string, error: unknown): CommandFailure {
+  return new CommandFailure(exitCodes.error, message, isAboutRights(error) ? { cause: error } : {});
+}
 
 export const textOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
@@ -55,11 +60,7 @@ export async function endpoints(
   const outcome = await settle((await context.client()).cluster.memberList({ linearizable: false }));
   if ('error' in outcome) {
     const why = textOf(outcome.error);
-    const cause =
-      isError(outcome.error, 'UserEmpty') || isError(outcome.error, 'PermissionDenied') ? outcome.error : undefined;
-    throw new CommandFailure(exitCodes.error, `failed to fetch the members from the cluster's member list: ${why}`, {
-      cause,
-    });
+    throw failureOf(`failed to fetch the members from the cluster's member list: ${why}`, outcome.error);
   }
   const names = new Set<string>();
   for (const { id, name, state } of outcome.response.members) {

@@ -10,7 +10,6 @@ import { field, headerFields, headerShape } from '../../output/response-parts.js
 import type { Rows } from '../../output/table.js';
 import { defineCommand } from '../../support/command-context.js';
 import type { Run } from '../../support/command-context.js';
-import { CommandFailure, exitCodes } from '../../support/command-error.js';
 import { countFlag } from '../../support/flags.js';
 import { requestEach } from './each-member.js';
 import type { MemberResponse } from './each-member.js';
@@ -26,7 +25,7 @@ const hashKv: Run<{ readonly rev: number }> = async (context, _words, { rev }) =
     client.maintenance.hashKv(endpoint, rev),
   );
   await context.print(hashOutput, answers);
-  if (failed !== undefined) throw new CommandFailure(exitCodes.error, failed);
+  if (failed !== undefined) throw failed;
 };
 
 const hashRows = (list: readonly MemberResponse<HashKvResponse>[]): Rows => ({

@@ -17,7 +17,12 @@ async function withUp(flags: readonly string[], use: (up: Up, client: Client) =>
   const up = startUp('--data-dir', directory, '--nats-port', port, ...flags);
   try {
     await up.line(/^out ready: /);
-    const client = await connect({ servers: `nats://127.0.0.1:${port}`, timeoutMs: 60_000 });
+    const client = await connect({
+      servers: `nats://127.0.0.1:${port}`,
+      timeoutMs: 60_000,
+      username: 'root',
+      userPassword: 'r',
+    });
     await use(up, client).finally(() => client.close());
   } finally {
     await endChild(up.child, 30_000);
@@ -41,6 +46,12 @@ test('a growth from one node to three is interrupted, and ends at a start withou
 });
 
 test('the first node is replaced after losing its directory, and a removed one stays down', async () => {
+  // From here on `quorate up` needs a token for its own requests.
+  await withUp([], async (_, { auth }) => {
+    await auth.userAdd('root', 'r');
+    await auth.userGrantRole('root', 'root');
+    await auth.enable();
+  });
   rmSync(join(directory, 'n1'), { recursive: true });
   await withUp([], async (up, client) => {
     await up.line(/n1 \(member \w{16}\) has lost its data directory: it is replaced/);
