@@ -2,7 +2,7 @@
  * `npm run bench`: Quorate beside etcd and JetStream's key-value store, where they are installed, in one run. Flags:
  *
  *   --only put,get,… --skip big    parts: put, get, get-serializable, mixed, txn, range, delay, idle, watch, stalled,
- *                                  leases, election, bulk, big; only if --only names them: start, join, backup
+ *                                  leases, election, bulk, big; only if --only names them: start, join, backup, auth
  *   --systems quorate,etcd-api,etcd,jetstream   --callers 1,10,100,1000   --rounds 1   --connections N
  *   --seconds 5 (of a case; warm-ups and the other timed parts go by it)
  *   --leases 100000 (with `--only leases`: so many, and what they cost the puts beside them)
@@ -17,6 +17,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { attempt, failures, log } from './attempts.js';
+import { benchAuth } from './auth.js';
 import { type Backup, benchBackup } from './backup/backup.js';
 import { backupAsMarkdown } from './backup/report.js';
 import { benchBig } from './big.js';
@@ -53,7 +54,11 @@ async function findSystems(wanted: BenchOptions['systems']): Promise<readonly Sy
   return found;
 }
 
-type Results = Omit<Report, 'took_minutes' | 'notes'> & { readonly backup: readonly Backup[]; readonly join?: Join };
+type Results = Omit<Report, 'took_minutes' | 'notes'> & {
+  readonly backup: readonly Backup[];
+  readonly join?: Join;
+  readonly auth?: string;
+};
 
 const began_ms = performance.now();
 const options = readOptions();
@@ -98,7 +103,10 @@ function save(...remarks: readonly string[]): string {
   ];
   const report = { ...results, notes, took_minutes: (performance.now() - began_ms) / 60_000 };
   const markdown =
-    backupAsMarkdown(report.backup) + asMarkdown(report) + (report.join ? `\n${joinAsMarkdown(report.join)}` : '');
+    backupAsMarkdown(report.backup) +
+    asMarkdown(report) +
+    (report.join ? `\n${joinAsMarkdown(report.join)}` : '') +
+    (report.auth ?? '');
   mkdirSync(directory, { recursive: true });
   writeFileSync(`${file}.json`, `${JSON.stringify(report, undefined, 2)}\n`);
   writeFileSync(`${file}.md`, markdown);
@@ -157,4 +165,5 @@ if (options.start_keys > 0)
   await part('start', async () => ({ start: await benchStart(systems.filter(hasMembers), options) }));
 if (options.backup_keys.length > 0) await part('backup', async () => ({ backup: await benchBackup(systems, options) }));
 if (options.join_keys > 0) await part('join', async () => ({ join: await benchJoin(options) }));
+if (options.auth_cases.length > 0) await part('auth', async () => ({ auth: await benchAuth(options) }));
 process.stdout.write(`${save()}\n${file}.json\n`);

@@ -1,7 +1,7 @@
 /** The flags of `npm run bench`. */
 import { parseArgs } from 'node:util';
 import { operations, watchingParts } from './cases.js';
-import type { Case, Plan, WatchingPart } from './cases.js';
+import type { Case, Operation, Plan, WatchingPart } from './cases.js';
 
 /** Beside the operations: the parts of a run that have their own kind of result. */
 const parts = [...watchingParts, 'delay', 'idle', 'election', 'bulk', 'big'] as const;
@@ -28,6 +28,8 @@ export interface BenchOptions {
   readonly join_keys: number;
   /** One run for each; empty unless `--only` names `backup`. */
   readonly backup_keys: readonly number[];
+  /** Empty unless `--only` names `auth`. */
+  readonly auth_cases: readonly Case[];
   readonly restarts: number;
   /** In place of what each system takes by itself. */
   readonly connections: number | undefined;
@@ -56,20 +58,18 @@ export function readOptions(): BenchOptions {
   const values = { ...(given.quick ? quickRun : wholeRun), ...given };
   const seconds = whole('seconds', values.seconds);
   const names = [...operations, ...parts];
-  const only = listed('only', values.only, [...names, 'start', 'join', 'backup']);
+  const only = listed('only', values.only, [...names, 'start', 'join', 'backup', 'auth']);
   const skip = listed('skip', values.skip, names);
   const chosen = names.filter((name) => (only === undefined || only.includes(name)) && !skip?.includes(name));
-  const callersOf = (operation: string): number[] => {
+  const casesOf = (operation: Operation): Case[] => {
     const preset = values.quick && operation !== 'put' && operation !== 'get' ? '100' : '1,10,100,1000';
-    return (values.callers ?? preset).split(',').map((text) => whole('callers', text));
+    return (values.callers ?? preset).split(',').map((text) => ({ operation, callers: whole('callers', text) }));
   };
   const systems = values.systems ?? (values.only === 'backup' || values.only === 'start' ? 'quorate,etcd' : undefined);
   if (values.write && chosen.length < names.length) refuse('--write takes a whole run: leave out --only and --skip');
   return {
     plan: { warm_seconds: Math.min(2, seconds / 2), seconds, keys: 10_000, value_bytes: 256 },
-    cases: operations
-      .filter((operation) => chosen.includes(operation))
-      .flatMap((operation) => callersOf(operation).map((count) => ({ operation, callers: count }))),
+    cases: operations.filter((operation) => chosen.includes(operation)).flatMap(casesOf),
     rounds: whole('rounds', values.rounds),
     watching: watchingParts.filter((part) => chosen.includes(part)),
     manyLeases: values.leases === undefined ? 0 : whole('leases', values.leases),
@@ -81,6 +81,7 @@ export function readOptions(): BenchOptions {
     start_keys: only?.includes('start') ? whole('keys', values.keys) : 0,
     join_keys: only?.includes('join') ? whole('keys', values.keys) : 0,
     backup_keys: only?.includes('backup') ? values.keys.split(',').map((text) => whole('keys', text)) : [],
+    auth_cases: only?.includes('auth') ? [...casesOf('get'), ...casesOf('put')] : [],
     restarts: whole('restarts', values.restarts),
     connections: values.connections === undefined ? undefined : whole('connections', values.connections),
     // `door` is another name for `etcd-api`.

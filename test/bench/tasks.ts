@@ -8,6 +8,7 @@ import type { Case, Measured, Plan } from './cases.js';
 export interface Target {
   readonly servers: readonly string[];
   readonly cluster_name: string;
+  readonly user?: { readonly username: string; readonly userPassword: string };
 }
 
 /** Callers that each wait for their answer before the next call. */

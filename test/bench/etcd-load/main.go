@@ -20,9 +20,18 @@ import (
 type given struct {
 	Target struct {
 		Servers []string `json:"servers"`
+		User    login    `json:"user"`
 	} `json:"target"`
 	Task task `json:"task"`
 }
+
+type login struct {
+	Name     string `json:"username"`
+	Password string `json:"userPassword"`
+}
+
+// Empty without authentication.
+var user login
 
 type task struct {
 	Mode        string  `json:"mode"`
@@ -57,6 +66,7 @@ const (
 func main() {
 	var spec given
 	must(json.Unmarshal([]byte(os.Args[1]), &spec))
+	user = spec.Target.User
 	var result any
 	switch spec.Task.Mode {
 	case "load":
@@ -90,7 +100,9 @@ func must(err error) {
 }
 
 func connect(servers []string) *clientv3.Client {
-	client, err := clientv3.New(clientv3.Config{Endpoints: servers, DialTimeout: 10 * time.Second})
+	client, err := clientv3.New(clientv3.Config{
+		Endpoints: servers, DialTimeout: 10 * time.Second, Username: user.Name, Password: user.Password,
+	})
 	must(err)
 	return client
 }

@@ -11,7 +11,7 @@ import { leases, stalled, watch } from './watching.js';
 const { target, task } = JSON.parse(process.argv[2] ?? '{}') as { readonly target: Target; readonly task: Task };
 
 const open = (): Promise<Client> =>
-  connect({ servers: target.servers, clusterName: target.cluster_name, timeoutMs: 30_000 });
+  connect({ servers: target.servers, clusterName: target.cluster_name, timeoutMs: 30_000, ...target.user });
 
 async function load(wanted: LoadTask): Promise<Results['load']> {
   const clients = await Promise.all(Array.from({ length: wanted.connections }, open));

@@ -38,8 +38,13 @@ const campaignProperties = propertiesOf({ name: key, lease, value, ttl_ms: reque
 
 /** The lock service takes each step as the caller, so the steps are checked too. */
 const writes = { servedBy: 'leader', route: 'delegate', effect: 'write', needs: 'user' } as const;
-const queues = { ...writes, needs: mayReadQueue } as const;
-const reads = { ...queues, effect: 'read' } as const;
+const queues = { ...writes, needs: mayQueue } as const;
+const reads = { ...writes, effect: 'read', needs: mayReadQueue } as const;
+
+/** Only the last step uses the lease. Without the right to it, the contender would have waited for nothing. */
+function mayQueue(contender: { readonly name: Uint8Array; readonly lease: bigint }, rights: Rights): boolean {
+  return mayReadQueue(contender, rights) && rights.hasLease('write', contender.lease);
+}
 
 function mayReadQueue({ name }: { readonly name: Uint8Array }, { has }: Rights): boolean {
   const prefix = concatBytes([name, fromText('/')]);
