@@ -27,7 +27,7 @@ const closedError = (): Refusal => new Refusal(409, 'the cluster was reset or st
 export class ServedCluster {
   readonly endpoints = new Map<string, Endpoint>();
   readonly #own: ReturnType<MemoryCluster['connect']>;
-  /** The server's own calls work whoever the test's users are. */
+  /** For the server's own calls, once a test has enabled auth. */
   readonly #rootToken: string;
   #queue: Promise<unknown> = Promise.resolve();
   #isClosed = false;

@@ -61,7 +61,12 @@ test('users and roles, line by line', { skip: whatIsMissing() }, async (t) => {
   const etcd = await startEtcd();
   t.after(() => etcd.stop());
   const cluster = await withCluster({ nodes: 1, flags: { 'bcrypt-cost': '4' } }, t);
-  const environment = { QUORATECTL_SERVERS: cluster.servers.join(','), QUORATECTL_CLUSTER_NAME: cluster.clusterName };
+  const environment = {
+    QUORATECTL_SERVERS: cluster.servers.join(','),
+    QUORATECTL_CLUSTER_NAME: cluster.clusterName,
+    QUORATECTL_COMMAND_TIMEOUT: '60s',
+    QUORATECTL_COMPLETION_TIMEOUT: '60s',
+  };
   const ours: Speaker = async ({ words, stdin }) => {
     const terminal = scriptedTerminal(stdin);
     const code = await runCommandLine(words, { environment, connect: connectCluster, terminal });

@@ -34,7 +34,15 @@ export class Readable {
     this.#spans = normalize(granted.map(({ key, rangeEnd }) => ({ key, range_end: rangeEnd }))).map(spanOf);
   }
 
-  readonly get: GetRange = async (key, options) => {
+  /** The permissions may have shrunk, or the client may have logged in only for this read. */
+  readonly get: GetRange = (key, options) =>
+    this.#getWithin(key, options).catch(async (error: unknown) => {
+      if (!isError(error, 'PermissionDenied')) throw error;
+      await this.refresh(options.timeoutMs);
+      return this.#getWithin(key, options);
+    });
+
+  readonly #getWithin: GetRange = async (key, options) => {
     if (this.#spans === undefined) await this.refresh(options.timeoutMs);
     const { kv } = this.client;
     if (this.#spans === null || this.#spans === undefined) return kv.get(key, options);

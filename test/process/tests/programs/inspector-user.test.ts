@@ -10,7 +10,7 @@ import { type Inspecting, spawnInspect, startInspect } from '../../support/inspe
 import { withCluster } from '../../support/with-cluster.js';
 
 const cluster = await withCluster({ nodes: 1, flags: { 'bcrypt-cost': '4' } });
-const { auth, kv } = await cluster.connect({ username: 'root', userPassword: 'r' });
+const { auth, kv } = await cluster.connect({ username: 'root', userPassword: 'r', timeoutMs: 60_000 });
 await auth.userAdd('root', 'r');
 await auth.userGrantRole('root', 'root');
 await auth.userAdd('app', 'a');
@@ -24,7 +24,6 @@ const many = Array.from({ length: 60 }, (_, n) => `z${100 + n}`);
 await Promise.all(
   ['apps/bank/a', 'apps/shop/a', 'apps/shop/b', 'flag', 'flags', 'inbox', ...many].map((key) => kv.put(key, '')),
 );
-await auth.enable();
 
 async function inspector(...flags: string[]): Promise<Inspecting> {
   const started = await startInspect(cluster, flags);
@@ -59,8 +58,12 @@ async function openFeed({ url }: Inspecting) {
   };
 }
 
+// It starts before auth is enabled, so its first read has no token yet.
+const confined = await inspector('--user', 'app:a', '--keys', 'edit');
+await auth.enable();
+
 test('a confined user browses what it may read, and only with the token', async () => {
-  const page = await inspector('--user', 'app:a', '--keys', 'edit');
+  const page = confined;
   const [, token = ''] = (await page.keysUrl()).split('token=');
   await assert.rejects(call(page, '', 'status', {}), /Open the “browse its keys” link/);
   assert.equal((await call(page, token, 'status', {})).count, 63);
