@@ -137,7 +137,7 @@ test('a denied lease is lost alone, and a watcher ends when its right is taken a
   await ended;
 });
 
-test('after its token has expired and the leader has gone, watchers, locks, large puts and snapshots go on', async () => {
+test('with an expired token and a new leader, watchers, locks, large puts and snapshots go on', async () => {
   const watcher = anna.watch('a/later/', { prefix: true });
   await watcher.created;
   const session = await openSession(anna, { ttlMs: 60_000 });

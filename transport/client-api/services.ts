@@ -26,7 +26,7 @@ export interface Plan {
   /** Empty: none. */
   readonly queue: string;
   readonly term: Term | null;
-  /** What it subscribes to: the subjects of its endpoints, with wildcards where that takes fewer, also for NATS users. */
+  /** The subjects of its endpoints, also for NATS users, with wildcards where that takes fewer subscriptions. */
   readonly subscriptions: readonly string[];
   subject(endpoint: Endpoint): string;
 }

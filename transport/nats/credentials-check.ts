@@ -13,7 +13,7 @@ type Verdict = boolean | null;
 
 export class CredentialsCheck {
   /** For the link's connection after so many interruptions. The next one may be to another server. */
-  private last: { readonly interruptions: number; verdict: Verdict; waiting: ((asks: Verdict) => void)[] } | undefined;
+  private last: { readonly interruptions: number; verdict: Verdict; waiting: ((isGuarded: Verdict) => void)[] } | undefined;
 
   constructor(
     private readonly link: Pick<ProbedConnection, 'nats' | 'interruptions'>,
@@ -22,7 +22,7 @@ export class CredentialsCheck {
   ) {}
 
   /** Calls back in the order of the calls, and at once if the verdict is known. */
-  whenKnown(use: (asks: Verdict) => void): void {
+  whenKnown(use: (isGuarded: Verdict) => void): void {
     const { interruptions, nats } = this.link;
     if (this.last?.interruptions === interruptions) {
       const { verdict, waiting } = this.last;
@@ -30,7 +30,7 @@ export class CredentialsCheck {
     }
     const check = { interruptions, verdict: null as Verdict, waiting: [use] };
     this.last = check;
-    void this.asks(nats).then((verdict) => {
+    void this.isGuarded(nats).then((verdict) => {
       check.verdict = verdict;
       if (verdict === null && this.last === check) this.last = undefined;
       for (const each of check.waiting.splice(0)) each(verdict);
@@ -38,7 +38,7 @@ export class CredentialsCheck {
   }
 
   /** A server with `no_auth_user` may say `auth_required` and still admit anybody, so that is tried. */
-  private async asks(nats: NatsConnection | null): Promise<Verdict> {
+  private async isGuarded(nats: NatsConnection | null): Promise<Verdict> {
     if (nats?.info === undefined) return null;
     if (nats.info.auth_required !== true) return false;
     const { servers, tls, user, token, nkey_seed, credentials_file } = this.connection;

@@ -89,13 +89,13 @@ function receiveFromUser(receiver: Receiver, service: Service, message: Msg, use
   const isSession = !service.endpoints.has(subject) && subject.startsWith(watchSubject(cluster_name, member.name, ''));
   if (isSession) return serve(receiver, service, message, { subject, root });
   if (message.reply?.startsWith(`${userInbox(user)}.`) !== true) {
-    const text = `the reply subject of a NATS user's request must begin with "${userInbox(user)}.": set the inbox prefix`;
+    const text = `the reply subject of this user's requests must begin with "${userInbox(user)}.": set an inbox prefix`;
     return refuse(badRequest(text));
   }
-  receiver.credentials.whenKnown((asks) => {
-    if (asks === null)
+  receiver.credentials.whenKnown((isGuarded) => {
+    if (isGuarded === null)
       return refuse(new QuorateError('Unavailable', 'quorate: cannot tell now whether NATS asks for credentials'));
-    serve(receiver, service, message, { subject, root, sender: asks ? userBy('nats', user) : ANONYMOUS });
+    serve(receiver, service, message, { subject, root, sender: isGuarded ? userBy('nats', user) : ANONYMOUS });
   });
 }
 
