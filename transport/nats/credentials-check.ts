@@ -13,7 +13,8 @@ type Verdict = boolean | null;
 
 export class CredentialsCheck {
   /** For the link's connection after so many interruptions. The next one may be to another server. */
-  private last: { readonly interruptions: number; verdict: Verdict; waiting: ((isGuarded: Verdict) => void)[] } | undefined;
+  private last:
+    { readonly interruptions: number; verdict: Verdict; waiting: ((isGuarded: Verdict) => void)[] } | undefined;
 
   constructor(
     private readonly link: Pick<ProbedConnection, 'nats' | 'interruptions'>,
