@@ -49,7 +49,8 @@ export function startMember(
     scope: 'things',
     name,
     restapi: { listen: rest, connect_address: rest },
-    etcd3: { hosts: endpoints, ...login },
+    // Without `use_proxies`, Debian's Patroni asks for the member list before it logs in, which B-86 refuses.
+    etcd3: { hosts: endpoints, use_proxies: true, ...login },
     bootstrap: {
       dcs: { ttl: 20, loop_wait: 1, retry_timeout: 9, synchronous_mode: true },
       initdb: [{ encoding: 'UTF8' }, { locale: 'C' }],

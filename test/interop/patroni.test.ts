@@ -25,6 +25,8 @@ before(async () => {
   members.push(startMember('p1', directory, { rest: rest1, sql: sql1 }, cluster.endpoints, login));
   await untilTaken('create table things (n int)');
   members.push(startMember('p2', directory, { rest: rest2, sql: sql2 }, cluster.endpoints, login));
+  // With `use_proxies`, Patroni exits if a node is away while it starts.
+  await firstThat((member) => member.isSynchronous());
 });
 after(async () => {
   await Promise.all(members.map((member) => member.stop()));
