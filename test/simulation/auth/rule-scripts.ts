@@ -4,13 +4,24 @@ import { errors } from '../../../machines/common/api/errors.js';
 import { ANONYMOUS, principalOf, userBy } from '../../../machines/common/api/principal.js';
 import { fromText } from '../../../machines/common/base/bytes.js';
 import type { AuthTable } from '../../../store/state/auth-table.js';
+import type { ClientApiHandlers } from '../../../transport/ports/client-api.js';
 import { replace } from '../../model/replace.js';
 import { putRequest } from '../../store/kv-steps.js';
 import { must } from '../checks/failure.js';
 import type { ClusterTwist } from '../engine/cluster.js';
 import { announced, volunteer } from '../members/machines.js';
 import { type Scene, scripted } from '../members/scene.js';
-import { enableAuth, grant, localRead, passwordOf, scriptedWithHolds, send, textOf, withPorts } from './scene.js';
+import {
+  enableAuth,
+  grant,
+  type Hold,
+  localRead,
+  passwordOf,
+  scriptedWithHolds,
+  send,
+  textOf,
+  withPorts,
+} from './scene.js';
 
 const failureOf = (s: Scene, work: Promise<unknown>): Promise<string> => s.done(work.then(() => 'ok', String));
 
@@ -77,7 +88,21 @@ export const playDivergedRoles = (who: 'leader' | 'one') =>
   });
 
 /** The learner has its admission in its log, and has applied nothing. */
-export const playEarlyRead = scriptedWithHolds(async (s, hold) => {
+export function playEarlyRead(seed: number, twist?: ClusterTwist) {
+  const handlers = new Map<string, ClientApiHandlers>();
+  const withHandlers = withPorts(twist, ({ clientApi }, name) => ({
+    clientApi: replace(clientApi, {
+      open: (self, given) => {
+        handlers.set(name, given);
+        return clientApi.open(self, given);
+      },
+    }),
+  }));
+  const stop = async (name: string) => handlers.get(name)?.drill('stop', 0, ANONYMOUS);
+  return scriptedWithHolds((s, hold) => readEarly(s, hold, stop))(seed, withHandlers);
+}
+
+async function readEarly(s: Scene, hold: Hold, stop: (name: string) => Promise<unknown>): Promise<void> {
   for (const member of s.cluster.members) {
     member.settings = { log_entries_before_trim: 1_000 };
     s.restart(member);
@@ -89,11 +114,16 @@ export const playEarlyRead = scriptedWithHolds(async (s, hold) => {
   await s.until('n4 is a learner', () => learner.role === 'learner');
   await s.pass(500);
   const read = send(learner, ANONYMOUS, localRead('key'));
+  const early = await failureOf(s, stop('n4'));
   await s.pass(100);
   release();
   const answer = textOf(await s.done(read));
-  must(!/^ok|catching/.test(answer), 'a new member serves no keys before it has applied its admission', { answer });
-});
+  const { UserEmpty, CatchingUp } = errors;
+  must(answer === UserEmpty.message, 'a new member serves no keys before it has applied its admission', { answer });
+  const late = await failureOf(s, stop('n4'));
+  const isGuarded = early.includes(CatchingUp.message) && late.includes(UserEmpty.message);
+  must(isGuarded, 'a new member takes no drill from nobody', { early, late });
+}
 
 /** The nodes in `old` say that they know log format 2, as released ones do. */
 const withOldNodes = (twist: ClusterTwist | undefined, old: ReadonlySet<string>): ClusterTwist =>

@@ -57,7 +57,7 @@ export const withPorts =
   };
 
 /** Stops a member from applying entries, until the function that it returns is called. Its log keeps growing. */
-type Hold = (name: string) => () => void;
+export type Hold = (name: string) => () => void;
 
 export const scriptedWithHolds =
   (script: (s: Scene, hold: Hold) => Promise<void>) => (seed: number, twist?: ClusterTwist) => {

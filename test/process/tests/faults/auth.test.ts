@@ -1,7 +1,7 @@
 /** A cluster of real processes is upgraded, gets users, and keeps them through faults. Each test continues the last. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { rmSync, writeFileSync } from 'node:fs';
+import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
@@ -64,7 +64,7 @@ test('from the first auth write on, an older node cannot join', async () => {
   assert.match(cluster.output('n4'), /n4 knows log format 2, and the cluster needs 3: upgrade it/);
 });
 
-test('rights and logins hold through a change of leader, a restart, and at a member that joins', async () => {
+test('rights and logins hold through a change of leader, a restart, a repair, and at a member that joins', async () => {
   const { auth } = client;
   for (const name of ['root', 'app']) {
     await auth.userAdd(name, `of ${name}`);
@@ -78,6 +78,14 @@ test('rights and logins hold through a change of leader, a restart, and at a mem
   await Promise.all(names.map((name) => cluster.kill(name)));
   await Promise.all(names.map((name) => cluster.start(name)));
   await assertGuarded(app, names);
+  await cluster.kill('n1', 'SIGTERM');
+  const store = join(cluster.dataDirectory('n1'), 'store');
+  for (const file of readdirSync(store, { recursive: true, encoding: 'utf8' })) {
+    if (file.includes('MANIFEST-')) writeFileSync(join(store, file), 'damaged');
+  }
+  await cluster.start('n1');
+  assert.match(cluster.output('n1'), /repaired whole/);
+  await assertGuarded(app, ['n1']);
   for (let count = 0; count < 60; count++) await app.kv.put('app/key', 'value');
   rmSync(olderMark('n4'));
   await cluster.start('n4');
