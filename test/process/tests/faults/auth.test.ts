@@ -16,7 +16,7 @@ import { withCluster } from '../../support/with-cluster.js';
 const flags: Record<string, Record<string, string>> = { n3: { join: 'true' }, n4: { join: 'true' } };
 const cluster = await withCluster({
   nodes: 0,
-  program: fileURLToPath(new URL('../../support/older-node.js', import.meta.url)),
+  program: fileURLToPath(new URL('older-node.js', import.meta.url)),
   flags: (name) => ({ 'initial-members': 'n1,n2', 'bcrypt-cost': '4', 'snapshot-count': '20', ...flags[name] }),
 });
 const olderMark = (name: string): string => `${cluster.dataDirectory(name)}.older`;

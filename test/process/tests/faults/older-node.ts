@@ -3,7 +3,7 @@
  * a version without users does.
  */
 import { existsSync } from 'node:fs';
-import { PeerProtocol } from '../../../transport/peers/protocol.js';
+import { PeerProtocol } from '../../../../transport/peers/protocol.js';
 
 const directory = process.argv.find((word) => word.startsWith('--data-dir='))?.slice('--data-dir='.length);
 
@@ -24,4 +24,4 @@ if (existsSync(`${directory}.older`)) {
   };
 }
 
-await import('../../../deploy/main.js');
+await import('../../../../deploy/main.js');
