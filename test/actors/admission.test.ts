@@ -108,7 +108,7 @@ test('[safety] a token that is newer than the state waits for its index, on ever
   assert.deepEqual(said(), [DENIED, DENIED]);
 });
 
-test('[safety] a watcher is refused or cancelled for its own principal, and the others on its stream go on', async () => {
+test('[safety] a watcher is refused or cancelled for its own principal; others on its stream go on', async () => {
   const hub = await openHub();
   const range = { ranges: [{ key: fromText('a'), range_end: EMPTY }] };
   const stream = hub.open(create(range));

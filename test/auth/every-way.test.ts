@@ -1,4 +1,4 @@
-/** [safety] Every operation over every way in, by callers without the right. None of them changes or learns anything. */
+/** [safety] Every operation over every way in, by callers without the right. None changes or learns anything. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { after, test } from 'node:test';
@@ -211,10 +211,11 @@ async function refusalOfStream(endpoint: string, body: Json, token: string): Pro
 test('over NATS: single requests, member subjects, batches, watches, inspections and drills', async () => {
   const before = await stateNow();
   for (const [who, token, expected] of callers) {
-    for (const { name: op, effect, route, request } of declarations) {
+    for (const declared of declarations) {
+      const { name: op, effect, request } = declared;
       if (expected === DENIED && FOR_USERS.has(op)) continue;
       for (const body of bodies[op] ?? []) {
-        const isAtAny = ['local', 'readIndex'].includes(route(request.readRequest(body as never) as never));
+        const isAtAny = ['local', 'readIndex'].includes(declared.route(request.readRequest(body as never) as never));
         const replies = await Promise.all([
           send(op, body, token),
           send(`member.${isAtAny ? follower : leader}.${op}`, body, token),
