@@ -127,7 +127,11 @@ export async function enableAuth(at: string | Caller, users: Readonly<Record<str
 /** The HTTP status, and the message of an error. */
 export async function postJson(endpoint: string, path: string, body: object, token?: string): Promise<string> {
   const headers = { connection: 'close', ...(token !== undefined && { authorization: token }) };
-  const response = await fetch(`http://${endpoint}/v3/${path}`, { method: 'POST', headers, body: JSON.stringify(body) });
+  const response = await fetch(`http://${endpoint}/v3/${path}`, {
+    method: 'POST',
+    headers,
+    body: JSON.stringify(body),
+  });
   const { message = 'ok' } = (await response.json()) as { readonly message?: string };
   return `${response.status} ${message}`;
 }

@@ -34,7 +34,14 @@ async function start(t: TestContext, flags: Readonly<Record<string, string>>) {
 
 async function statusOfJson(endpoint: string, headers: Readonly<Record<string, string>>): Promise<number | undefined> {
   const own = authority.issue('app', []);
-  const options = { method: 'POST', headers, agent: false, ca: authority.certificate, cert: own.certificate, key: own.key };
+  const options = {
+    method: 'POST',
+    headers,
+    agent: false,
+    ca: authority.certificate,
+    cert: own.certificate,
+    key: own.key,
+  };
   const call = request(`https://${endpoint}/v3/kv/put`, options).end(JSON.stringify({ key: key.toString('base64') }));
   const [response] = (await once(call, 'response')) as [IncomingMessage];
   return response.resume().statusCode;

@@ -64,7 +64,11 @@ test('enabling auth cancels running watchers, and calls without a token are told
 test('a new token holds at once at every endpoint, in each place that can carry it', () =>
   atEach(async (at) => {
     const { token = '' } = (await nobody.logIn('app')).metadata;
-    for (const metadata of [{ token }, { authorization: token }, { authorization: `Bearer ${token}`, hasleader: 'true' }])
+    for (const metadata of [
+      { token },
+      { authorization: token },
+      { authorization: `Bearer ${token}`, hasleader: 'true' },
+    ])
       assert.equal(await new Caller(at, metadata).outcome('Put', { key }), 'ok');
     assert.equal(await postJson(at, 'kv/range', jsonKey, token), '200 ok');
     assert.equal(await postJson(at, 'kv/put', jsonKey, `Bearer ${token}`), '200 ok');
@@ -96,15 +100,16 @@ test('B-86: health is open, the status needs a user, and administration needs ro
     for (const method of ['Status', 'Alarm', 'MemberList']) assert.equal(await roleless.at(at).outcome(method), 'ok');
     for (const method of ['Compact', 'Defragment', 'Hash', 'HashKV', 'UserList', 'AuthStatus', 'AuthDisable'])
       assert.equal(await app.at(at).outcome(method, { revision: 1 }), DENIED, method);
-    for (const action of ['ACTIVATE', 'DEACTIVATE']) assert.equal(await app.at(at).outcome('Alarm', { action }), DENIED);
+    for (const action of ['ACTIVATE', 'DEACTIVATE'])
+      assert.equal(await app.at(at).outcome('Alarm', { action }), DENIED);
     assert.equal(await root.at(at).outcome('Alarm', { action: 'DEACTIVATE' }), 'ok');
     await assert.rejects(app.at(at).open('Snapshot', {}).next(), { message: DENIED });
     const snapshot = root.at(at).open('Snapshot', {});
     await snapshot.next();
     snapshot.close();
   });
-  const { names, untilOutput, output } = served.cluster;
-  await untilOutput(() => names.some((name) => /kv\.compact.*app.*refused/.test(output(name))));
+  const { cluster } = served;
+  await cluster.untilOutput(() => cluster.names.some((name) => /kv\.compact.*app.*refused/.test(cluster.output(name))));
 });
 
 test('every page of a range stream is read as its caller', async () => {
@@ -132,7 +137,10 @@ test('watchers that share a stream to a member keep their own rights, and lose t
     for (const prefix of ['lent/', 'other/']) stream.send(watchOf(prefix));
     const [own, lent, refused] = [await stream.next(), await stream.next(), await stream.next()];
     const reason = reasonOf('PermissionDenied', 'permission denied');
-    assert.deepEqual([own.canceled, lent.canceled, refused.watch_id, refused.cancel_reason], [false, false, '-1', reason]);
+    assert.deepEqual(
+      [own.canceled, lent.canceled, refused.watch_id, refused.cancel_reason],
+      [false, false, '-1', reason],
+    );
     await root.call('RoleRevokePermission', { role: 'app', ...below('lent/') });
     await root.call('Put', { key: bytes('lent/a') });
     const lost = await stream.next();
@@ -183,26 +191,34 @@ test("a lease expires after root's password has changed, and auth was disabled a
   root = await nobody.logIn('root');
   await root.call('AuthDisable');
   await nobody.call('AuthEnable');
-  for (let events = 0; events < 2; ) events += (await stream.next()).events.length;
+  for (let events = 0; events < 2;) events += (await stream.next()).events.length;
   stream.close();
   assert.equal((await app.call('LeaseTimeToLive', { ID })).TTL, '-1');
 });
 
 test('hundreds of logins at once are all answered, beside other calls and without an election', async () => {
   const { leader } = await app.call('Status');
+  /** Those that find the queue full or wait too long try again, as clients do. */
+  const logIn = async (at: string, password: string): Promise<string> => {
+    const outcome = await postJson(at, 'auth/authenticate', { name: 'app', password });
+    return /too many requests|request timed out/.test(outcome) ? logIn(at, password) : outcome;
+  };
   const logins = Array.from({ length: 200 }, (_, at) =>
-    postJson(everywhere[at % 4] ?? '', 'auth/authenticate', { name: 'app', password: at % 3 ? passwordOf('app') : 'x' }),
+    logIn(everywhere[at % 4] ?? '', at % 3 ? passwordOf('app') : 'x'),
   );
   assert.equal(await app.outcome('Put', { key }), 'ok');
   for (const [at, outcome] of (await Promise.all(logins)).entries())
-    assert.match(outcome, at % 3 ? /^200 ok|too many requests/ : /^400 .*authentication failed|too many requests/);
+    assert.match(outcome, at % 3 ? /^200 ok/ : /^400 .*authentication failed/);
   assert.equal((await app.call('Status')).leader, leader);
 });
 
 test('no password or token is in an error or a log', async () => {
   const body = `{"name":"app","password":${passwordOf('app')}}`;
   const response = await fetch(`http://${nobody.endpoint}/v3/auth/authenticate`, { method: 'POST', body });
-  const { names, output } = served.cluster;
+  const logs = served.cluster.names.map((name) => served.cluster.output(name));
   assert.equal(response.status, 400);
-  assert.doesNotMatch([await response.text(), ...names.map(output), ...gateway.said].join('\n'), /app-sec|-secret|q1\.p/);
+  assert.doesNotMatch(
+    [await response.text(), ...logs, ...gateway.said].join('\n'),
+    /app-sec|-secret|q1\.p/,
+  );
 });

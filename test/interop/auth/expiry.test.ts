@@ -34,7 +34,10 @@ test('a token ends only when it is unused', async (t) => {
       await Promise.all([events.next(), renewals.next()]);
       const name = bytes(`app/lock/${at.endpoint}`);
       const held = await keeper.call('Lock', { name, lease: ID });
-      const locked = (await logIn('locker')).outcome('Lock', { name, lease: (await keeper.call('LeaseGrant', { TTL: 600 })).ID });
+      const locked = (await logIn('locker')).outcome('Lock', {
+        name,
+        lease: (await keeper.call('LeaseGrant', { TTL: 600 })).ID,
+      });
       return { idle, reader: await logIn('reader'), watcher, ID, held, events, renewals, locked };
     }),
   );

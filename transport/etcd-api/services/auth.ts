@@ -1,5 +1,5 @@
 /** etcd's Auth service: users, roles and logins. */
-import { errorOf, QuorateError } from '../../../machines/common/api/errors.js';
+import { detailedError, errorOf, QuorateError } from '../../../machines/common/api/errors.js';
 import type { CallerChecks } from '../auth/caller-checks.js';
 import type { Service, UnaryMethod } from '../service-types.js';
 import { type ServiceContext, withoutDetails } from '../service-context.js';
@@ -8,12 +8,18 @@ import { declaredMethods } from './declared-methods.js';
 /** etcd's auth revision before any user or role is changed. */
 const UNCHANGED = 1;
 
-/** The leader runs a version without users. */
-const isUnknownOperation = (error: unknown): boolean =>
-  error instanceof QuorateError && error.message.includes('unknown op "');
+const OLD_LEADER = 'the leader runs a version that has no users and roles: upgrade every member';
+
+/** A leader of an earlier version only says that it does not know the operation. */
+function explainOldLeader(error: unknown): never {
+  const isUnknown = error instanceof QuorateError && error.message.includes('unknown op "');
+  throw isUnknown ? detailedError('NotCapable', OLD_LEADER) : error;
+}
 
 export function authService(context: ServiceContext, checks: CallerChecks): Service {
-  const declared = declaredMethods(withoutDetails(context), 'Auth');
+  const plain = withoutDetails(context);
+  const request: ServiceContext['request'] = (...call) => plain.request(...call).catch(explainOldLeader);
+  const declared = declaredMethods({ ...context, request }, 'Auth');
   const Authenticate: UnaryMethod = async (message, caller) => {
     // A client that brings a name and a password learns that none is wanted, and goes on without.
     if (await checks.isOpenToAll(caller)) throw errorOf('AuthNotEnabled');
@@ -21,7 +27,7 @@ export function authService(context: ServiceContext, checks: CallerChecks): Serv
   };
   const AuthStatus: UnaryMethod = (message, caller) =>
     (declared['AuthStatus'] as UnaryMethod)(message, caller).catch((error: unknown) => {
-      if (!isUnknownOperation(error)) throw error;
+      if (!(error instanceof QuorateError) || !error.message.endsWith(OLD_LEADER)) throw error;
       return { header: context.header(context.latest.header), authRevision: UNCHANGED };
     });
   return { name: 'etcdserverpb.Auth', unary: { ...declared, Authenticate, AuthStatus }, streams: {} };
