@@ -166,10 +166,8 @@ describe('the examples run as they stand', () => {
       if (status === 501 && !missing.includes(method)) missing.push(method);
     }
     const row = (service: string): string => new RegExp(`^\\| ${service} \\| (.*) \\|$`, 'm').exec(etcdApi)?.[1] ?? '';
-    const named = [row('Cluster'), row('Maintenance')].join(', ').match(/[A-Z]\w+/g) ?? [];
-    const unbuilt = missing.filter((method) => !/^(Auth|User|Role)/.test(method));
-    assert.deepEqual([...named].sort(), unbuilt.sort());
-    assert.ok(missing.includes('AuthEnable') && !missing.includes('AuthStatus') && !missing.includes('Authenticate'));
+    const named = ['Cluster', 'Auth', 'Maintenance'].flatMap((service) => row(service).match(/[A-Z]\w+/g) ?? []);
+    assert.deepEqual(named.sort(), missing.sort());
   });
 
   /** The document's TypeScript, one block after the other, as one program. */

@@ -217,8 +217,5 @@ test('no password or token is in an error or a log', async () => {
   const response = await fetch(`http://${nobody.endpoint}/v3/auth/authenticate`, { method: 'POST', body });
   const logs = served.cluster.names.map((name) => served.cluster.output(name));
   assert.equal(response.status, 400);
-  assert.doesNotMatch(
-    [await response.text(), ...logs, ...gateway.said].join('\n'),
-    /app-sec|-secret|q1\.p/,
-  );
+  assert.doesNotMatch([await response.text(), ...logs, ...gateway.said].join('\n'), /app-sec|-secret|q1\.p/);
 });
