@@ -34,8 +34,8 @@ export async function benchAuth(options: BenchOptions): Promise<string> {
       '| calls a second | without authentication | with it | ratio, median of the turns |\n|---|--:|--:|--:|',
       ...rows,
       `\nA check for a user with ${ROLES} roles of ${RANGES} ranges each: ${measureCheck_us().toFixed(2)} µs.`,
-      `${LOGINS} logins at once, right: ${await logInAtOnce(root, servers, USER.userPassword)}`,
-      `${LOGINS} logins at once, wrong: ${await logInAtOnce(root, servers, 'wrong')}\n`,
+      `${LOGINS} logins at once, right: ${await logInAtOnce(root, servers, () => USER.userPassword)}`,
+      `${LOGINS} logins at once, wrong: ${await logInAtOnce(root, servers, (login) => `wrong ${login}`)}\n`,
     ].join('\n');
   } finally {
     await root.close();
@@ -100,7 +100,11 @@ function measureCheck_us(): number {
 }
 
 /** Another caller puts meanwhile, and for as long afterwards. */
-async function logInAtOnce(root: Client, servers: readonly string[], password: string): Promise<string> {
+async function logInAtOnce(
+  root: Client,
+  servers: readonly string[],
+  passwordOf: (login: number) => string,
+): Promise<string> {
   const client = await connect({ servers, clusterName: 'bench', timeoutMs: 120_000 });
   const putUntil = async (isOver: () => boolean): Promise<string> => {
     const taken_ms: number[] = [];
@@ -119,7 +123,7 @@ async function logInAtOnce(root: Client, servers: readonly string[], password: s
     open--;
   };
   for (let login = 0; login < LOGINS; login++) {
-    client.auth.authenticate(USER.username, password).then(
+    client.auth.authenticate(USER.username, passwordOf(login)).then(
       () => count('logged in'),
       (error: unknown) => count(error instanceof QuorateError ? error.message : String(error)),
     );
