@@ -11,10 +11,13 @@ export interface Span {
 /** After every key of bytes. */
 const AFTER_ALL = '\u{ffff}';
 
+/** Spreading the bytes takes six times as long. */
+const charactersOf = (bytes: Uint8Array): string => Reflect.apply(String.fromCharCode, null, bytes) as string;
+
 export function toName(bytes: Uint8Array): string {
-  if (bytes.length < 1024) return String.fromCharCode(...bytes);
+  if (bytes.length < 1024) return charactersOf(bytes);
   const parts: string[] = [];
-  for (let at = 0; at < bytes.length; at += 1024) parts.push(String.fromCharCode(...bytes.subarray(at, at + 1024)));
+  for (let at = 0; at < bytes.length; at += 1024) parts.push(charactersOf(bytes.subarray(at, at + 1024)));
   return parts.join('');
 }
 

@@ -4,19 +4,20 @@
  */
 import { isError } from '../../../machines/common/api/errors.js';
 import { ANONYMOUS } from '../../../machines/common/api/principal.js';
-import { limits } from '../../../machines/common/limits.js';
 import type { ServiceContext } from '../service-context.js';
 import type { Caller } from '../service-types.js';
-import { refusalFor } from './refusals.js';
+import { isRefusal, refusalFor } from './refusals.js';
 
 export interface CallerChecks {
   /** True if auth is disabled. False if it is enabled, or has been. */
   isOpenToAll(caller: Caller): Promise<boolean>;
+  /** For a status, which is open to all over NATS. It is needed most when no member can say who is a user. */
   requireUser(caller: Caller): Promise<void>;
   requireRoot(caller: Caller): Promise<void>;
 }
 
 const LIST = { op: 'cluster.list', body: { linearizable: false } } as const;
+const USER_CHECK_MS = 2_000;
 
 export function callerChecks(context: ServiceContext): CallerChecks {
   let wasEnabled = false;
@@ -32,9 +33,9 @@ export function callerChecks(context: ServiceContext): CallerChecks {
   };
   /** Names no member, so that another one answers for a node that is still joining. */
   const requireUser = async ({ principal, remaining_ms }: Caller): Promise<void> => {
-    const timeout_ms = Math.max(1, Math.min(limits.request_timeout_ms, remaining_ms));
+    const timeout_ms = Math.max(1, Math.min(USER_CHECK_MS, Math.floor(remaining_ms / 2)));
     await context.cluster.request(LIST, { principal, timeout_ms }).catch((error: unknown) => {
-      throw refusalFor(principal, error);
+      if (isRefusal(error)) throw refusalFor(principal, error);
     });
   };
   return {

@@ -5,6 +5,8 @@ import type { Request } from '../../ports/client-api.js';
 
 const REFUSALS = ['PermissionDenied', 'UserEmpty', 'InvalidAuthToken'] as const;
 
+export const isRefusal = (error: unknown): boolean => REFUSALS.some((name) => isError(error, name));
+
 export function refusalFor(principal: Principal, error: unknown): unknown {
   if (!isError(error, 'UserEmpty') && !isError(error, 'InvalidAuthToken')) return error;
   // [safety] etcd's clients would log in and send the write again under a new id, so it could be applied twice.
@@ -21,6 +23,4 @@ export const refusalOfRequest = (request: Request, principal: Principal, error: 
 
 /** Clients compare the whole text of a refusal, which is Go's for a gRPC error. */
 export const cancelReason = (error: QuorateError): string =>
-  REFUSALS.some((name) => isError(error, name))
-    ? `rpc error: code = ${error.code} desc = ${error.message}`
-    : error.message;
+  isRefusal(error) ? `rpc error: code = ${error.code} desc = ${error.message}` : error.message;

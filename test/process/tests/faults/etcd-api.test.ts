@@ -85,6 +85,8 @@ test('without a quorum calls end in time, require-leader calls fail at once, and
   const [code, text] = await outcomeOf(session.say(PUT, put()));
   assert.equal(code, status.UNAVAILABLE, text);
   assert.match(text, /^etcdserver: (no leader|request timed out)/);
+  const ownStatus = await fetch(`${urlOf('n3')}/v3/maintenance/status`, { method: 'POST', body: '{}' });
+  assert.equal(ownStatus.status, 200, 'a status needs nobody to check its caller');
   assert.equal(await firstPutAt('n3', 'before'), 'kept');
   await Promise.all([cluster.start('n1'), cluster.start('n2')]);
   await client.put('w1').value('back');
