@@ -340,6 +340,28 @@ test('over JSON', async () => {
   }
 });
 
+test('a text with half of a surrogate pair is refused, and ends no member', async () => {
+  const before = await stateNow();
+  for (const half of ['\ud800', `${'x'.repeat(300)}\udc00`]) {
+    const urls = [`http://n9:2380/${half}`];
+    for (const [op, body, path, json] of [
+      ['auth.userdelete', { name: half }, 'auth/user/delete', { name: half }],
+      ['auth.usergrantrole', { user: 'owner', role: half }, 'auth/user/grant', { user: 'owner', role: half }],
+      ['auth.roleadd', { name: half }, 'auth/role/add', { name: half }],
+      ['auth.authenticate', { name: half, password: half }, 'auth/authenticate', { name: half, password: half }],
+      ['cluster.add', { peer_urls: urls, is_learner: true }, 'cluster/member/add', { peerURLs: urls, isLearner: true }],
+    ] as const) {
+      assert.doesNotMatch((await send(op, body, root)).error?.message ?? 'internal', /internal/i, op);
+      for (const port of ports) {
+        const request = { method: 'POST', body: JSON.stringify(json), headers: { authorization: root } };
+        const reply = await fetch(`http://127.0.0.1:${port}/v3/${path}`, request);
+        assert.ok([400, 412].includes(reply.status), `${path}: ${await reply.text()}`);
+      }
+    }
+  }
+  assert.deepEqual(await stateNow(), before);
+});
+
 test('the owner of the keys may do what the others could not', async () => {
   for (const op of [
     'kv.range',
@@ -441,6 +463,8 @@ test('no password, hash or token is in a log, an error, a statistic or an inspec
   ] as const) {
     seen.push(JSON.stringify((await send(op, body, root)).error ?? ''));
   }
+  const mistyped = { method: 'POST', body: JSON.stringify({ name: 'typed', password: [secret] }) };
+  seen.push(await (await fetch(`http://127.0.0.1:${portOf(follower)}/v3/auth/authenticate`, mistyped)).text());
   await must('auth.renew', {}, await login('typed'));
   const frames = seen.length;
   while (seen.length < frames + 9) await nats.flush();

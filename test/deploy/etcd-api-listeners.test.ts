@@ -100,9 +100,9 @@ describe('taken', () => {
   test('loopback needs nothing', () => {
     const read = values(url('http://127.0.0.1:2379,http://localhost:23790/,http://[::1]:2379'));
     assert.deepEqual(etcdApiListeners(read), [
-      { url: 'http://127.0.0.1:2379', host: '127.0.0.1', port: 2379, tls: null },
-      { url: 'http://localhost:23790', host: 'localhost', port: 23790, tls: null },
-      { url: 'http://[::1]:2379', host: '::1', port: 2379, tls: null },
+      { url: 'http://127.0.0.1:2379', host: '127.0.0.1', port: 2379, tls: null, namesUser: false },
+      { url: 'http://localhost:23790', host: 'localhost', port: 23790, tls: null, namesUser: false },
+      { url: 'http://[::1]:2379', host: '::1', port: 2379, tls: null, namesUser: false },
     ]);
     assert.deepEqual(advertisedUrls(read), ['http://127.0.0.1:2379', 'http://localhost:23790', 'http://[::1]:2379']);
     assert.deepEqual(openToOthers(etcdApiListeners(read) ?? []), []);

@@ -37,8 +37,11 @@ export function bytes(value: unknown, what: string): Uint8Array {
   return refuse(what, 'bytes', value);
 }
 
+/** [safety] JSON can carry half of a surrogate pair, but UTF-8 cannot: once stored, it could not be read back. */
+export const isText = (value: unknown): value is string => typeof value === 'string' && !/\p{Surrogate}/u.test(value);
+
 export function text(value: unknown, what: string): string {
-  if (typeof value === 'string') return value;
+  if (isText(value)) return value;
   return refuse(what, 'text', value);
 }
 

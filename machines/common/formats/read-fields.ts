@@ -1,10 +1,10 @@
 /** Reads typed fields from a decoded JSON or MessagePack map. Errors name the field, its value and the right type. */
 import { EMPTY, fromText } from '../base/bytes.js';
 import { badRequest, type QuorateError } from '../api/errors.js';
+import { isText } from './decode-checks.js';
 import type { Fields, Value } from './msgpack-decode.js';
 
 const EMPTY_MAP: Fields = {};
-const SURROGATE = /\p{Surrogate}/u;
 
 export const isMap = (value: Value | undefined): value is Fields =>
   typeof value === 'object' && value !== null && !Array.isArray(value) && !(value instanceof Uint8Array);
@@ -30,7 +30,7 @@ export function readBytes(what: string, fields: Fields, name: string): Uint8Arra
   const value = fields[name];
   if (value instanceof Uint8Array) return value;
   if (value === undefined || value === null) return EMPTY;
-  if (typeof value === 'string' && !SURROGATE.test(value)) return fromText(value);
+  if (isText(value)) return fromText(value);
   const base64 = isMap(value) && Object.keys(value).length === 1 ? value['base64'] : undefined;
   if (typeof base64 !== 'string') throw wrongType(what, name, value, 'a UTF-8 string, {"base64":"…"}, or bin');
   try {
@@ -79,9 +79,9 @@ export function readFlag(what: string, fields: Fields, name: string): boolean {
 
 export function readText(what: string, fields: Fields, name: string): string {
   const value = fields[name];
-  if (typeof value === 'string') return value;
+  if (isText(value)) return value;
   if (value === undefined || value === null) return '';
-  throw wrongType(what, name, value, 'a string');
+  throw wrongType(what, name, value, typeof value === 'string' ? 'a UTF-8 string' : 'a string');
 }
 
 /** One of `words`; the first is the default. */
@@ -105,7 +105,7 @@ export function readList(what: string, fields: Fields, name: string): readonly V
 }
 
 export const readTexts = (what: string, fields: Fields, name: string): string[] =>
-  readList(what, fields, name).map((text) => (typeof text === 'string' ? text : describe(text)));
+  readList(what, fields, name).map((text) => (isText(text) ? text : describe(text)));
 
 /** [safety] Errors reach logs and statistics, so they never repeat the values of these fields. */
 export const SECRET_FIELD = /password|token/i;

@@ -2,7 +2,9 @@
 import protobuf from 'protobufjs';
 import { badRequest, errorOf } from '../../../machines/common/api/errors.js';
 import { limits } from '../../../machines/common/limits.js';
+import { isText } from '../../../machines/common/formats/decode-checks.js';
 import type { Value } from '../../../machines/common/formats/msgpack-decode.js';
+import { SECRET_FIELD } from '../../../machines/common/formats/read-fields.js';
 import { LongList } from '../../wire/long-lists.js';
 import { fromId, type Int64, readWhole, toId } from '../int64.js';
 import { isLargeValue } from '../long-responses.js';
@@ -71,7 +73,7 @@ function readValue(field: Field, value: unknown, at: string, depth: number): unk
       if (typeof value === 'boolean') return value;
       throw wrong(at, value, 'true or false');
     case 'string':
-      if (typeof value === 'string') return value;
+      if (isText(value)) return value;
       throw wrong(at, value, 'text');
     default:
       return readInteger(field, value, at);
@@ -121,7 +123,7 @@ const wrong = (at: string, value: unknown, takes: string) => {
   let parts = 0;
   const shown = (_: string, part: unknown): unknown =>
     parts++ > SHOWN_MAX ? null : typeof part === 'bigint' ? String(part) : part;
-  const given = JSON.stringify(value, shown).slice(0, SHOWN_MAX);
+  const given = SECRET_FIELD.test(at) ? 'something else' : JSON.stringify(value, shown).slice(0, SHOWN_MAX);
   return badRequest(at === '' ? `${given} given; it must be ${takes}` : `${at} is ${given}; it must be ${takes}`);
 };
 
