@@ -51,6 +51,8 @@ export interface ClientLink {
   stream(subject: string, body: Uint8Array, headers: ReadonlyMap<string, string>, handlers: StreamHandlers): LinkStream;
   /** Sends a message that expects no answer. False: it was not sent. */
   publish(subject: string, body: Uint8Array, headers?: ReadonlyMap<string, string>): boolean;
+  /** An expected answer is missing: checks the server, and dials another if it is silent for 500 ms. */
+  suspect?(): void;
   close(): Promise<void>;
 }
 
