@@ -48,6 +48,9 @@ export interface Call {
 export interface Attempt {
   readonly queue: SendQueue;
   readonly calls: readonly Call[];
+  readonly subject: string;
+  /** The highest term that the client knew when it was sent. 0: none. */
+  term: number;
   /** The member it was addressed to. */
   readonly member: string | undefined;
   /** `Login.completed` when it was sent. */

@@ -34,6 +34,7 @@ function resetConnection(state: ConnectionState): void {
   state.clusterHeader = '';
   if (state.login !== null) state.login.principal.token = '';
   state.highestIndex = 0;
+  state.term = 0;
   state.indexSeen_ms = -Infinity;
   for (const call of state.calls.values()) fail(state, call, replacedError(call));
   forgetMembers(state.members);

@@ -8,6 +8,7 @@ import type { Request } from '../../transport/ports/client-api.js';
 import type { RequestOptions, Succeeded } from './call.js';
 import { checkReplaced } from './cluster-replacement.js';
 import { type Destination, unbatchedDestination } from './destination.js';
+import { lateAnswerCheck } from './late-answers.js';
 import { leaderLossCheck } from './leaderless.js';
 import { logIn } from './login.js';
 import { resendOverdue } from './receive.js';
@@ -78,11 +79,11 @@ async function dialled(parts: ConnectionParts): Promise<Connection> {
     sweepScheduled = false;
     observe();
     sweep(state);
-    if (state.publishing) checkLeaderLoss(state.clock.now_ms());
+    if (state.publishing) for (const check of checks) check(state.clock.now_ms());
     scheduleSweep();
   };
   const state = newConnectionState({ ...parts, wake, scheduleSweep });
-  const checkLeaderLoss = leaderLossCheck(state);
+  const checks = [lateAnswerCheck(state), leaderLossCheck(state)];
   const actor = createActor(
     connectionMachine.provide({
       actions: {

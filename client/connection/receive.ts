@@ -11,7 +11,7 @@ import { refusalIn } from './large-request.js';
 import { logIn, mayLogInAgain } from './login.js';
 import { markSilent, nextMember } from './members.js';
 import { deniedError, isForeign, isOutcome, outcomeError, refusedUnsent } from './retry-policy.js';
-import { backOff, noteAnswered, resetBackoff } from './send-queue.js';
+import { backOff, noteAnswered, resetBackoff, stopAwaiting } from './send-queue.js';
 import { type ConnectionState, fail, noteAnswer, pinCluster, sendQueueTo, sendAgain, succeed } from './state.js';
 import { errorFor, needsLogin } from './tokens.js';
 
@@ -136,7 +136,35 @@ export function endAttempt(state: ConnectionState, attempt: Attempt, error: unkn
     noteFailure(state, attempt);
     sendAgain(state, call);
   }
+  if (reason === 'noResponders') repeatSentTo(state, attempt.subject, attempt.sent_ms);
   if (!state.closed) state.wake();
+}
+
+/** A message that left at `sent_ms` found nobody on this subject, so whoever took the earlier ones may be gone. */
+export function repeatSentTo(state: ConnectionState, subject: string, sent_ms: number): void {
+  for (const attempt of state.attempts.values())
+    if (attempt.subject === subject && attempt.sent_ms < sent_ms && mayProbe(attempt)) {
+      if (attempt.member !== undefined) markSilent(state.members, attempt.member, state.clock.now_ms());
+      repeatAttempt(state, attempt);
+    }
+}
+
+/**
+ * Resends the open calls of an attempt without a pause. [safety] They keep their request ids, and the attempt still
+ * counts as possibly delivered: it was another message that found nobody.
+ */
+export function repeatAttempt(state: ConnectionState, attempt: Attempt): void {
+  attempt.failureNoted = true;
+  stopAwaiting(attempt);
+  for (const call of attempt.calls) if (call.attempt === attempt) sendAgain(state, call);
+  state.wake();
+}
+
+/** It has open calls, and its subject takes reads. A probe goes there too, and so needs no further NATS permission. */
+export function mayProbe(attempt: Attempt): boolean {
+  const { destination } = attempt.queue;
+  if (destination.type === 'single' && destination.op !== 'kv.range') return false;
+  return attempt.calls.some((call) => call.attempt === attempt);
 }
 
 /** A read-only NATS user may not send batches, since they can carry writes. Its reads are then sent one by one. */

@@ -19,6 +19,9 @@ const SLOW_MIN_MS = 10;
 const SLOW_MAX_MS = 100;
 /** "No responders" comes at once and costs a node nothing, so retries are frequent and find a new leader quickly. */
 const UNSERVED_WAIT_LAST_MS = 30;
+/** A leader whose process has ended is replaced within these retries. Each leaves at the connection's next sweep. */
+const QUICK_RETRIES = 30;
+const QUICK_WAIT_MS = 4;
 
 export const newSendQueue = (destination: Destination): SendQueue => ({
   destination,
@@ -66,9 +69,15 @@ export function noteAnswered(attempt: Attempt, now_ms: number): void {
   attempt.queue.answered_in_ms = now_ms - attempt.sent_ms;
 }
 
+/** The next message need not wait for an answer to this attempt. */
+export function stopAwaiting(attempt: Attempt): void {
+  attempt.queue.unanswered = attempt.queue.unanswered.filter((each) => each !== attempt);
+}
+
 /** Exponential backoff with jitter. */
 export function backOff(queue: SendQueue, now_ms: number, random: Random): void {
-  const last = queue.unserved ? UNSERVED_WAIT_LAST_MS : WAIT_LAST_MS;
+  const unserved_ms = queue.failures < QUICK_RETRIES ? QUICK_WAIT_MS : UNSERVED_WAIT_LAST_MS;
+  const last = queue.unserved ? unserved_ms : WAIT_LAST_MS;
   const wait = Math.min(last, WAIT_FIRST_MS * 2 ** Math.min(queue.failures, 10));
   queue.failures++;
   queue.notBefore_ms = now_ms + wait / 2 + random.below(0, Math.ceil(wait / 2) + 1);

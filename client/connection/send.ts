@@ -121,6 +121,8 @@ function sendBatch(state: ConnectionState, queue: SendQueue, calls: readonly Cal
   const attempt: Attempt = {
     queue,
     calls,
+    subject: subjectOf(state.cluster, queue.destination, member),
+    term: state.term,
     member,
     logins: state.login?.completed ?? 0,
     sent_ms: now_ms,
@@ -156,11 +158,10 @@ function transmit(
   timeout_ms: number,
 ): Promise<void> {
   const { link } = state;
-  const { queue, member } = attempt;
+  const { queue, subject } = attempt;
   const onAnswer = (message: LinkMessage) => receive(state, attempt, message);
   const send = (last: Outgoing): Promise<void> =>
     link.requestMany(last.subject, last.body, last.headers, timeout_ms, onAnswer, () => receivePart(state, attempt));
-  const subject = subjectOf(state.cluster, queue.destination, member);
   const request = { subject, body, headers: headers(state, token, timeout_ms) };
   if (body.length <= wholeBytes(link)) return send(request);
   queue.inPieces = attempt;

@@ -85,6 +85,8 @@ export interface ConnectionState {
   /** The highest log index any answer showed, and when the leader last showed one. */
   highestIndex: number;
   indexSeen_ms: number;
+  /** The highest term any answer showed. */
+  term: number;
   held_bytes: number;
   inFlight: number;
   in_flight_bytes: number;
@@ -144,6 +146,7 @@ export const newConnectionState = ({ credentials, ...parts }: ConnectionParts): 
   onReplaced: new Set(),
   highestIndex: 0,
   indexSeen_ms: -Infinity,
+  term: 0,
   held_bytes: 0,
   inFlight: 0,
   in_flight_bytes: 0,
@@ -158,10 +161,15 @@ export function pinCluster(state: ConnectionState, cluster: ClusterId): bigint {
 }
 
 /** Later answers must not be older than this one. `isCurrent`: it came from the leader, or by a read index. */
-export function noteAnswer(state: ConnectionState, { raft_index }: Header, isCurrent: boolean): void {
+export function noteAnswer(state: ConnectionState, header: Header, isCurrent: boolean): void {
   state.refused = null;
-  if (raft_index > state.highestIndex) state.highestIndex = raft_index;
+  if (header.raft_index > state.highestIndex) state.highestIndex = header.raft_index;
   if (isCurrent) state.indexSeen_ms = state.clock.now_ms();
+  noteTerm(state, header);
+}
+
+export function noteTerm(state: ConnectionState, { raft_term }: Header): void {
+  if (raft_term > state.term) state.term = raft_term;
 }
 
 export function sendQueueTo(state: ConnectionState, destination: Destination): SendQueue {

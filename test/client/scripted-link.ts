@@ -12,6 +12,7 @@ import { encodeWatchMessage } from '../../transport/wire/watch-responses.js';
 import { decodeOpening, decodeWatchRequest } from '../../transport/wire/watch-requests.js';
 
 const CLUSTER = 0xc0ffeen as ClusterId;
+export const TERM = 2;
 
 /** One message of the client. */
 export interface Sent {
@@ -49,6 +50,10 @@ export interface ScriptedLink extends ClientLink {
   leaderless: boolean;
   /** That member had one since it started. */
   leader_lost: boolean;
+  /** The subjects of the probes for late answers. */
+  readonly probed: string[];
+  /** What a probe gets: an answer of this term, or this failure. */
+  probesGet: number | LinkError['reason'];
   /** Called with each message; without it, messages just pile up in `sent`. */
   onSent: ((sent: Sent) => void) | undefined;
 }
@@ -59,7 +64,7 @@ const headerNow = (cluster = CLUSTER) => ({
   cluster_id: cluster,
   member_id: memberId(1n),
   revision: 5,
-  raft_term: 2,
+  raft_term: TERM,
   raft_index: ++index,
 });
 
@@ -132,10 +137,13 @@ export function scriptedLink(): ScriptedLink {
     opened: [],
     leaderless: false,
     leader_lost: true,
+    probed: [],
+    probesGet: TERM,
     onSent: undefined,
     closed: () => closed,
     request: async (subject, sent, headers) => {
       if (headers.has(headerNames.requestBytes)) return refuseAnnouncement(sent);
+      if (headers.has(headerNames.timeoutMs)) return answerProbe(link, subject, sent);
       if (!link.leaderless) throw new LinkError('noResponders', `nobody serves ${subject}`);
       const status = { ...leaderlessStatus, leader_lost: link.leader_lost };
       const result = { op: 'maintenance.status', body: status } as const;
@@ -174,6 +182,17 @@ export function scriptedLink(): ScriptedLink {
     },
   };
   return link;
+}
+
+function answerProbe({ probed, probesGet }: ScriptedLink, subject: string, sent: Uint8Array): LinkMessage {
+  probed.push(subject);
+  if (typeof probesGet === 'string') throw new LinkError(probesGet, probesGet);
+  const [item] = subject.includes('.batch') ? decodeBatch(sent).items : [];
+  if (item !== undefined && 'error' in item) throw item.error;
+  const read = okAnswer(item?.request ?? decodeRequest('kv.range', sent).request);
+  const answer = { ...read, header: { ...headerNow(), raft_term: probesGet } };
+  const [batch] = encodeBatchAnswers([{ number: 0, answer }], true, 'msgpack', 1 << 20);
+  return { body: (item && batch) ?? encodeAnswer(answer, 'msgpack').body, headers: new Map(), subject };
 }
 
 /** As a member of a version without pieces does: it reads the announcement as a batch. */
