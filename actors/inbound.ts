@@ -83,6 +83,7 @@ const counted = (reason: string, times: number): Record<string, unknown> =>
 
 export const peerHandlers = (inbound: InboundHandlers): PeerHandlers => ({
   message: (message) => inbound.peers?.message(message),
+  noResponders: (number) => inbound.peers?.noResponders?.(number),
   bootstrap: (from, message) => inbound.peers?.bootstrap(from, message),
   membership: (from, message) => inbound.peers?.membership?.(from, message),
   wrongKey: (of) => inbound.peers?.wrongKey?.(of),

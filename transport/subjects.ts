@@ -136,7 +136,7 @@ export const hashesSubject = (cluster: string, id: MemberId): string => `_quorat
 export const backupsSubject = (cluster: string, id: MemberId): string => `_quorate.${cluster}.backups.${hex16(id)}`;
 
 /** A connection sends itself a message here to check that it works. */
-export const probeSubject = (cluster: string, id: MemberId, what: Channel | 'door', nonce: string): string =>
+export const probeSubject = (cluster: string, id: MemberId, what: Channel | 'door' | 'leader', nonce: string): string =>
   `_quorate.${cluster}.probe.${hex16(id)}.${what}.${nonce}`;
 
 /* ---- answers --------------------------------------------------------------------------------------------------- */

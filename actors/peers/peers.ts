@@ -15,7 +15,8 @@ import { newerFormatError, supersededError, logDroppedFrames, logUnknownMembers 
 import { linkChanged, type InboundHandlers } from '../inbound.js';
 import { failIn, post, type System } from '../dispatch.js';
 import type { PeersMessage } from './messages.js';
-import { nameOf, logRoleChanges } from './role-log.js';
+import { LeaderProbe } from './leader-probe.js';
+import { nameOf, logRoleChanges, reasonOf } from './role-log.js';
 import { holdNotices, type Notices, type Outgoing, WaitingReports, WATCHING } from './commit-notices.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import { findMember } from '../../machines/common/api/members.js';
@@ -49,6 +50,7 @@ export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, inp
     if (leaving.length > 0) ports.peers.send(leaving);
   };
   const waiting = new WaitingReports(input.self.member.id, ports.clock);
+  const leaderProbe = new LeaderProbe(ports.clock, ports.peers, settings, (event) => post(system, 'raft', event));
 
   const clientUrls = gossipClientUrls({
     ...input,
@@ -59,7 +61,7 @@ export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, inp
   });
 
   ports.peers.join(cluster, known.configuration);
-  inbound.peers = handlersOf(input, system, known, clientUrls, notices);
+  inbound.peers = handlersOf(input, system, known, { clientUrls, notices, leaderProbe });
 
   receive((message) => {
     switch (message.type) {
@@ -69,6 +71,7 @@ export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, inp
         return send(waiting.take());
       case 'reportStatus':
         waiting.statusChanged(message);
+        leaderProbe.statusChanged(message);
         if (message.configuration !== known.configuration) {
           known.configuration = message.configuration;
           ports.peers.join(cluster, known.configuration);
@@ -76,13 +79,14 @@ export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, inp
         hadLeader ||= message.leader !== null;
         clientUrls.statusChanged(known.configuration, message.leader);
         logRole(message);
-        return logLeader(message, known.configuration);
+        return logLeader(message);
       case 'removed':
         known.removed = new Set(message.ids);
         return;
       case 'tick':
         inbound.refused.tick();
         clientUrls.tick(message.now_ms);
+        leaderProbe.tick(message.now_ms);
         if (ticks++ % settings.heartbeat_ticks !== 0) return;
         ports.peers.probe();
         if (!hadLeader) post(system, 'raft', { type: 'discoverLeader' });
@@ -92,6 +96,7 @@ export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, inp
   return () => {
     inbound.peers = null;
     notices.close();
+    leaderProbe.close();
   };
 });
 
@@ -99,8 +104,7 @@ function handlersOf(
   input: PeersInput,
   system: System,
   known: KnownMembers,
-  clientUrls: ClientUrls,
-  notices: Notices,
+  { clientUrls, notices, leaderProbe }: { clientUrls: ClientUrls; notices: Notices; leaderProbe: LeaderProbe },
 ): Omit<PeerHandlers, 'refused'> {
   const { ports, self } = input;
   const logDropped = logDroppedFrames(ports, self.member.name);
@@ -110,9 +114,11 @@ function handlersOf(
     message: (message) => {
       // [safety] A removed member disturbs nobody, whatever its term.
       if (known.removed.has(message.from)) return;
+      leaderProbe.received(message);
       if (message.type === 'readIndex' && message.id === WATCHING) notices.markWatching(message.from);
       else if (hasCapacity(message)) post(system, 'raft', message);
     },
+    noResponders: (number) => leaderProbe.noResponders(number),
     bootstrap: (from, message) => {
       if (message.type !== 'birth.asked') return;
       logUnknown(known.configuration, from);
@@ -152,10 +158,12 @@ const requestPiece = (system: System, from: Member['id'], id: string, number: nu
 /** Logs each change of leader. */
 function logLeaderChanges({ logger }: NodePorts) {
   let leader: MemberId | null = null;
-  return ({ leader: current, term, role }: EffectOf<'reportStatus'>, configuration: Configuration): void => {
+  return (status: EffectOf<'reportStatus'>): void => {
+    const { leader: current, term, role, cause, configuration } = status;
     if (current === leader) return;
     leader = current;
-    if (current === null) return logger.warn('no leader is heard', { term, role });
+    const why = cause.why === 'leaderGone' && { why: reasonOf(status) };
+    if (current === null) return logger.warn('no leader is heard', { term, role, ...why });
     const name = nameOf(current, configuration);
     logger.info(role === 'leader' ? 'this member leads' : 'a leader is heard', { leader: name, term });
   };

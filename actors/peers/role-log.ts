@@ -8,6 +8,7 @@ const reasons: Readonly<Record<Cause['why'], (by: string) => string>> = {
   started: () => 'it started',
   electionTimeout: () => 'election timeout',
   noLeader: () => 'no member knows a leader',
+  leaderGone: () => "the leader's connection closed",
   preVoteWon: () => 'a quorum would vote for it',
   electionWon: () => 'a quorum voted for it',
   electionLost: () => 'a quorum refused its vote',
@@ -21,16 +22,19 @@ const reasons: Readonly<Record<Cause['why'], (by: string) => string>> = {
   removalCommitted: () => 'its removal from the cluster is committed',
 };
 
+export const reasonOf = ({ cause, configuration }: EffectOf<'reportStatus'>): string =>
+  reasons[cause.why](cause.by === null ? '' : nameOf(cause.by, configuration));
+
 export const nameOf = (member: MemberId, { voters, learners }: Configuration): string =>
   [...voters, ...learners].find(({ id }) => id === member)?.name || hex16(member);
 
 export function logRoleChanges({ logger }: Pick<NodePorts, 'logger'>) {
   let role: Role | null = null;
-  return ({ role: to, term, cause, configuration }: EffectOf<'reportStatus'>): void => {
+  return (status: EffectOf<'reportStatus'>): void => {
+    const { role: to, term } = status;
     const from = role;
     role = to;
     if (from === null || from === to) return;
-    const why = reasons[cause.why](cause.by === null ? '' : nameOf(cause.by, configuration));
-    logger.info('role', { from, to, term, why });
+    logger.info('role', { from, to, term, why: reasonOf(status) });
   };
 }

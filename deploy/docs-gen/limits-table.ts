@@ -18,6 +18,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
     '--election-timeout',
   ],
   transfer_ticks_max: ['ticks for a leadership transfer', 'the transfer is abandoned'],
+  leader_probe_ms: ['silence of a leader from which a message is due', 'a follower asks NATS whether it is gone'],
   entries_per_append_max: ['entries in one append', 'the rest go in the next'],
   bytes_per_append_max: [
     'entries in one append, or in one batch to apply; one entry always fits',

@@ -10,6 +10,7 @@ export const limits = {
   heartbeat_ticks: 2,
   election_ticks: 20,
   transfer_ticks_max: 20,
+  leader_probe_ms: 10,
 
   /* replication */
   entries_per_append_max: 1024,

@@ -298,6 +298,8 @@ export type RaftEvent =
   | { readonly type: 'snapshot.failed'; readonly index: Index; readonly reason: string }
   /** This member has known no leader since it started. */
   | { readonly type: 'discoverLeader' }
+  /** NATS reports that nobody listens at the subject of this member's leader. A hint, which may be wrong. */
+  | { readonly type: 'leader.gone'; readonly leader: MemberId; readonly term: Term }
   /** A connection of this node has been down for an election timeout, or works again. */
   | { readonly type: 'link.down'; readonly link: 'client' | 'bulk' }
   | { readonly type: 'link.up'; readonly link: 'client' | 'bulk' };
@@ -315,6 +317,7 @@ export interface Cause {
     | 'started'
     | 'electionTimeout'
     | 'noLeader'
+    | 'leaderGone'
     | 'preVoteWon'
     | 'electionWon'
     | 'electionLost'

@@ -7,6 +7,7 @@ import {
   newerTerm,
   notInstalling,
   notLeading,
+  refuseRival,
   updateTermOnly,
   checkTerm,
 } from './shared-transitions.js';
@@ -69,7 +70,7 @@ export const candidate = raft.createStateConfig({
       { actions: 'tickElection' },
     ],
     preVote: [{ guard: 'mayPreVote', actions: 'grantPreVote' }, { actions: 'rejectVote' }],
-    requestVote: [newerTerm, { actions: 'rejectVote' }],
+    requestVote: [newerTerm, ...refuseRival],
     requestVoteResponse: [...checkResponseTerm, { actions: 'countVote' }],
     preVoteResponse: updateTermOnly,
   },

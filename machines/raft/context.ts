@@ -90,6 +90,15 @@ interface Transferee {
   readonly timeoutNowSent: boolean;
 }
 
+/** A leader that NATS has reported gone. */
+export interface GoneLeader {
+  readonly id: MemberId;
+  readonly term: Term;
+  /** The tick of the last hint, and the number of hints since a leader was last heard. */
+  readonly tick: number;
+  readonly hints: number;
+}
+
 export interface RaftContext {
   readonly self: MemberId;
   readonly settings: RaftSettings;
@@ -122,6 +131,7 @@ export interface RaftContext {
   readonly linksDown: ReadonlySet<'client' | 'bulk'>;
   /** The last log position of each member that requested a pre-vote since this member last knew a leader. */
   readonly preCandidates: ReadonlyMap<MemberId, LogPosition>;
+  readonly lastGone: GoneLeader | null;
 
   /** The number of the last campaign. */
   readonly campaign: number;
@@ -208,6 +218,7 @@ export function initialContext(input: RaftInput): RaftContext {
     leader: null,
     linksDown: new Set(),
     preCandidates: new Map(),
+    lastGone: null,
     campaign: input.campaign ?? 0,
     votes: new Map(),
     isTransferCampaign: false,

@@ -3,7 +3,7 @@ import { invariant } from '../common/base/invariant.js';
 import type { Effect, EventOf, Envelope, MemberId, PeerMessage, ReadId, Round } from '../common/raft-types.js';
 import { term } from '../common/raft-types.js';
 import { drawTimeout } from './election-timeout.js';
-import type { Handler, Step, RaftContext } from './context.js';
+import type { GoneLeader, Handler, Step, RaftContext } from './context.js';
 import { because, nothing, send } from './context.js';
 import { followedBy, updated } from './update.js';
 import { persist } from './commit.js';
@@ -25,6 +25,10 @@ export const mayCampaign = (c: RaftContext): boolean =>
 /** The leader was in contact within an election timeout, so a vote request would only disrupt it (thesis §4.2.3). */
 export const hasLeaderContact = (c: RaftContext): boolean =>
   c.leader !== null && electionElapsed(c) < c.settings.election_ticks;
+
+/** The leader of this term, if NATS has reported it gone and it was not heard since. */
+export const goneLeader = ({ lastGone, hardState }: RaftContext): GoneLeader | null =>
+  lastGone?.term === hardState.currentTerm && lastGone.hints > 0 ? lastGone : null;
 
 export const tickElection = (c: RaftContext): Step =>
   followedBy(c, { next: { ticks: c.ticks + 1 }, out: [] }, cancelOverdueReads);
@@ -129,13 +133,15 @@ function rejectionOf(c: RaftContext, event: PeerRequest): PeerMessage {
 
 /** Requests pre-votes. No member changes its term or its vote yet. */
 export const becomePreCandidate = (c: RaftContext): Step => {
+  const gone = goneLeader(c);
+  const early = gone === null ? because('noLeader') : because('leaderGone', gone.id);
   const next: Partial<RaftContext> = {
     ...newElectionTimer(c),
     leader: null,
     isTransferCampaign: false,
     campaign: c.campaign + 1,
     votes: new Map([[c.self, true]]),
-    cause: because(electionTimeoutElapsed(c) ? 'electionTimeout' : 'noLeader'),
+    cause: electionTimeoutElapsed(c) ? because('electionTimeout') : early,
   };
   return { next, out: requestPreVotes(c, c.campaign + 1) };
 };

@@ -9,6 +9,7 @@ import {
   onInstallSnapshot,
   updateTermOnly,
   onPreVote,
+  refuseRival,
   checkTerm,
   whileInstalling,
 } from './shared-transitions.js';
@@ -21,7 +22,7 @@ const automaticTransitions = [
 ] as const;
 
 export const follower = raft.createStateConfig({
-  description: 'Accepts entries from the leader of its term; campaigns after an election timeout without contact.',
+  description: 'Accepts entries from the leader of its term; campaigns when that leader is silent or gone.',
   initial: 'leaderless',
   entry: 'markStatusChanged',
   always: { guard: 'statusChanged', actions: 'reportFollower' },
@@ -44,11 +45,15 @@ export const follower = raft.createStateConfig({
           { actions: 'tickElection' },
         ],
         discoverLeader: { actions: 'probeForLeader' },
+        'leader.gone': [
+          { guard: 'isLeaderStillGone', actions: ['countHint', 'probeForLeader'] },
+          { actions: 'ignored' },
+        ],
         preVote: [
           { guard: 'mayPreVote', actions: ['recordPreCandidate', 'grantPreVote'] },
           { actions: ['recordPreCandidate', 'rejectVote'] },
         ],
-        requestVote: [newerTerm, { guard: 'mayVote', actions: 'grantVote' }, { actions: 'rejectVote' }],
+        requestVote: [newerTerm, { guard: 'mayVote', actions: 'grantVote' }, ...refuseRival],
         appendEntries: [...checkTerm, { target: 'following', actions: ['followLeader', 'reprocessEvent'] }],
         heartbeat: [...checkTerm, { target: 'following', actions: ['followLeader', 'reprocessEvent'] }],
         installSnapshot: [...checkTerm, { target: 'following', actions: ['followLeader', 'reprocessEvent'] }],
@@ -60,12 +65,17 @@ export const follower = raft.createStateConfig({
     },
     following: {
       description: 'Knows the leader of its term: accepts its entries, forwards reads to it, ignores rival candidates.',
+      entry: 'forgetHints',
       always: automaticTransitions,
       on: {
         tick: [
           { guard: 'shouldCampaign', target: '#raft.preCandidate', actions: ['forgetLeader', 'tickElection'] },
           { guard: 'electionTimeoutElapsed', target: 'leaderless', actions: ['resetElectionTimer', 'tickElection'] },
           { actions: 'tickElection' },
+        ],
+        'leader.gone': [
+          { guard: 'isLeaderGone', target: 'leaderless', actions: ['countHint', 'probeForLeader'] },
+          { actions: 'ignored' },
         ],
         requestVote: [{ guard: 'isDisruptive', actions: 'ignored' }, newerTerm, { actions: 'rejectVote' }],
         appendEntries: [...checkTerm, { guard: 'logMatches', actions: 'acceptEntries' }, { actions: 'rejectEntries' }],

@@ -206,3 +206,14 @@ export const transferTimedOut = (c: RaftContext): boolean =>
   c.leaderTransferee === null || c.ticks >= c.leaderTransferee.deadline_tick;
 
 export const abortTransfer = (_c: RaftContext): Step => ({ next: { leaderTransferee: null }, out: [] });
+
+/** A member neither campaigns nor goes on leading while a connection that a leader needs is down. */
+export const markLinkDown: Handler<EventOf<'link.down'>> = (c, event) => ({
+  next: { linksDown: new Set(c.linksDown).add(event.link) },
+  out: [],
+});
+export const markLinkUp: Handler<EventOf<'link.up'>> = (c, event) => {
+  const linksDown = new Set(c.linksDown);
+  linksDown.delete(event.link);
+  return { next: { linksDown }, out: [] };
+};

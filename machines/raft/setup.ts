@@ -6,7 +6,7 @@ import type { Handler, Step, RaftContext, RaftInput } from './context.js';
 import { because, nothing } from './context.js';
 import * as status from './status.js';
 import * as election from './election.js';
-import * as firstLeader from './first-leader.js';
+import * as early from './early-election.js';
 import * as appendEntries from './append-entries.js';
 import * as commit from './commit.js';
 import * as lastResort from './last-resort.js';
@@ -81,15 +81,6 @@ const reportAs = (role: Role) => step((c) => status.reportAs(c, role));
 
 const leaveCluster = (): Step => ({ next: { cause: because('removalCommitted') }, out: [{ type: 'leaveCluster' }] });
 const recordConfChange = (): Step => ({ next: { cause: because('membershipChanged') }, out: [] });
-const markLinkDown: Handler<EventOf<'link.down'>> = (c, event) => ({
-  next: { linksDown: new Set(c.linksDown).add(event.link) },
-  out: [],
-});
-const markLinkUp: Handler<EventOf<'link.up'>> = (c, event) => {
-  const linksDown = new Set(c.linksDown);
-  linksDown.delete(event.link);
-  return { next: { linksDown }, out: [] };
-};
 const failOnSecondLeader: Handler<RaftEvent> = (c, event) => {
   invariant(false, 'a term has one leader', { term: c.hardState.currentTerm, event });
 };
@@ -121,16 +112,19 @@ export const raft = base.extend({
     advancePersistedIndex: step<'log.persisted'>(commit.advancePersistedIndex),
     advanceFlushedIndex: step<'state.flushed'>(commit.advanceFlushedIndex),
     applyCommitted: step(commit.applyCommitted),
-    markLinkDown: step<'link.down'>(markLinkDown),
-    markLinkUp: step<'link.up'>(markLinkUp),
+    markLinkDown: step<'link.down'>(leadership.markLinkDown),
+    markLinkUp: step<'link.up'>(leadership.markLinkUp),
     discardSnapshot: step<'snapshot.prepared'>(snapshots.discardSnapshot),
     leaveCluster: step(leaveCluster),
     recordConfChange: step(recordConfChange),
     /* elections */
     forgetLeader: step(election.forgetLeader),
     resetElectionTimer: step(election.resetElectionTimer),
-    probeForLeader: step(firstLeader.probeForLeader),
-    recordPreCandidate: step<'preVote'>(firstLeader.recordPreCandidate),
+    probeForLeader: step(early.probeForLeader),
+    recordPreCandidate: step<'preVote'>(early.recordPreCandidate),
+    countHint: step<'leader.gone'>(early.countHint),
+    forgetHints: step(early.forgetHints),
+    shortenElectionTimer: step(early.shortenElectionTimer),
     becomePreCandidate: step(election.becomePreCandidate),
     becomeCandidate: step(election.becomeCandidate),
     handleTimeoutNow: step<'timeoutNow'>(election.handleTimeoutNow),
@@ -200,7 +194,10 @@ export const raft = base.extend({
     /* elections */
     electionTimeoutElapsed: ({ context }) => election.electionTimeoutElapsed(context),
     shouldCampaign: ({ context }) => election.electionTimeoutElapsed(context) && election.mayCampaign(context),
-    isBestPreCandidate: ({ context }) => firstLeader.isBestPreCandidate(context),
+    isBestPreCandidate: ({ context }) => early.isBestPreCandidate(context),
+    isLeaderGone: guardOn<'leader.gone'>(early.isLeaderGone),
+    isLeaderStillGone: guardOn<'leader.gone'>(early.isLeaderStillGone),
+    outranksRival: guardOn<'requestVote'>(early.outranksRival),
     mustCampaignWithoutState: ({ context }) => lastResort.mustCampaignWithoutState(context),
     isTransferee: guardOn<'timeoutNow'>((c, event) => event.from === c.leader && election.mayCampaign(c)),
     hasLeaderContact: ({ context }) => election.hasLeaderContact(context),

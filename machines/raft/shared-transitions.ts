@@ -39,6 +39,7 @@ export const anyRole = {
   'link.down': { actions: 'markLinkDown' },
   'link.up': { actions: 'markLinkUp' },
   discoverLeader: { actions: 'ignored' },
+  'leader.gone': { actions: 'ignored' },
 } as const;
 
 /** A member that does not lead rejects proposals and drops late events meant for a leader. */
@@ -97,6 +98,12 @@ export const onInstallSnapshot = {
 export const onPreVote = [
   { guard: 'hasLeaderContact', actions: 'ignored' },
   { guard: 'mayPreVote', actions: 'grantPreVote' },
+  { actions: 'rejectVote' },
+] as const;
+
+/** Refuses a vote. A member that is better fit to lead than the rival campaigns soon. */
+export const refuseRival = [
+  { guard: 'outranksRival', actions: ['rejectVote', 'shortenElectionTimer'] },
   { actions: 'rejectVote' },
 ] as const;
 

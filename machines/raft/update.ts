@@ -23,6 +23,7 @@ export function updated(c: RaftContext, next: Partial<RaftContext>): RaftContext
     leader: c.leader,
     linksDown: c.linksDown,
     preCandidates: c.preCandidates,
+    lastGone: c.lastGone,
     campaign: c.campaign,
     votes: c.votes,
     isTransferCampaign: c.isTransferCampaign,

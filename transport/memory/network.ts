@@ -84,7 +84,15 @@ export class MemoryNetwork {
     };
   }
 
-  send(from: string, address: string, channel: MemoryMessage['channel'], bytes: Uint8Array): void {
+  /** If nobody listens at `address`, `unheard` is called instead, where NATS would answer "no responders". */
+  send(
+    from: string,
+    address: string,
+    channel: MemoryMessage['channel'],
+    bytes: Uint8Array,
+    unheard?: () => void,
+  ): void {
+    if (unheard !== undefined && !this.receivers.has(address)) return unheard();
     const to = this.names.get(address) ?? address;
     this.schedule({ from, to, channel, bytes }, () => this.receivers.get(address)?.receive(bytes));
   }

@@ -1,11 +1,16 @@
 /** The in-process peer transport: the same protocol, authentication and pieces as on NATS. */
 import type { Clock } from '../../machines/common/base/clock.js';
+import { unpack } from '../../machines/common/formats/msgpack-decode.js';
 import { type Pack, PeerProtocol } from '../peers/protocol.js';
 import { controlSubjects, type Route } from '../peers/routes.js';
 import type { PeerHandlers, Self } from '../ports/peers.js';
 import { CHANNELS, JOIN_ROUTES, type JoinRoute, joinSubject, peerSubject, probeSubject } from '../subjects.js';
+import { pack as packValue } from '../wire/msgpack-encode.js';
 import type { MemoryNetwork } from './network.js';
 import { SelfProbe } from './self-probe.js';
+
+const replyAddress = ({ cluster_name, member, epoch }: Self): string =>
+  probeSubject(cluster_name, member.id, 'leader', String(epoch));
 
 export class MemoryPeers extends PeerProtocol {
   protected readonly links = [];
@@ -28,6 +33,7 @@ export class MemoryPeers extends PeerProtocol {
       return network.listen(address, member.name, (bytes) => receive(bytes, route));
     };
     this.stops = [
+      network.listen(replyAddress(self), member.name, (bytes) => handlers.noResponders?.(unpack(bytes) as number)),
       ...CHANNELS.map((channel) => listen(peerSubject(cluster_name, member.id, channel))),
       ...controlSubjects(self).map((subject) => listen(subject)),
       ...JOIN_ROUTES.map((route) => listen(`${joinSubject(cluster_name, route)}.${member.id}`, route)),
@@ -48,10 +54,14 @@ export class MemoryPeers extends PeerProtocol {
     [this.stops, this.selfProbes] = [[], []];
   }
 
-  protected publish({ member }: Self, subject: string, route: Route, pack: Pack): boolean {
+  protected publish(self: Self, subject: string, route: Route, pack: Pack, probe?: number): boolean {
     if (this.stops.length === 0) return false;
+    const { member } = self;
+    const unheard =
+      probe === undefined ? undefined : () => this.network.send('server', replyAddress(self), route, packValue(probe));
     for (const message of pack(this.network.max_payload)) {
-      if (route !== 'join.request' && route !== 'join.answer') this.network.send(member.name, subject, route, message);
+      if (route !== 'join.request' && route !== 'join.answer')
+        this.network.send(member.name, subject, route, message, unheard);
       else this.network.broadcast(member.name, subject, `${subject}.${member.id}`, route, message);
     }
     return true;

@@ -20,6 +20,7 @@ import {
 import { messageBytes } from '../wire/codec.js';
 import { guarded, plainBytes } from './connection.js';
 import type { ConnectionOptions } from './credentials.js';
+import { isNoResponders } from './messages.js';
 import { ProbedConnection } from './probed-connection.js';
 
 /** What a node's NATS adapters are given. */
@@ -36,9 +37,15 @@ export interface NatsSettings {
 }
 export const NATS_SETTINGS = Symbol('NatsSettings');
 
+/** A server that has just started reports "no responders" until its routes are up. */
+const ROUTES_UP_MS = 250;
+
 @scoped(Lifecycle.ContainerScoped)
 export class NatsPeers extends PeerProtocol {
   private connections: Record<Channel, ProbedConnection> | null = null;
+  /** The reply subjects of `probeMember` are this one, followed by the probe's number. */
+  private replyPrefix = '';
+  private control = { reconnects: 0, since_ms: -Infinity };
 
   constructor(
     @inject(NATS_SETTINGS) private readonly settings: NatsSettings,
@@ -48,6 +55,7 @@ export class NatsPeers extends PeerProtocol {
   }
 
   protected async connect(self: Self, handlers: PeerHandlers): Promise<void> {
+    this.replyPrefix = `${probeSubject(self.cluster_name, self.member.id, 'leader', nuid.next())}.`;
     this.connections = {
       control: this.connectionFor('control', self, handlers),
       bulk: this.connectionFor('bulk', self, handlers),
@@ -63,6 +71,14 @@ export class NatsPeers extends PeerProtocol {
 
   probe(): void {
     for (const channel of CHANNELS) this.connections?.[channel].probe();
+    this.connectedFor_ms();
+  }
+
+  /** How long the control connection has been up. A reconnect counts from the first call after it. */
+  private connectedFor_ms(): number {
+    const reconnects = this.connections?.control.meters.reconnects ?? 0;
+    if (reconnects !== this.control.reconnects) this.control = { reconnects, since_ms: this.clock.now_ms() };
+    return this.clock.now_ms() - this.control.since_ms;
   }
 
   protected get links(): PeerMeters['links'] {
@@ -82,13 +98,13 @@ export class NatsPeers extends PeerProtocol {
       probe_subject: probeSubject(cluster_name, member.id, channel, nuid.next()),
       silence_ms: this.settings.silence_ms,
       clock: this.clock,
-      attach: (connection) => this.listen(connection, channel, self),
+      attach: (connection) => this.listen(connection, channel, self, handlers),
       state: (state) => handlers.link(channel, state),
       refused: handlers.refused,
     });
   }
 
-  private listen(connection: NatsConnection, channel: Channel, self: Self): void {
+  private listen(connection: NatsConnection, channel: Channel, self: Self, handlers: PeerHandlers): void {
     const receive = this.receiver(this.settings.request_bytes_max);
     // An error is reported through `refused`.
     const subscribe = (subject: string, route?: JoinRoute) =>
@@ -99,12 +115,19 @@ export class NatsPeers extends PeerProtocol {
     if (channel !== 'control') return;
     for (const subject of controlSubjects(self)) subscribe(subject);
     for (const route of JOIN_ROUTES) subscribe(joinSubject(self.cluster_name, route), route);
+    connection.subscribe(`${this.replyPrefix}*`, {
+      callback: guarded((error, message) => {
+        if (error !== null || !isNoResponders(message) || this.connectedFor_ms() < ROUTES_UP_MS) return;
+        handlers.noResponders?.(Number(message.subject.slice(this.replyPrefix.length)));
+      }),
+    });
   }
 
   /** [safety] Cut to the max_payload of this moment, so that replicating an accepted entry never depends on it. */
-  protected publish(_self: Self, subject: string, route: Route, pack: Pack): boolean {
+  protected publish(_self: Self, subject: string, route: Route, pack: Pack, probe?: number): boolean {
     const connection = this.connections?.[channelOf(route)];
     if (connection === undefined || !connection.connected) return false;
-    return pack(messageBytes(connection.max_payload)).every((message) => connection.publish(subject, message));
+    const options = probe === undefined ? undefined : { reply: `${this.replyPrefix}${probe}` };
+    return pack(messageBytes(connection.max_payload)).every((message) => connection.publish(subject, message, options));
   }
 }

@@ -65,8 +65,8 @@ export abstract class PeerProtocol implements PeerTransport {
 
   protected abstract connect(self: Self, handlers: PeerHandlers): Promise<void>;
   protected abstract disconnect(): Promise<void>;
-  /** False: the frame is lost already. */
-  protected abstract publish(self: Self, subject: string, route: Route, pack: Pack): boolean;
+  /** False: the frame is lost already. `probe`: the number to report if nobody listens at the subject. */
+  protected abstract publish(self: Self, subject: string, route: Route, pack: Pack, probe?: number): boolean;
   protected abstract readonly links: PeerMeters['links'];
   abstract probe(): void;
 
@@ -103,6 +103,10 @@ export abstract class PeerProtocol implements PeerTransport {
   send(envelopes: Parameters<PeerTransport['send']>[0]): void {
     for (const { to, channel, messages } of groupByReceiver(envelopes))
       this.sendFrame(to, channel, seal(this.opened.auth, 'messages', to, encodePeerMessages(messages)), messages);
+  }
+
+  probeMember(to: MemberId, number: number): void {
+    this.sendFrame(to, 'control', seal(this.opened.auth, 'messages', to, encodePeerMessages([])), [], number);
   }
 
   /** Addressed by name: identities are not known before bootstrap. */
@@ -194,10 +198,12 @@ export abstract class PeerProtocol implements PeerTransport {
     route: Route,
     frame: Uint8Array,
     messages: readonly PeerMessage[] = [],
+    probe?: number,
   ): void {
     if (this.isIsolated) return;
     const { self, counter, pack } = this.opened;
-    const left = this.publish(self, frameSubject(self.cluster_name, to, route), route, (most) => pack(frame, most));
+    const subject = frameSubject(self.cluster_name, to, route);
+    const left = this.publish(self, subject, route, (most) => pack(frame, most), probe);
     if (typeof to !== 'string') counter.sent(to, frame.length, messages, left);
   }
 

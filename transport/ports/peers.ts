@@ -43,6 +43,8 @@ export type { ClientAddresses };
 
 export interface PeerHandlers {
   message(message: PeerMessage): void;
+  /** Nobody listened at the subject to which `probeMember` sent the probe of this number. */
+  noResponders?(number: number): void;
   bootstrap(from: Member, message: BootstrapMessage): void;
   membership?(from: Member, message: MembershipMessage): void;
   /** A membership request or answer had a bad signature. Nothing else is known of it. */
@@ -104,6 +106,8 @@ export interface PeerTransport {
   join(cluster: ClusterId, configuration: Configuration): void;
   /** Groups the messages into frames by receiver. Control and bulk messages use separate connections. */
   send(envelopes: readonly { readonly to: MemberId; readonly message: PeerMessage }[]): void;
+  /** Sends a frame without messages, which members of every version take in silence. See `noResponders`. */
+  probeMember(to: MemberId, number: number): void;
   sendBootstrap(toName: string, message: BootstrapMessage): void;
   /** Sends to every other node of this cluster name. Nodes of earlier versions do not receive it. */
   sendMembership(message: MembershipMessage): void;

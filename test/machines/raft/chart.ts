@@ -120,6 +120,7 @@ export const everyEvent: Readonly<Record<RaftEventType, true>> = {
   'link.down': true,
   'link.up': true,
   discoverLeader: true,
+  'leader.gone': true,
 };
 
 /** What no state may do: let an event fall, or let it fall through its own arrows to those of a state around it. */

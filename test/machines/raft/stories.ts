@@ -3,7 +3,7 @@ import { causesStories } from './causes.stories.js';
 import { cornersStories } from './corners.stories.js';
 import { electionStories } from './election.stories.js';
 import { everywhereStories } from './everywhere.stories.js';
-import { firstLeaderStories } from './first-leader.stories.js';
+import { earlyElectionStories } from './early-election.stories.js';
 import { lastResortStories } from './last-resort.stories.js';
 import { leaderStories } from './leader.stories.js';
 import { logStories } from './log.stories.js';
@@ -12,7 +12,7 @@ import type { Stories } from './stage.js';
 
 export const allStories: Stories = new Map([
   ...electionStories,
-  ...firstLeaderStories,
+  ...earlyElectionStories,
   ...causesStories,
   ...logStories,
   ...leaderStories,

@@ -6,7 +6,7 @@ import { members, n1, n2, n3, sent, storybook } from './stage.js';
 import type { Stage } from './stage.js';
 
 const { story, stories } = storybook();
-export { stories as firstLeaderStories };
+export { stories as earlyElectionStories };
 
 const mark = (i: number, t: number) => ({ index: index(i), term: term(t) });
 
