@@ -5,8 +5,6 @@ import { buildGoLoad } from './etcd.js';
 import { startQuorate } from './quorate.js';
 import type { System } from './system.js';
 
-const names = ['n1', 'n2', 'n3'];
-
 /** Undefined where etcd's Go client cannot be built. */
 export async function findEtcdApi(): Promise<System | undefined> {
   const goLoad = await buildGoLoad();
@@ -20,12 +18,12 @@ export async function findEtcdApi(): Promise<System | undefined> {
     hasMembers: false,
     load: [goLoad],
     connections: (callers) => [1, 10, 100, 1000].filter((count) => count <= callers),
-    start: async (nodes = names.length) => {
+    start: async (nodes = 3, natsServers = 1) => {
       const ports = await freePorts(nodes);
       const clientUrls = ports.map((port) => `http://127.0.0.1:${port}`);
-      const flags = (name: string) => ({ 'listen-client-urls': clientUrls[names.indexOf(name)] ?? '' });
+      const flags = (name: string) => ({ 'listen-client-urls': clientUrls[Number(name.slice(1)) - 1] ?? '' });
       return {
-        ...(await startQuorate({ nodes, clusterName: 'bench-etcd-api', flags })),
+        ...(await startQuorate({ nodes, clusterName: 'bench-etcd-api', flags }, natsServers)),
         target: { servers: clientUrls, cluster_name: '' },
       };
     },

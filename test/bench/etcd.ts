@@ -4,7 +4,7 @@ import type { ChildProcess } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { pause } from '../../deploy/clock.js';
+import { pause, within } from '../../deploy/clock.js';
 import { freePorts } from '../../deploy/up/nats-server.js';
 import { endChild, hasEnded } from '../../deploy/process-control.js';
 import { buildGoProgram, hasGoClient } from '../interop/go-program.js';
@@ -93,6 +93,7 @@ export async function startEtcd({ nodes = 3, flags = [], start_max_ms, prepare }
       return [...children.values()].map((child) => child.pid ?? 0);
     },
     leader: () => leaderOf(members),
+    caughtUp: async () => void (await Promise.all(members.map(untilCaughtUp))),
     kill: async (name, signal) => {
       const child = childOf(name);
       const ended = new Promise((resolve) => child.once('exit', resolve));
@@ -137,6 +138,17 @@ async function untilServing({ client }: Member, max_ms = timeout_ms): Promise<vo
     await pause(POLL_MS);
   }
   throw new Error(`etcd at ${client} does not serve after ${max_ms} ms`);
+}
+
+/** A member answers a linearizable read only when it has applied all that was committed before. */
+async function untilCaughtUp({ client }: Member): Promise<void> {
+  const deadline_ms = performance.now() + timeout_ms;
+  // A read that is lost on its way to the leader would be refused only after 7 s.
+  const read = () => within(250, mustBeOk(post(`${client}/v3/kv/range`, { key: 'AA==' }))).catch(() => undefined);
+  while ((await read()) === undefined) {
+    if (performance.now() > deadline_ms) throw new Error(`etcd at ${client} has not caught up after ${timeout_ms} ms`);
+    await pause(POLL_MS);
+  }
 }
 
 async function leaderOf(members: readonly Member[]): Promise<string> {

@@ -50,7 +50,7 @@ export const goals: readonly Goal[] = [
   { work: 'one key, 1,000 watchers: puts meanwhile, a second', of: 'putsWatched', least: 3 },
   { work: 'put with a watcher that never reads (beside: Quorate without it), a second', of: 'stalled', least: 0.95 },
   { work: '10,000 leases kept alive: processor time of the busiest node, cores', of: 'leases', most: 1 },
-  { work: 'leader killed, to the first acknowledged write, median ms', of: 'election', most: 1 },
+  { work: 'leader killed, to the first acknowledged write, median ms', of: 'election', most: 0.1 },
   { work: 'restart of a node with KEYS keys, median ms', of: 'restart', keys: 1e6, most: 1.2 },
   { work: 'memory of a node that was loaded with them, MiB', of: 'memory', keys: 1e6, most: 1 },
   { work: 'first 100 of KEYS keys with their count, median ms', of: 'page', keys: 1e6, most_ms: 5 },

@@ -79,6 +79,7 @@ async function startJetStream(syncs: boolean): Promise<Cluster> {
     pid,
     pids: names.map(pid),
     leader: noMembers,
+    caughtUp: noMembers,
     kill: noMembers,
     start: noMembers,
     stop: async () => {

@@ -2,12 +2,14 @@
  * `npm run bench`: Quorate beside etcd and JetStream's key-value store, where they are installed, in one run. Flags:
  *
  *   --only put,get,… --skip big    parts: put, get, get-serializable, mixed, txn, range, delay, idle, watch, stalled,
- *                                  leases, election, bulk, big; only if --only names them: start, join, backup, auth
+ *                                  leases, election, bulk, big; only if --only names them: start, join, backup,
+ *                                  auth, soak
  *   --systems quorate,etcd-api,etcd,jetstream   --callers 1,10,100,1000   --rounds 1   --connections N
  *   --seconds 5 (of a case; warm-ups and the other timed parts go by it)
  *   --leases 100000 (with `--only leases`: so many, and what they cost the puts beside them)
  *   --keys 1000000 (of `big`, `start`, `join` and `backup`, which takes a list too; `bulk` puts a quarter of them)
- *   --elections 7   --restarts 3 (of `big` and `start`)
+ *   --elections 20 (kills in each row of `election`)   --rows one,fifty,etcd-client,idle,three-nats,five,frozen
+ *   --minutes 60 (of `soak`)   --restarts 3 (of `big` and `start`)
  *   --quick (every goal in less time: --seconds 2 --elections 5 --connections 1; 100 callers except for put and get)
  *   --write (the results into docs/performance.md and its appendix)
  *
@@ -22,7 +24,8 @@ import { type Backup, benchBackup } from './backup/backup.js';
 import { backupAsMarkdown } from './backup/report.js';
 import { benchBig } from './big.js';
 import { writeIntoDocument } from './document.js';
-import { benchElection } from './election.js';
+import { benchElection } from './election/election.js';
+import { soak } from './election/soak.js';
 import { findEtcd } from './etcd.js';
 import { findEtcdApi } from './etcd-api.js';
 import { measureIdle } from './idle.js';
@@ -58,6 +61,7 @@ type Results = Omit<Report, 'took_minutes' | 'notes'> & {
   readonly backup: readonly Backup[];
   readonly join?: Join;
   readonly auth?: string;
+  readonly soak?: string;
 };
 
 const began_ms = performance.now();
@@ -106,7 +110,8 @@ function save(...remarks: readonly string[]): string {
     backupAsMarkdown(report.backup) +
     asMarkdown(report) +
     (report.join ? `\n${joinAsMarkdown(report.join)}` : '') +
-    (report.auth ?? '');
+    (report.auth ?? '') +
+    (report.soak ?? '');
   mkdirSync(directory, { recursive: true });
   writeFileSync(`${file}.json`, `${JSON.stringify(report, undefined, 2)}\n`);
   writeFileSync(`${file}.md`, markdown);
@@ -126,8 +131,8 @@ async function part(name: string, work: () => Promise<Partial<Results>>): Promis
 
 /** The parts for which all systems run side by side. */
 async function benchSideBySide(): Promise<void> {
-  const { cases, delay, idle, watching, elections, plan } = options;
-  if (cases.length + watching.length + elections === 0 && !delay && !idle) return;
+  const { cases, delay, idle, watching, plan } = options;
+  if (cases.length + watching.length === 0 && !delay && !idle) return;
   const running = new Map<System, Cluster>();
   const figures = (name: 'delay' | 'idle', isChosen: typeof hasMembers, measure: typeof measureDelay) =>
     part(name, async () => ({
@@ -145,7 +150,6 @@ async function benchSideBySide(): Promise<void> {
     if (idle) await figures('idle', hasMembers, (_, { pids }) => measureIdle(pids, 3 * plan.seconds));
     if (watching.length > 0)
       await part('watches and leases', async () => ({ watching: await benchWatching(running, options) }));
-    if (elections > 0) await part('election', async () => ({ elections: await benchElection(running, elections) }));
   } finally {
     for (const cluster of running.values()) signalAll(cluster, 'SIGCONT');
     await Promise.all([...running].map(([{ name }, cluster]) => attempt(`${name}: stopping`, () => cluster.stop())));
@@ -153,6 +157,12 @@ async function benchSideBySide(): Promise<void> {
 }
 
 await benchSideBySide();
+for (const row of options.electionRows) {
+  await part(`election: ${row.name}`, async () => {
+    const found = await benchElection(systems, row, options.elections);
+    return found ? { elections: [...results.elections, found] } : {};
+  });
+}
 for (const system of options.big_keys > 0 ? systems.filter(hasMembers) : []) {
   await part(`${system.name}: big`, async () => ({ big: [...results.big, await benchBig(system, options)] }));
 }
@@ -166,4 +176,5 @@ if (options.start_keys > 0)
 if (options.backup_keys.length > 0) await part('backup', async () => ({ backup: await benchBackup(systems, options) }));
 if (options.join_keys > 0) await part('join', async () => ({ join: await benchJoin(options) }));
 if (options.auth_cases.length > 0) await part('auth', async () => ({ auth: await benchAuth(options) }));
+if (options.soak_minutes > 0) await part('soak', async () => ({ soak: await soak(options.soak_minutes) }));
 process.stdout.write(`${save()}\n${file}.json\n`);

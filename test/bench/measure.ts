@@ -1,5 +1,7 @@
 /** How a load program measures: callers that each wait for their answer, after a warm-up that is not counted. */
+import { pause } from '../../deploy/clock.js';
 import type { Measured, Plan } from './cases.js';
+import { ELECTION_RETRY_MS, type ElectionTask } from './tasks.js';
 
 /** Calls sent after the warm-up and answered within the time; the latency of each. */
 export async function measure(
@@ -49,27 +51,33 @@ function coresUsed(plan: Plan): Promise<number> {
   });
 }
 
-/** Calls every `interval_ms` until one that began after the kill is answered; see tasks.ts. */
-export function timeToFirstAnswer(
-  task: { readonly pid: number; readonly interval_ms: number; readonly calm_ms: number },
-  call: () => Promise<unknown>,
-): Promise<number> {
+/** Carries out an `ElectionTask`. `put` resolves with the term in its answer. */
+export async function timeToFirstAnswer(task: ElectionTask, put: () => Promise<number>): Promise<number> {
+  let oldTerm = await put();
+  let signalled_ms = Infinity;
+  let isOver = false;
   return new Promise((resolve) => {
-    let killed_ms = Infinity;
-    const trickle = setInterval(() => {
+    const putOnce = async (): Promise<void> => {
       const sent_ms = performance.now();
-      call().then(
-        () => {
-          if (sent_ms < killed_ms) return;
-          clearInterval(trickle);
-          resolve(performance.now() - killed_ms);
-        },
-        () => undefined,
-      );
-    }, task.interval_ms);
+      const term = await put().catch(() => undefined);
+      if (term === undefined) return pause(ELECTION_RETRY_MS);
+      if (signalled_ms === Infinity) oldTerm = term;
+      if (sent_ms < signalled_ms || term <= oldTerm) return;
+      isOver = true;
+      resolve(performance.now() - signalled_ms);
+    };
+    const repeat = async (step: () => Promise<unknown>): Promise<void> => {
+      while (!isOver) await step();
+    };
+    const startCallers = (): void => {
+      for (let caller = 0; caller < task.callers; caller++) void repeat(putOnce);
+    };
+    if (!task.idle) startCallers();
     setTimeout(() => {
-      process.kill(task.pid, 'SIGKILL');
-      killed_ms = performance.now();
+      signalled_ms = performance.now();
+      process.kill(task.pid, task.signal);
+      if (task.idle) startCallers();
+      if (task.interval_ms > 0) void repeat(() => pause(task.interval_ms).then(() => void putOnce()));
     }, task.calm_ms);
   });
 }

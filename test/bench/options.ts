@@ -2,11 +2,12 @@
 import { parseArgs } from 'node:util';
 import { operations, watchingParts } from './cases.js';
 import type { Case, Operation, Plan, WatchingPart } from './cases.js';
+import { type ElectionRow, electionRows } from './election/rows.js';
 
 /** Beside the operations: the parts of a run that have their own kind of result. */
 const parts = [...watchingParts, 'delay', 'idle', 'election', 'bulk', 'big'] as const;
 
-const wholeRun = { seconds: '5', elections: '7', connections: undefined };
+const wholeRun = { seconds: '5', elections: '20', connections: undefined };
 const quickRun = { seconds: '2', elections: '5', connections: '1' };
 
 export interface BenchOptions {
@@ -18,7 +19,11 @@ export interface BenchOptions {
   readonly manyLeases: number;
   readonly delay: boolean;
   readonly idle: boolean;
+  /** Kills in each of `electionRows`. */
   readonly elections: number;
+  readonly electionRows: readonly ElectionRow[];
+  /** 0 unless `--only` names `soak`. */
+  readonly soak_minutes: number;
   /** 0: not this part. */
   readonly big_keys: number;
   readonly bulk_keys: number;
@@ -44,6 +49,8 @@ export function readOptions(): BenchOptions {
       rounds: { type: 'string', default: '1' },
       callers: { type: 'string' },
       elections: { type: 'string' },
+      rows: { type: 'string' },
+      minutes: { type: 'string', default: '60' },
       keys: { type: 'string', default: '1000000' },
       restarts: { type: 'string', default: '3' },
       connections: { type: 'string' },
@@ -58,7 +65,9 @@ export function readOptions(): BenchOptions {
   const values = { ...(given.quick ? quickRun : wholeRun), ...given };
   const seconds = whole('seconds', values.seconds);
   const names = [...operations, ...parts];
-  const only = listed('only', values.only, [...names, 'start', 'join', 'backup', 'auth']);
+  const only = listed('only', values.only, [...names, 'start', 'join', 'backup', 'auth', 'soak']);
+  const rowNames = electionRows.map(({ name }) => name);
+  const rows = listed('rows', values.rows, rowNames) ?? rowNames;
   const skip = listed('skip', values.skip, names);
   const chosen = names.filter((name) => (only === undefined || only.includes(name)) && !skip?.includes(name));
   const casesOf = (operation: Operation): Case[] => {
@@ -66,7 +75,8 @@ export function readOptions(): BenchOptions {
     return (values.callers ?? preset).split(',').map((text) => ({ operation, callers: whole('callers', text) }));
   };
   const systems = values.systems ?? (values.only === 'backup' || values.only === 'start' ? 'quorate,etcd' : undefined);
-  if (values.write && chosen.length < names.length) refuse('--write takes a whole run: leave out --only and --skip');
+  if (values.write && (chosen.length < names.length || values.rows !== undefined))
+    refuse('--write takes a whole run: leave out --only, --skip and --rows');
   return {
     plan: { warm_seconds: Math.min(2, seconds / 2), seconds, keys: 10_000, value_bytes: 256 },
     cases: operations.filter((operation) => chosen.includes(operation)).flatMap(casesOf),
@@ -75,7 +85,9 @@ export function readOptions(): BenchOptions {
     manyLeases: values.leases === undefined ? 0 : whole('leases', values.leases),
     delay: chosen.includes('delay'),
     idle: chosen.includes('idle'),
-    elections: chosen.includes('election') ? whole('elections', values.elections) : 0,
+    elections: whole('elections', values.elections),
+    electionRows: chosen.includes('election') ? electionRows.filter(({ name }) => rows.includes(name)) : [],
+    soak_minutes: only?.includes('soak') ? whole('minutes', values.minutes) : 0,
     big_keys: chosen.includes('big') ? whole('keys', values.keys) : 0,
     bulk_keys: chosen.includes('bulk') ? Math.ceil(whole('keys', values.keys) / 4) : 0,
     start_keys: only?.includes('start') ? whole('keys', values.keys) : 0,

@@ -1,12 +1,16 @@
 /** Three nodes of Quorate on one NATS server, as `quorate up` starts them. */
 import { join } from 'node:path';
-import { connect } from '../../client/index.js';
+import { connect, type StatusResponse } from '../../client/index.js';
 import { pause } from '../../deploy/clock.js';
 import { startTestCluster } from '../process/support/cluster.js';
 import type { TestClusterOptions } from '../process/support/cluster.js';
 import { operations } from './cases.js';
 import { natsServerVersion } from './jetstream.js';
+import { startNatsCluster } from './nats-cluster.js';
 import type { Cluster, System } from './system.js';
+
+const POLL_MS = 25;
+const POLL_MAX_MS = 60_000;
 
 export async function findQuorate(): Promise<System> {
   const nats = (await natsServerVersion()) ?? 'no NATS server';
@@ -18,38 +22,48 @@ export async function findQuorate(): Promise<System> {
     load: [process.execPath, join(import.meta.dirname, 'quorate-load', 'main.js')],
     // A process has one client: what its callers ask at one time travels together.
     connections: () => [1],
-    start: (nodes = 3) => startQuorate({ nodes, clusterName: 'bench' }),
+    start: (nodes = 3, natsServers = 1) => startQuorate({ nodes, clusterName: 'bench' }, natsServers),
   };
 }
 
-export async function startQuorate(options: TestClusterOptions): Promise<Cluster> {
-  const cluster = await startTestCluster(options);
-  const target = { servers: cluster.servers, cluster_name: cluster.clusterName };
+export async function startQuorate(options: TestClusterOptions, natsServers = 1): Promise<Cluster> {
+  const nats = natsServers > 1 ? await startNatsCluster(natsServers) : undefined;
+  const cluster = await startTestCluster({ ...options, ...(nats && { servers: nats.urls }) });
+  const { servers, clusterName, names } = cluster;
+  /** Asks all members for their status until `find` returns something. */
+  const poll = async <T>(wanted: string, find: (all: readonly StatusResponse[]) => T | undefined): Promise<T> => {
+    const client = await connect({ servers, clusterName });
+    const deadline_ms = performance.now() + POLL_MAX_MS;
+    try {
+      while (performance.now() < deadline_ms) {
+        const found = find(await Promise.all(names.map((name) => client.maintenance.status(name))));
+        if (found !== undefined) return found;
+        await pause(POLL_MS);
+      }
+      throw new Error(`waited ${POLL_MAX_MS} ms in vain for ${wanted}`);
+    } finally {
+      await client.close();
+    }
+  };
   return {
-    target,
-    members: cluster.names,
+    target: { servers, cluster_name: clusterName },
+    members: names,
     pid: (member) => cluster.pid(member),
     get pids() {
-      return [cluster.natsPid, ...cluster.names.map((name) => cluster.pid(name))];
+      return [...(nats?.pids() ?? [cluster.natsPid]), ...names.map((name) => cluster.pid(name))];
     },
-    leader: () => leaderOf(cluster.servers, cluster.clusterName, cluster.names),
+    leader: () => poll('a leader', (all) => all.find(leads)?.name),
+    caughtUp: async () => void (await poll('all members to catch up', (all) => haveCaughtUp(all) || undefined)),
     kill: (member, signal) => cluster.kill(member, signal),
     start: (member) => cluster.start(member),
-    stop: () => cluster.stop(),
+    stop: () => cluster.stop().finally(() => nats?.stop()),
   };
 }
 
-async function leaderOf(servers: readonly string[], clusterName: string, names: readonly string[]): Promise<string> {
-  const client = await connect({ servers, clusterName });
-  try {
-    for (;;) {
-      for (const name of names) {
-        const status = await client.maintenance.status(name);
-        if (status.leader === status.header.memberId) return name;
-      }
-      await pause(100);
-    }
-  } finally {
-    await client.close();
-  }
+const leads = (status: StatusResponse): boolean => status.leader === status.header.memberId;
+
+function haveCaughtUp(all: readonly StatusResponse[]): boolean {
+  const leader = all.find(leads);
+  if (leader === undefined) return false;
+  return all.every((each) => each.leader === leader.leader && each.raftAppliedIndex >= leader.raftIndex);
 }

@@ -1,7 +1,7 @@
 /** The report of a benchmark run: its results against the goals, and all figures. */
 import type { Big } from './big.js';
 import { meanings, operations } from './cases.js';
-import type { Elections } from './election.js';
+import { electionCells, electionHead, type Elections } from './election/rows.js';
 import { goals } from './goals.js';
 import type { Goal } from './goals.js';
 import type { Machine } from './machine.js';
@@ -109,8 +109,8 @@ function figureOf(goal: Goal, report: Report, system: SystemName): number | unde
       return found && Math.max(...nodeCores(found.cores));
     }
     case 'election': {
-      const [found] = own(elections);
-      return found && median(found.took_ms);
+      const took_ms = elections.find(({ row }) => row.name === 'one')?.[system === 'etcd' ? 'etcd_ms' : 'quorate_ms'];
+      return took_ms?.length ? median(took_ms) : undefined;
     }
     case 'delay':
     case 'idle':
@@ -181,21 +181,8 @@ function watchingTable(watching: readonly Watching[]): string {
   return `${whole}\n\n${watchingMeanings}.`;
 }
 
-function electionTable(elections: readonly Elections[]): string {
-  if (elections.length === 0) return '';
-  const lines = elections.map(({ system, took_ms }) => [
-    system,
-    String(took_ms.length),
-    inShort(Math.min(...took_ms)),
-    inShort(median(took_ms)),
-    inShort(Math.max(...took_ms)),
-  ]);
-  return table(
-    ['leader killed, to the first acknowledged write', 'times', 'least ms', 'median ms', 'most ms'],
-    1,
-    lines,
-  );
-}
+const electionTable = (elections: readonly Elections[]): string =>
+  elections.length === 0 ? '' : table(electionHead, 1, elections.map(electionCells));
 
 function bigTable(big: readonly Big[]): string {
   if (big.length === 0) return '';

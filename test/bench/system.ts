@@ -15,6 +15,8 @@ export interface Cluster {
   /** Every process of the cluster. */
   readonly pids: readonly number[];
   leader(): Promise<string>;
+  /** Resolves when every member has applied all that is committed. */
+  caughtUp(): Promise<void>;
   /** Sends a signal that ends the process, and resolves when it has ended. */
   kill(member: string, signal: 'SIGKILL' | 'SIGTERM'): Promise<void>;
   /** Starts a member that does not run; resolves as soon as it serves. */
@@ -34,8 +36,8 @@ export interface System {
   readonly load: readonly string[];
   /** How many connections the load of so many callers may take: the fastest is found out. */
   connections(callers: number): readonly number[];
-  /** Three nodes unless given; JetStream always has three. */
-  start(nodes?: number): Promise<Cluster>;
+  /** Three nodes unless given; JetStream always has three. Only Quorate takes `natsServers`: one unless given. */
+  start(nodes?: number, natsServers?: number): Promise<Cluster>;
 }
 
 /** The result of a part that measures one number. */

@@ -27,14 +27,20 @@ export interface FillTask {
 }
 
 /**
- * Puts one key every `interval_ms`, whether or not those before it were answered; after `calm_ms` kills `pid`, and
- * tells how long it took from there to the first acknowledgement of a put that was sent after it.
+ * Sends `signal` to the leader's `pid` after `calm_ms`, while `callers` put and each waits for its answer. The result
+ * is the time from there to the first answer that has a later term and whose put was sent after the signal: the old
+ * leader cannot have committed that one.
  */
 export interface ElectionTask {
   readonly mode: 'election';
   readonly pid: number;
-  readonly interval_ms: number;
+  readonly signal: 'SIGKILL' | 'SIGSTOP';
   readonly calm_ms: number;
+  readonly callers: number;
+  /** The callers begin only after the signal. */
+  readonly idle: boolean;
+  /** Unless 0: after the signal one more put is sent this often, whether or not those before it were answered. */
+  readonly interval_ms: number;
 }
 
 /**
@@ -117,3 +123,5 @@ export const RANGE_KEYS = 100;
 export const FILL_KEYS_PER_TXN = 100;
 export const FILL_CALLERS = 20;
 export const ELECTION_PUT_MAX_MS = 5_000;
+/** A caller's pause after a put that failed. */
+export const ELECTION_RETRY_MS = 10;

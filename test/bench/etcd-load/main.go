@@ -11,7 +11,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"go.etcd.io/etcd/clientv3"
@@ -43,6 +42,8 @@ type task struct {
 	WarmSeconds float64 `json:"warm_seconds"`
 	Seconds     float64 `json:"seconds"`
 	Pid         int     `json:"pid"`
+	Signal      string  `json:"signal"`
+	Idle        bool    `json:"idle"`
 	IntervalMs  float64 `json:"interval_ms"`
 	CalmMs      float64 `json:"calm_ms"`
 	Watchers    int     `json:"watchers"`
@@ -61,6 +62,7 @@ const (
 	fillKeysPerTxn = 100
 	fillCallers    = 20
 	electionPutMax = 5 * time.Second
+	electionRetry  = 10 * time.Millisecond
 )
 
 func main() {
@@ -172,39 +174,4 @@ func fill(servers []string, spec task) any {
 	}
 	all.Wait()
 	return map[string]float64{"seconds": time.Since(began).Seconds()}
-}
-
-// Puts go on whatever became of those before them: one that waits at a member without a leader holds up no other, and
-// is answered as soon as there is one. That is the way which finds etcd back the soonest.
-func election(servers []string, spec task) any {
-	client := connect(servers)
-	var killed atomic.Value
-	kill := time.AfterFunc(milliseconds(spec.CalmMs), func() {
-		must(syscall.Kill(spec.Pid, syscall.SIGKILL))
-		killed.Store(time.Now())
-	})
-	defer kill.Stop()
-	answered := make(chan time.Duration, 1)
-	for range time.Tick(milliseconds(spec.IntervalMs)) {
-		select {
-		case took := <-answered:
-			return map[string]float64{"took_ms": float64(took.Nanoseconds()) / 1e6}
-		default:
-		}
-		go func() {
-			sent := time.Now()
-			limited, cancel := context.WithTimeout(context.Background(), electionPutMax)
-			defer cancel()
-			_, err := client.Put(limited, "election", "v")
-			moment, dead := killed.Load().(time.Time)
-			if err != nil || !dead || sent.Before(moment) {
-				return
-			}
-			select {
-			case answered <- time.Since(moment):
-			default:
-			}
-		}()
-	}
-	return nil
 }

@@ -11,13 +11,16 @@ const base64 = (text: string): string => Buffer.from(text).toString('base64');
 let turn = 0;
 
 /** Asks one member after the other. */
-function post(path: string, body: object, timeout_ms = 30_000): Promise<void> {
+function post(path: string, body: object, timeout_ms = 30_000): Promise<Buffer[]> {
   const url = `${target.servers[turn++ % target.servers.length]}/v3/kv/${path}`;
   return new Promise((resolve, reject) => {
     const pending = request(url, { method: 'POST', agent, timeout: timeout_ms }, (answer) => {
-      answer.resume();
+      const chunks: Buffer[] = [];
+      answer.on('data', (chunk: Buffer) => chunks.push(chunk));
       answer.once('error', reject);
-      answer.once('end', () => (answer.statusCode === 200 ? resolve() : reject(new Error(`${answer.statusCode}`))));
+      answer.once('end', () =>
+        answer.statusCode === 200 ? resolve(chunks) : reject(new Error(`${answer.statusCode}`)),
+      );
     });
     pending.once('timeout', () => pending.destroy(new Error('no answer in time')));
     pending.once('error', reject);
@@ -25,7 +28,7 @@ function post(path: string, body: object, timeout_ms = 30_000): Promise<void> {
   });
 }
 
-function callOf(operation: Operation, keys: number, value: string): () => Promise<void> {
+function callOf(operation: Operation, keys: number, value: string): () => Promise<unknown> {
   const any = () => base64(keyAt(Math.floor(Math.random() * keys)));
   switch (operation) {
     case 'put':
@@ -76,7 +79,11 @@ async function perform(): Promise<Results[Task['mode']]> {
       return fill(task);
     case 'election': {
       const body = { key: base64('election'), value: base64('v') };
-      return { took_ms: await timeToFirstAnswer(task, () => post('put', body, ELECTION_PUT_MAX_MS)) };
+      const put = async (): Promise<number> => {
+        const text = Buffer.concat(await post('put', body, ELECTION_PUT_MAX_MS)).toString();
+        return Number((JSON.parse(text) as { header: { raft_term: string } }).header.raft_term);
+      };
+      return { took_ms: await timeToFirstAnswer(task, put) };
     }
     default:
       throw new Error(`no ${task.mode} by HTTP`);

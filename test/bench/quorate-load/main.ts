@@ -85,7 +85,8 @@ async function perform(): Promise<Results[Task['mode']]> {
       return leases(open, task);
     case 'election': {
       const client = await open();
-      const call = () => client.kv.put('election', 'v', { timeoutMs: ELECTION_PUT_MAX_MS });
+      const call = async () =>
+        (await client.kv.put('election', 'v', { timeoutMs: ELECTION_PUT_MAX_MS })).header.raftTerm;
       const took_ms = await timeToFirstAnswer(task, call);
       await client.close();
       return { took_ms };

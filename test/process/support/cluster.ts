@@ -24,8 +24,8 @@ export interface TestClusterOptions {
   readonly clusterName?: string;
   /** Flags for each node beside those that make it a member, by name without dashes. */
   readonly flags?: Flags | ((name: string) => Flags);
-  /** A program in place of `quorate`: it takes the same arguments. */
-  readonly program?: string;
+  /** A program in place of `quorate`, for all nodes or by name: it takes the same arguments. */
+  readonly program?: string | ((name: string) => string | undefined);
   /** Flags for Node.js, in place of those that `quorate up` gives. */
   readonly runtimeFlags?: readonly string[];
   /** Its NATS server takes the largest request as one message. Otherwise `max_payload` is NATS's default. */
@@ -203,7 +203,8 @@ function spawnNode(
 ): NodeProcess {
   const args = Object.entries(flags).map(([flag, text]) => `--${flag}=${text}`);
   // The channel ends the node when the test's process is gone.
-  const words = [...(options.runtimeFlags ?? runtimeFlags), options.program ?? program, 'serve', ...args];
+  const own = typeof options.program === 'function' ? options.program(flags['name'] ?? '') : options.program;
+  const words = [...(options.runtimeFlags ?? runtimeFlags), own ?? program, 'serve', ...args];
   const child = spawn(process.execPath, words, { env: nodeEnvironment(), stdio: ['ignore', 'pipe', 'pipe', 'ipc'] });
   endWithThisProcess(child);
   const ready = new Promise<true>((resolve) => {

@@ -1,0 +1,42 @@
+/** NATS servers with routes to each other, as `quorate up` starts them, which can be restarted one by one. */
+import { rmSync } from 'node:fs';
+import { pause } from '../../deploy/clock.js';
+import { endChild } from '../../deploy/process-control.js';
+import { freePorts, greets, startNatsServers } from '../../deploy/up/nats-server.js';
+import { makeRealDirectory } from '../process/support/real-directory.js';
+
+const WAIT_MAX_MS = 20_000;
+
+export interface NatsCluster {
+  readonly urls: readonly string[];
+  pids(): readonly number[];
+  /** Ends a server by SIGTERM and starts it again; resolves when it accepts connections. */
+  restart(index: number): Promise<void>;
+  stop(): Promise<void>;
+}
+
+export async function startNatsCluster(count: number): Promise<NatsCluster> {
+  const directory = makeRealDirectory('quorate-bench-nats-');
+  const [port = 0] = await freePorts(count);
+  const servers = (await startNatsServers(directory, count, port)).map((server) => ({ ...server }));
+  process.once('exit', () => servers.forEach((server) => server.process.kill('SIGKILL')));
+  return {
+    urls: servers.map(({ url }) => url),
+    pids: () => servers.map((server) => server.process.pid ?? 0),
+    restart: async (index) => {
+      const server = servers[index];
+      if (server === undefined) throw new Error(`there is no NATS server ${index}, only 0 to ${count - 1}`);
+      await endChild(server.process, WAIT_MAX_MS);
+      server.process = server.launch();
+      const deadline_ms = performance.now() + WAIT_MAX_MS;
+      while (!(await greets(port + index))) {
+        if (performance.now() > deadline_ms) throw new Error(`${server.name} is not back after ${WAIT_MAX_MS} ms`);
+        await pause(20);
+      }
+    },
+    stop: async () => {
+      await Promise.all(servers.map((server) => endChild(server.process, WAIT_MAX_MS)));
+      rmSync(directory, { recursive: true, force: true });
+    },
+  };
+}
