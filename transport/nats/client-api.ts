@@ -23,6 +23,7 @@ import type { ClusterId, Term } from '../../machines/common/raft-types.js';
 import { createFeed } from '../client-api/event-feed.js';
 import { createRequestHandler } from '../client-api/request-handler.js';
 import { findForeignCluster } from './discovery.js';
+import { serverOf } from './connection.js';
 import { ControlLine } from './control-line.js';
 import { CredentialsCheck } from './credentials-check.js';
 import type { Receiver } from './inbound.js';
@@ -67,6 +68,7 @@ export class NatsClientApi implements ClientApi {
       silence_ms: this.settings.silence_ms,
       clock: this.clock,
       attach: (connection) => running.attach(connection),
+      broke: () => running.regroup(),
       state: (state) => {
         this.silent = state === 'silent';
         handlers.link(state);
@@ -92,7 +94,7 @@ export class NatsClientApi implements ClientApi {
     const running: RunningServices = new RunningServices(receiver, settings.version);
     this.opened = { receiver, running, feed };
     await link.open();
-    await line.measure(link.nats?.getServer() ?? '');
+    await line.measure(serverOf(link.nats));
   }
 
   get feed(): EventFeed {
@@ -167,7 +169,7 @@ export class NatsClientApi implements ClientApi {
     if (!link.connected || link.interruptions === this.measured) return;
     // This may be another server, or one with other settings.
     this.measured = link.interruptions;
-    void line.measure(link.nats?.getServer() ?? '');
+    void line.measure(serverOf(link.nats));
   }
 
   async drain(): Promise<void> {

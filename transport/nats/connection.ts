@@ -1,7 +1,8 @@
 /** Connects to NATS, for nodes and clients alike, and guards subscription callbacks. */
-import { connect, type ConnectionOptions as NatsOptions, type Msg, type NatsConnection } from 'nats';
+import { connect, type ConnectionOptions as NatsOptions, Events, type Msg, type NatsConnection } from 'nats';
 import { Dialler } from './dialler.js';
-import { withoutSecrets } from './server-urls.js';
+import { poolOf, type ServerPool } from './server-pool.js';
+import { isAddress, withoutSecrets } from './server-urls.js';
 import { type AccessNames, accessOptions, type ConnectionOptions, wrongAccess } from './credentials.js';
 import { requestRefusalReason } from './handshake.js';
 import { isTimeout, classifyDialError } from './errors.js';
@@ -16,9 +17,12 @@ const DIAL_TIMEOUT_MS = 2_000;
 export async function connectNats(options: ConnectionOptions, name: string): Promise<NatsConnection> {
   const wrong = wrongAccess(options, fieldNames);
   if (wrong.length > 0) throw new LinkError('refused', `quorate: ${wrong.join('; ')}`);
-  const dialler = new Dialler();
+  const dialler = new Dialler(poolOf(options.servers));
   try {
-    return await connect(dialler.use(natsOptions(options, name)));
+    const nats = await connect(dialler.use(natsOptions(options, name)));
+    diallers.set(nats, dialler);
+    void followServers(nats, dialler.pool);
+    return nats;
   } catch (thrown) {
     const error = dialler.certificateError ?? thrown;
     const servers = options.servers.map(withoutSecrets).join(', ');
@@ -29,6 +33,21 @@ export async function connectNats(options: ConnectionOptions, name: string): Pro
         : { reason: 'disconnected' as const, why: serverError };
     throw new LinkError(reason, `quorate: no NATS server of ${servers} lets ${name} in: ${why}`, { cause: error });
   }
+}
+
+const diallers = new WeakMap<NatsConnection, Dialler>();
+
+/** For connections of `connectNats` only. */
+export const diallerOf = (nats: NatsConnection): Dialler => diallers.get(nats) as Dialler;
+
+/** The connection's server as `host:port`, by the name under which it was configured or discovered. */
+export const serverOf = (nats: NatsConnection | null): string => (nats && diallerOf(nats).server?.name) ?? '';
+
+/** Tells the pool of the servers that the connection's own announces. */
+async function followServers(nats: NatsConnection, pool: ServerPool): Promise<void> {
+  const update = (): void => void (pool.discovered = nats.info?.connect_urls?.filter(isAddress) ?? pool.discovered);
+  update();
+  for await (const { type } of nats.status()) if (type === Events.Update || type === Events.Reconnect) update();
 }
 
 /** The error text of the first server that sends one. */

@@ -3,7 +3,7 @@
  * subjects of any user.
  */
 import { ErrorCode, type NatsConnection, type NatsError } from 'nats';
-import { connectNats } from './connection.js';
+import { connectNats, serverOf } from './connection.js';
 import type { ConnectionOptions } from './credentials.js';
 import type { ProbedConnection } from './probed-connection.js';
 import { secretsIn, withoutSecrets } from './server-urls.js';
@@ -47,7 +47,7 @@ export class CredentialsCheck {
     if ((user ?? token ?? nkey_seed ?? credentials_file ?? secretsIn(servers)) === undefined)
       return nats.info.tls_verify === true;
     const all = servers.map(withoutSecrets);
-    const same = all.filter((url) => url.endsWith(nats.getServer()));
+    const same = all.filter((url) => url.endsWith(serverOf(nats)));
     try {
       await (await connectNats({ servers: same.length > 0 ? same : all, tls }, this.name)).close();
       return false;

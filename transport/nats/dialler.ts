@@ -3,43 +3,37 @@
  * and it checks an IP address against `localhost`. It also leaves the socket of a dial that timed out open: when a
  * frozen server later ends that, nats.js dials beside its working connection, and feeds both to one parser.
  */
-import { isIP } from 'node:net';
 import type { ConnectionOptions } from 'nats';
 import { NodeTransport } from 'nats/lib/src/node_transport.js';
-import { type Greeted, handshake } from './handshake.js';
+import type { Reached, Server, ServerPool } from './server-pool.js';
 
-/** A server as nats.js dials it: `hostname` is an address if it has resolved `tlsName`. */
-interface Server {
-  readonly hostname: string;
-  readonly port: number;
-  readonly tlsName: string;
-  /** It was discovered through another server. */
-  readonly gossiped?: boolean;
-}
-
-/** The dials of one connection: the first, and those of its reconnects. */
+/** The dials of one connection: the first, and those of its reconnects. The pool chooses the server, not nats.js. */
 export class Dialler {
   /** The likely reason if the dial then times out without a greeting. */
   certificateError: unknown;
-  /** The name by which a server was last reached. */
-  #name = '';
+  /** The one that greeted last. nats.js's `getServer()` names the one that it would have dialled. */
+  server: Server | undefined;
+  #tls: ConnectionOptions['tls'];
+
+  constructor(readonly pool: ServerPool) {}
 
   /** The options with which nats.js uses this dialler. */
   use(options: ConnectionOptions): ConnectionOptions {
     if (!isInstalled) install();
-    return Object.assign({ [DIALLER]: this }, options);
+    this.#tls = options.tls;
+    return Object.assign({ [DIALLER]: this, resolve: false }, options);
   }
 
-  async dial(server: Server, { tls }: ConnectionOptions, signal: AbortSignal): Promise<Greeted> {
-    const { hostname: host, port } = server;
-    // Servers name each other by address, and usually share a certificate for the name by which they were found.
-    const isNameless = server.gossiped === true && isIP(host) !== 0 && this.#name !== '';
-    const identities = isNameless ? ([this.#name, host] as const) : ([server.tlsName || host] as const);
-    const target = { host, port, identities, tls: tls ?? undefined };
-    const greeted = await handshake(target, signal, (error) => (this.certificateError = error));
+  async dial(signal: AbortSignal): Promise<Reached> {
+    const guessFailed = (error: unknown): void => void (this.certificateError = error);
+    const reached = await this.pool.dial({ tls: this.#tls, signal, guessFailed });
     this.certificateError = undefined;
-    if (isIP(identities[0]) === 0) this.#name = identities[0];
-    return greeted;
+    this.server = reached.server;
+    return reached;
+  }
+
+  async leaveIfSilent(signal: AbortSignal): Promise<void> {
+    if (this.server !== undefined) await this.pool.leaveIfSilent(this.server, { tls: this.#tls, signal });
   }
 }
 
@@ -56,16 +50,20 @@ function install(): void {
   };
 }
 
-async function connectWith(this: NodeTransport, server: Server, options: ConnectionOptions): Promise<void> {
+type Proposed = Parameters<NodeTransport['connect']>[0];
+
+async function connectWith(this: NodeTransport, _proposed: Proposed, options: ConnectionOptions): Promise<void> {
   const dialler = (options as Record<string, Dialler>)[DIALLER] as Dialler;
   const abandoned = new AbortController();
   const close = this.close.bind(this);
   this.options = options;
   this.close = (error) => {
     if (!this.connected) abandoned.abort();
+    // The server has greeted, but the login has failed.
+    else if (error !== undefined && dialler.server !== undefined) dialler.pool.tryLast(dialler.server);
     return close(error);
   };
-  const { socket, greeting } = await dialler.dial(server, options, abandoned.signal);
+  const { socket, greeting } = await dialler.dial(abandoned.signal);
   this.socket = socket;
   this.yields.push(greeting);
   this.connected = true;

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { connect, isIP, type Socket } from 'node:net';
 import { checkServerIdentity, connect as connectTls, type PeerCertificate, type SecureContextOptions } from 'node:tls';
 import { type ConnectionOptions as NatsOptions, ErrorCode, NatsError } from 'nats';
+import { hostAndPort } from './server-urls.js';
 
 /**
  * A server that is silent for so long probably waits for TLS (`handshake_first`), for two seconds by default. A wrong
@@ -130,14 +131,8 @@ async function secure(plain: Socket, { identities, tls }: Target): Promise<Socke
  * reports only a timeout unless the credentials are at fault, so the login is repeated here.
  */
 export async function requestRefusalReason(server: string, options: NatsOptions): Promise<string | undefined> {
-  const { hostname, port } = new URL(server);
-  const host = hostname.replace(/^\[|\]$/g, '');
-  const target: Target = {
-    host,
-    port: port === '' ? 4222 : Number(port),
-    identities: [host],
-    tls: options.tls ?? undefined,
-  };
+  const { host, port } = hostAndPort(server);
+  const target: Target = { host, port, identities: [host], tls: options.tls ?? undefined };
   let received = '';
   try {
     const { socket, greeting } = await handshake(target, AbortSignal.timeout(REFUSAL_MS));

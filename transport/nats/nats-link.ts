@@ -5,6 +5,7 @@ import { guarded } from './connection.js';
 import { toNatsHeaders } from './headers.js';
 import { isNoResponders, requestHeaders, toLinkMessage, unsent } from './messages.js';
 import { notAllowed, refusalIn } from './errors.js';
+import { ServerCheck } from './server-check.js';
 import { flushed } from './waiting.js';
 import { BaseLink } from '../base-link.js';
 import { acknowledgement } from '../wire/piece-headers.js';
@@ -13,6 +14,7 @@ import { EMPTY } from '../../machines/common/base/bytes.js';
 
 export class NatsLink extends BaseLink {
   private readonly name = nuid.next();
+  private readonly check: ServerCheck;
   private online = true;
   private answers: Subscription | null = null;
   /** Where a large answer was last acknowledged; null: the server refuses that. */
@@ -26,6 +28,7 @@ export class NatsLink extends BaseLink {
     clock: Clock,
   ) {
     super(clock);
+    this.check = new ServerCheck(nats, clock);
     this.listen();
     void this.followStatus();
   }
@@ -64,6 +67,10 @@ export class NatsLink extends BaseLink {
       // Closed since, or too large: lost, as any message may be.
       return false;
     }
+  }
+
+  suspect(): void {
+    if (this.connected) this.check.start();
   }
 
   /** If acknowledging is not permitted, the member falls back to a fixed rate. */

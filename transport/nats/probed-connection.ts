@@ -23,6 +23,8 @@ export interface ProbedOptions {
   readonly clock: Clock;
   /** Subscribes on a connection that was just dialled; the one before, if there was one, is gone. */
   attach(connection: NatsConnection): void;
+  /** The connection has broken. Its subscriptions are made again when it is back. */
+  broke?(): void;
   state(state: 'silent' | 'heard'): void;
   /** Reports failed dials and permission errors. */
   refused: Refused;
@@ -112,6 +114,7 @@ export class ProbedConnection {
     if (this.closed) return;
     const hasStalled = this.probes?.noteStall() === true;
     if (!this.silent && this.probes?.mayRest() === true) return;
+    if (this.online) this.probes?.checkIfLate();
     if (!hasStalled && this.probes?.isOverdue() === false) return this.sendProbe();
     // After a stall, read pending input first: the probes may be in it, and writing to a connection that the server has
     // closed discards it.
@@ -163,12 +166,10 @@ export class ProbedConnection {
     this.online = true;
     this.denied = false;
     if (before !== null) this.breaks++;
-    if (before !== null) void before.close();
+    void before?.close();
     if (this.breaks > 0) this.reconnects++;
     connection.subscribe(this.options.probe_subject, {
-      callback: (error, message) => {
-        if (error === null && this.connection === connection) this.receive(message.data);
-      },
+      callback: (error, { data }) => void (error === null && this.connection === connection && this.receive(data)),
     });
     this.options.attach(connection);
     void this.followStatus(connection);
@@ -202,6 +203,7 @@ export class ProbedConnection {
     this.probes?.lost();
     this.online = false;
     this.breaks++;
+    this.options.broke?.();
   }
 
   /** Called when a connection breaks or is given up. */
@@ -242,8 +244,7 @@ export class ProbedConnection {
   /** nats.js would keep redialling in parallel, without reporting why it fails. */
   private dropOffline(): void {
     if (this.online || this.connection === null) return;
-    const before = this.connection;
+    void this.connection.close();
     this.connection = null;
-    void before.close();
   }
 }

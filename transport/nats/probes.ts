@@ -5,6 +5,7 @@
 import type { Socket } from 'node:net';
 import type { NatsConnection } from 'nats';
 import { type Clock, stallMeter } from '../../machines/common/base/clock.js';
+import { ServerCheck } from './server-check.js';
 
 /** An extra probe follows after this many published bytes. */
 const BYTES_BEFORE_PROBE = 4 * 1024 * 1024;
@@ -38,6 +39,7 @@ export class Probes {
   /** Silence counts from here: the last return of a probe, or the end of the pause after it, plus any stalls. */
   private awaited_ms: number;
   private readonly stalled_ms: () => number;
+  private readonly check: ServerCheck;
 
   constructor(
     private readonly connection: NatsConnection,
@@ -45,6 +47,7 @@ export class Probes {
     private readonly silence_ms: number,
   ) {
     this.awaited_ms = this.returned_ms = clock.now_ms();
+    this.check = new ServerCheck(connection, clock);
     this.stalled_ms = stallMeter(clock, GAP_SHARE_MAX * silence_ms);
   }
 
@@ -62,6 +65,11 @@ export class Probes {
     if (now_ms - this.returned_ms >= REST_SHARE * this.silence_ms) return false;
     this.awaited_ms = now_ms;
     return true;
+  }
+
+  /** Called when a probe is due. If the last one is not back, the server may be frozen. */
+  checkIfLate(): void {
+    if (this.in_flight.length > 0) this.check.start();
   }
 
   isOverdue(): boolean {

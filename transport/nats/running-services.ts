@@ -78,9 +78,28 @@ export class RunningServices {
     for (const [key, service] of this.running) this.start(key, service);
   }
 
+  /** Renews the leader's subscriptions while the connection is down, so that they come back in a new queue group. */
+  regroup(): void {
+    for (const [key, service] of this.running) {
+      if (service.plan.term === null) continue;
+      for (const subscription of this.subscriptions.get(key) ?? []) subscription.unsubscribe();
+      this.start(key, service);
+    }
+  }
+
+  /**
+   * The other servers still route to the subscriptions on a frozen one. In the same queue group, those would swallow
+   * half of the leader's requests.
+   */
+  private queueOf({ queue, term }: Plan): string {
+    const { interruptions } = this.receiver.link;
+    return term === null || interruptions === 0 ? queue : `${queue}.${interruptions}`;
+  }
+
   private start(key: string, service: Service): void {
     const { receiver } = this;
-    const { subscriptions, queue } = service.plan;
+    const { subscriptions } = service.plan;
+    const queue = this.queueOf(service.plan);
     const serve = (message: Msg): void => receiveAtService(receiver, service, message);
     const discover = (subject: string, services: () => Iterable<Service>) =>
       this.subscribe(subject, '', (message) => receiveDiscovery(receiver, services(), message));

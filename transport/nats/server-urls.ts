@@ -27,6 +27,12 @@ export function readAddress(server: string): Address | undefined {
   }
 }
 
+/** Of a valid URL, or of `host:port`. An IPv6 address loses its brackets. */
+export function hostAndPort(server: string): { host: string; port: number } {
+  const { hostname, port } = new URL(server.includes('://') ? server : `nats://${server}`);
+  return { host: hostname.replace(/^\[|\]$/g, ''), port: port === '' ? 4222 : Number(port) };
+}
+
 export const isAddress = (server: string): boolean => readAddress(server) !== undefined;
 
 /** `nats://user:secret@host:4222` → `nats://host:4222`; works on invalid URLs too. */

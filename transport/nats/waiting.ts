@@ -9,12 +9,59 @@ export const flushed = (connection: NatsConnection): Promise<void> =>
     throw new LinkError('disconnected', 'the connection to the NATS server was lost', { cause });
   });
 
-/** Resolves when `work` settles, or after `delay_ms`. */
-export async function atMost(clock: Clock, delay_ms: number, work: Promise<unknown>): Promise<void> {
+/** Resolves with true when `work` is done, or with false after `delay_ms`. */
+export async function atMost(clock: Clock, delay_ms: number, work: Promise<unknown>): Promise<boolean> {
   let timer: unknown;
-  const late = new Promise<void>((resolve) => {
-    timer = clock.setTimeout(resolve, delay_ms);
+  const late = new Promise<boolean>((resolve) => {
+    timer = clock.setTimeout(() => resolve(false), delay_ms);
   });
-  await Promise.race([work, late]);
+  const isDone = await Promise.race([work.then(() => true), late]);
   clock.clearTimeout(timer);
+  return isDone;
+}
+
+/** `firstOf` starts the next attempt beside the running ones after this time, or at once when one fails. */
+export const STAGGER_MS = 250;
+
+/**
+ * Tries `choices` in order. Resolves with the first success, and aborts the other attempts. Rejects with an
+ * AggregateError once all have failed. `signal` aborts them all, the one that succeeded too.
+ */
+export function firstOf<Choice, Result>(
+  choices: readonly Choice[],
+  signal: AbortSignal,
+  attempt: (choice: Choice, signal: AbortSignal) => Promise<Result>,
+): Promise<Result> {
+  return new Promise((resolve, reject) => {
+    const started: AbortController[] = [];
+    const errors: unknown[] = [];
+    let hasWinner = false;
+    const abortAll = (winner?: AbortController): void => started.forEach((each) => each !== winner && each.abort());
+    const startNext = (): void => {
+      const choice = choices[started.length];
+      if (hasWinner) return;
+      if (choice === undefined || signal.aborted) {
+        if (errors.length === started.length) reject(new AggregateError(errors));
+        return;
+      }
+      const own = new AbortController();
+      const count = started.push(own);
+      AbortSignal.timeout(STAGGER_MS).addEventListener('abort', () => started.length === count && startNext());
+      attempt(choice, own.signal).then(
+        (result) => {
+          if (hasWinner) return;
+          hasWinner = true;
+          abortAll(own);
+          resolve(result);
+        },
+        (error: unknown) => {
+          errors.push(error);
+          own.abort();
+          startNext();
+        },
+      );
+    };
+    signal.addEventListener('abort', () => abortAll(), { once: true });
+    startNext();
+  });
 }

@@ -1,0 +1,53 @@
+/** Finds out whether a connection's server is frozen, and then moves to another. */
+import type { NatsConnection } from 'nats';
+import type { Clock } from '../../machines/common/base/clock.js';
+import { diallerOf } from './connection.js';
+import { atMost, STAGGER_MS } from './waiting.js';
+
+/** How long the servers get to greet, and the pause before they are dialled again. */
+const ROUND_MS = 1_000;
+
+/**
+ * A late pong alone proves nothing: the ping may wait behind an upload, the link may be slow, or this process may have
+ * stalled. So the server is also dialled anew, and is left only if another that was dialled 250 ms later greets first.
+ */
+export class ServerCheck {
+  /** Ends the running check. */
+  #end: (() => void) | undefined;
+  /** The shortest seen. It spares a slow link a dial at each check. */
+  #round_trip_ms: number | undefined;
+
+  constructor(
+    private readonly nats: NatsConnection,
+    private readonly clock: Clock,
+  ) {
+    // A ping fails when the connection breaks, but stays pending when that is closed.
+    void nats.closed().then(() => this.#end?.());
+  }
+
+  /** Does nothing while a check runs. */
+  start(): void {
+    if (this.#end === undefined && this.nats.info !== undefined) void this.#run();
+  }
+
+  async #run(): Promise<void> {
+    const { nats, clock } = this;
+    const sent_ms = clock.now_ms();
+    const ended = new Promise<void>((resolve) => (this.#end = resolve));
+    const end = this.#end;
+    const measure = (): void => {
+      this.#round_trip_ms = Math.min(this.#round_trip_ms ?? ROUND_MS, clock.now_ms() - sent_ms);
+      end?.();
+    };
+    nats.flush().then(measure, end);
+    const round_trip_ms = this.#round_trip_ms ?? 0;
+    let isOver = await atMost(clock, STAGGER_MS + round_trip_ms, ended);
+    while (!isOver) {
+      const round = new AbortController();
+      void diallerOf(nats).leaveIfSilent(round.signal);
+      isOver = await atMost(clock, ROUND_MS + 4 * round_trip_ms, ended);
+      round.abort();
+    }
+    this.#end = undefined;
+  }
+}
