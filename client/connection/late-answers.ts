@@ -17,8 +17,14 @@ const LATE_MS = 10;
 const PAUSE_MAX_MS = 100;
 /** A probe without an answer for this long casts doubt on the NATS server. */
 const PROBE_TIMEOUT_MS = 250;
-/** Behind more than this, a probe and a ping may both be late merely because the network is slow. */
-const SUSPECT_BYTES_MAX = 256 * 1024;
+/** A member answers probes in order. One that is overtaken by a probe sent this much later was lost. */
+const OVERTAKEN_MS = 50;
+
+/** When the unanswered probes of a subject were sent, oldest first, and when the last one was. */
+interface Probes {
+  open: readonly number[];
+  last_ms: number;
+}
 
 /** Every version answers it from memory, and it needs no right: only its header matters. */
 const HEADER_READ: Request = {
@@ -28,19 +34,26 @@ const HEADER_READ: Request = {
 
 /** Returns a check to run periodically while calls are open. All late calls on a subject share its probes. */
 export function lateAnswerCheck(state: ConnectionState): (now_ms: number) => void {
-  const probed_ms = new Map<string, number>();
+  const bySubject = new Map<string, Probes>();
+  let suspected_ms = -Infinity;
   return (now_ms) => {
     for (const attempt of state.attempts.values()) {
       const waited_ms = now_ms - attempt.sent_ms;
-      if (waited_ms < LATE_MS || !mayProbe(attempt)) continue;
-      if (isOfEarlierTerm(state, attempt)) repeatAttempt(state, attempt);
-      else if (now_ms - (probed_ms.get(attempt.subject) ?? -Infinity) >= pauseAfter(waited_ms)) {
-        probed_ms.set(attempt.subject, now_ms);
-        void probe(state, attempt, now_ms);
+      if (waited_ms < LATE_MS) continue;
+      if (mayProbe(attempt)) {
+        const probes = bySubject.get(attempt.subject) ?? { open: [], last_ms: -Infinity };
+        bySubject.set(attempt.subject, probes);
+        if (isOfEarlierTerm(state, attempt)) repeatAttempt(state, attempt);
+        else if (now_ms - probes.last_ms >= pauseAfter(waited_ms)) void probe(state, attempt, probes, now_ms);
+      } else if (Math.min(waited_ms, now_ms - suspected_ms) >= PROBE_TIMEOUT_MS && isOpen(attempt)) {
+        suspected_ms = now_ms;
+        state.link.suspect?.();
       }
     }
   };
 }
+
+const isOpen = ({ calls }: Attempt): boolean => calls.some((call) => !call.settled);
 
 /** Without a term to compare, the first that is seen counts: otherwise every slow first call would be repeated. */
 const isOfEarlierTerm = ({ term }: ConnectionState, attempt: Attempt): boolean => (attempt.term ||= term) < term;
@@ -53,7 +66,8 @@ function repeatOfEarlierTerms(state: ConnectionState): void {
 /** The check itself runs every 10 ms, so a pause is counted a little short. */
 const pauseAfter = (waited_ms: number): number => Math.min(PAUSE_MAX_MS - LATE_MS, waited_ms / 4);
 
-async function probe(state: ConnectionState, { subject, queue }: Attempt, sent_ms: number): Promise<void> {
+async function probe(state: ConnectionState, attempt: Attempt, probes: Probes, sent_ms: number): Promise<void> {
+  const { subject, queue } = attempt;
   const { link, clusterHeader } = state;
   const batched = queue.destination.type !== 'single';
   const body = batched
@@ -61,16 +75,24 @@ async function probe(state: ConnectionState, { subject, queue }: Attempt, sent_m
     : encodeRequest(HEADER_READ, 'msgpack');
   const headers = new Map<string, string>([[headerNames.timeoutMs, String(PROBE_TIMEOUT_MS)]]);
   if (clusterHeader !== '') headers.set(headerNames.clusterId, clusterHeader);
+  probes.last_ms = sent_ms;
+  probes.open = [...probes.open, sent_ms];
   try {
     const header = headerIn((await link.request(subject, body, headers, PROBE_TIMEOUT_MS)).body, batched);
     if (header === undefined || header.cluster_id !== (state.clusterId ?? header.cluster_id)) return;
     noteTerm(state, header);
     repeatOfEarlierTerms(state);
+    if ((probes.open[0] ?? sent_ms) > sent_ms - OVERTAKEN_MS) return;
+    // The calls may be lost too, as when the member has just left a frozen NATS server.
+    probes.open = probes.open.filter((each) => each > sent_ms);
+    repeatSentTo(state, subject, sent_ms);
   } catch (error) {
     // A refusal, or an answer that cannot be decoded, says nothing about the late calls.
     if (!(error instanceof LinkError)) return;
     if (error.reason === 'noResponders') repeatSentTo(state, subject, sent_ms);
-    if (error.reason === 'timeout' && state.in_flight_bytes <= SUSPECT_BYTES_MAX) link.suspect?.();
+    if (error.reason === 'timeout') link.suspect?.();
+  } finally {
+    probes.open = probes.open.filter((each) => each !== sent_ms);
   }
 }
 

@@ -23,6 +23,13 @@ const ATTEMPT_MS = 1_000;
 /** Added for each full message of a large request, which takes long to replicate and much to send again. */
 const ATTEMPT_MS_PER_MESSAGE = 250;
 const ANY_MEMBER_ATTEMPT_MS = 300;
+/**
+ * A frozen NATS server swallows a share of the requests to the members' queue group, until the other servers give it
+ * up. These cost a member little, so their first attempts follow each other quickly.
+ */
+const CHEAP_OPERATIONS: ReadonlySet<string> = new Set(['cluster.list', 'maintenance.status', 'auth.renew']);
+const QUICK_ATTEMPTS = 6;
+const QUICK_ATTEMPT_MS = 250;
 /** After "no responders", only this many bytes of calls are sent, as a probe. The other calls wait. */
 const PROBE_BYTES = 64 * 1024;
 /** Nodes remember requests for a number of log entries: a write must not name an index that was learned long ago. */
@@ -222,7 +229,11 @@ function headers(state: ConnectionState, token: string, timeout_ms: number): Rea
 function attemptTimeout(call: Call): number {
   const { attempt_ms } = declarationOf(call.request.op);
   if (attempt_ms !== undefined) return Math.min(attempt_ms, call.budget_ms / 2);
-  const first = call.queue.destination.type === 'anyMember' ? ANY_MEMBER_ATTEMPT_MS : ATTEMPT_MS;
+  const { destination } = call.queue;
+  if (destination.type === 'single' && destination.member === undefined && CHEAP_OPERATIONS.has(destination.op)) {
+    return Math.min(QUICK_ATTEMPT_MS * 2 ** Math.max(0, call.attempts - QUICK_ATTEMPTS), call.budget_ms / 3);
+  }
+  const first = destination.type === 'anyMember' ? ANY_MEMBER_ATTEMPT_MS : ATTEMPT_MS;
   const for_size_ms = Math.floor(call.bytes / MESSAGE_BYTES_MAX) * ATTEMPT_MS_PER_MESSAGE;
   return Math.min((first + for_size_ms) * 2 ** (call.attempts - 1), call.budget_ms / 3);
 }

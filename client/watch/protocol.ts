@@ -40,6 +40,8 @@ export interface StreamState {
   /** When a member last reported having a leader. */
   leaderSeen_ms: number;
   failures: number;
+  /** When the stream last ended with the connection to NATS. */
+  disconnected_ms: number;
   lastId: number;
   checkScheduled: boolean;
   /** A progress request is scheduled for this turn of the event loop. */
@@ -69,6 +71,7 @@ export const newStream = (
   received_ms: 0,
   leaderSeen_ms: connection.clock.now_ms(),
   failures: 0,
+  disconnected_ms: -Infinity,
   lastId: 0,
   checkScheduled: false,
   progressScheduled: false,

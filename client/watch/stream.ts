@@ -35,6 +35,10 @@ import type { WatchStream } from './subscription.js';
 
 const WINDOW_BYTES = 8 * 1024 * 1024;
 const OPENING_MS = 1_500;
+const QUICK_OPENING_MS = 400;
+const QUICK_OPENINGS = 4;
+/** A heartbeat that is this late casts doubt on the NATS server. */
+const LATE_MS = 50;
 const SILENCE_MS = 3 * limits.watch_heartbeat_ms;
 const CHECK_MS = 250;
 const WAIT_FIRST_MS = 10;
@@ -157,10 +161,11 @@ function scheduleCheck(stream: StreamState): void {
     stream.checkScheduled = false;
     if (stream.link === null) return;
     discountStall(stream, stalled_ms());
+    if (untilLate(stream) <= 0) stream.connection.link.suspect?.();
     // Messages may be waiting: read them before giving up on the member.
     if (timeoutReason(stream) !== null) clock.soon(() => checkTimeout(stream));
     scheduleCheck(stream);
-  }, CHECK_MS);
+  }, checkDelay(stream));
 }
 
 /** The time for which this process stood still does not count against the member, which may run in it too. */
@@ -172,10 +177,29 @@ function discountStall(stream: StreamState, stalled_ms: number): void {
   for (const [id, each] of stream.creating) stream.creating.set(id, { ...each, sent_ms: later(each.sent_ms) });
 }
 
+/** Negative once the member's next message is late. */
+const untilLate = ({ connection, session, received_ms }: StreamState): number =>
+  received_ms + (session === null ? CHECK_MS : limits.watch_heartbeat_ms + LATE_MS) - connection.clock.now_ms();
+
+/** About CHECK_MS, and such that a check falls on the moment at which the next message is late. */
+function checkDelay(stream: StreamState): number {
+  const left_ms = untilLate(stream);
+  return left_ms <= 0 ? CHECK_MS : Math.ceil(left_ms / Math.max(1, Math.round(left_ms / CHECK_MS)));
+}
+
+/**
+ * Short where a frozen NATS server may have swallowed the opening: the member may still be at the one that this client
+ * has just left, and the members' queue group keeps its subscriptions there for longer.
+ */
+function openingTimeout({ connection, member, failures, received_ms, disconnected_ms }: StreamState): number {
+  const mayNameOne = member === undefined && connection.members.names.length > 0 && failures < QUICK_OPENINGS;
+  return mayNameOne || received_ms - disconnected_ms < OPENING_MS ? QUICK_OPENING_MS : OPENING_MS;
+}
+
 function timeoutReason(stream: StreamState): string | null {
   if (stream.link === null) return null;
   const now = stream.connection.clock.now_ms();
-  const silence_ms = stream.session === null ? OPENING_MS : SILENCE_MS;
+  const silence_ms = stream.session === null ? openingTimeout(stream) : SILENCE_MS;
   if (now - stream.received_ms > silence_ms) return 'nothing is heard from the member';
   const [first] = stream.creating.values();
   return first !== undefined && now - first.sent_ms > OPENING_MS ? 'the member does not take a watcher' : null;
@@ -189,6 +213,7 @@ function checkTimeout(stream: StreamState): void {
 function handleLinkError(stream: StreamState, error: LinkError): void {
   if (error.reason === 'denied') return endAll(stream, new QuorateError('PermissionDenied', error.message));
   if (error.reason === 'tooLarge') return endAll(stream, refusalIn(error) ?? errorOf('RequestTooLarge'));
+  if (error.reason === 'disconnected') stream.disconnected_ms = stream.connection.clock.now_ms();
   loseMember(stream, error.message);
 }
 

@@ -39,7 +39,7 @@ export class ServerCheck {
       this.#round_trip_ms = Math.min(this.#round_trip_ms ?? ROUND_MS, clock.now_ms() - sent_ms);
       end?.();
     };
-    nats.flush().then(measure, end);
+    void nats.flush().then(measure, end);
     const round_trip_ms = this.#round_trip_ms ?? 0;
     let isOver = await atMost(clock, STAGGER_MS + round_trip_ms, ended);
     while (!isOver) {

@@ -115,3 +115,43 @@ async function end(child: ChildProcess): Promise<void> {
   child.kill('SIGKILL');
   await gone;
 }
+
+export interface TestNatsCluster {
+  readonly urls: readonly string[];
+  /** For each connection whose name begins so, the index of its server. No server may be frozen. */
+  placesOf(name: string): Promise<readonly number[]>;
+  whileFrozen(server: number, work: () => Promise<void>): Promise<void>;
+  stop(): Promise<void>;
+}
+
+/** Servers with NATS's default ping interval. Resolves when each has a route to all others. */
+export async function startNatsCluster(count: number): Promise<TestNatsCluster> {
+  const ports = await freePorts(2 * count);
+  const address = (index: number): string => `127.0.0.1:${ports[index]}`;
+  const servers: TestNatsServer[] = [];
+  for (let index = 0; index < count; index++) {
+    const routes = servers.map((_, other) => `"nats-route://${address(other)}"`).join();
+    const config = `http: "${address(count + index)}"\ncluster { name: test, listen: "${address(index)}", routes: [${routes}] }`;
+    servers.push(await startNatsServer({ config }));
+  }
+  const fromEach = <T>(page: string): Promise<T[]> =>
+    Promise.all(servers.map(async (_, i) => (await fetch(`http://${address(count + i)}/${page}`)).json() as T));
+  const isMeshed = async (): Promise<boolean> =>
+    (await fromEach<{ routes?: { remote_id: string }[] }>('routez')).every(
+      ({ routes = [] }) => new Set(routes.map(({ remote_id }) => remote_id)).size === count - 1,
+    );
+  while (!(await isMeshed())) await pause(20);
+  return {
+    urls: servers.map(({ url }) => url),
+    placesOf: async (wanted) =>
+      (await fromEach<{ connections: { name?: string }[] }>('connz')).flatMap(({ connections }, index) =>
+        connections.filter(({ name }) => name?.startsWith(wanted)).map(() => index),
+      ),
+    whileFrozen: async (index, work) => {
+      const { pid } = servers[index] as TestNatsServer;
+      process.kill(pid, 'SIGSTOP');
+      await work().finally(() => process.kill(pid, 'SIGCONT'));
+    },
+    stop: async () => void (await Promise.all(servers.map((server) => server.stop()))),
+  };
+}

@@ -1,0 +1,117 @@
+/** Which NATS server a link dials, and when it leaves one. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { after, test, type TestContext } from 'node:test';
+import { pause, realClock } from '../../deploy/clock.js';
+import { EMPTY } from '../../machines/common/base/bytes.js';
+import { connectLink } from '../../transport/nats/link.js';
+import type { ClientLink } from '../../transport/ports/link.js';
+import { startNatsCluster, startNatsServer } from '../process/support/nats-server.js';
+
+const nats = await startNatsCluster(3);
+after(() => nats.stop());
+
+async function open(t: TestContext, servers: readonly string[], name = t.name): Promise<ClientLink> {
+  // A dial that waits for a frozen server does not end within the test.
+  const link = await connectLink({ servers, dial_timeout_ms: 600_000 }, realClock, name);
+  t.after(() => link.close());
+  return link;
+}
+
+/** `noResponders` if the server has answered, and `disconnected` if the link has left it first. */
+const ask = (link: ClientLink): Promise<unknown> =>
+  link.request('nobody', EMPTY, new Map(), 600_000).catch(({ reason }: { reason: string }) => reason);
+
+/** A way to the first server, on which `pass` decides when a chunk of a socket's data goes on. */
+async function relay(t: TestContext, pass: (write: () => void, connection: number) => void): Promise<string> {
+  let count = 0;
+  const server = createServer((near) => {
+    const number = count++;
+    const far = connect(Number(new URL(nats.urls[0] as string).port), '127.0.0.1');
+    const forward = (from: Socket, to: Socket): void => {
+      from.on('data', (bytes) => pass(() => to.write(bytes), number));
+      from.on('error', () => undefined).on('close', () => to.destroy());
+    };
+    forward(near, far);
+    forward(far, near);
+  }).listen(0, '127.0.0.1');
+  t.after(() => server.close());
+  await once(server, 'listening');
+  return `nats://127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+test('connections that share a list use one server, and leave it together', async (t) => {
+  const servers = [...nats.urls];
+  const links = await Promise.all(Array.from({ length: 8 }, () => open(t, servers)));
+  const [place = 0, ...others] = new Set(await nats.placesOf(t.name));
+  assert.deepEqual(others, []);
+  await nats.whileFrozen(place, async () => {
+    // More than the sockets hold: leaving must not wait until it is written.
+    for (let count = 0; count < 32; count++) links[0]?.publish('large', new Uint8Array(1_000_000));
+    await pause(50);
+    const answers = Promise.all(links.map(ask));
+    links[0]?.suspect?.();
+    assert.deepEqual(new Set(await answers), new Set(['disconnected']));
+    for (const link of links) while ((await ask(link)) !== 'noResponders') await pause(10);
+  });
+});
+
+test('a frozen server keeps nobody from connecting', async (t) => {
+  await nats.whileFrozen(0, async () => {
+    const links = await Promise.all(Array.from({ length: 20 }, () => open(t, nats.urls.slice(0, 2))));
+    assert.deepEqual(new Set(await Promise.all(links.map(ask))), new Set(['noResponders']));
+  });
+});
+
+test('a server that greets but refuses the login does not hide the others', async (t) => {
+  const strict = await startNatsServer({ config: 'authorization { user: u, password: p }' });
+  t.after(() => strict.stop());
+  await Promise.all(Array.from({ length: 20 }, () => open(t, [strict.url, nats.urls[0] as string])));
+});
+
+test('a ping that waits behind an upload does not move the link', async (t) => {
+  let held: (() => void)[] | undefined;
+  const dialled = new EventTarget();
+  const url = await relay(t, (write, connection) => {
+    if (connection === 0 && held !== undefined) held.push(write);
+    else write();
+    // The second check: the first has ended without a move.
+    if (connection === 2) dialled.dispatchEvent(new Event('again'));
+  });
+  const link = await open(t, [url]);
+  const writes = (held = [] as (() => void)[]);
+  const answer = ask(link);
+  link.suspect?.();
+  await Promise.race([once(dialled, 'again'), answer]);
+  held = undefined;
+  for (const write of writes) write();
+  assert.equal(await answer, 'noResponders');
+});
+
+test('a round trip of 300 ms, or a stall of the process, does not move the link', async (t) => {
+  let delay_ms = 0;
+  const link = await open(t, [await relay(t, (write) => void setTimeout(write, delay_ms))]);
+  delay_ms = 150;
+  for (let round = 0; round < 3; round++) {
+    link.suspect?.();
+    assert.equal(await ask(link), 'noResponders');
+  }
+  const direct = await open(t, [...nats.urls]);
+  direct.suspect?.();
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 700);
+  for (let round = 0; round < 50; round++) assert.equal(await ask(direct), 'noResponders');
+});
+
+test('a link waits for its only server, and loses no request', async (t) => {
+  const only = await startNatsServer();
+  t.after(() => only.stop());
+  const link = await open(t, [only.url]);
+  process.kill(only.pid, 'SIGSTOP');
+  await pause(50);
+  const answer = ask(link);
+  link.suspect?.();
+  await pause(1_500);
+  process.kill(only.pid, 'SIGCONT');
+  assert.equal(await answer, 'noResponders');
+});
