@@ -42,6 +42,8 @@ export interface Faults {
   pause(for_ms: number): void;
   /** Drops all messages to and from other members. */
   isolate(for_ms: number): void;
+  /** Ends the process at once, without a hand-over. */
+  kill(): void;
 }
 
 /** The node's measurements of itself. */

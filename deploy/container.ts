@@ -103,7 +103,7 @@ export function composeNode(
     logger,
     vitals: openRuntimeStats(),
     secrets: openSecrets(peerKey, settings.bcrypt_cost),
-    drill: drill ? { pause, isolate: (for_ms) => peers.isolate(for_ms) } : null,
+    drill: drill ? { pause, kill, isolate: (for_ms) => peers.isolate(for_ms) } : null,
     backupDirectory:
       settings.backup_schedule && new FileBackupDirectory(settings.backup_schedule.directory, settings.name),
   };
@@ -130,3 +130,5 @@ const natsSettings = (
 
 /** Blocks the thread instead of stopping the process, which could not resume itself. */
 const pause = (for_ms: number): void => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, for_ms);
+
+const kill = (): void => void process.kill(process.pid, 'SIGKILL');

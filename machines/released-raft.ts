@@ -208,13 +208,27 @@ const dataNames = {
   leaveCluster: { type: 'retire' },
 } as const;
 
+/** What the running chart has gained since: the released one goes without. */
+const additions = [
+  'leader.gone',
+  'leaderGone',
+  'lastGone',
+  'countHint',
+  'forgetHints',
+  'shortenElectionTimer',
+  'isLeaderGone',
+  'isLeaderStillGone',
+  'outranksRival',
+] as const;
+const isAddition = (name: unknown): boolean => (additions as readonly unknown[]).includes(name);
+
 /* ---- the translation of values ----------------------------------------------------------------------------------- */
 
 type Names = Readonly<Record<string, string | undefined>>;
 type Tables = ReadonlyMap<unknown, Names>;
 
 const mapFields = (object: object, map: (name: string, value: unknown) => readonly [string, unknown]): object =>
-  Object.fromEntries(Object.entries(object).map(([name, value]) => map(name, value)));
+  Object.fromEntries(Object.entries(object).flatMap(([name, value]) => isAddition(name) ? [] : [map(name, value)]));
 
 const toReleased: Tables = new Map(Object.entries(dataNames));
 const toRunning: Tables = new Map(
@@ -244,7 +258,7 @@ function translate(tables: Tables, value: unknown, scope?: string): unknown {
 const contexts = new WeakMap<object, unknown>();
 
 function runningArguments({ context, event }: { readonly context: object; readonly event: object }) {
-  if (!contexts.has(context)) contexts.set(context, translate(toRunning, context, 'context'));
+  if (!contexts.has(context)) contexts.set(context, { ...(translate(toRunning, context, 'context') as object), lastGone: null });
   return { context: contexts.get(context) as ChartContext, event: translate(toRunning, event) as RaftEvent };
 }
 
@@ -256,8 +270,9 @@ const releasedName = (name: string): string => (chartNames as Names)[name] ?? na
 function releasedConfig(value: unknown, key: string): unknown {
   if (typeof value === 'string') return key === 'description' ? value : value.replace(/\w+/g, releasedName);
   if (typeof value !== 'object' || value === null) return value;
-  if (Array.isArray(value)) return value.map((each) => releasedConfig(each, key));
-  return mapFields(value, (name, field) => [
+  if (Array.isArray(value)) return value.filter((each: { guard?: string }) => !isAddition(each.guard)).map((each) => releasedConfig(each, key));
+  const fields = Object.entries(value).filter(([, field]) => !isAddition(field));
+  return mapFields(Object.fromEntries(fields), (name, field) => [
     key === 'on' ? (toReleased.get(name)?.['type'] ?? name) : releasedName(name),
     releasedConfig(field, name),
   ]);
@@ -297,7 +312,8 @@ export type RaftContext = Released<ChartContext, 'context'>;
 export type RaftInput = Released<ChartInput, 'context'>;
 
 type DataNames = typeof dataNames;
-type Renamed<Name, Table> = Name extends keyof Table ? Table[Name] & string : Name;
+type Addition = (typeof additions)[number];
+type Renamed<Name, Table> = Name extends Addition ? never : Name extends keyof Table ? Table[Name] & string : Name;
 type TableOf<Scope> = Scope extends keyof DataNames ? DataNames[Scope] : unknown;
 
 type Released<T, Scope = null> = T extends string
@@ -324,7 +340,7 @@ type InChart<T> = T extends string
   : { [K in keyof T as Renamed<K, typeof chartNames>]: K extends 'params' ? T[K] : InChart<T[K]> };
 
 type ReleasedAction<Action> =
-  | InChart<Exclude<Action, { type: 'ready' | 'updateContext' }>>
+  | InChart<Exclude<Action, { type: 'ready' | 'updateContext' | Addition }>>
   | { type: 'ready'; params: { readonly effects: readonly Released<Effect>[] } }
   | { type: 'updateContext'; params: Partial<RaftContext> };
 
@@ -334,7 +350,7 @@ type ReleasedMachine = typeof raftChart extends StateMachine<
   infer Tag, ChartInput, infer Output, infer Emitted, infer Meta, infer Schema
 >
   ? StateMachine<
-      RaftContext, Released<RaftEvent>, Children, Actor, ReleasedAction<Action>, InChart<Guard>, Delay, InChart<Value>,
+      RaftContext, Released<Exclude<RaftEvent, { type: Addition }>>, Children, Actor, ReleasedAction<Action>, InChart<Exclude<Guard, { type: Addition }>>, Delay, InChart<Value>,
       Tag, RaftInput, Output, Emitted, Meta, InChart<Schema>
     >
   : never;

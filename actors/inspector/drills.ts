@@ -1,6 +1,6 @@
 /** Drills: faults that an operator orders at one member, to see what the protocol does about them. */
 import { badRequest } from '../../machines/common/api/errors.js';
-import type { Drill } from '../../machines/common/api/inspection.js';
+import { type Drill, KILLED } from '../../machines/common/api/inspection.js';
 import { unreachable } from '../../machines/common/base/invariant.js';
 import type { Role } from '../../machines/common/raft-types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
@@ -17,7 +17,7 @@ const FAULT_DELAY_MS = 50;
 export type OrderDrill = (drill: Drill, for_ms: number, principal: Principal) => Promise<string>;
 
 /** A drill resolves with a description of its effect, or rejects with InvalidArgument if it cannot run here now. */
-export function drillsOf({ drill: faults, kv, clock, logger }: NodePorts, system: System): OrderDrill {
+export function drillsOf({ drill: faults, kv, clock, logger }: NodePorts, system: System, endInspections: (why: string) => void): OrderDrill {
   const soon = (work: () => void): void => void clock.setTimeout(work, FAULT_DELAY_MS);
   return async (drill, for_ms, principal) => {
     const denied = denial(kv, principal, { op: `drill.${drill}`, body: null });
@@ -34,6 +34,13 @@ export function drillsOf({ drill: faults, kv, clock, logger }: NodePorts, system
       case 'stop':
         soon(() => system.get('node')?.send({ type: 'stop' }));
         return 'it leaves in good order';
+      case 'kill':
+        soon(() => {
+          // Their last frames tell the time of the kill.
+          endInspections(KILLED);
+          clock.soon(() => faults.kill());
+        });
+        return 'its process ends at once, as by kill -9';
       case 'transfer':
         contextAs('leader', system, drill, 'leads');
         post(system, 'raft', { type: 'transferLeadership', target: null });

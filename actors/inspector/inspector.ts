@@ -32,8 +32,10 @@ interface OpenSystem extends System {
 
 interface InspectorState extends InspectorInput {
   readonly system: OpenSystem;
-  readonly open: Map<InspectionStream, () => void>;
+  readonly open: Map<InspectionStream, (why: string) => void>;
 }
+
+const CLOSING = 'the member closes';
 
 export const inspectorActor = fromCallback<InspectorMessage, InspectorInput>((actor) => {
   const system = actor.system as OpenSystem;
@@ -48,13 +50,14 @@ export const inspectorActor = fromCallback<InspectorMessage, InspectorInput>((ac
     return { gone: () => postIfOpen(system, 'inspector', { type: 'gone', stream }) };
   };
   inbound.isInspected = () => state.open.size > 0;
-  inbound.drill = drillsOf(state.ports, system);
+  const endAll = (why: string): void => state.open.forEach((end) => end(why));
+  inbound.drill = drillsOf(state.ports, system, endAll);
   actor.receive((message) => handle(state, message));
   return () => {
     inbound.inspecting = null;
     inbound.isInspected = null;
     inbound.drill = null;
-    for (const end of state.open.values()) end();
+    endAll(CLOSING);
   };
 });
 
@@ -68,7 +71,7 @@ function handle(state: InspectorState, message: InspectorMessage): void {
       );
       return;
     case 'gone':
-      state.open.get(message.stream)?.();
+      state.open.get(message.stream)?.(CLOSING);
       state.open.delete(message.stream);
       return;
     case 'failed':
@@ -117,7 +120,7 @@ function begin(
     sendFrame(state, stream, inspection, '');
     timer = clock.setTimeout(next, limits.inspection_frame_ms);
   };
-  state.open.set(stream, () => end('the member closes'));
+  state.open.set(stream, (why) => end(why));
   next();
 }
 

@@ -256,6 +256,16 @@ const verbs: Readonly<Record<string, (scene: Scene, words: Words) => void>> = {
   seek({ cluster }, { plain }) {
     for (const id of idsOf(cluster, plain)) cluster.send(id, { type: 'discoverLeader' }, 'seeks a leader');
   },
+  /** gone 2 3 leader=1 [times=…]: NATS tells these nodes that nobody listens at the leader's subject. */
+  gone({ cluster }, { plain, named }) {
+    const leader = asId(named.get('leader') ?? '');
+    for (let i = 0; i < Number(named.get('times') ?? 1); i++) {
+      for (const id of idsOf(cluster, plain)) {
+        const current = cluster.node(id).actor?.getSnapshot().context.hardState.currentTerm ?? term(0);
+        cluster.send(id, { type: 'leader.gone', leader, term: current }, `is told that ${leader} is gone`);
+      }
+    }
+  },
   silent({ cluster }, { plain: [node = '', link = ''] }) {
     cluster.send(asId(node), { type: 'link.down', link: link as 'client' }, `finds its ${link} link silent`);
   },

@@ -179,5 +179,8 @@ export type InspectionKind = (typeof INSPECTION_KINDS)[number];
 /* ---- drills ------------------------------------------------------------------------------------------------------ */
 
 /** The faults that can be injected into a member started with `--drill`. */
-export const DRILLS = ['pause', 'isolate', 'stop', 'transfer', 'campaign'] as const;
+export const DRILLS = ['pause', 'isolate', 'stop', 'transfer', 'campaign', 'kill'] as const;
 export type Drill = (typeof DRILLS)[number];
+
+/** `ended` in the last frame before the drill `kill` ends the process. */
+export const KILLED = 'the member is killed';

@@ -1,4 +1,4 @@
-/** Members that start together: none waits for an election timeout, and one campaigns. */
+/** Members that start together, or whose leader is gone: none waits for an election timeout, and one campaigns. */
 import assert from 'node:assert/strict';
 import type { MemberId, Round } from '../../../machines/common/raft-types.js';
 import { index, term } from '../../../machines/common/raft-types.js';
@@ -91,4 +91,47 @@ story('a lone voter leads at once', ({ raftOn }) => {
   const raft = raftOn({ configuration: members([n1]) });
   raft.write();
   assert.equal(raft.role, 'leader');
+});
+
+const heartbeat = { type: 'heartbeat', from: n2, term: term(1), leaderCommit: index(0), round: 1 as Round } as const;
+const gone = { type: 'leader.gone', leader: n2, term: term(1) } as const;
+
+story('a hint is void once the leader is heard again', ({ raftOn }) => {
+  const raft = raftOn();
+  raft.send(heartbeat);
+  raft.send(gone);
+  raft.send(heartbeat);
+  raft.campaign();
+  for (const from of [n2, n3]) {
+    raft.send({ type: 'preVoteResponse', from, term: term(1), campaign: 1, voteGranted: false });
+  }
+  seeks(raft, n3);
+  assert.equal(raft.state, 'follower.leaderless', 'n2 has not asked, and may lead');
+});
+
+story('who refuses a candidate with a shorter log campaigns after two ticks', ({ raftOn }) => {
+  const raft = raftOn({ terms: [1, 1] });
+  const request = { type: 'requestVote', from: n3, term: term(2), campaign: 1, leaderTransfer: false } as const;
+  const [answer] = sent(raft.send({ ...request, lastLog: mark(1, 1) }));
+  assert.ok(answer?.type === 'requestVoteResponse' && !answer.voteGranted);
+  raft.send({ type: 'tick', now_ms: 0 });
+  assert.equal(raft.role, 'follower');
+  raft.send({ type: 'tick', now_ms: 0 });
+  assert.equal(raft.role, 'preCandidate');
+});
+
+story('the best of a quorum waits four hints for a voter that may be down', ({ raftOn }) => {
+  const [n4, n5] = [4n as MemberId, 5n as MemberId];
+  const raft = raftOn({ configuration: members([n1, n2, n3, n4, n5]) });
+  assert.deepEqual(raft.send(gone), [], 'it never followed that leader');
+  raft.send(heartbeat);
+  raft.send(gone);
+  for (const id of [n3, n4]) seeks(raft, id);
+  raft.send(gone);
+  raft.send(gone);
+  raft.send({ ...gone, leader: n5 });
+  assert.equal(raft.role, 'follower');
+  raft.send(gone);
+  assert.equal(raft.role, 'preCandidate');
+  assert.deepEqual(raft.context.cause, { why: 'leaderGone', by: n2 });
 });

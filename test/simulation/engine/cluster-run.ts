@@ -4,11 +4,15 @@
 // First: the rest reads these limits when it is loaded.
 import { request_window } from './small-limits.js';
 import { oldestForgotten } from '../../../store/apply/request-dedup.js';
+import type { RaftEvent } from '../../../machines/common/raft-types.js';
 import { checkHistory, type Recorded } from '../checks/checker.js';
 import { startClients, type ClientSettings } from './clients.js';
 import { type Cluster, type ClusterMember, type ClusterTwist, createCluster } from './cluster.js';
 import { must, SimulationFailure } from '../checks/failure.js';
 import { type Actor, comeBack, disturb, drawKinds, endFaults, type Stage } from '../faults/faults.js';
+import { falseHints } from '../faults/false-hints.js';
+import { postToRaft } from './cluster-script.js';
+import { raftNow } from '../../../actors/raft/raft.js';
 import { controlled, settled } from './globals.js';
 import { createHistory, type History } from '../checks/history.js';
 import { converge } from '../members/convergence.js';
@@ -223,6 +227,11 @@ function makeDisksWhole(cluster: Cluster): void {
   }
 }
 
+const raftOf = (member: ClusterMember) => ({
+  context: () => (member.node === null ? undefined : raftNow(member.node.system)?.context),
+  send: (event: RaftEvent) => member.incarnation?.reach(() => postToRaft(member, event)),
+});
+
 function stageOf(cluster: Cluster): Stage {
   const { world, network, members } = cluster;
   const memberOf = (name: string) => members.find((member) => member.host === name);
@@ -240,6 +249,7 @@ function stageOf(cluster: Cluster): Stage {
       return members.filter((member) => !member.lost && !isDismissed(member)).map(actorOf);
     },
     others: {
+      falseHints: () => falseHints(world, members.map(raftOf)),
       leave: (_chance, victim) => {
         const member = memberOf(victim.name);
         const { node, incarnation } = member ?? {};

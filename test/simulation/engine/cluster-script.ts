@@ -40,13 +40,14 @@ export interface Sent {
 
 const patience_ms = 20_000;
 
-/** Plays it with three members, and gives what a check found. */
+/** Plays it with three members by default, and gives what a check found. */
 export async function playCluster(
   seed: number,
   twist: ClusterTwist | undefined,
   script: (stage: Stage) => Promise<void>,
+  voters = 3,
 ): Promise<SimulationFailure | null> {
-  const cluster = createCluster(seed, 3, twist === undefined ? {} : { twist });
+  const cluster = createCluster(seed, voters, twist === undefined ? {} : { twist });
   try {
     await controlled(cluster.world, async () => {
       for (const member of cluster.members) cluster.start(member);

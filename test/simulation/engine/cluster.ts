@@ -71,6 +71,8 @@ export interface ClusterMember {
   node: RunningNode | null;
   kv: KvStore | null;
   peers: MemoryPeers | null;
+  /** How long after its last stop NATS still took it for connected. */
+  closing_ms: number;
   clientApi: MemoryClientApi | null;
   role: Role;
   readonly witness: ClusterWitness;
@@ -174,6 +176,7 @@ const emptyMember = (world: World, name: string, settings: Partial<NodeSettings>
   node: null,
   kv: null,
   peers: null,
+  closing_ms: 0,
   clientApi: null,
   role: 'follower',
   witness: createClusterWitness(),
@@ -250,7 +253,7 @@ export function createCluster(seed: number, size: number, options: ClusterOption
       const twist = options.twist?.(member.name) ?? {};
       cluster.counts.boots++;
       const ports = member.witness.watch(
-        portsOf(cluster, member, incarnation, attach(switchboard, member), twist, options.trace),
+        portsOf(cluster, member, incarnation, lingering(attach(switchboard, member), world, member), twist, options.trace),
         checks,
         judge,
       );
@@ -281,6 +284,7 @@ export function createCluster(seed: number, size: number, options: ClusterOption
     },
     stop(member, powerLoss) {
       member.incarnation?.end();
+      member.closing_ms = world.chance.below(0, powerLoss ? 3_000 : 30);
       void member.peers?.close();
       void member.clientApi?.close();
       [member.incarnation, member.node, member.kv, member.role] = [null, null, null, 'follower'];
@@ -341,6 +345,19 @@ function createSwitchboard(world: World, network: Network, members: readonly Clu
   };
   return new MemoryNetwork({ clock: createIncarnation(world).clock, policy: { schedule } });
 }
+
+/** The subscriptions of a stopped member stay for a while: a process takes time to end, and a power loss closes no socket. */
+const lingering = (switchboard: MemoryNetwork, world: World, member: ClusterMember): MemoryNetwork =>
+  replace(switchboard, {
+    listen: (address, name, receive) => {
+      let isOpen = true;
+      const stop = switchboard.listen(address, name, (bytes) => void (isOpen && receive(bytes)));
+      return () => {
+        isOpen = false;
+        world.after(member.closing_ms, stop);
+      };
+    },
+  });
 
 /** The transports give the network their member's name. A namesake gives its host, so that faults hit it alone. */
 function attach(switchboard: MemoryNetwork, { name, host }: ClusterMember): MemoryNetwork {

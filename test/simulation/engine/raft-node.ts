@@ -11,7 +11,7 @@ import type {
   SnapshotOffer,
   Term,
 } from '../../../machines/common/raft-types.js';
-import type { RaftInput } from '../../../machines/raft/context.js';
+import type { RaftContext, RaftInput } from '../../../machines/raft/context.js';
 import { withDirectSteps } from '../../../machines/raft/direct-steps.js';
 import { termAt } from '../../../machines/raft/unstable-log.js';
 import { createIncarnation, type Incarnation } from '../../../deploy/testing/simulated/incarnation.js';
@@ -25,6 +25,7 @@ export interface RaftNode {
   readonly serving: Term | null;
   readonly leader: MemberId | null;
   readonly configuration: Configuration | null;
+  context(): RaftContext;
   send(event: RaftEvent): void;
   /** The process is gone; a write that was on its way may have happened. */
   end(): void;
@@ -154,6 +155,7 @@ export function startRaftNode(disk: RaftDisk, ports: RaftPorts): RaftNode {
     get configuration() {
       return configuration;
     },
+    context: () => actor.getSnapshot().context,
     send: sendEvent,
     end() {
       incarnation.end();

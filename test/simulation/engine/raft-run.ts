@@ -2,6 +2,7 @@
 import { controlled } from './globals.js';
 import { SimulationFailure } from '../checks/failure.js';
 import { disturb, drawKinds, endFaults, type Stage } from '../faults/faults.js';
+import { falseHints } from '../faults/false-hints.js';
 import { loseStates } from '../faults/lost-states.js';
 import { createRaftCluster, type RaftCluster, type RaftTwist } from './raft-cluster.js';
 
@@ -135,6 +136,12 @@ function stageOf(cluster: RaftCluster): Stage {
         };
         return 'for 3 s';
       },
+      falseHints: () =>
+        falseHints(
+          world,
+          members.map((member) => ({ context: () => member.node?.context(), send: (event) => member.node?.send(event) })),
+        ),
+      depose: () => depose(cluster),
       transfer: (chance) => {
         const target = chance.happens(0.5) ? null : chance.pick(members).disk.id;
         for (const { node } of members) if (node?.role === 'leader') node.send({ type: 'transferLeadership', target });
@@ -142,6 +149,24 @@ function stageOf(cluster: RaftCluster): Stage {
       },
     },
   };
+}
+
+/** A leader is cut off, and its followers are told that it is gone. It is replaced while it still takes itself for leader. */
+function depose(cluster: RaftCluster): string {
+  const { world, network, members } = cluster;
+  const leader = members.find(({ node }) => node?.role === 'leader');
+  const term = leader?.node?.serving ?? null;
+  if (leader === undefined || term === null) return 'nobody serves';
+  for (const other of members.filter((member) => member !== leader)) {
+    network.cut(leader.name, other.name);
+    network.cut(other.name, leader.name);
+    other.node?.send({ type: 'leader.gone', leader: leader.disk.id, term });
+  }
+  world.after(world.chance.below(20, 300), () => {
+    cluster.read(leader);
+    network.heal();
+  });
+  return leader.name;
 }
 
 /**

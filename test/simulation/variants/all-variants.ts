@@ -5,6 +5,7 @@ import { backupVariants } from './backup-variants.js';
 import { clientVariants, type ClientVariant } from './client-variants.js';
 import { clusterVariants, type ClusterVariant } from './cluster-variants.js';
 import { designList } from './design-list.js';
+import { hintVariants } from './hint-variants.js';
 import { memberVariants } from './member-variants.js';
 import { sessionVariants } from './session-variants.js';
 import { restoreVariants } from './restore-variants.js';
@@ -26,6 +27,7 @@ export const allVariants: readonly Variant[] = [
   ...successionVariants,
   ...restoreVariants,
   ...authVariants,
+  ...hintVariants,
 ].sort((a, b) => positionOf(a) - positionOf(b));
 
 export const isListed = (variant: Variant): boolean => positions.has(variant.name);

@@ -1,6 +1,7 @@
 /** The event log in plain words (campaigns, new leaders, silent members), and each member's roles over time. */
 import type { Inspected, InspectionFrame, MemberSummaryReport } from '../../../../machines/common/api/inspection.js';
 import { topOf } from './chart.js';
+import { createFailoverTimer, type FailoverTimer } from './failover.js';
 import { isRaft } from './member.js';
 import { changesBetween, hasLeft, type ListedMember, type Membership, nextMembership, shortId } from './membership.js';
 
@@ -76,8 +77,10 @@ const became: Readonly<Record<string, string>> = {
 export function createEventLog(): EventLog {
   const members = new Map<string, TrackedHistory>();
   const memberships: Membership[] = [];
+  const failover = createFailoverTimer();
   let entries: LoggedEvent[] = [];
-  const log = (member: string, text: string, at_ms: number): void => {
+  const log = (member: string, text: string | undefined, at_ms: number): void => {
+    if (text === undefined) return;
     // Members' frames arrive interleaved, so entries are ordered by time.
     const index = entries.findLastIndex((each) => each.at_ms <= at_ms) + 1;
     entries.splice(index, 0, { at_ms, member, text });
@@ -98,13 +101,15 @@ export function createEventLog(): EventLog {
       for (const event of frame.events) {
         const role = roleIn(event, history.raft);
         const at_ms = Number(event.createdAt);
-        const logOwn = (text: string): void => log(frame.member, text, at_ms);
+        const logOwn = (text: string | undefined): void => log(frame.member, text, at_ms);
         if (event.type === 'quorate.standing') {
           addSummary(history, event, at_ms, logOwn);
           addMembership(memberships, event, log);
         }
-        addRole(history, role, at_ms, logOwn);
+        logOwn(failover.step(event));
+        logOwn(addRole(history, role, at_ms, failover));
       }
+      log(frame.member, failover.ended(frame, history.roles.at(-1)?.role), frame.at_ms);
     },
     heard(member, isReporting, at_ms) {
       const history = historyOf(member);
@@ -148,12 +153,13 @@ function beginGap(history: TrackedHistory): void {
   history.roles.push({ at_ms: history.until_ms, role: '', term: termOf(history) });
 }
 
-function addRole(history: TrackedHistory, role: string, at_ms: number, log: (text: string) => void): void {
-  if (role === '' || history.roles.at(-1)?.role === role) return;
+/** Returns a line for the log if the role is new. */
+function addRole(history: TrackedHistory, role: string, at_ms: number, failover: FailoverTimer): string | undefined {
+  if (role === '' || history.roles.at(-1)?.role === role) return undefined;
   // After a silence the role may be unchanged.
   const isNew = history.roles.findLast((span) => span.role !== '')?.role !== role;
   history.roles.push({ at_ms, role, term: termOf(history) });
-  if (isNew) log(became[role] ?? `is ${role}`);
+  return isNew ? (became[role] ?? `is ${role}`) + (role === 'leader' ? failover.elected(at_ms) : '') : undefined;
 }
 
 function addMembership(memberships: Membership[], summary: MemberSummaryReport, log: EventLog['note']): void {

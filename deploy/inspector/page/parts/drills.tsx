@@ -29,10 +29,15 @@ const drills: readonly {
   },
   { drill: 'campaign', word: 'Campaign', for_ms: 0, what: 'It stands for leader at once' },
   { drill: 'stop', word: 'Stop …', for_ms: 0, what: 'It leaves in good order, and its process ends' },
+  { drill: 'kill', word: 'Kill …', for_ms: 0, what: 'Its process ends at once. If it led, NATS tells the others' },
 ];
+
+const endsProcess = (drill: Drill): drill is 'stop' | 'kill' => drill === 'stop' || drill === 'kill';
 
 export function Drills({ store, name }: { readonly store: PageStore; readonly name: string }) {
   const [notice, setNotice] = useState<{ readonly text: string; readonly isOk: boolean } | null>(null);
+  const [ending, setEnding] = useState<'stop' | 'kill'>('stop');
+  const verb = ending === 'stop' ? 'Stop' : 'Kill';
   const dialog = useRef<HTMLDialogElement>(null);
   const run = (drill: Drill, for_ms: number): void => {
     setNotice({ text: `${drill}: asked …`, isOk: true });
@@ -43,16 +48,21 @@ export function Drills({ store, name }: { readonly store: PageStore; readonly na
       });
     });
   };
+  const press = (drill: Drill, for_ms: number): void => {
+    if (!endsProcess(drill)) return run(drill, for_ms);
+    setEnding(drill);
+    dialog.current?.showModal();
+  };
   return (
     <div className="drills" role="group" aria-label={`Drills for ${name}`}>
       {drills.map(({ drill, word, for_ms, what }) => (
         <button
           key={drill}
           type="button"
-          className={drill === 'stop' ? 'small danger' : 'small'}
+          className={endsProcess(drill) ? 'small danger' : 'small'}
           title={what}
           data-drill={drill}
-          onClick={() => (drill === 'stop' ? dialog.current?.showModal() : run(drill, for_ms))}
+          onClick={() => press(drill, for_ms)}
         >
           {word}
         </button>
@@ -62,8 +72,8 @@ export function Drills({ store, name }: { readonly store: PageStore; readonly na
           {notice.text}
         </p>
       )}
-      <dialog ref={dialog} aria-label={`Stop ${name}?`}>
-        <h3>Stop {name}?</h3>
+      <dialog ref={dialog} aria-label={`${verb} ${name}?`}>
+        <h3>{verb} {name}?</h3>
         <p>
           Its process ends. It comes back only when somebody starts it again; with too few members the cluster stands
           still.
@@ -72,8 +82,8 @@ export function Drills({ store, name }: { readonly store: PageStore; readonly na
           <button type="submit" autoFocus>
             Let it run
           </button>
-          <button type="submit" className="danger" onClick={() => run('stop', 0)}>
-            Stop {name}
+          <button type="submit" className="danger" onClick={() => run(ending, 0)}>
+            {verb} {name}
           </button>
         </form>
       </dialog>

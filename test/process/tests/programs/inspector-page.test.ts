@@ -118,6 +118,15 @@ describe('the inspector’s page', { skip }, () => {
     assert.equal(await page.locator('dialog[open]').count(), 0);
   });
 
+  test('kills the leader, and tells how the others learnt of it and how long the election took', async () => {
+    const leader = await leaderNow();
+    await card(leader).locator('[data-drill="kill"]').click();
+    await page.getByRole('button', { name: `Kill ${leader}` }).click();
+    const happenings = page.locator('.happenings li');
+    await happenings.filter({ hasText: /leads from now on, \d+ ms after the leader was killed/ }).waitFor();
+    await happenings.filter({ hasText: 'leader.gone' }).first().waitFor();
+  });
+
   // Would be red if what is saved could not be read again, or a broken file took the place of what is shown.
   test('saves what it recorded, and opens it again', async () => {
     const [download] = await Promise.all([
