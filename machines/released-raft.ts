@@ -228,7 +228,7 @@ type Names = Readonly<Record<string, string | undefined>>;
 type Tables = ReadonlyMap<unknown, Names>;
 
 const mapFields = (object: object, map: (name: string, value: unknown) => readonly [string, unknown]): object =>
-  Object.fromEntries(Object.entries(object).flatMap(([name, value]) => isAddition(name) ? [] : [map(name, value)]));
+  Object.fromEntries(Object.entries(object).flatMap(([name, value]) => (isAddition(name) ? [] : [map(name, value)])));
 
 const toReleased: Tables = new Map(Object.entries(dataNames));
 const toRunning: Tables = new Map(
@@ -258,7 +258,8 @@ function translate(tables: Tables, value: unknown, scope?: string): unknown {
 const contexts = new WeakMap<object, unknown>();
 
 function runningArguments({ context, event }: { readonly context: object; readonly event: object }) {
-  if (!contexts.has(context)) contexts.set(context, { ...(translate(toRunning, context, 'context') as object), lastGone: null });
+  if (!contexts.has(context))
+    contexts.set(context, { ...(translate(toRunning, context, 'context') as object), lastGone: null });
   return { context: contexts.get(context) as ChartContext, event: translate(toRunning, event) as RaftEvent };
 }
 
@@ -270,7 +271,8 @@ const releasedName = (name: string): string => (chartNames as Names)[name] ?? na
 function releasedConfig(value: unknown, key: string): unknown {
   if (typeof value === 'string') return key === 'description' ? value : value.replace(/\w+/g, releasedName);
   if (typeof value !== 'object' || value === null) return value;
-  if (Array.isArray(value)) return value.filter((each: { guard?: string }) => !isAddition(each.guard)).map((each) => releasedConfig(each, key));
+  if (Array.isArray(value))
+    return value.filter((each: { guard?: string }) => !isAddition(each.guard)).map((each) => releasedConfig(each, key));
   const fields = Object.entries(value).filter(([, field]) => !isAddition(field));
   return mapFields(Object.fromEntries(fields), (name, field) => [
     key === 'on' ? (toReleased.get(name)?.['type'] ?? name) : releasedName(name),

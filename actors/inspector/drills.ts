@@ -17,7 +17,11 @@ const FAULT_DELAY_MS = 50;
 export type OrderDrill = (drill: Drill, for_ms: number, principal: Principal) => Promise<string>;
 
 /** A drill resolves with a description of its effect, or rejects with InvalidArgument if it cannot run here now. */
-export function drillsOf({ drill: faults, kv, clock, logger }: NodePorts, system: System, endInspections: (why: string) => void): OrderDrill {
+export function drillsOf(
+  { drill: faults, kv, clock, logger }: NodePorts,
+  system: System,
+  endInspections: (why: string) => void,
+): OrderDrill {
   const soon = (work: () => void): void => void clock.setTimeout(work, FAULT_DELAY_MS);
   return async (drill, for_ms, principal) => {
     const denied = denial(kv, principal, { op: `drill.${drill}`, body: null });

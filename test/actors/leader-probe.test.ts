@@ -7,7 +7,13 @@ import { createWorld } from '../../deploy/testing/simulated/world.js';
 import { index, type PeerMessage, type Role, type Round, term } from '../../machines/common/raft-types.js';
 import { members, n1, n2, n3 } from '../machines/raft/stage.js';
 
-const heartbeat: PeerMessage = { type: 'heartbeat', from: n2, term: term(2), leaderCommit: index(0), round: 1 as Round };
+const heartbeat: PeerMessage = {
+  type: 'heartbeat',
+  from: n2,
+  term: term(2),
+  leaderCommit: index(0),
+  round: 1 as Round,
+};
 const lastLog = { index: index(1), term: term(1) };
 const preVote: PeerMessage = { type: 'preVote', from: n3, term: term(3), campaign: 1, lastLog };
 

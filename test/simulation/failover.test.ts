@@ -90,10 +90,14 @@ script('five voters do not wait for one that takes no hints', { voters: 5, twist
   assert.ok(took_ms < BEFORE_TIMEOUT_MS, `${took_ms} ms`);
 });
 
-script('a quorum that needs a member without hints waits for the timeout', { twist: n2Released }, async (stage, old) => {
-  const { took_ms } = await failover(stage, old);
-  assert.equal(took_ms < BEFORE_TIMEOUT_MS, old.name === 'n2', `${took_ms} ms`);
-});
+script(
+  'a quorum that needs a member without hints waits for the timeout',
+  { twist: n2Released },
+  async (stage, old) => {
+    const { took_ms } = await failover(stage, old);
+    assert.equal(took_ms < BEFORE_TIMEOUT_MS, old.name === 'n2', `${took_ms} ms`);
+  },
+);
 
 script('a frozen leader is not replaced before the timeout', {}, async (stage, leader) => {
   await write(stage, 10);

@@ -253,7 +253,14 @@ export function createCluster(seed: number, size: number, options: ClusterOption
       const twist = options.twist?.(member.name) ?? {};
       cluster.counts.boots++;
       const ports = member.witness.watch(
-        portsOf(cluster, member, incarnation, lingering(attach(switchboard, member), world, member), twist, options.trace),
+        portsOf(
+          cluster,
+          member,
+          incarnation,
+          lingering(attach(switchboard, member), world, member),
+          twist,
+          options.trace,
+        ),
         checks,
         judge,
       );

@@ -139,7 +139,10 @@ function stageOf(cluster: RaftCluster): Stage {
       falseHints: () =>
         falseHints(
           world,
-          members.map((member) => ({ context: () => member.node?.context(), send: (event) => member.node?.send(event) })),
+          members.map((member) => ({
+            context: () => member.node?.context(),
+            send: (event) => member.node?.send(event),
+          })),
         ),
       depose: () => depose(cluster),
       transfer: (chance) => {

@@ -73,7 +73,9 @@ export function Drills({ store, name }: { readonly store: PageStore; readonly na
         </p>
       )}
       <dialog ref={dialog} aria-label={`${verb} ${name}?`}>
-        <h3>{verb} {name}?</h3>
+        <h3>
+          {verb} {name}?
+        </h3>
         <p>
           Its process ends. It comes back only when somebody starts it again; with too few members the cluster stands
           still.
