@@ -24,7 +24,7 @@ import { type Backup, benchBackup } from './backup/backup.js';
 import { backupAsMarkdown } from './backup/report.js';
 import { benchBig } from './big.js';
 import { writeIntoDocument } from './document.js';
-import { benchElection } from './election/election.js';
+import { benchElection, electionMethod } from './election/election.js';
 import { soak } from './election/soak.js';
 import { findEtcd } from './etcd.js';
 import { findEtcdApi } from './etcd-api.js';
@@ -103,6 +103,7 @@ function save(...remarks: readonly string[]): string {
     ...remarks,
     ...(failures.size > 0 ? [`failed, and left out: ${[...failures].join('; ')}`] : []),
     ...(results.rows.length > 0 ? [method(options)] : []),
+    ...(results.elections.length > 0 ? [electionMethod] : []),
     ...systems.flatMap((system) => system.notes),
   ];
   const report = { ...results, notes, took_minutes: (performance.now() - began_ms) / 60_000 };

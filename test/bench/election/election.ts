@@ -15,6 +15,11 @@ const CALM_MS = 300;
 /** The signal falls anywhere between two heartbeats. */
 const HEARTBEAT_MS = 100;
 
+export const electionMethod =
+  'leader killed: to the answer of the first put that was sent after the signal and answered in a later term. ' +
+  `Quorate's callers wait for their answers; etcd has the same, and a further put every ${ETCD_INTERVAL_MS} ms. ` +
+  "Here etcd's client is given one member, which lives";
+
 /** etcd's times by setting. */
 const ofEtcd = new Map<Setting, readonly number[]>();
 
