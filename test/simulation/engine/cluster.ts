@@ -353,7 +353,7 @@ function createSwitchboard(world: World, network: Network, members: readonly Clu
   return new MemoryNetwork({ clock: createIncarnation(world).clock, policy: { schedule } });
 }
 
-/** The subscriptions of a stopped member stay for a while: a process takes time to end, and a power loss closes no socket. */
+/** A stopped member's subscriptions linger: a process takes time to end, and a power loss closes no socket. */
 const lingering = (switchboard: MemoryNetwork, world: World, member: ClusterMember): MemoryNetwork =>
   replace(switchboard, {
     listen: (address, name, receive) => {

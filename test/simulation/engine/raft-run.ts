@@ -154,7 +154,7 @@ function stageOf(cluster: RaftCluster): Stage {
   };
 }
 
-/** A leader is cut off, and its followers are told that it is gone. It is replaced while it still takes itself for leader. */
+/** A leader is cut off and reported gone, so it is replaced while it still takes itself for the leader. */
 function depose(cluster: RaftCluster): string {
   const { world, network, members } = cluster;
   const leader = members.find(({ node }) => node?.role === 'leader');

@@ -129,12 +129,7 @@ export function createEventLog(): EventLog {
     forget(before_ms) {
       entries = entries.filter(({ at_ms }) => at_ms >= before_ms);
       while ((memberships[1]?.at_ms ?? Infinity) <= before_ms) memberships.shift();
-      for (const history of members.values()) {
-        const first = history.roles.findLastIndex(({ at_ms }) => at_ms <= before_ms);
-        history.roles = history.roles.slice(Math.max(0, first));
-        const start = history.summaries.findIndex(({ at_ms }) => at_ms >= before_ms);
-        history.summaries = start < 0 ? history.summaries.slice(-1) : history.summaries.slice(start);
-      }
+      for (const history of members.values()) forgetBefore(history, before_ms);
     },
     get entries() {
       return entries;
@@ -145,6 +140,13 @@ export function createEventLog(): EventLog {
       return [...members.keys()].sort();
     },
   };
+}
+
+function forgetBefore(history: TrackedHistory, before_ms: number): void {
+  const first = history.roles.findLastIndex(({ at_ms }) => at_ms <= before_ms);
+  history.roles = history.roles.slice(Math.max(0, first));
+  const start = history.summaries.findIndex(({ at_ms }) => at_ms >= before_ms);
+  history.summaries = start < 0 ? history.summaries.slice(-1) : history.summaries.slice(start);
 }
 
 function beginGap(history: TrackedHistory): void {
