@@ -78,7 +78,11 @@ export const admissionStateOf = (
 export const quotaUsed = ({ kv }: Pick<NodePorts, 'kv'>): number => kv.status.db_size_in_use + kv.unflushed_bytes;
 
 /** Records Raft's status. Returns true if it names a new leader. */
-export function updateLeader(memberState: MemberState, raftStatus: EffectOf<'reportStatus'>): boolean {
+export function updateLeader(
+  memberState: MemberState,
+  raftStatus: EffectOf<'reportStatus'>,
+  election_ticks: number,
+): boolean {
   const before = memberState.raftStatus?.leader ?? null;
   memberState.role = raftStatus.role;
   memberState.term = raftStatus.term;
@@ -86,6 +90,9 @@ export function updateLeader(memberState: MemberState, raftStatus: EffectOf<'rep
   if (raftStatus.leader !== null) {
     memberState.had_leader = true;
     memberState.leaderless_ticks = 0;
+  } else if (before !== null && raftStatus.cause.why === 'leaderGone') {
+    // The others may still need their election timeout to notice, so the count begins after it.
+    memberState.leaderless_ticks -= election_ticks;
   }
   return raftStatus.leader !== null && raftStatus.leader !== before;
 }

@@ -182,7 +182,7 @@ function handle(state: RequestsState, message: RequestsMessage): void {
 
 function handleRaftStatus(state: RequestsState, raftStatus: EffectOf<'reportStatus'>): void {
   const { memberState, inbound, ports } = state;
-  if (updateLeader(memberState, raftStatus)) ports.vitals.counts.leader_changes++;
+  if (updateLeader(memberState, raftStatus, state.settings.election_ticks)) ports.vitals.counts.leader_changes++;
   memberState.joining = isJoining(raftStatus, state.self.member.id);
   inbound.isLearner = raftStatus.role === 'learner' && !memberState.joining;
   const isReady = raftStatus.leader !== null && !memberState.joining;

@@ -2,7 +2,7 @@
  * Finds out why an answer is late. A request that reached a member just before its process ended gets no "no
  * responders", but a probe that is sent a little later does, or is answered by the next leader.
  */
-import { NUL } from '../../machines/common/base/bytes.js';
+import { fromText, NUL } from '../../machines/common/base/bytes.js';
 import type { Header } from '../../machines/common/api/store-types.js';
 import type { Request } from '../../transport/ports/client-api.js';
 import { LinkError } from '../../transport/ports/link.js';
@@ -10,13 +10,13 @@ import { decodeBatchAnswers, encodeBatch } from '../../transport/wire/batch.js';
 import { decodeAnswer, encodeRequest, headerNames } from '../../transport/wire/codec.js';
 import { rangeRequest } from '../convert/requests.js';
 import type { Attempt } from './call.js';
-import { mayProbe, repeatAttempt, repeatSentTo } from './receive.js';
+import { probeSubjectOf, repeatAttempt, repeatSentTo } from './receive.js';
 import { type ConnectionState, noteTerm } from './state.js';
 
 const LATE_MS = 10;
 const PAUSE_MAX_MS = 100;
 /** A probe without an answer for this long casts doubt on the NATS server. */
-const PROBE_TIMEOUT_MS = 250;
+export const PROBE_TIMEOUT_MS = 250;
 /** A member answers probes in order. One that is overtaken by a probe sent this much later was lost. */
 const OVERTAKEN_MS = 50;
 
@@ -25,6 +25,10 @@ interface Probes {
   open: readonly number[];
   last_ms: number;
 }
+
+/** A probe that asks nothing. [safety] A member that does not know the header refuses the field, and does nothing. */
+export const PROBE_BODY = fromText('{"probe":true}');
+export const PROBE_HEADERS: ReadonlyMap<string, string> = new Map([[headerNames.probe, 'yes']]);
 
 /** Every version answers it from memory, and it needs no right: only its header matters. */
 const HEADER_READ: Request = {
@@ -40,11 +44,12 @@ export function lateAnswerCheck(state: ConnectionState): (now_ms: number) => voi
     for (const attempt of state.attempts.values()) {
       const waited_ms = now_ms - attempt.sent_ms;
       if (waited_ms < LATE_MS) continue;
-      if (mayProbe(attempt)) {
-        const probes = bySubject.get(attempt.subject) ?? { open: [], last_ms: -Infinity };
-        bySubject.set(attempt.subject, probes);
+      const subject = probeSubjectOf(state, attempt);
+      if (subject !== undefined) {
+        const probes = bySubject.get(subject) ?? { open: [], last_ms: -Infinity };
+        bySubject.set(subject, probes);
         if (isOfEarlierTerm(state, attempt)) repeatAttempt(state, attempt);
-        else if (now_ms - probes.last_ms >= pauseAfter(waited_ms)) void probe(state, attempt, probes, now_ms);
+        else if (now_ms - probes.last_ms >= pauseAfter(waited_ms)) void probe(state, subject, probes, now_ms);
       } else if (Math.min(waited_ms, now_ms - suspected_ms) >= PROBE_TIMEOUT_MS && isOpen(attempt)) {
         suspected_ms = now_ms;
         state.link.suspect?.();
@@ -60,16 +65,15 @@ const isOfEarlierTerm = ({ term }: ConnectionState, attempt: Attempt): boolean =
 
 function repeatOfEarlierTerms(state: ConnectionState): void {
   for (const attempt of state.attempts.values())
-    if (mayProbe(attempt) && isOfEarlierTerm(state, attempt)) repeatAttempt(state, attempt);
+    if (probeSubjectOf(state, attempt) !== undefined && isOfEarlierTerm(state, attempt)) repeatAttempt(state, attempt);
 }
 
 /** The check itself runs every 10 ms, so a pause is counted a little short. */
 const pauseAfter = (waited_ms: number): number => Math.min(PAUSE_MAX_MS - LATE_MS, waited_ms / 4);
 
-async function probe(state: ConnectionState, attempt: Attempt, probes: Probes, sent_ms: number): Promise<void> {
-  const { subject, queue } = attempt;
+async function probe(state: ConnectionState, subject: string, probes: Probes, sent_ms: number): Promise<void> {
   const { link, clusterHeader } = state;
-  const batched = queue.destination.type !== 'single';
+  const batched = !subject.endsWith('.kv.range');
   const body = batched
     ? encodeBatch({ client: state.client, requests: [{ number: 0, since: 0, request: HEADER_READ }] }, 'msgpack')
     : encodeRequest(HEADER_READ, 'msgpack');

@@ -2,6 +2,7 @@
 import { errorOf, type QuorateError } from '../../machines/common/api/errors.js';
 import { LinkError, type LinkMessage } from '../../transport/ports/link.js';
 import type { Answer } from '../../transport/ports/client-api.js';
+import { clusterSubject } from '../../transport/subjects.js';
 import { decodeBatchAnswers } from '../../transport/wire/batch.js';
 import { decodeAnswer, headerNames } from '../../transport/wire/codec.js';
 import type { Attempt, Call, Succeeded } from './call.js';
@@ -140,10 +141,10 @@ export function endAttempt(state: ConnectionState, attempt: Attempt, error: unkn
   if (!state.closed) state.wake();
 }
 
-/** A message that left at `sent_ms` found nobody on this subject, so whoever took the earlier ones may be gone. */
+/** A message that left at `sent_ms` found nobody on this subject, so the member with the earlier ones may be gone. */
 export function repeatSentTo(state: ConnectionState, subject: string, sent_ms: number): void {
   for (const attempt of state.attempts.values())
-    if (attempt.subject === subject && attempt.sent_ms < sent_ms && mayProbe(attempt)) {
+    if (attempt.sent_ms < sent_ms && probeSubjectOf(state, attempt) === subject) {
       if (attempt.member !== undefined) markSilent(state.members, attempt.member, state.clock.now_ms());
       repeatAttempt(state, attempt);
     }
@@ -160,11 +161,20 @@ export function repeatAttempt(state: ConnectionState, attempt: Attempt): void {
   state.wake();
 }
 
-/** It has open calls, and its subject takes reads. A probe goes there too, and so needs no further NATS permission. */
-export function mayProbe(attempt: Attempt): boolean {
+/** Short reads that NATS gives to any member, which may have been the leader. */
+const SHORT_READS: ReadonlySet<string> = new Set(['maintenance.status', 'cluster.list', 'lease.list', 'auth.renew']);
+
+/**
+ * Where to probe for the open calls of an attempt: on a subject that the client has used, so that it needs no further
+ * NATS permission. Undefined if there are none, or if they may wait by nature, as a lock does.
+ */
+export function probeSubjectOf(state: ConnectionState, attempt: Attempt): string | undefined {
+  if (!attempt.calls.some((call) => call.attempt === attempt)) return undefined;
   const { destination } = attempt.queue;
-  if (destination.type === 'single' && destination.op !== 'kv.range') return false;
-  return attempt.calls.some((call) => call.attempt === attempt);
+  if (destination.type !== 'single' || destination.op === 'kv.range') return attempt.subject;
+  const usesLeader = state.queues.has('leader') && !state.unbatchedReads;
+  const isShort = destination.member === undefined && SHORT_READS.has(destination.op);
+  return usesLeader && isShort ? clusterSubject(state.cluster, 'batch') : undefined;
 }
 
 /** A read-only NATS user may not send batches, since they can carry writes. Its reads are then sent one by one. */

@@ -2,14 +2,10 @@
  * Learns whether NATS lets this process publish on a subject. What it forbids, a node's etcd API refuses, also where
  * the call would not pass through NATS.
  */
-import { fromText } from '../../machines/common/base/bytes.js';
 import { LinkError } from '../../transport/ports/link.js';
-import { headerNames } from '../../transport/wire/codec.js';
+import { PROBE_BODY, PROBE_HEADERS } from '../connection/late-answers.js';
 import type { ConnectionState } from '../connection/state.js';
 
-/** [safety] A member that does not know the header refuses the unknown field, and does nothing. */
-const PROBE_BODY = fromText('{"probe":true}');
-const PROBE_HEADERS: ReadonlyMap<string, string> = new Map([[headerNames.probe, 'yes']]);
 const PROBE_TIMEOUT_MS = 500;
 /** Permissions can change at any time. A subject in use is probed again before its verdict expires. */
 const VALID_MS = 1_000;

@@ -1,5 +1,4 @@
-/** The protocol of a watch stream: its state, requests to the member, and dispatch of the member's messages. */
-import type { WatchSessionEvent } from '../../machines/client/watch-session.machine.js';
+/** The protocol of a watch stream: requests to the member, and dispatch of the member's messages. */
 import { QuorateError, errorOf } from '../../machines/common/api/errors.js';
 import { ANONYMOUS } from '../../machines/common/api/principal.js';
 import {
@@ -8,7 +7,7 @@ import {
   type WatchMessage,
   type WatchResponse,
 } from '../../machines/common/api/watch-types.js';
-import type { LinkStream, LinkMessage } from '../../transport/ports/link.js';
+import type { LinkMessage } from '../../transport/ports/link.js';
 import { memberOfWatch } from '../../transport/subjects.js';
 import { encodeWatchRequest } from '../../transport/wire/watch-requests.js';
 import { decodeWatchMessage } from '../../transport/wire/watch-responses.js';
@@ -16,67 +15,13 @@ import { followReplacement } from '../connection/cluster-replacement.js';
 import { isSilent, markSilent } from '../connection/members.js';
 import { isForeign } from '../connection/retry-policy.js';
 import type { WatchSession } from '../connection/own-member.js';
-import type { ConnectionState } from '../connection/state.js';
 import { tokenToSend } from '../connection/tokens.js';
 import { handleCancel } from './refusals.js';
+import type { StreamState } from './stream-state.js';
 import { type Subscription, SharedResponse } from './subscription.js';
-
-export interface StreamState {
-  readonly connection: ConnectionState;
-  readonly requireLeader: boolean;
-  readonly subscriptions: Map<number, Subscription>;
-  /** The subscriptions that the member has accepted. */
-  readonly accepted: Map<number, Subscription>;
-  /** Unanswered create requests, by id, oldest first. */
-  readonly creating: Map<number, { readonly subscription: Subscription; readonly sent_ms: number }>;
-  link: LinkStream | null;
-  /** Null before the member's first answer. */
-  session: WatchSession | null;
-  member: string | undefined;
-  number: number;
-  unacknowledged_bytes: number;
-  leaderless: number;
-  received_ms: number;
-  /** When a member last reported having a leader. */
-  leaderSeen_ms: number;
-  failures: number;
-  /** When the stream last ended with the connection to NATS. */
-  disconnected_ms: number;
-  lastId: number;
-  checkScheduled: boolean;
-  /** A progress request is scheduled for this turn of the event loop. */
-  progressScheduled: boolean;
-  send(event: WatchSessionEvent): void;
-}
 
 /** How long a watcher that requires a leader waits for one. */
 const LEADERLESS_MS = 5_000;
-
-export const newStream = (
-  connection: ConnectionState,
-  requireLeader: boolean,
-  send: StreamState['send'],
-): StreamState => ({
-  connection,
-  requireLeader,
-  subscriptions: new Map(),
-  accepted: new Map(),
-  creating: new Map(),
-  link: null,
-  session: null,
-  member: undefined,
-  number: 0,
-  unacknowledged_bytes: 0,
-  leaderless: 0,
-  received_ms: 0,
-  leaderSeen_ms: connection.clock.now_ms(),
-  failures: 0,
-  disconnected_ms: -Infinity,
-  lastId: 0,
-  checkScheduled: false,
-  progressScheduled: false,
-  send,
-});
 
 /** Returns false if the request was not sent, as when the stream has no member. */
 export const sendRequest = (stream: StreamState, request: WatchRequest, principal = ANONYMOUS): boolean =>
@@ -106,6 +51,8 @@ export function endAll(stream: StreamState, error: QuorateError | null): void {
 export function detach(stream: StreamState): void {
   sendRequest(stream, { type: 'end' });
   stream.link?.close();
+  stream.leaderWait.request?.close();
+  stream.leaderWait.renew_ms = 0;
   stream.link = null;
   stream.session = null;
   stream.creating.clear();
@@ -150,6 +97,7 @@ export function receive(stream: StreamState, message: WatchMessage, bytes: numbe
   if (message.number !== stream.number + (message.heartbeat === null ? 1 : 0))
     return loseMember(stream, 'a response is missing');
   stream.number = message.number;
+  stream.term = message.header.raft_term;
   if (stream.session === null && session !== null) opened(stream, session);
   const { link } = stream;
   for (const response of message.responses) {

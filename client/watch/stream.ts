@@ -19,18 +19,9 @@ import { nextMember } from '../connection/members.js';
 import type { OwnMember } from '../connection/own-member.js';
 import type { ConnectionState } from '../connection/state.js';
 import { tokenToSend } from '../connection/tokens.js';
-import {
-  receive,
-  receiveEncoded,
-  refused,
-  sendCreate,
-  endAll,
-  detach,
-  loseMember,
-  newStream,
-  sendRequest,
-  type StreamState,
-} from './protocol.js';
+import { checkMember } from './member-check.js';
+import { receive, receiveEncoded, refused, sendCreate, endAll, detach, loseMember, sendRequest } from './protocol.js';
+import { newStream, type StreamState } from './stream-state.js';
 import type { WatchStream } from './subscription.js';
 
 const WINDOW_BYTES = 8 * 1024 * 1024;
@@ -164,6 +155,7 @@ function scheduleCheck(stream: StreamState): void {
     if (untilLate(stream) <= 0) stream.connection.link.suspect?.();
     // Messages may be waiting: read them before giving up on the member.
     if (timeoutReason(stream) !== null) clock.soon(() => checkTimeout(stream));
+    else checkMember(stream, clock.now_ms(), untilLate(stream) <= 0);
     scheduleCheck(stream);
   }, checkDelay(stream));
 }

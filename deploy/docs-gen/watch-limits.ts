@@ -40,6 +40,11 @@ export const watchRows = {
     'unanswered heartbeats in a row, if the client has promised to answer them',
     'the stream ends; a live client opens another',
   ],
+  leader_wait_ms: ['how long a member keeps a request that waits for its next leader', 'the client sends it again'],
+  leader_waiters_max: [
+    'such requests at one member',
+    'it is answered at once; that client finds a dead member by its late heartbeat',
+  ],
   watch_progress_ms: [
     'idle time before a progress notification, for a watcher that requested them',
     '',

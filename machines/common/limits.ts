@@ -146,6 +146,9 @@ export const limits = {
   watch_heartbeat_ms: 1_000,
   /** Heartbeats that a client which answers each one may leave unanswered. */
   watch_heartbeats_unanswered_max: 30,
+  /** How long, and how many, requests wait at a member for its next leader. */
+  leader_wait_ms: 60_000,
+  leader_waiters_max: 4_096,
   watch_progress_ms: 600_000,
   watch_progress_ms_min: 100,
 

@@ -143,6 +143,7 @@ export function scriptedLink(): ScriptedLink {
     closed: () => closed,
     request: async (subject, sent, headers) => {
       if (headers.has(headerNames.requestBytes)) return refuseAnnouncement(sent);
+      if (headers.has(headerNames.probe)) return { body: new Uint8Array(), headers: new Map(), subject };
       if (headers.has(headerNames.timeoutMs)) return answerProbe(link, subject, sent);
       if (!link.leaderless) throw new LinkError('noResponders', `nobody serves ${subject}`);
       const status = { ...leaderlessStatus, leader_lost: link.leader_lost };
@@ -156,7 +157,8 @@ export function scriptedLink(): ScriptedLink {
         link.sent.push(sent);
         link.onSent?.(sent);
       }),
-    stream: (_subject, body, _headers, handlers) => {
+    stream: (_subject, body, headers, handlers) => {
+      if (headers.has(headerNames.nextLeader)) return { close: () => undefined };
       link.opened.push({
         ...decodeOpening(body).opening,
         asked: () => published.splice(0),

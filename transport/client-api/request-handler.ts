@@ -26,6 +26,7 @@ import { openInspection, runDrill } from './inspection.js';
 import type { Sessions } from './sessions.js';
 import { failure } from './failure.js';
 import { createLargeRequests, type LargeRequests } from './large-requests.js';
+import { LeaderWaiters } from './leader-waiters.js';
 import type { RequestHandlerOptions, RequestMessage, SessionMessage } from './types.js';
 import { openWatch } from './watch.js';
 import { drillOf, type Endpoint, isDrillEndpoint } from '../subjects.js';
@@ -37,6 +38,7 @@ export interface RequestHandler {
   /** Clients that pin another cluster are refused from now on. */
   serve(cluster: ClusterId): void;
   requireClusterId(required: boolean): void;
+  readonly leaderWaiters: LeaderWaiters;
   receive(message: RequestMessage): void;
   receiveAtSession(name: string, message: SessionMessage): void;
   readonly sessions: Sessions;
@@ -58,6 +60,7 @@ interface HandlerState {
   readonly sessions: Sessions;
   readonly largeRequests: LargeRequests;
   readonly open: OpenRequests;
+  readonly leaderWaiters: LeaderWaiters;
 }
 
 export function createRequestHandler(options: RequestHandlerOptions): RequestHandler {
@@ -78,6 +81,7 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
     cluster: null,
     requiresClusterId: false,
     open: new OpenRequests(options.clock),
+    leaderWaiters: new LeaderWaiters(options.clock),
     memory: createRequestMemory(options.request_memory_bytes_max),
     outbound: {
       clock: options.clock,
@@ -91,6 +95,7 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
   };
   return {
     sessions,
+    leaderWaiters: state.leaderWaiters,
     serve: (cluster) => void (state.cluster = cluster),
     requireClusterId: (required) => void (state.requiresClusterId = required),
     receive: (message) => receive(state, message, false),
@@ -105,7 +110,7 @@ function receive(state: HandlerState, message: RequestMessage, joined: boolean):
   const { options, sessions } = state;
   const { endpoint } = message;
   try {
-    if (message.header(headerNames.probe) !== '') return void message.reply(EMPTY, new Map());
+    if (message.header(headerNames.probe) !== '') return answerProbe(state, message);
     checkCluster(message, state.cluster, state.requiresClusterId);
     state.memory.check(message.body.length);
     if (!joined && message.header(headerNames.requestBytes) !== '') state.largeRequests.begin(message);
@@ -117,6 +122,10 @@ function receive(state: HandlerState, message: RequestMessage, joined: boolean):
   } catch (error) {
     refuse(state, message, error);
   }
+}
+
+function answerProbe({ leaderWaiters }: HandlerState, message: RequestMessage): void {
+  if (message.header(headerNames.nextLeader) === '' || !leaderWaiters.add(message)) message.reply(EMPTY, new Map());
 }
 
 function refuse(state: HandlerState, message: RequestMessage, thrown: unknown): void {

@@ -79,7 +79,7 @@ export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
   const cluster = { ...options.cluster, contend: waiters.contend };
   const logins = createLogins(options.clusterClock ?? clock, renewalsOver(options.cluster, member));
   const pacer = new Pacer(clock, new HeldMessages(options.request_memory_bytes_max));
-  const context = createServiceContext({ cluster, member, version, message_bytes_max, started });
+  const context = createServiceContext({ cluster, member, version, message_bytes_max, started, clock });
   const guard = guardLeader(context, options.clusterClock ?? clock, started ?? Promise.resolve());
   const streams = createOpenStreams();
   const services = servicesOf(context, options, pacer).map((service) =>

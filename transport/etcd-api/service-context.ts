@@ -1,6 +1,7 @@
 /** The context that all etcd services share: the cluster, and the member in whose name they answer. */
 import type { Header } from '../../machines/common/api/store-types.js';
 import { errorOf, errors, QuorateError, truncatedError, withoutDetail } from '../../machines/common/api/errors.js';
+import type { Clock } from '../../machines/common/base/clock.js';
 import { limits } from '../../machines/common/limits.js';
 import { MEMBER } from '../../machines/common/api/principal.js';
 import type { Request, Result } from '../ports/client-api.js';
@@ -8,6 +9,7 @@ import { refusalOfRequest } from './auth/refusals.js';
 import type { Caller } from './service-types.js';
 import type { Answered, ClusterPort } from './cluster-port.js';
 import { noteSeen } from './connections.js';
+import { leaderCheck } from './election-wait.js';
 import { fromId, type Int64 } from './int64.js';
 import type { Message } from './schema.js';
 
@@ -18,7 +20,7 @@ export interface ServiceContext {
   /** The etcd version that is reported to clients. */
   readonly version: string;
   request(request: Request, caller: Caller, budget_ms?: number): Promise<Answered>;
-  /** Rejects with NoLeader if no leader is known, without waiting for an election. */
+  /** Rejects with NoLeader if no leader is known, waiting only for a quick election. */
   checkLeader(timeout_ms: number): Promise<void>;
   /**
    * Whether the member that answers knows a leader. Null: the cluster is away, starts or elects, as far as is known.
@@ -34,6 +36,7 @@ export interface ServiceContext {
 export interface ServiceContextOptions extends Pick<ServiceContext, 'cluster' | 'message_bytes_max' | 'version'> {
   /** The member that this server runs in; null for a standalone gateway. */
   readonly member: string | null;
+  readonly clock: Clock;
   /** Resolves when that member serves. */
   readonly started?: Promise<void> | undefined;
 }
@@ -49,7 +52,8 @@ const NONE: Header = {
   raft_index: 0,
 };
 
-export function createServiceContext({ cluster, member, started, ...rest }: ServiceContextOptions): ServiceContext {
+export function createServiceContext(options: ServiceContextOptions): ServiceContext {
+  const { cluster, member, started, clock, ...rest } = options;
   let own: bigint | null = null;
   const name = member ?? undefined;
   const latest = { header: NONE };
@@ -68,23 +72,19 @@ export function createServiceContext({ cluster, member, started, ...rest }: Serv
     if (revision >= latest.header.revision || cluster_id !== latest.header.cluster_id) latest.header = answered.header;
     return answered;
   };
+  const statusOf = async (timeout_ms: number) =>
+    resultOf(await send({ op: 'maintenance.status', body: {} }, timeout_ms), 'maintenance.status');
+  const hasLeaderSoon = leaderCheck(statusOf, clock);
   const knowsLeader = async (timeout_ms: number): Promise<boolean | null> => {
     try {
-      const answered = await send({ op: 'maintenance.status', body: {} }, timeout_ms);
-      return resultOf(answered, 'maintenance.status').leader !== 0n;
+      return await hasLeaderSoon(timeout_ms);
     } catch (error) {
       // A gateway's request reaches only members that have a leader.
       if (!(error instanceof QuorateError) || error.message !== errors.NoLeader.message) throw error;
       return (await cluster.hasLostLeader()) ? false : null;
     }
   };
-  const checkLeader = sharedCheck(async (timeout_ms: number): Promise<void> => {
-    const hasLeader = await knowsLeader(timeout_ms).catch((error: unknown) => {
-      if (error instanceof QuorateError && error.code === 'Unavailable') return false;
-      throw error;
-    });
-    if (!hasLeader) throw errorOf('NoLeader');
-  });
+  const checkLeader = sharedCheck((timeout_ms) => requireLeader(knowsLeader(timeout_ms)));
   let learning = false;
   /**
    * Learns the own member id, which may take until the member has joined. Meanwhile headers name the member that
@@ -117,6 +117,14 @@ export function createServiceContext({ cluster, member, started, ...rest }: Serv
       raft_term: header.raft_term,
     }),
   };
+}
+
+async function requireLeader(known: Promise<boolean | null>): Promise<void> {
+  const hasLeader = await known.catch((error: unknown) => {
+    if (error instanceof QuorateError && error.code === 'Unavailable') return false;
+    throw error;
+  });
+  if (!hasLeader) throw errorOf('NoLeader');
 }
 
 /** Calls that arrive together share one leader check, which costs more than a read, unless they have less time. */

@@ -103,7 +103,8 @@ export class MemoryClientApi implements ClientApi {
   }
 
   noteLeader(hasLeader: boolean): void {
-    const { self } = this.whenOpen();
+    const { self, handler } = this.whenOpen();
+    handler.leaderWaiters.noteLeader(hasLeader);
     const plan = readyService(self);
     if (hasLeader) this.remove(planKey(leaderlessService(self)));
     if (!hasLeader) this.remove(planKey(plan));
@@ -135,6 +136,7 @@ export class MemoryClientApi implements ClientApi {
   async drain(): Promise<void> {
     const { handler } = this.whenOpen();
     for (const key of [...this.plans.keys()]) this.remove(key);
+    handler.leaderWaiters.answerAll();
     await handler.settled();
   }
 

@@ -135,6 +135,7 @@ export class NatsClientApi implements ClientApi {
 
   noteLeader(hasLeader: boolean): void {
     const { receiver, running } = this.whenOpen();
+    receiver.handler.leaderWaiters.noteLeader(hasLeader);
     if (!hasLeader) return running.remove({ service: 'quorate-ready', term: null });
     this.missLeader(false);
     this.add(services.readyService(receiver.self));
@@ -176,6 +177,7 @@ export class NatsClientApi implements ClientApi {
     const { receiver, running } = this.whenOpen();
     const { handler, link } = receiver;
     await atMost(this.clock, limits.drain_max_ms, running.drain());
+    handler.leaderWaiters.answerAll();
     await handler.settled();
     if (link.connected) await atMost(this.clock, limits.drain_max_ms, Promise.allSettled([link.nats?.flush()]));
   }

@@ -37,6 +37,8 @@ export const headerNames = {
   session: 'Quorate-Session',
   /** `yes`: the sender only tests whether NATS lets it publish here. The answer is empty. */
   probe: 'Quorate-Probe',
+  /** `yes`, with a probe: the answer comes when the member has a new leader, and then has this header too. */
+  nextLeader: 'Quorate-Next-Leader',
   /** Announces a request of this size, which follows in pieces. */
   requestBytes: 'Quorate-Request-Bytes',
   /** `<n>/<total>`, from 1. */

@@ -9,6 +9,7 @@ import { index, memberId, revision, term, type ClusterId } from '../../../machin
 import { toCommand } from '../../../machines/common/api/commands.js';
 import type { Answer } from '../../../transport/ports/client-api.js';
 import { toAnswer } from '../../../actors/requests/responses.js';
+import { follow } from '../../client/client-of.js';
 import { manualClock, sameChance } from '../../client/manual-clock.js';
 import { scriptedLink, type Sent } from '../../client/scripted-link.js';
 import { must, SimulationFailure } from '../checks/failure.js';
@@ -39,6 +40,20 @@ export const clientVariants: readonly ClientVariant[] = [
     breaks: 'a part of a response is taken for all of it: the client goes on after a revision that it has half of',
     seeds: 1,
     play: () => playCutResponse(1, (part) => ({ ...part, fragment: false })),
+  },
+  {
+    level: 'client',
+    name: "a probe's 503 taken for the write's",
+    breaks: 'when a probe finds no leader, the write that was sent before it counts as not delivered',
+    seeds: 1,
+    play: () => playDyingLeader('blame the write'),
+  },
+  {
+    level: 'client',
+    name: 'repeat under a new request id',
+    breaks: 'a write that is repeated after a probe has found no leader gets a new number',
+    seeds: 1,
+    play: () => playDyingLeader('renumber'),
   },
 ];
 
@@ -73,6 +88,52 @@ export async function playRestart(random: Random = clientRandom): Promise<Simula
     await kv.close();
   }
 }
+
+/** A leader applies a write and dies before it answers. For one write a successor comes, and for another none does. */
+export async function playDyingLeader(flaw?: 'blame the write' | 'renumber'): Promise<SimulationFailure | null> {
+  const [clock, link] = [manualClock(), scriptedLink()];
+  const kv = new MvccStore(new MemoryEngineFactory(), clock);
+  await kv.open('store/0');
+  const decide = createDecider(kv);
+  const client = await clientOver({ random: sameChance, clock, link }, () => Promise.reject(new Error('unused')));
+  const putAtDyingLeader = async (afterwards: (sent: Sent) => void) => {
+    link.onSent = (sent) => {
+      if (sent.requests[0]?.request.op !== 'kv.put') return void decide(sent);
+      void decide({ ...sent, answer: () => undefined });
+      [link.probesGet, link.onSent] = ['noResponders', afterwards];
+      if (flaw === 'blame the write') clock.setTimeout(() => sent.fail('noResponders'), 10);
+    };
+    const put = follow(client.kv.put('k', 'v', { timeoutMs: 300 }));
+    await clock.pass(400);
+    await kv.flush();
+    return put;
+  };
+  try {
+    const shift = flaw === 'renumber' ? 1_000 : 0;
+    const { state } = await putAtDyingLeader((sent) => void decide(renumbered(sent, shift)));
+    const { revision } = kv.status;
+    must(state === 'ok' && revision === 2, 'a repeated write is applied once', { state, revision });
+    const { error } = await putAtDyingLeader((sent) => sent.fail('noResponders'));
+    must(error?.maybe_applied === true, 'a write that was applied is never reported as not applied', { error });
+    return null;
+  } catch (error) {
+    if (error instanceof SimulationFailure) return error;
+    throw error;
+  } finally {
+    await client.close();
+    await kv.close();
+  }
+}
+
+const renumbered = (sent: Sent, by: number): Sent => ({
+  ...sent,
+  requests: sent.requests.map((each) => ({ ...each, number: each.number + by })),
+  answer: (answers, done) =>
+    sent.answer(
+      answers.map((each) => ({ ...each, number: each.number - by })),
+      done,
+    ),
+});
 
 /** A cluster of one that never fails: every request is an entry, decided by the real store. */
 function createDecider(kv: MvccStore): (sent: Sent) => Promise<void> {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { allVariants } from './all-variants.js';
-import { clientVariants, playRestart } from './client-variants.js';
+import { clientVariants, playDyingLeader, playRestart } from './client-variants.js';
 import { designList } from './design-list.js';
 import { hunt } from './hunt.js';
 import * as leaseScripts from './scripted-leases.js';
@@ -40,6 +40,7 @@ for (const [name, play] of Object.entries({ ...scripts, ...leaseScripts, playSwi
 
 test('the honest client passes what its variants do not', async () => {
   assert.equal((await playRestart())?.message, undefined);
+  assert.equal((await playDyingLeader())?.message, undefined);
 });
 
 for (const variant of clientVariants) {

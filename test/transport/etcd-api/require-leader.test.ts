@@ -1,6 +1,7 @@
 /** Calls that require a leader: when they wait, and when they fail. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { clientClock } from '../../../client/clock.js';
 import { openClusterClient } from '../../../client/etcd-api/cluster-client.js';
 import { errorOf, type QuorateError } from '../../../machines/common/api/errors.js';
 import type { Caller, Service, Streaming } from '../../../transport/etcd-api/service-types.js';
@@ -123,7 +124,13 @@ test('a gateway learns of a lost quorum from a member that had a leader, not fro
   const link = scriptedLink();
   link.onSent = (message) => message.fail('noResponders');
   const cluster = await openClusterClient(link, 'quorate', null);
-  const context = createServiceContext({ cluster, member: null, version: '3.6.0', message_bytes_max: 1 << 20 });
+  const context = createServiceContext({
+    cluster,
+    clock: clientClock,
+    member: null,
+    version: '3.6.0',
+    message_bytes_max: 1 << 20,
+  });
   assert.equal(await context.knowsLeader(50), null);
   link.leaderless = true;
   assert.equal(await context.knowsLeader(50), false);

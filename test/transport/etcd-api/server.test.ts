@@ -5,6 +5,7 @@ import type { IncomingHttpHeaders } from 'node:http2';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { describe, test } from 'node:test';
+import { clientClock } from '../../../client/clock.js';
 import { openClusterClient } from '../../../client/etcd-api/cluster-client.js';
 import { realClock } from '../../../deploy/clock.js';
 import type { Header } from '../../../machines/common/api/store-types.js';
@@ -59,7 +60,7 @@ function merged(bodies: readonly Uint8Array[]): Message {
 }
 
 const contextOn = (through: ClusterPort) =>
-  createServiceContext({ cluster: through, member: null, version: '', message_bytes_max: 0 });
+  createServiceContext({ cluster: through, clock: clientClock, member: null, version: '', message_bytes_max: 0 });
 
 /** Streams the small keys to a client that does `meanwhile` before it takes each further message. */
 function streamSlowly(meanwhile: () => Promise<unknown>, through: ClusterPort = port): Promise<Uint8Array[]> {

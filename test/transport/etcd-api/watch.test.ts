@@ -1,6 +1,7 @@
 /** etcd's Watch service against a scripted member: the revisions, ids and progress that its client receives. */
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, test } from 'node:test';
+import { clientClock } from '../../../client/clock.js';
 import { openClusterClient, type ClusterClient } from '../../../client/etcd-api/cluster-client.js';
 import { realClock } from '../../../deploy/clock.js';
 import { makeTurns } from '../../../machines/common/base/time-slices.js';
@@ -28,7 +29,13 @@ let sent: readonly string[];
 beforeEach(async () => {
   link = scriptedLink();
   cluster = await openClusterClient(link, 'quorate', null);
-  const context = createServiceContext({ cluster, member: null, version: '3.6.0', message_bytes_max: 1 << 20 });
+  const context = createServiceContext({
+    cluster,
+    clock: clientClock,
+    member: null,
+    version: '3.6.0',
+    message_bytes_max: 1 << 20,
+  });
   sent = [];
   const open = watchService(context, realClock, makeTurns(realClock)).streams['Watch'];
   assert.ok(open !== undefined);

@@ -1,0 +1,66 @@
+/** The state of a watch stream. */
+import type { WatchSessionEvent } from '../../machines/client/watch-session.machine.js';
+import type { LinkStream } from '../../transport/ports/link.js';
+import type { WatchSession } from '../connection/own-member.js';
+import type { ConnectionState } from '../connection/state.js';
+import type { Subscription } from './subscription.js';
+
+export interface StreamState {
+  readonly connection: ConnectionState;
+  readonly requireLeader: boolean;
+  readonly subscriptions: Map<number, Subscription>;
+  /** The subscriptions that the member has accepted. */
+  readonly accepted: Map<number, Subscription>;
+  /** Unanswered create requests, by id, oldest first. */
+  readonly creating: Map<number, { readonly subscription: Subscription; readonly sent_ms: number }>;
+  link: LinkStream | null;
+  /** Null before the member's first answer. */
+  session: WatchSession | null;
+  member: string | undefined;
+  number: number;
+  unacknowledged_bytes: number;
+  leaderless: number;
+  received_ms: number;
+  /** When a member last reported having a leader. */
+  leaderSeen_ms: number;
+  /** Of the member's last message. */
+  term: number;
+  /** The request that another member answers when it has a new leader. */
+  readonly leaderWait: { request?: LinkStream; turn?: number; term: number; renew_ms: number };
+  failures: number;
+  /** When the stream last ended with the connection to NATS. */
+  disconnected_ms: number;
+  lastId: number;
+  checkScheduled: boolean;
+  /** A progress request is scheduled for this turn of the event loop. */
+  progressScheduled: boolean;
+  send(event: WatchSessionEvent): void;
+}
+
+export const newStream = (
+  connection: ConnectionState,
+  requireLeader: boolean,
+  send: StreamState['send'],
+): StreamState => ({
+  connection,
+  requireLeader,
+  subscriptions: new Map(),
+  accepted: new Map(),
+  creating: new Map(),
+  link: null,
+  session: null,
+  member: undefined,
+  number: 0,
+  unacknowledged_bytes: 0,
+  leaderless: 0,
+  received_ms: 0,
+  leaderSeen_ms: connection.clock.now_ms(),
+  term: 0,
+  leaderWait: { term: 0, renew_ms: 0 },
+  failures: 0,
+  disconnected_ms: -Infinity,
+  lastId: 0,
+  checkScheduled: false,
+  progressScheduled: false,
+  send,
+});
