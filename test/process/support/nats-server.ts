@@ -131,8 +131,8 @@ export async function startNatsCluster(count: number): Promise<TestNatsCluster> 
   const servers: TestNatsServer[] = [];
   for (let index = 0; index < count; index++) {
     const routes = servers.map((_, other) => `"nats-route://${address(other)}"`).join();
-    const config = `http: "${address(count + index)}"\ncluster { name: test, listen: "${address(index)}", routes: [${routes}] }`;
-    servers.push(await startNatsServer({ config }));
+    const cluster = `cluster { name: test, listen: "${address(index)}", routes: [${routes}] }`;
+    servers.push(await startNatsServer({ config: `http: "${address(count + index)}"\n${cluster}` }));
   }
   const fromEach = <T>(page: string): Promise<T[]> =>
     Promise.all(servers.map(async (_, i) => (await fetch(`http://${address(count + i)}/${page}`)).json() as T));
