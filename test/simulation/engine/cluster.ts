@@ -356,6 +356,8 @@ function createSwitchboard(world: World, network: Network, members: readonly Clu
 /** A stopped member's subscriptions linger: a process takes time to end, and a power loss closes no socket. */
 const lingering = (switchboard: MemoryNetwork, world: World, member: ClusterMember): MemoryNetwork =>
   replace(switchboard, {
+    // Scripts replace the switchboard's own method.
+    send: (...message) => switchboard.send(...message),
     listen: (address, name, receive) => {
       let isOpen = true;
       const stop = switchboard.listen(address, name, (bytes) => void (isOpen && receive(bytes)));
