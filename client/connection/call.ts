@@ -31,6 +31,7 @@ export interface Call {
   since: number;
   /** The newest attempt, while it is under way. */
   attempt: Attempt | null;
+  /** Each doubles the time that the next may be silent. A lost connection resets the count. */
   attempts: number;
   /** [safety] Attempts that may have reached a node: published, and not answered with NATS's "no responders". */
   possibleDeliveries: number;

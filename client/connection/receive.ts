@@ -4,7 +4,7 @@ import { LinkError, type LinkMessage } from '../../transport/ports/link.js';
 import type { Answer } from '../../transport/ports/client-api.js';
 import { clusterSubject } from '../../transport/subjects.js';
 import { decodeBatchAnswers } from '../../transport/wire/batch.js';
-import { decodeAnswer, headerNames } from '../../transport/wire/codec.js';
+import { decodeAnswer, headerNames, MESSAGE_BYTES_MAX } from '../../transport/wire/codec.js';
 import type { Attempt, Call, Succeeded } from './call.js';
 import { followReplacement } from './cluster-replacement.js';
 import { unbatchedDestination } from './destination.js';
@@ -134,6 +134,8 @@ export function endAttempt(state: ConnectionState, attempt: Attempt, error: unkn
     // Members of a version without users never answer a login, so calls must not wait for it.
     if (reason === 'noResponders' && call === state.login?.call) fail(state, call, errorOf('NoLeader'));
     if (call.settled || call.attempt !== attempt) continue;
+    // The member may still be at the frozen server that this client has left, so the next attempt gets half the time.
+    if (reason === 'disconnected') call.attempts = call.bytes < MESSAGE_BYTES_MAX ? -1 : 0;
     noteFailure(state, attempt);
     sendAgain(state, call);
   }

@@ -28,8 +28,8 @@ const ANY_MEMBER_ATTEMPT_MS = 300;
  * up. These cost a member little, so their first attempts follow each other quickly.
  */
 const CHEAP_OPERATIONS: ReadonlySet<string> = new Set(['cluster.list', 'maintenance.status', 'auth.renew']);
-const QUICK_ATTEMPTS = 6;
-const QUICK_ATTEMPT_MS = 250;
+const QUICK_ATTEMPTS = 10;
+const QUICK_ATTEMPT_MS = 200;
 /** After "no responders", only this many bytes of calls are sent, as a probe. The other calls wait. */
 const PROBE_BYTES = 64 * 1024;
 /** Nodes remember requests for a number of log entries: a write must not name an index that was learned long ago. */

@@ -52,3 +52,12 @@ test('a list of the members that is swallowed several times is still answered wi
   assert.equal(list.state, 'ok');
   await client.close();
 });
+
+test('a call that was lost with the connection is not waited for longer the next time', async () => {
+  const { client, clock, sent } = await benchOf();
+  follow(client.kv.put('k', 'v'));
+  (await sent())[0]?.fail('disconnected');
+  await clock.pass(700);
+  assert.equal((await sent()).length, 2);
+  await client.close();
+});
