@@ -12,6 +12,8 @@ import type { ElectionRow, Elections, Setting } from './rows.js';
 const ETCD_INTERVAL_MS = 10;
 /** How long the callers write, or the cluster idles, before the signal. */
 const CALM_MS = 300;
+/** In its place for Quorate under load: a member that has just started is busy compiling its code. */
+const WARM_MS = 1_200;
 /** The signal falls anywhere between two heartbeats. */
 const HEARTBEAT_MS = 100;
 
@@ -46,6 +48,7 @@ export async function benchElection(
 async function killLeaders(system: System, row: ElectionRow, kills: number): Promise<readonly number[]> {
   const { voters, ...load } = row.setting;
   const interval_ms = system.name === 'etcd' ? ETCD_INTERVAL_MS : 0;
+  const before_ms = system.name === 'etcd' || load.idle ? CALM_MS : WARM_MS;
   const cluster = await system.start(voters, row.natsServers);
   const taken_ms: number[] = [];
   let elected_ms = performance.now();
@@ -53,7 +56,7 @@ async function killLeaders(system: System, row: ElectionRow, kills: number): Pro
     while (taken_ms.length < kills) {
       await cluster.caughtUp();
       // A follower skips the election timeout only once in each such timeout.
-      await pause(Math.max(0, elected_ms + ELECTION_TIMEOUT_MS - performance.now()));
+      await pause(Math.max(0, elected_ms + ELECTION_TIMEOUT_MS + HEARTBEAT_MS - before_ms - performance.now()));
       const leader = await cluster.leader();
       const survivor = cluster.members.findIndex((member) => member !== leader);
       const { servers } = cluster.target;
@@ -62,7 +65,7 @@ async function killLeaders(system: System, row: ElectionRow, kills: number): Pro
         ...cluster.target,
         servers: system.name === 'Quorate' ? servers : servers.slice(survivor, survivor + 1),
       };
-      const calm_ms = CALM_MS + Math.random() * HEARTBEAT_MS;
+      const calm_ms = before_ms + Math.random() * HEARTBEAT_MS;
       const task = { ...load, mode: 'election', pid: cluster.pid(leader), interval_ms, calm_ms } as const;
       const { took_ms } = await perform(system, { target }, task).finally(() => cluster.kill(leader, 'SIGKILL'));
       elected_ms = performance.now();
