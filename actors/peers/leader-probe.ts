@@ -8,15 +8,18 @@ import type { EffectOf, MemberId, PeerMessage, RaftEvent, Term } from '../../mac
 import type { PeerTransport } from '../../transport/ports/peers.js';
 import type { NodeSettings } from '../ports.js';
 
-/** So many appends in quick succession are a run. Probes after each single write would cost more than the write. */
-const RUN_APPENDS = 4;
+/**
+ * Writes are a run while so many entries count. Each pause between probes takes one off the count, so slow single
+ * writes are no run: probes after each would cost more than the write. The maximum lets a run outlast a short gap.
+ */
+const RUN_ENTRIES = 4;
+const RUN_ENTRIES_MAX = 10;
 
 export class LeaderProbe {
   /** Stays set while Raft is leaderless in that term: further hints count. */
   #target: { readonly leader: MemberId; readonly term: Term } | null = null;
   #heard_ms = 0;
   #heartbeat_ms = 0;
-  #append_ms = 0;
   #gone_ms = -Infinity;
   #run = 0;
   /** Probes by number: the last one sent, the last one answered, and the last one before the leader was heard. */
@@ -83,10 +86,8 @@ export class LeaderProbe {
 
   #heard(message: PeerMessage, now_ms: number): void {
     if (message.type === 'heartbeat') this.#heartbeat_ms = now_ms;
-    if (message.type === 'appendEntries' && message.entries.length > 0) {
-      this.#run = now_ms - this.#append_ms <= limits.leader_probe_ms ? this.#run + 1 : 1;
-      this.#append_ms = now_ms;
-    } else if (now_ms - this.#append_ms > limits.leader_probe_ms) this.#run = 0;
+    const left = Math.max(0, this.#run - (now_ms - this.#heard_ms) / limits.leader_probe_ms);
+    this.#run = Math.min(RUN_ENTRIES_MAX, left + (message.type === 'appendEntries' ? message.entries.length : 0));
     this.#heard_ms = now_ms;
     this.#outdated = this.#sent;
     if (this.#timer === null && this.#expectsMore()) this.#checkAfter(limits.leader_probe_ms);
@@ -94,7 +95,7 @@ export class LeaderProbe {
 
   /** A run of appends goes on; or what was heard may be the last messages of a leader that is gone. */
   #expectsMore(): boolean {
-    return this.#run >= RUN_APPENDS || this.#isRecent(this.#gone_ms);
+    return this.#run >= RUN_ENTRIES || this.#isRecent(this.#gone_ms);
   }
 
   #isRecent(at_ms: number): boolean {

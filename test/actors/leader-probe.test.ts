@@ -66,3 +66,17 @@ test('probes end after an election timeout, and a learner sends none', () => {
   learner.pass(20);
   assert.deepEqual(learner.probes, []);
 });
+
+test('silence after large appends is probed before a heartbeat is due; after slow single writes it is not', () => {
+  const probesAfter = (count: number): number => {
+    const { probe, probes, pass } = follow();
+    const append = { ...heartbeat, type: 'appendEntries', entries: Array.from({ length: count }) };
+    for (let round = 0; round < 10; round++) {
+      probe.received(heartbeat);
+      probe.received(append as unknown as PeerMessage);
+      pass(1);
+    }
+    return probes.length;
+  };
+  assert.deepEqual([probesAfter(50) > 0, probesAfter(1)], [true, 0]);
+});
