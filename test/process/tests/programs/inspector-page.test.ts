@@ -78,8 +78,12 @@ describe('the inspector’s page', { skip }, () => {
   // Would be red if short-lived states got lost on their way to the page, or the past could not be seen.
   test('shows an election after the leader was killed, and the old leader when one goes back in time', async () => {
     const old = await leaderNow();
+    await card(old).locator('[data-drill="kill"]').click();
+    await page.getByRole('button', { name: `Kill ${old}` }).click();
+    for (const hasText of ['leader.gone', /leads from now on, \d+ ms after the leader was killed/]) {
+      await page.locator('.happenings li', { hasText }).first().waitFor();
+    }
     await page.evaluate('scrollTo(0, 0)');
-    await cluster.kill(old, 'SIGKILL');
     await page.locator(`[data-member="${old}"][data-role="silent"]`).waitFor();
     const elected = page.locator('[data-trail$="preCandidate candidate leader"]');
     // The old leader has the same trail if the page saw its election too.
@@ -116,15 +120,6 @@ describe('the inspector’s page', { skip }, () => {
     await card(leader).locator('[data-drill="stop"]').click();
     await page.getByRole('button', { name: 'Let it run' }).click();
     assert.equal(await page.locator('dialog[open]').count(), 0);
-  });
-
-  test('kills the leader, and tells how the others learnt of it and how long the election took', async () => {
-    const leader = await leaderNow();
-    await card(leader).locator('[data-drill="kill"]').click();
-    await page.getByRole('button', { name: `Kill ${leader}` }).click();
-    const happenings = page.locator('.happenings li');
-    await happenings.filter({ hasText: /leads from now on, \d+ ms after the leader was killed/ }).waitFor();
-    await happenings.filter({ hasText: 'leader.gone' }).first().waitFor();
   });
 
   // Would be red if what is saved could not be read again, or a broken file took the place of what is shown.
