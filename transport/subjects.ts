@@ -153,6 +153,9 @@ export function takesAnswers(cluster: string, reply: string): boolean {
   return !['$', '_quorate.', `${cluster}.`].some((prefix) => reply.startsWith(prefix));
 }
 
+/** Nodes with NATS servers of their own tell each other their peer URLs here. */
+export const greetingsSubject = (cluster: string): string => `_quorate.${cluster}.greetings`;
+
 /** NATS has replaced the reply subject of a request that came through another account's import. */
 export const isImported = (reply: string): boolean => reply.startsWith('_R_.');
 

@@ -82,6 +82,8 @@ function handle(state: MembersState, message: MembersMessage): void {
       return enqueueCommand(state, message.pending);
     case 'received':
       return receiveMessage(state, message.from, message.message);
+    case 'routeUp':
+      return state.nameGuard.claim();
     case 'wrongKey':
       state.keyRefusalDue = true;
       return;

@@ -11,6 +11,8 @@ export type MembersMessage =
   | { readonly type: 'received'; readonly from: Member; readonly message: MembershipMessage }
   /** A request to join had a bad signature. */
   | { readonly type: 'wrongKey' }
+  /** The node's own NATS server has reached another, behind which there may be another cluster. */
+  | { readonly type: 'routeUp' }
   /** What each member last reported of itself. */
   | { readonly type: 'reported'; readonly reports: readonly ClientAddresses[] }
   | EffectOf<'startServing' | 'stopServing' | 'confirmAppended' | 'rejectProposals'>

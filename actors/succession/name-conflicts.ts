@@ -48,6 +48,8 @@ export const IDLE_AFTER_TIMEOUTS = 10;
 
 export interface NameGuard {
   tick(raft: RaftContext): void;
+  /** Tells the members of other clusters that this one has the name. */
+  claim(): void;
   /** Throws if this member must stop. */
   receive(from: Member, message: ClaimMessage): void;
 }
@@ -68,7 +70,9 @@ export function guardName(
   let leaderless_ticks = 0;
   let contested_ticks = 0;
   const isSuccessor = own.lineage.predecessors.length > 0 || own.lineage.restored === true;
+  const claim = (): void => peers.sendMembership({ type: 'name.claimed', ...own, is_answer: false });
   return {
+    claim,
     tick(raft) {
       own.lone = membersOf(activeConfiguration(raft)).length === 1;
       unsettled_ticks = (raft.leader !== null) === own.has_leader ? 0 : unsettled_ticks + 1;
@@ -85,7 +89,7 @@ export function guardName(
       const hasGainedLeader = !own.has_leader && unsettled_ticks === 1;
       // Every conflict that ends a member involves a lone cluster or a successor, so only those keep looking.
       const isDue = ticks++ % election_ticks === 0 && (own.lone || isSuccessor);
-      if (hasGainedLeader || isDue) peers.sendMembership({ type: 'name.claimed', ...own, is_answer: false });
+      if (hasGainedLeader || isDue) claim();
     },
     receive(from, other) {
       if (other.cluster === cluster) return;

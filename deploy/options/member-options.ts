@@ -11,7 +11,31 @@ const peerUrl: Kind<string> = {
   read: (text) => [tidyPeerUrl(bare(text))].find(isPeerUrl),
 };
 
+/** etcd's form. A name stands once for each of its URLs. */
+const namedUrls: Kind<ReadonlyMap<string, readonly string[]>> = {
+  takes: `up to ${limits.members_max} members such as n1=https://a:2380,n2=https://b:2380; a name is ${memberName.takes}`,
+  secret: (text) => text.includes('@'),
+  read: (text) => {
+    const members = new Map<string, readonly string[]>();
+    const all = new Set<string>();
+    for (const item of bare(text)
+      .split(',')
+      .filter((each) => each.trim() !== '')) {
+      const [, left = '', right = ''] = /^([^=]*)=(.*)$/s.exec(item) ?? [];
+      const [name, url] = [memberName.read(left), peerUrl.read(right)];
+      if (name === undefined || url === undefined || all.has(url)) return undefined;
+      all.add(url);
+      members.set(name, [...(members.get(name) ?? []), url]);
+    }
+    return members.size > 0 && members.size <= limits.members_max ? members : undefined;
+  },
+};
+
 export const memberOptions = {
+  'initial-cluster': {
+    help: 'the founding members with their peer URLs, in place of --initial-members; for a node that joins, running ones',
+    kind: namedUrls,
+  },
   'initial-members': {
     help: 'names of all founding members (default: only this node)',
     kind: listOf(memberName, limits.members_max),
@@ -27,7 +51,7 @@ export const memberOptions = {
     preset: 'new',
   },
   'initial-advertise-peer-urls': {
-    help: 'peer URLs that this node is listed with, or was announced with by `member add`; nothing listens there',
+    help: 'peer URLs that this node is listed with, or was announced with by `member add` (default: its own in --initial-cluster)',
     kind: listOf(peerUrl, limits.client_urls_max),
   },
 } satisfies Options;
@@ -38,11 +62,20 @@ export const memberOptions = {
  */
 export function firstMembers(name: string, values: Values<typeof memberOptions>): readonly string[] {
   if (values['initial-cluster-state'] === 'existing') return [];
-  const members = values['initial-members'] ?? (values.join ? [] : [name]);
+  const listed = values['initial-cluster'];
+  if (listed !== undefined && values['initial-members'] !== undefined) {
+    throw new ConfigError('--initial-cluster and --initial-members both name the first members: give one of the two');
+  }
+  const members = (listed && [...listed.keys()]) ?? values['initial-members'] ?? (values.join ? [] : [name]);
   if (members.includes(name)) return members;
   if (values.join) return [];
   throw new ConfigError(
-    `--initial-members: ${JSON.stringify(members.join(','))} does not name this node: it takes all first members, ` +
+    `--initial-${listed ? 'cluster' : 'members'}: ${JSON.stringify(members.join(','))} does not name this node: it takes all first members, ` +
       `${name} among them`,
   );
+}
+
+export function ownPeerUrls(name: string, values: Values<typeof memberOptions>): readonly string[] {
+  const [advertised, listed] = [values['initial-advertise-peer-urls'], values['initial-cluster']?.get(name)];
+  return advertised ?? listed ?? [];
 }

@@ -23,10 +23,11 @@ import {
 import { readDuration_ms, readTruth, readWhole } from './spellings.js';
 import { advertisedUrls } from '../etcd-api/listeners.js';
 import { etcdApiOptions } from '../etcd-api/options.js';
+import { ownNatsOptions } from '../own-nats/options.js';
 import { version } from '../version.js';
 import { backupOptions, backupSchedule } from './backup-options.js';
 import { defaultDirectory } from './data-directory.js';
-import { firstMembers, memberOptions } from './member-options.js';
+import { firstMembers, memberOptions, ownPeerUrls } from './member-options.js';
 import { authOptions } from './auth-options.js';
 
 const MiB = 1024 * 1024;
@@ -145,6 +146,7 @@ export const serveOptions = {
     help: 'URLs at which to serve /metrics, /health, /livez, /readyz and /version (default: none)',
     kind: listOf(listenUrl, 32),
   },
+  ...ownNatsOptions,
   ...etcdApiOptions,
   ...clusterOptions,
   'config-file': { help: 'YAML file with flags as keys', kind: path },
@@ -162,7 +164,7 @@ export function nodeSettings(values: ServeValues): NodeSettings {
     initial_members: firstMembers(name, values),
     join: values.join,
     ...forcedCluster(values['force-new-cluster']),
-    peer_urls: values['initial-advertise-peer-urls'] ?? [],
+    peer_urls: ownPeerUrls(name, values),
     learners_max: values['max-learners'],
     version,
     ...protocolTime(values['heartbeat-interval'], values['election-timeout']),

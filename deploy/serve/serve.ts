@@ -1,20 +1,22 @@
 /** `quorate serve`: one node in this process, until it is told to stop or cannot go on. */
 import { setFlagsFromString } from 'node:v8';
 import { startNode } from '../../actors/node.js';
-import type { Logger } from '../../actors/ports.js';
-import { resolveOptions } from '../options/config.js';
+import type { Logger, NodePorts } from '../../actors/ports.js';
+import { collectTexts, resolveOptions } from '../options/config.js';
 import type { Given } from '../options/config.js';
 import { within } from '../clock.js';
-import { composeNode } from '../container.js';
+import { composeNode, type NodeSetup } from '../container.js';
 import { defaultDirectory, prepareDirectory } from '../options/data-directory.js';
 import { openNodeEtcdApi } from '../etcd-api/node-server.js';
 import { etcdApiListeners } from '../etcd-api/listeners.js';
 import { exitCodeOf, exitCodes } from '../exit-codes.js';
 import { listen } from '../metrics/listener.js';
 import { isOpenToOthers, natsAccess } from '../options/nats-options.js';
-import { nodeSettings, serveOptions } from '../options/node-options.js';
+import { nodeSettings, serveOptions, type ServeValues } from '../options/node-options.js';
 import { openLogger } from '../logger.js';
 import { readPeerKey } from '../options/peer-key.js';
+import { planOwnNats } from '../own-nats/options.js';
+import { type OwnNats, startOwnNats } from '../own-nats/own-nats.js';
 import { onStop, surviveHangup } from '../process-control.js';
 import { untilCaughtUp } from './readiness.js';
 import { loadRocksdb } from './rocksdb-package.js';
@@ -41,37 +43,53 @@ export async function serve(given: Given, compose: typeof composeNode = composeN
   optimizeEarly();
   const values = resolveOptions(serveOptions, given);
   const apiListeners = etcdApiListeners(values);
-  const settings = nodeSettings(values);
-  const logger = openLogger(settings.name, values['log-level'], values['log-format']);
-  const access = natsAccess(values, values.servers);
-  const peerKey = readPeerKey(values['peer-key-file'], settings, logger);
-  const directory = prepareDirectory(values['data-dir'] ?? defaultDirectory(settings.name));
-  if (isOpenToOthers(access)) {
+  const flagged = nodeSettings(values);
+  const logger = openLogger(flagged.name, values['log-level'], values['log-format']);
+  const plan = planOwnNats(values, flagged.peer_urls, collectTexts(serveOptions, given).has('servers'));
+  const outside = natsAccess(values, values.servers);
+  const keyFile = values['peer-key-file'];
+  const givenKey = plan !== null && keyFile === undefined ? null : readPeerKey(keyFile, flagged, logger);
+  const directory = prepareDirectory(values['data-dir'] ?? defaultDirectory(flagged.name));
+  if (plan === null && isOpenToOthers(outside)) {
     logger.warn('the NATS servers ask for no credentials: whoever reaches them can read and write', {
-      servers: access.servers,
+      servers: outside.servers,
     });
   }
   if (values.drill) logger.warn('--drill: whoever reaches NATS can pause, isolate and stop this node');
   warnOfUnprotectedAccess(apiListeners ?? [], logger);
-  warnOfSetting(settings, directory, logger);
+  warnOfSetting(flagged, directory, logger);
   warnOfEmptyConfig(values['config-file'], Object.keys(serveOptions), logger);
   warnOfVariables(given.environment, [...Object.keys(serveOptions), ...upOnly], logger);
-  const rocksdb = await loadRocksdb(values['rocksdb-package']);
-  const ports = compose({
-    directory,
-    rocksdb,
-    access,
-    peerKey,
-    settings,
-    logger,
-    drill: values.drill,
-  });
+  const [program, initial] = [values['nats-server-path'], values['initial-cluster'] ?? new Map<string, string[]>()];
+  const [rocksdb, own] = await Promise.all([
+    loadRocksdb(values['rocksdb-package']),
+    plan && startOwnNats({ plan, settings: flagged, directory, logger, program, initial, peerKey: givenKey }),
+  ]);
+  const [access, peerKey] = [own?.access ?? outside, own?.peerKey ?? givenKey];
+  const settings = { ...flagged, peer_urls: own?.peer_urls ?? flagged.peer_urls };
+  const setup = { directory, rocksdb, access, peerKey, settings, logger, drill: values.drill };
+  try {
+    return await runNode(compose(setup), setup, values, apiListeners, own);
+  } finally {
+    // Last, because the node needs it to hand over.
+    await own?.stop();
+  }
+}
+
+async function runNode(
+  ports: NodePorts,
+  { access, settings, logger }: NodeSetup,
+  values: ServeValues,
+  apiListeners: ReturnType<typeof etcdApiListeners>,
+  own: OwnNats | null,
+): Promise<number> {
   const urls = values['listen-metrics-urls'];
   // Loaded only if pages are served: it would slow every start.
   const monitor = urls === undefined && apiListeners === null ? null : await import('../metrics/monitor.js');
   const listener = await listen(urls ?? []);
   const api = apiListeners === null ? null : await openNodeEtcdApi(apiListeners, access, settings, logger);
   const node = startNode(ports, settings);
+  own?.follow(node);
   api?.begin(node);
   const made = monitor?.nodePages(node, ports, settings);
   if (made !== undefined) {
@@ -88,7 +106,7 @@ export async function serve(given: Given, compose: typeof composeNode = composeN
   void untilCaughtUp(node, ports, settings).then(() => {
     process.stdout.write(`ready: node ${settings.name}, cluster ${settings.cluster_name}\n`);
   });
-  const outcome = await node.closed;
+  const outcome = await Promise.race([node.closed, ...(own === null ? [] : [own.failed.then(failure)])]);
   await Promise.all([listener.close(), api?.close()]);
   if (!outcome.ok) {
     logger.error('the node has ended', { error: outcome.error });
@@ -97,6 +115,8 @@ export async function serve(given: Given, compose: typeof composeNode = composeN
   if (outcome.retired) logger.warn(new RemovedError().message);
   return outcome.retired ? exitCodes.removed : exitCodes.stopped;
 }
+
+const failure = (error: Error) => ({ ok: false, error }) as const;
 
 /** An uncaught error is a fault of unknown extent, so the node exits. */
 function endOnFault(logger: Logger): void {

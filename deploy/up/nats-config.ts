@@ -19,12 +19,26 @@ export const filesOf = (directory: string, index: number): ServerFiles => {
   return { name, config: file('conf'), log: file('log'), pid: file('pid') };
 };
 
+/** `whole_request_bytes`: the largest request to take as one message; null: NATS's default. */
+export function commonSettings(whole_request_bytes: number | null): readonly string[] {
+  const pings = [
+    '# An unplugged or paused process is noticed within seconds, not minutes.',
+    'ping_interval: "1s"',
+    'ping_max: 3',
+  ];
+  if (whole_request_bytes === null) return pings;
+  return [
+    ...pings,
+    '# Only for clients that send no pieces: plain NATS clients, and those of earlier versions.',
+    `max_payload: ${Math.max(4 * MiB, whole_request_bytes + MiB)}`,
+  ];
+}
+
 export function configuration(
   files: ServerFiles,
   port: number,
   routePorts: readonly number[],
   index: number,
-  /** The largest request to take as one message; null: NATS's default. */
   whole_request_bytes: number | null,
 ): string {
   const lines = [
@@ -33,16 +47,8 @@ export function configuration(
     `listen: "${host}:${port}"`,
     `log_file: "${files.log}"`,
     `pid_file: "${files.pid}"`,
-    '# An unplugged or paused process is noticed within seconds, not minutes.',
-    'ping_interval: "1s"',
-    'ping_max: 3',
+    ...commonSettings(whole_request_bytes),
   ];
-  if (whole_request_bytes !== null) {
-    lines.push(
-      '# Only for clients that send no pieces: plain NATS clients, and those of earlier versions.',
-      `max_payload: ${Math.max(4 * MiB, whole_request_bytes + MiB)}`,
-    );
-  }
   if (routePorts.length > 0) {
     const routes = routePorts.filter((_, other) => other !== index).map((each) => `"nats-route://${host}:${each}"`);
     lines.push(

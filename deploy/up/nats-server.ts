@@ -3,12 +3,11 @@
  */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { connect, createServer } from 'node:net';
-import { delimiter, join } from 'node:path';
 import { limits } from '../../machines/common/limits.js';
 import { pause, realRandom } from '../clock.js';
+import { findNatsServer } from '../nats-program.js';
 import { ConfigError } from '../options/config.js';
 import { configuration, filesOf, host, serverName } from './nats-config.js';
 import { commandLineOf, endChild, endProcess, isAlive } from '../process-control.js';
@@ -16,8 +15,9 @@ import { commandLineOf, endChild, endProcess, isAlive } from '../process-control
 /** Where NATS servers usually listen, and clients look for them first. */
 export const NATS_PORT = 4222;
 const start_max_ms = 10_000;
+const leftover_max_ms = 1_000;
 /** For the few messages of one cluster, several threads wake each other up more than they help. */
-const environment = { GOMAXPROCS: '1', ...process.env };
+export const serverEnvironment = { GOMAXPROCS: '1', ...process.env };
 
 export interface NatsServer {
   readonly name: string;
@@ -41,8 +41,11 @@ export async function startNatsServers(
   request_bytes_max: number | null = limits.request_bytes_max,
 ): Promise<readonly NatsServer[]> {
   await mkdir(directory, { recursive: true });
-  const program = findNatsServer();
-  for (let index = 0; index < count; index++) await clearLeftover(directory, index);
+  const program = findNatsServer().path;
+  for (let index = 0; index < count; index++) {
+    const files = filesOf(directory, index);
+    await endLeftover(files.pid, files.config);
+  }
   if (port !== undefined) {
     const ports = portsFrom(port, count);
     for (const each of ports) await refuseUsedPort(each);
@@ -94,7 +97,8 @@ async function launchServers(
     const files = filesOf(directory, index);
     await writeFile(files.config, configuration(files, each, routePorts, index, request_bytes_max));
     // In its own process group, so that Ctrl-C in the terminal reaches the nodes first.
-    const launch = () => spawn(program, ['-c', files.config], { stdio: 'ignore', detached: true, env: environment });
+    const launch = () =>
+      spawn(program, ['-c', files.config], { stdio: 'ignore', detached: true, env: serverEnvironment });
     servers.push({
       name: files.name,
       url: `nats://${host}:${each}`,
@@ -111,18 +115,6 @@ async function launchServers(
     throw error;
   }
   return servers;
-}
-
-export function findNatsServer(): string {
-  // Debian keeps servers in sbin, which is on the administrator's PATH only.
-  const folders = [...(process.env.PATH ?? '').split(delimiter), '/usr/sbin', '/usr/local/sbin', '/usr/local/bin'];
-  const found = folders.map((folder) => join(folder, 'nats-server')).find((path) => existsSync(path));
-  if (found !== undefined) return found;
-  throw new ConfigError(
-    'nats-server is not on PATH. Install the NATS server (npm start does where it can; else apt-get install ' +
-      'nats-server, brew install nats-server or https://github.com/nats-io/nats-server/releases), ' +
-      'or give --servers with the addresses of running ones',
-  );
 }
 
 /** Below what systems take for outgoing connections: a server that is away for a while finds its port free again. */
@@ -142,12 +134,11 @@ async function problemOf(port: number): Promise<NodeJS.ErrnoException | undefine
   return problem;
 }
 
-/** A server whose `quorate up` was killed lives on; it is ours to end if it runs with our configuration file. */
-async function clearLeftover(directory: string, index: number): Promise<void> {
-  const files = filesOf(directory, index);
-  const pid = Number(await readFile(files.pid, 'utf8').catch(() => ''));
-  if (!(pid > 0) || !isAlive(pid) || !commandLineOf(pid).includes(files.config)) return;
-  await endProcess(pid, start_max_ms);
+/** A server may outlive a parent that was killed. [safety] It is ended only if it runs with this configuration file. */
+export async function endLeftover(pidFile: string, config: string): Promise<void> {
+  const pid = Number(await readFile(pidFile, 'utf8').catch(() => ''));
+  if (!(pid > 0) || !isAlive(pid) || !commandLineOf(pid).includes(config)) return;
+  await endProcess(pid, leftover_max_ms);
 }
 
 async function refuseUsedPort(port: number): Promise<void> {

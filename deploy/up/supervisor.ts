@@ -30,6 +30,8 @@ export interface Plan {
   readonly launch: () => ChildProcess;
   /** Whether it is to be started again, `pause_ms` from now; `times`: how often in a row it ended too soon. */
   ended(ending: Ending, pause_ms: number, times: number): boolean;
+  /** Replaces the usual pause. It is asked after `ended`. */
+  readonly pause_ms?: () => number;
 }
 
 export interface Supervised {
@@ -53,7 +55,7 @@ export function supervise(plan: Plan, running = plan.launch(), clock = realClock
     timer = clock.setTimeout(() => {
       child = plan.launch();
       void watch();
-    }, pause_ms);
+    }, plan.pause_ms?.() ?? pause_ms);
   };
   void watch();
   return {

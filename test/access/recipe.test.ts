@@ -7,7 +7,8 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { endChild } from '../../deploy/process-control.js';
-import { findNatsServer, freePorts } from '../../deploy/up/nats-server.js';
+import { findNatsServer } from '../../deploy/nats-program.js';
+import { freePorts } from '../../deploy/up/nats-server.js';
 import { whatIsMissing } from '../interop/etcd-process.js';
 import { makeRealDirectory } from '../process/support/real-directory.js';
 
@@ -23,7 +24,7 @@ const blocks = (language: string): string[] =>
 
 test('three services share a cluster', { skip: whatIsMissing(), timeout: 240_000 }, async (t) => {
   const cwd = makeRealDirectory('quorate-recipe-');
-  const PATH = [join(root, 'deploy/bin'), dirname(findNatsServer()), process.env['PATH']].join(':');
+  const PATH = [join(root, 'deploy/bin'), dirname(findNatsServer().path), process.env['PATH']].join(':');
   const options = { cwd, env: { PATH, HOME: cwd } };
   const children: ChildProcess[] = [];
   t.after(async () => {

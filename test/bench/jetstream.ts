@@ -6,7 +6,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { connect, StorageType } from 'nats';
 import { pause } from '../../deploy/clock.js';
-import { findNatsServer, freePorts } from '../../deploy/up/nats-server.js';
+import { findNatsServer } from '../../deploy/nats-program.js';
+import { freePorts } from '../../deploy/up/nats-server.js';
 import { endChild } from '../../deploy/process-control.js';
 import { makeRealDirectory } from '../process/support/real-directory.js';
 import type { Cluster, System } from './system.js';
@@ -39,7 +40,7 @@ export async function findJetStream(): Promise<System | undefined> {
 
 export async function natsServerVersion(): Promise<string | undefined> {
   const output = await Promise.resolve()
-    .then(() => run(findNatsServer(), ['--version']))
+    .then(() => run(findNatsServer().path, ['--version']))
     .catch(() => undefined);
   return output?.stdout.trim();
 }
@@ -67,7 +68,7 @@ async function startJetStream(syncs: boolean): Promise<Cluster> {
       `cluster { name: "bench", listen: "127.0.0.1:${ports[index + 3]}", routes: [${routes.join(', ')}] }`,
     ];
     writeFileSync(join(files, 'nats.conf'), lines.join('\n'));
-    children.set(name, spawn(findNatsServer(), ['-c', join(files, 'nats.conf')], { stdio: 'ignore' }));
+    children.set(name, spawn(findNatsServer().path, ['-c', join(files, 'nats.conf')], { stdio: 'ignore' }));
   }
   const servers = ports.slice(0, 3).map((port) => `nats://127.0.0.1:${port}`);
   await makeBucket(servers);

@@ -11,7 +11,7 @@ import { resolveOptions } from '../../deploy/options/config.js';
 import { etcdApiListeners } from '../../deploy/etcd-api/listeners.js';
 import { exitCodes } from '../../deploy/exit-codes.js';
 import { createExposition, allMetrics } from '../../deploy/metrics/exposition.js';
-import { findNatsServer } from '../../deploy/up/nats-server.js';
+import { findNatsServer } from '../../deploy/nats-program.js';
 import { nodeSettings, serveOptions } from '../../deploy/options/node-options.js';
 import { stillSigns } from '../../deploy/testing/simulated/still-vitals.js';
 
@@ -113,7 +113,7 @@ describe('compose.yaml', () => {
       assert.ok(config.includes(`nats-route://${name}:6222`), name);
     }
     const environment = { ...process.env, NATS_NAME: 'nats-1' };
-    const checked = spawnSync(findNatsServer(), ['-t', '-c', join(folder, 'nats.conf')], { env: environment });
+    const checked = spawnSync(findNatsServer().path, ['-t', '-c', join(folder, 'nats.conf')], { env: environment });
     assert.equal(checked.status, 0, checked.stderr.toString());
   });
 });

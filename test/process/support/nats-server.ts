@@ -4,7 +4,8 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { findNatsServer, freePorts } from '../../../deploy/up/nats-server.js';
+import { findNatsServer } from '../../../deploy/nats-program.js';
+import { freePorts } from '../../../deploy/up/nats-server.js';
 import { pause } from '../../../deploy/clock.js';
 
 export interface NatsServerOptions {
@@ -64,7 +65,7 @@ export async function startNatsServer(options: NatsServerOptions = {}): Promise<
 
 async function start(directory: string, port: number, options: NatsServerOptions): Promise<ChildProcess> {
   const file = await configure(directory, port, options);
-  const child = spawn(findNatsServer(), ['-c', file], { stdio: ['ignore', 'ignore', 'pipe'] });
+  const child = spawn(findNatsServer().path, ['-c', file], { stdio: ['ignore', 'ignore', 'pipe'] });
   child.stderr?.resume();
   // A test that dies takes its server along, also when its runner ends it.
   const endWithTest = () => child.kill('SIGKILL');

@@ -1,0 +1,65 @@
+/**
+ * Certificates for the routes between members. Every holder of a secret derives the same authority from it, and signs
+ * itself a certificate. Node.js signs but cannot issue, so the few structures of X.509 (RFC 5280) are written here.
+ */
+import { createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject, randomBytes, sign } from 'node:crypto';
+import { isIPv4, isIPv6 } from 'node:net';
+
+/** One DER value: tag, length, content. */
+function der(tag: number, ...parts: readonly Uint8Array[]): Buffer {
+  const content = Buffer.concat(parts);
+  const { length } = content;
+  const size = length < 0x80 ? [length] : length < 0x100 ? [0x81, length] : [0x82, length >> 8, length & 0xff];
+  return Buffer.concat([Buffer.of(tag, ...size), content]);
+}
+
+const sequence = (...parts: readonly Uint8Array[]): Buffer => der(0x30, ...parts);
+const oid = (hex: string): Buffer => der(0x06, Buffer.from(hex, 'hex'));
+const TRUE = der(0x01, Buffer.of(0xff));
+const ED25519 = sequence(oid('2b6570'));
+const VERSION_3 = der(0xa0, der(0x02, Buffer.of(2)));
+/** From 1970 and without an end, so that a wrong clock cannot split the cluster. */
+const ALWAYS = sequence(der(0x17, Buffer.from('700101000000Z')), der(0x18, Buffer.from('99991231235959Z')));
+
+const commonName = (name: string): Buffer => sequence(der(0x31, sequence(oid('550403'), der(0x0c, Buffer.from(name)))));
+const AUTHORITY = commonName('Quorate peers');
+
+const IS_AUTHORITY = sequence(oid('551d13'), TRUE, der(0x04, sequence(TRUE)));
+/** A member is both server and client of routes. */
+const SERVER_AND_CLIENT = sequence(
+  oid('551d25'),
+  der(0x04, sequence(oid('2b06010505070301'), oid('2b06010505070302'))),
+);
+const alternativeNames = (hosts: readonly string[]): Buffer =>
+  sequence(oid('551d11'), der(0x04, sequence(...hosts.map(alternativeName))));
+
+function alternativeName(host: string): Buffer {
+  if (isIPv4(host)) return der(0x87, Buffer.from(host.split('.').map(Number)));
+  if (!isIPv6(host)) return der(0x82, Buffer.from(host));
+  // A URL has the address in hexadecimal groups, also where it was given with an IPv4 part.
+  const [head = [], tail = []] = host.split('::').map((part) => part.split(':').filter((group) => group !== ''));
+  const groups = [...head, ...Array<string>(8 - head.length - tail.length).fill(''), ...tail];
+  return der(0x87, Buffer.from(groups.map((group) => group.padStart(4, '0')).join(''), 'hex'));
+}
+
+function issue(authority: KeyObject, subject: Buffer, key: KeyObject, extensions: readonly Buffer[]): string {
+  const serial = der(0x02, Buffer.of(1), randomBytes(15));
+  const publicKey = createPublicKey(key).export({ type: 'spki', format: 'der' });
+  const extended = der(0xa3, sequence(...extensions));
+  const signed = sequence(VERSION_3, serial, ED25519, AUTHORITY, ALWAYS, subject, publicKey, extended);
+  const certificate = sequence(signed, ED25519, der(0x03, Buffer.of(0), sign(null, signed, authority)));
+  const lines = certificate.toString('base64').replace(/.{1,64}/g, '$&\n');
+  return `-----BEGIN CERTIFICATE-----\n${lines}-----END CERTIFICATE-----\n`;
+}
+
+/** PEM texts. [safety] The authority's private key is not among them, and is never written down. */
+export function routeCertificates(seed: Uint8Array, hosts: readonly string[]): Record<'ca' | 'cert' | 'key', string> {
+  const pkcs8 = sequence(der(0x02, Buffer.of(0)), ED25519, der(0x04, der(0x04, seed)));
+  const authority = createPrivateKey({ key: pkcs8, format: 'der', type: 'pkcs8' });
+  const { privateKey } = generateKeyPairSync('ed25519');
+  return {
+    ca: issue(authority, AUTHORITY, authority, [IS_AUTHORITY]),
+    cert: issue(authority, commonName('Quorate member'), privateKey, [SERVER_AND_CLIENT, alternativeNames(hosts)]),
+    key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
+  };
+}
