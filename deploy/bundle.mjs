@@ -43,7 +43,7 @@ const bundle = (outDir, { input, output, packages = [], plugins = [] }) =>
   });
 
 await bundle(join(dist, 'bundle'), {
-  input: { quorate: join(dist, 'deploy', 'main.js') },
+  input: { quorate: join(dist, 'deploy', 'main.js'), 'quorate-etcd': join(dist, 'deploy', 'etcd-program', 'main.js') },
   output: { chunkFileNames: '[name].js' },
 });
 

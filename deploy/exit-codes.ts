@@ -4,6 +4,7 @@ import { LostDataError } from '../machines/common/base/invariant.js';
 import { DamagedError, DirectoryError, DiskError, RemovedError } from '../store/errors.js';
 import { LinkError } from '../transport/ports/link.js';
 import { NameInUseError } from '../transport/ports/peers.js';
+import { errorText } from './error-text.js';
 import { ConfigError } from './options/config.js';
 import { JoinRefusedError } from '../actors/members/join.js';
 import { ReplacedError } from '../actors/succession/name-conflicts.js';
@@ -39,6 +40,12 @@ function withCauses(error: unknown): readonly unknown[] {
   const parts: readonly unknown[] = error instanceof AggregateError ? error.errors : [];
   return [error, ...[error.cause, ...parts].filter((each) => each !== undefined).flatMap(withCauses)];
 }
+
+/** What a program prints as it ends. Only an error that nobody expected has its stack. */
+export const failureText = (error: unknown): string =>
+  error instanceof ConfigError || error instanceof LinkError || !(error instanceof Error)
+    ? errorText(error)
+    : (error.stack ?? error.message);
 
 /** For people, after "n2 ended: ". */
 export function describeEnd(code: number | null, signal: NodeJS.Signals | null): string {

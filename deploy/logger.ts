@@ -1,27 +1,43 @@
-/** A node's logger: one JSON line per event on stderr, or a readable line if stderr is a terminal. */
+/** A node's logger: one JSON line per event, or a readable line on a terminal. */
+import { openSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { isatty } from 'node:tty';
 import { pino } from 'pino';
 import type { DestinationStream } from 'pino';
 import type { Logger } from '../actors/ports.js';
 import { hex16 } from '../machines/common/base/bytes.js';
 import { errorText } from './error-text.js';
+import { ConfigError } from './options/config.js';
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 
-const stderr = 2;
-
-const preferredFormat = (): 'json' | 'console' => (process.stderr.isTTY ? 'console' : 'json');
+function descriptorOf(output: string): number {
+  try {
+    return output === 'stdout' ? 1 : output === 'stderr' ? 2 : openSync(output, 'a');
+  } catch (error) {
+    throw new ConfigError(`--log-outputs: ${JSON.stringify(output)} cannot be written: ${errorText(error)}`);
+  }
+}
 
 /** Loaded only for the console format. */
 const prettyPrinter = () => (createRequire(import.meta.url)('pino-pretty') as typeof import('pino-pretty')).PinoPretty;
 
 /** `name` stands in each line, so that the lines of several nodes can be mixed. */
-export function openLogger(name: string, level: LogLevel, format = preferredFormat()): Logger {
+export function openLogger(
+  name: string,
+  level: LogLevel,
+  format?: 'json' | 'console',
+  outputs: readonly string[] = ['stderr'],
+): Logger {
   // Synchronous: the last line before an end is the one that matters.
-  const destination: DestinationStream =
-    format === 'console'
-      ? prettyPrinter()({ destination: stderr, sync: true, ignore: 'pid,hostname', translateTime: 'SYS:HH:MM:ss.l' })
-      : pino.destination({ dest: stderr, sync: true });
+  const streams = outputs
+    .map(descriptorOf)
+    .map((dest): DestinationStream =>
+      (format ?? (isatty(dest) ? 'console' : 'json')) === 'console'
+        ? prettyPrinter()({ destination: dest, sync: true, ignore: 'pid,hostname', translateTime: 'SYS:HH:MM:ss.l' })
+        : pino.destination({ dest, sync: true }),
+    );
+  const destination = { write: (line: string) => streams.forEach((stream) => stream.write(line)) };
   const logger = pino(
     {
       level,

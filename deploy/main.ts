@@ -1,10 +1,7 @@
 /** The entry point of `quorate`: its commands and their exit codes. */
 import { Command, CommanderError, type Option } from 'commander';
-import { LinkError } from '../transport/ports/link.js';
-import { ConfigError } from './options/config.js';
 import type { Given, Options } from './options/config.js';
-import { errorText } from './error-text.js';
-import { exitCodeOf, exitCodes } from './exit-codes.js';
+import { exitCodeOf, exitCodes, failureText } from './exit-codes.js';
 import { version } from './version.js';
 
 interface Program {
@@ -127,11 +124,7 @@ async function main(): Promise<void> {
 
 function report(error: unknown): number {
   if (error instanceof CommanderError) return error.exitCode === 0 ? exitCodes.stopped : exitCodes.badConfiguration;
-  const text =
-    error instanceof ConfigError || error instanceof LinkError || !(error instanceof Error)
-      ? errorText(error)
-      : (error.stack ?? error.message);
-  process.stderr.write(`quorate ${process.argv[2] ?? ''}: ${text}\n`);
+  process.stderr.write(`quorate ${process.argv[2] ?? ''}: ${failureText(error)}\n`);
   return exitCodeOf(error);
 }
 

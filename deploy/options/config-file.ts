@@ -39,14 +39,14 @@ export function readConfigFile(
 }
 
 /** `heartbeat-interval`, also as `heartbeat_interval` and `QUORATE_HEARTBEAT_INTERVAL`. */
-const flagOf = (key: string): string =>
+export const flagOf = (key: string): string =>
   key
     .trim()
     .toLowerCase()
     .replaceAll('_', '-')
     .replace(/^(--|quorate-|quoratectl-)/, '');
 
-function parseConfigFile(what: string, fileName: string, refusal: Refusal): Record<string, unknown> {
+export function parseConfigFile(what: string, fileName: string, refusal: Refusal): Record<string, unknown> {
   let text: string;
   try {
     // Text copied from a web page has no-break spaces, which YAML does not treat as spaces.
@@ -86,7 +86,7 @@ function toPlain(document: { toJS(): unknown }, where: string, refusal: Refusal)
 }
 
 /** Empty if unset; undefined for a kind of value that no flag takes. */
-function textOf(value: unknown): string | undefined {
+export function textOf(value: unknown): string | undefined {
   if (value === null) return '';
   if (!Array.isArray(value)) return typeof value === 'string' ? value : undefined;
   const items = value.map(textOf);

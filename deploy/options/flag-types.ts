@@ -38,7 +38,10 @@ export const memberName: Kind<string> = {
 const between = (from: number, to: number, number: number | undefined): number | undefined =>
   number !== undefined && Number.isInteger(number) && number >= from && number <= to ? number : undefined;
 
-export const wholeNumber = (from: number, to: number, unit = ''): Kind<number> => ({
+type Bounded = Kind<number> & { readonly range: readonly [from: number, to: number] };
+
+export const wholeNumber = (from: number, to: number, unit = ''): Bounded => ({
+  range: [from, to],
   takes: `a whole number from ${from} to ${to}${unit === '' ? '' : ` (${unit})`}`,
   read: (text) => between(from, to, readWhole(text)),
 });
@@ -48,7 +51,8 @@ export const milliseconds = (from: number, to: number): Kind<number> => ({
   read: (text) => between(from, to, readWhole(text) ?? readDuration_ms(text)),
 });
 
-export const size = (from: number, to: number): Kind<number> => ({
+export const size = (from: number, to: number): Bounded => ({
+  range: [from, to],
   takes: `${wholeNumber(from, to, 'bytes').takes}, or with a unit such as 8MiB`,
   read: (text) => between(from, to, readSize_bytes(text)),
 });

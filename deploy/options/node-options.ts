@@ -146,6 +146,7 @@ export const serveOptions = {
     help: 'URLs at which to serve /metrics, /health, /livez, /readyz and /version (default: none)',
     kind: listOf(listenUrl, 32),
   },
+  'log-outputs': { help: 'where to log: stderr, stdout or files (default: stderr)', kind: listOf(path, 8) },
   ...ownNatsOptions,
   ...etcdApiOptions,
   ...clusterOptions,

@@ -47,7 +47,7 @@ export function warnOfVariables(
 }
 
 /** Kubernetes sets the others for a service named etcd, and `lock` and `watch` for their commands. */
-const isEtcdSetting = (name: string): boolean =>
+export const isEtcdSetting = (name: string): boolean =>
   /^ETCD_(?!(\w+_)?(SERVICE_(HOST|PORT)|PORT(_|$))|LOCK_|WATCH_(KEY|VALUE|REVISION|EVENT_TYPE)$)/.test(name);
 
 /** Null: our flag of that name means something else. */

@@ -1,0 +1,82 @@
+/** Gives the URLs and TLS flags etcd's defaults, and settles what etcd takes and `quorate serve` refuses. */
+import { hostname } from 'node:os';
+import { ConfigError } from '../options/config.js';
+import { bare } from '../options/spellings.js';
+import { isOn } from './settings.js';
+import type { Draft } from './types.js';
+
+const WILDCARD = /(?<=^https?:\/\/)(0\.0\.0\.0|\[::\])(?=:)/i;
+
+const urlsIn = (text = ''): string[] =>
+  bare(text)
+    .split(',')
+    .map((url) => url.trim())
+    .filter((url) => url !== '');
+
+const joined = (urls: readonly string[]): string => [...new Set(urls)].join();
+const isSecure = (url: string): boolean => /^(https|unixs):/i.test(url);
+const hasFreePort = (url: string): boolean => /^https?:.*:0\/?$/i.test(url);
+
+/** Go listens on IPv4 for localhost, where Node.js may choose IPv6; and for it no host means every address. */
+const asGoListens = (url: string): string =>
+  url.replace(/^(https?:\/\/)localhost:/i, '$1127.0.0.1:').replace(/^(https?:\/\/):/i, '$10.0.0.0:');
+
+export function settleClients(draft: Draft): void {
+  const { etcd, flags } = draft;
+  const listened = urlsIn(flags['listen-client-urls'] ?? 'http://localhost:2379');
+  const all = [...listened, ...urlsIn(etcd.get('listen-client-http-urls')?.text)];
+  const metrics = urlsIn(flags['listen-metrics-urls']);
+  flags['listen-client-urls'] = joined(all.map(asGoListens));
+  if (metrics.length > 0) flags['listen-metrics-urls'] = joined(metrics.map(asGoListens));
+  flags['insecure-listen'] ??= 'true';
+
+  // Only the node learns which port it gets for 0, and it then advertises that.
+  const isLeftToNode = listened.some(hasFreePort) && !listened.some((url) => WILDCARD.test(url));
+  const advertised = urlsIn(flags['advertise-client-urls'] ?? (isLeftToNode ? '' : listened.join()));
+  const host = reachableHost(draft);
+  if (advertised.length > 0)
+    flags['advertise-client-urls'] = joined(advertised.map((url) => url.replace(WILDCARD, host)));
+
+  if (![...all, ...metrics].some(isSecure)) {
+    drop(draft, ['cert-file', 'key-file', 'trusted-ca-file', 'client-cert-auth'], 'no client URL has TLS');
+  } else if (isOn(etcd, 'auto-tls') && flags['cert-file'] === undefined) {
+    throw new ConfigError(
+      '--auto-tls is not supported: no certificate is made for clients. Give --cert-file and --key-file',
+    );
+  }
+}
+
+/** No client can dial 0.0.0.0. The host at which peers reach this member is the best guess. */
+function reachableHost({ flags }: Draft): string {
+  const url = urlsIn(flags['initial-advertise-peer-urls']).find((each) => URL.canParse(each) && !WILDCARD.test(each));
+  const host = url === undefined ? '' : new URL(url).hostname;
+  return host === '' || host === 'localhost' ? hostname() : host;
+}
+
+const PEER_TLS = ['peer-cert-file', 'peer-cert-key-file', 'peer-trusted-ca-file'];
+
+export function settlePeers(draft: Draft): void {
+  const { etcd, flags } = draft;
+  if (flags['servers'] !== undefined) {
+    return drop(draft, ['listen-peer-urls', ...PEER_TLS], 'members talk through the NATS servers of QUORATE_SERVERS');
+  }
+  const listened = urlsIn(flags['listen-peer-urls'] ?? 'http://localhost:2380');
+  flags['listen-peer-urls'] = joined(listened.map(asGoListens));
+  if (flags['peer-key-file'] === undefined) flags['auto-peer-key'] ??= 'true';
+  if (flags['initial-cluster'] === undefined && !listened.some((url) => WILDCARD.test(url) || hasFreePort(url))) {
+    flags['initial-advertise-peer-urls'] ??= joined(listened);
+  }
+  if (!listened.some(isSecure)) drop(draft, PEER_TLS, 'no peer URL begins with https://');
+  else if (isOn(etcd, 'peer-client-cert-auth') && flags['peer-trusted-ca-file'] === undefined) {
+    throw new ConfigError('--peer-client-cert-auth needs --peer-trusted-ca-file, --peer-cert-file and --peer-key-file');
+  }
+}
+
+function drop({ flags, notes }: Draft, names: readonly string[], because: string): void {
+  const given = names.filter((name) => flags[name] !== undefined && flags[name] !== 'false');
+  if (given.length > 0) notes.push(['warn', 'flags are ignored', { flags: given.map(etcdName), because }]);
+  // An empty flag also hides a QUORATE_ variable.
+  for (const name of given) flags[name] = '';
+}
+
+const etcdName = (flag: string): string => `--${flag.replace('peer-cert-key', 'peer-key')}`;

@@ -1,0 +1,128 @@
+/** Every flag of etcd 3.4 to 3.6, and what becomes of it here. */
+
+export type Fate =
+  /** It becomes the flag `to` of `quorate serve`. */
+  | { readonly is: 'passed'; readonly to: string }
+  /** The translation reads it, and `how` says to what end. */
+  | { readonly is: 'read'; readonly how: string }
+  | { readonly is: 'ignored'; readonly why: string }
+  /** [safety] Passing over it would drop a protection, or found a cluster of one. `harmless` values are taken. */
+  | { readonly is: 'refused'; readonly why: string; readonly harmless: readonly string[] };
+
+export interface EtcdFlag {
+  readonly fate: Fate;
+  /** It takes a value only after `=`. */
+  readonly isSwitch: boolean;
+}
+
+/** Names are separated by white space. A `?` at the end marks a switch. */
+const group = (names: string, fate: (name: string) => Fate): readonly (readonly [string, EtcdFlag])[] =>
+  names.split(/\s+/).map((word) => {
+    const name = word.replace('?', '');
+    return [name, { fate: fate(name), isSwitch: name !== word }];
+  });
+
+const renamed = (name: string, to: string) => group(name, () => ({ is: 'passed', to }));
+const read = (names: string, how: string) => group(names, () => ({ is: 'read', how }));
+const ignored = (why: string, names: string) => group(names, () => ({ is: 'ignored', why }));
+const refused = (names: string, why: string, ...harmless: string[]) =>
+  group(names, () => ({ is: 'refused', why, harmless }));
+
+/** etcd 3.6 has these with and without the prefix. */
+const alsoExperimental = (names: string): string => `${names} ${names.replace(/\S+/g, 'experimental-$&')}`;
+
+export const etcdFlags: ReadonlyMap<string, EtcdFlag> = new Map([
+  ...group(
+    `name data-dir listen-client-urls advertise-client-urls listen-peer-urls initial-advertise-peer-urls
+    initial-cluster initial-cluster-state listen-metrics-urls heartbeat-interval election-timeout snapshot-count
+    quota-backend-bytes max-txn-ops max-request-bytes max-learners auto-compaction-mode auto-compaction-retention
+    watch-progress-notify-interval corrupt-check-time cert-file key-file trusted-ca-file client-cert-auth?
+    peer-cert-file peer-trusted-ca-file auth-token auth-token-ttl bcrypt-cost log-level log-format log-outputs
+    force-new-cluster?`,
+    (to) => ({ is: 'passed', to }),
+  ),
+  // [safety] Under its own name it would be the secret that the members share.
+  ...renamed('peer-key-file', 'peer-cert-key-file'),
+  ...renamed('experimental-watch-progress-notify-interval', 'watch-progress-notify-interval'),
+  ...renamed('experimental-corrupt-check-time', 'corrupt-check-time'),
+  ...renamed('experimental-max-learners', 'max-learners'),
+  ...renamed('log-output', 'log-outputs'),
+
+  ...read('config-file', "etcd's YAML file; with it, other flags and ETCD_ variables are ignored"),
+  ...read('listen-client-http-urls', 'added to --listen-client-urls'),
+  ...read('peer-client-cert-auth?', 'always on; true needs --peer-trusted-ca-file'),
+  ...read('auto-tls?', 'refused where a certificate would have to be made: give --cert-file and --key-file'),
+  ...read('debug?', 'the same as --log-level debug'),
+  ...read('version?', 'print the version'),
+  ...read('help? h?', 'print this list'),
+
+  ...ignored('a cluster is told from others by a random id and its peer key', 'initial-cluster-token'),
+  ...ignored('members without certificates always make their own', 'peer-auto-tls? self-signed-cert-validity'),
+  ...ignored('a member does not dial its own client URLs', 'client-cert-file client-key-file'),
+  ...ignored(
+    "a peer's certificate is not compared with the address that it dials from",
+    alsoExperimental('peer-skip-client-san-verification?'),
+  ),
+  ...ignored('writes are always flushed', 'unsafe-no-fsync?'),
+  ...ignored('the log is kept in the data directory', 'wal-dir max-wals max-snapshots'),
+  ...ignored(
+    "it tunes etcd's storage",
+    `backend-batch-interval backend-batch-limit experimental-txn-mode-write-with-shared-buffer?
+    experimental-stop-grpc-service-on-defrag? ${alsoExperimental(`backend-bbolt-freelist-type memory-mlock?
+    compaction-batch-limit compaction-sleep-interval bootstrap-defrag-threshold-megabytes snapshot-catchup-entries`)}`,
+  ),
+  ...ignored(
+    "it tunes etcd's connections",
+    `max-concurrent-streams grpc-keepalive-min-time grpc-keepalive-interval grpc-keepalive-timeout
+    socket-reuse-port? socket-reuse-address? raft-read-timeout raft-write-timeout`,
+  ),
+  ...ignored(
+    'it cannot be changed here',
+    `initial-election-tick-advance? pre-vote? strict-reconfig-check? enable-grpc-gateway? metrics feature-gates
+    experimental-enable-lease-checkpoint? experimental-enable-lease-checkpoint-persist?
+    experimental-wait-cluster-ready-timeout ${alsoExperimental('downgrade-check-time')}`,
+  ),
+  ...ignored(
+    'members compare their states every --corrupt-check-time',
+    `experimental-initial-corrupt-check? experimental-compact-hash-check-enabled?
+    ${alsoExperimental('compact-hash-check-time')}`,
+  ),
+  ...ignored(
+    "it tunes etcd's log",
+    `logger log-package-levels ${alsoExperimental('warning-apply-duration warning-unary-request-duration')}`,
+  ),
+  ...ignored('log files are not rotated', 'enable-log-rotation? log-rotation-config-json'),
+  ...ignored(
+    'there is no profiler and no tracing',
+    `enable-pprof? ${alsoExperimental(`enable-distributed-tracing? distributed-tracing-address
+    distributed-tracing-service-name distributed-tracing-instance-id distributed-tracing-sampling-rate`)}`,
+  ),
+  ...ignored('only the v3 API is served', 'enable-v2? experimental-enable-v2v3 v2-deprecation'),
+  ...ignored(
+    'there is no discovery and no proxy',
+    `discovery-fallback discovery-proxy discovery-srv-name discovery-dial-timeout discovery-request-timeout
+    discovery-keepalive-time discovery-keepalive-timeout discovery-insecure-transport?
+    discovery-insecure-skip-tls-verify? discovery-cert discovery-key discovery-cacert discovery-user
+    discovery-password proxy-failure-wait proxy-refresh-interval proxy-dial-timeout proxy-write-timeout
+    proxy-read-timeout`,
+  ),
+
+  ...refused(
+    'discovery discovery-srv discovery-token discovery-endpoints',
+    'members are not discovered: list them in --initial-cluster',
+  ),
+  ...refused('proxy', 'this program is always a member: for a proxy, run `quorate gateway`', 'off'),
+  ...refused('client-crl-file peer-crl-file', 'revoked certificates would be let in: replace the CA instead'),
+  ...refused(
+    'client-cert-allowed-hostname peer-cert-allowed-cn peer-cert-allowed-hostname',
+    'every certificate of the trusted CA would be let in: use a CA that signs only those that may',
+  ),
+  ...refused(
+    'peer-client-cert-file peer-client-key-file',
+    'a member dials with --peer-cert-file: give one that is valid for servers and for clients',
+  ),
+  ...refused('cipher-suites', 'the ciphers cannot be limited: they are the defaults of Node.js and of NATS'),
+  ...refused('tls-min-version', 'TLS 1.2 and 1.3 are both taken', 'TLS1.2'),
+  ...refused('tls-max-version', 'TLS 1.2 and 1.3 are both taken', 'TLS1.3'),
+  ...refused('cors host-whitelist', 'there is no list of origins or hosts: use TLS with client certificates', '*'),
+]);

@@ -1,0 +1,20 @@
+/** What the steps of the translation hand to each other. */
+
+export interface Setting {
+  readonly text: string;
+  /** How the user wrote it, for errors: `--name`, `ETCD_NAME` or `name in etcd.yaml`. */
+  readonly source: string;
+}
+/** By the names of etcd's flags. */
+export type Settings = ReadonlyMap<string, Setting>;
+
+/** A line for the log. */
+export type Note = readonly [level: 'info' | 'warn', text: string, fields: Record<string, unknown>];
+
+/** The flags of `quorate serve` while they are worked out. */
+export interface Draft {
+  readonly etcd: Settings;
+  /** They start with what QUORATE_ variables set, so that etcd's defaults do not hide those. */
+  readonly flags: Record<string, string | undefined>;
+  readonly notes: Note[];
+}
