@@ -110,6 +110,8 @@ export interface NodeSettings {
   readonly force_new_cluster?: string | undefined;
   /** Identify this node among the announced members when it joins. */
   readonly peer_urls: readonly string[];
+  /** It runs a NATS server of its own. Only reported. */
+  readonly own_nats?: boolean;
   /** The most learners that wait for a command to promote them. */
   readonly learners_max: number;
   readonly version: string;

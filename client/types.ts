@@ -213,6 +213,8 @@ export interface StatusResponse {
   readonly errors: readonly string[];
   /** Not in etcd: why this member's last scheduled backup failed. Absent if it did not. */
   readonly backupError?: string;
+  /** Present if the member runs a NATS server of its own. */
+  readonly ownNats?: true;
   /** The raft role's name. */
   readonly role: string;
   /** The revision of this member's store. */

@@ -83,6 +83,7 @@ export function statusOf(of: {
       ...stalledWrites(vitals, of.settings),
       ...(of.ports.clientApi.meters.links.every(({ connected }) => connected) ? [] : [WITHOUT_NATS]),
     ],
+    own_nats: of.settings.own_nats === true,
     backup_error: of.memberState.backup?.error ?? '',
     role: of.memberState.joining ? 'learner' : of.memberState.role,
     revision: revision(Math.max(kv.status.revision, of.memberState.shown_revision)),

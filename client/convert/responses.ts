@@ -130,6 +130,7 @@ export const toStatus = (header: ResponseHeader, result: StatusResult): StatusRe
   raftAppliedIndex: result.raft_applied_index,
   isLearner: result.is_learner,
   errors: result.errors,
+  ...(result.own_nats && { ownNats: true }),
   ...(result.backup_error !== '' && { backupError: result.backup_error }),
   role: result.role,
   revision: result.revision,

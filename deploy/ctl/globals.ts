@@ -11,6 +11,7 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 export interface Globals {
   /** The name of the active context; empty: none. */
   readonly context: string;
+  readonly dataDir: string;
   readonly servers: string;
   readonly clusterName: string;
   /** Empty: all of them. */
@@ -41,6 +42,7 @@ export const DEFAULT_SERVERS = 'nats://127.0.0.1:4222';
 export const globalFlags = (): readonly Option[] => [
   nameFlag('--context', '', 'saved context with the settings that no flag or variable gives (see: context save)'),
   nameFlag('--nats-context', '', 'context of the NATS command line, for its servers and credentials'),
+  fileFlag('--data-dir', 'data directory of a node with a NATS server of its own, to connect to that server'),
   nameFlag('--servers', DEFAULT_SERVERS, 'NATS servers, separated by commas'),
   nameFlag('--cluster-name', 'quorate', 'name of the cluster: the first token of its subjects'),
   nameFlag('--members', '', 'members that endpoint and snapshot ask, by name, separated by commas (default: all)'),

@@ -166,6 +166,7 @@ export function nodeSettings(values: ServeValues): NodeSettings {
     join: values.join,
     ...forcedCluster(values['force-new-cluster']),
     peer_urls: ownPeerUrls(name, values),
+    own_nats: values['listen-peer-urls'] !== undefined,
     learners_max: values['max-learners'],
     version,
     ...protocolTime(values['heartbeat-interval'], values['election-timeout']),

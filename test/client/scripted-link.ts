@@ -111,6 +111,7 @@ const leaderlessStatus: StatusResult = {
   db_size_quota: 1,
   leader: 0n,
   leader_lost: true,
+  own_nats: false,
   backup_error: '',
   raft_index: 1,
   raft_term: 1,

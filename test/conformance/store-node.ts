@@ -141,6 +141,7 @@ async function resultOf(store: MvccStore, request: Request): Promise<Result> {
           ...words,
           leader: SELF,
           leader_lost: false,
+          own_nats: false,
           backup_error: '',
           raft_applied_index: 0,
           revision,

@@ -166,6 +166,7 @@ const answers: readonly (readonly [Operation, Answer])[] = [
           db_size_quota: 2,
           leader: 2n ** 63n,
           leader_lost: true,
+          own_nats: true,
           backup_error: 'no space',
           raft_index: 9,
           raft_term: 3,

@@ -86,6 +86,7 @@ const noConnection = (globals: Globals, why: unknown): CommandFailure =>
 
 /** Names the settings to check. */
 function helpFor(why: unknown, globals: Globals): string {
+  if (globals.dataDir !== '') return `; start the node of ${globals.dataDir}, or ask another member`;
   if (globals.context !== '') return inContext(globals);
   if (!(why instanceof LinkError) || why.reason !== 'refused') {
     return '; start a NATS server there, or name others with --servers';

@@ -4,7 +4,7 @@
  */
 import type { Command, Option } from 'commander';
 import { secretsIn } from '../../../transport/nats/server-urls.js';
-import { bare } from '../../options/spellings.js';
+import { bare, readPath } from '../../options/spellings.js';
 import { pathOf } from './command-names.js';
 import { savedContexts } from './context-files.js';
 import { badArguments } from './command-error.js';
@@ -13,6 +13,7 @@ import { loginOf, namesIn, shownServers, variableOf } from '../globals.js';
 import type { Environment, Settings } from '../globals.js';
 import { quoteText } from '../go-format/quote.js';
 import { readNatsContext } from './nats-context.js';
+import { readOwnServer } from './own-server.js';
 
 const noSettings = (): Settings => new Map();
 
@@ -40,6 +41,7 @@ function check(option: Option, value: string, what: (shown: string) => string): 
 
 /** Commands that need no cluster work even if the context is broken. */
 const offline: ReadonlySet<string | undefined> = new Set(['completion', 'context', 'help', 'version']);
+const isOffline = (path: readonly string[]): boolean => offline.has(path[0]) || path.join(' ') === 'snapshot restore';
 
 /** The variables, plus the context's values for settings that neither flags nor variables give. */
 export function settingsBeside(
@@ -49,7 +51,7 @@ export function settingsBeside(
   flags: Settings,
 ): Settings {
   const variables = variablesIn(program, environment, flags);
-  if (command.commands.length > 0 || offline.has(pathOf(command)[0])) return variables;
+  if (command.commands.length > 0 || isOffline(pathOf(command))) return variables;
   return new Map([...contextSettings(program, environment, flags, variables), ...variables]);
 }
 
@@ -59,8 +61,12 @@ function contextSettings(program: Command, environment: Environment, flags: Sett
   const given = new Map([...variables, ...flags]);
   const saved = name === '' ? noSettings() : besides(contexts.read(name), given);
   const natsName = bare(given.get('nats-context') ?? saved.get('nats-context') ?? '');
-  const borrowed =
-    natsName === '' ? noSettings() : besides(readNatsContext(natsName, environment), new Map([...saved, ...given]));
+  const directory = bare(given.get('data-dir') ?? saved.get('data-dir') ?? '');
+  const nearer = new Map([...saved, ...given]);
+  const borrowed = new Map([
+    ...(natsName === '' ? [] : besides(readNatsContext(natsName, environment), nearer)),
+    ...(directory === '' ? [] : besides(readOwnServer(readPath(directory)), nearer)),
+  ]);
   const settings = new Map([...borrowed, ...saved]);
   if (natsName !== '' && !settings.has('servers') && !given.has('servers')) {
     throw badArguments(
@@ -81,7 +87,7 @@ function nameNearest(flags: Settings, variables: Settings, selected: () => strin
   for (const settings of [flags, variables]) {
     const name = settings.get('context');
     if (name !== undefined) return bare(name);
-    if (settings.has('servers') || settings.has('nats-context')) return '';
+    if (['servers', 'nats-context', 'data-dir'].some((flag) => settings.has(flag))) return '';
   }
   const name = selected();
   if (name !== '') return name ?? '';

@@ -37,7 +37,7 @@ function fileArgument([path = '', ...more]: readonly string[], complaint: string
 }
 
 const RESTORE_VALUES = [
-  ...['--bump-revision', '--data-dir', '--initial-advertise-peer-urls', '--initial-cluster', '--initial-cluster-token'],
+  ...['--bump-revision', '--initial-advertise-peer-urls', '--initial-cluster', '--initial-cluster-token'],
   ...['--initial-members', '--name', '--wal-dir'],
 ];
 const RESTORE_SWITCHES = ['--mark-compacted', '--skip-hash-check'];

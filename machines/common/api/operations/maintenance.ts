@@ -41,6 +41,8 @@ const status = message('status', {
   errors: field.texts,
   /** Not in etcd: why its last scheduled backup failed. It is not among `errors`, which make a member unhealthy. */
   backup_error: field.text,
+  /** Not in etcd: it runs a NATS server of its own, so its peer URLs are dialled. */
+  own_nats: field.flag,
   /** Not in etcd: the Raft role, and the revision of the store. */
   role: field.text,
   revision: field.integer,

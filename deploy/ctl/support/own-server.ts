@@ -1,0 +1,34 @@
+/** Reads the way into a node's own NATS server from its data directory. */
+import { readFileSync } from 'node:fs';
+import { errorText } from '../../error-text.js';
+import { type ClientAccess, filesIn } from '../../own-nats/files.js';
+import type { Settings } from '../globals.js';
+import { badArguments } from './command-error.js';
+
+export function readOwnServer(directory: string): Settings {
+  const { url, cluster_name, user, password, inbox_prefix } = accessIn(directory);
+  return new Map([
+    ['servers', url],
+    ['cluster-name', cluster_name],
+    ['nats-user', user],
+    ['nats-password', password],
+    ['inbox-prefix', inbox_prefix],
+  ]);
+}
+
+function accessIn(directory: string): ClientAccess {
+  const file = filesIn(directory).client;
+  try {
+    const access = JSON.parse(readFileSync(file, 'utf8')) as ClientAccess;
+    if (typeof access.url === 'string' && typeof access.password === 'string') return access;
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === 'EACCES') throw badArguments(`--data-dir: ${file} cannot be read: run quoratectl as the node's user`);
+    if (code !== undefined) {
+      throw badArguments(
+        `--data-dir: ${errorText(error)}. It takes the directory of a node with --listen-peer-urls; for others give --servers`,
+      );
+    }
+  }
+  throw badArguments(`--data-dir: ${file} is damaged: the node writes it again when it starts`);
+}
