@@ -1,13 +1,12 @@
 /** The addresses and TLS settings of the etcd API, from its flags. Invalid ones are refused before it listens. */
 import { isIPv4 } from 'node:net';
 import { ConfigError } from '../options/config.js';
-import { listenAddressOf } from '../listen.js';
-import type { ListenAddress } from '../listen.js';
+import { hasTls, listenAddressOf, socketPathOf } from '../listen.js';
 import type { EtcdApiValues } from './options.js';
 import { readTlsFiles } from './tls-files.js';
 import type { ListenerTls } from './tls-files.js';
 
-export interface EtcdApiListener extends ListenAddress {
+export interface EtcdApiListener {
   readonly url: string;
   readonly tls: ListenerTls | null;
   /** The common name of a client's certificate is its user. */
@@ -17,20 +16,18 @@ export interface EtcdApiListener extends ListenAddress {
 /** Null: the etcd API is off. Throws a ConfigError that says what would be right. */
 export function etcdApiListeners(values: EtcdApiValues): readonly EtcdApiListener[] | null {
   const urls = values['listen-client-urls'];
-  const tls = readTls(values, urls ?? []);
+  const tls = listenerTls(values);
   if (urls === undefined) return null;
   return urls.map((url) => {
-    const { protocol, hostname } = new URL(url);
-    const address = listenAddressOf(url);
-    if (protocol === 'http:' && !isLoopback(hostname) && !values['insecure-listen']) {
+    const isSecure = hasTls(url);
+    if (!isSecure && !isLocal(url) && !values['insecure-listen']) {
       throw new ConfigError(
         `--listen-client-urls: ${url} has no TLS and is not on loopback: whoever reaches it could read and write. ` +
-          `Give https:// with --cert-file and --key-file, or http://127.0.0.1:${address.port}, or ` +
+          `Give https:// with --cert-file and --key-file, or http://127.0.0.1:${listenAddressOf(url).port}, or ` +
           '--insecure-listen where only those reach it who may',
       );
     }
-    const isSecure = protocol === 'https:';
-    return { url, ...address, tls: isSecure ? tls : null, namesUser: isSecure && values['client-cert-auth'] };
+    return { url, tls: isSecure ? tls : null, namesUser: isSecure && values['client-cert-auth'] };
   });
 }
 
@@ -38,7 +35,7 @@ export function etcdApiListeners(values: EtcdApiValues): readonly EtcdApiListene
 export function advertisedUrls(values: EtcdApiValues): readonly string[] {
   const given = values['advertise-client-urls'];
   const urls = given ?? values['listen-client-urls'] ?? [];
-  const wrong = urls.find((url) => isUnspecified(new URL(url).hostname));
+  const wrong = urls.find((url) => socketPathOf(url) === undefined && isUnspecified(new URL(url).hostname));
   if (wrong === undefined) return urls;
   if (given === undefined) {
     throw new ConfigError(
@@ -54,12 +51,14 @@ export function advertisedUrls(values: EtcdApiValues): readonly string[] {
 
 /** The URLs at which other machines get access without a certificate. */
 export const openToOthers = (listeners: readonly EtcdApiListener[]): readonly string[] =>
-  listeners.filter(({ url, tls }) => !tls?.clientCa && !isLoopback(new URL(url).hostname)).map(({ url }) => url);
+  listeners.filter(({ url, tls }) => !tls?.clientCa && !isLocal(url)).map(({ url }) => url);
 
 /* ---- addresses ------------------------------------------------------------------------------------------------- */
 
 export const isLoopback = (hostname: string): boolean =>
   hostname === 'localhost' || hostname === '[::1]' || (isIPv4(hostname) && hostname.startsWith('127.'));
+
+const isLocal = (url: string): boolean => socketPathOf(url) !== undefined || isLoopback(new URL(url).hostname);
 
 export const isUnspecified = (hostname: string): boolean => hostname === '0.0.0.0' || hostname === '[::]';
 
@@ -67,10 +66,15 @@ const withHost = (url: string): string => url.replace(/\/\/.*:/, '//HOST:');
 
 /* ---- TLS ------------------------------------------------------------------------------------------------------- */
 
-function readTls(values: EtcdApiValues, urls: readonly string[]): ListenerTls | null {
+/** As in etcd, the metrics URLs have the TLS of the client URLs. A file that is a pipe can be read only once. */
+export const metricsTls = (values: EtcdApiValues, listeners: readonly EtcdApiListener[] | null): ListenerTls | null =>
+  listeners?.find(({ tls }) => tls !== null)?.tls ?? listenerTls(values);
+
+function listenerTls(values: EtcdApiValues): ListenerTls | null {
+  const urls = values['listen-client-urls'] ?? [];
   const { 'cert-file': certFile, 'key-file': keyFile, 'trusted-ca-file': caFile } = values;
   const flag = (['cert-file', 'key-file', 'trusted-ca-file', 'client-cert-auth'] as const).find((each) => values[each]);
-  const secure = urls.find((url) => url.startsWith('https:'));
+  const secure = [...urls, ...(values['listen-metrics-urls'] ?? [])].find(hasTls);
   if (secure === undefined) {
     if (flag === undefined) return null;
     const what = urls.length === 0 ? 'without --listen-client-urls' : `for ${urls.join(',')}`;
@@ -78,7 +82,8 @@ function readTls(values: EtcdApiValues, urls: readonly string[]): ListenerTls | 
   }
   if (certFile === undefined || keyFile === undefined) {
     const missing = certFile === undefined ? '--cert-file' : '--key-file';
-    throw new ConfigError(`--listen-client-urls: ${secure} takes --cert-file and --key-file: ${missing} is missing`);
+    const kind = urls.includes(secure) ? 'client' : 'metrics';
+    throw new ConfigError(`--listen-${kind}-urls: ${secure} takes --cert-file and --key-file: ${missing} is missing`);
   }
   if (values['client-cert-auth'] && caFile === undefined) {
     throw new ConfigError(

@@ -10,6 +10,8 @@ import type { Listener } from '../metrics/listener.js';
 import type { EtcdApiListener } from './listeners.js';
 
 export interface NodeEtcdApi extends Listener {
+  /** Where it listens, with the ports that it got for 0. */
+  readonly urls: readonly string[];
   /** Called once the node runs and takes requests. */
   begin(node: RunningNode): void;
 }
@@ -49,6 +51,7 @@ export async function openNodeEtcdApi(
     logger,
   });
   return {
+    urls: api.urls,
     begin: (running) => {
       node = running;
       running.own.onStepDown(steppedDown);

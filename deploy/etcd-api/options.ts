@@ -1,9 +1,10 @@
 /** The flags of the etcd API, with etcd's names: listen addresses, advertised URLs and TLS. */
 import { limits } from '../../machines/common/limits.js';
 import type { Options, Values } from '../options/config.js';
-import { clientUrl, listOf, path, yesOrNo } from '../options/flag-types.js';
+import { clientUrl, listOf, nodeUrl, path, yesOrNo } from '../options/flag-types.js';
 
-const clientUrls = listOf(clientUrl, limits.client_urls_max);
+const clientUrls = listOf(nodeUrl(clientUrl), limits.client_urls_max);
+const gatewayUrls = listOf(clientUrl, limits.client_urls_max);
 
 /** The same for all nodes that `quorate up` starts. */
 export const etcdApiTlsOptions = {
@@ -40,11 +41,11 @@ export const etcdApiOptions = {
 /** The same for a gateway, which is no member. */
 export const gatewayApiOptions = {
   'listen-client-urls': {
-    ...etcdApiOptions['listen-client-urls'],
+    kind: gatewayUrls,
     help: 'URLs at which to serve the etcd API, gRPC and JSON on one port (docs/etcd-api.md)',
   },
   'advertise-client-urls': {
-    ...etcdApiOptions['advertise-client-urls'],
+    kind: gatewayUrls,
     help:
       'where etcd clients reach this gateway: the member list shows only these URLs (default: what the ' +
       'nodes advertise; where none does, --listen-client-urls)',
@@ -52,4 +53,6 @@ export const gatewayApiOptions = {
   ...etcdApiTlsOptions,
 } satisfies Options;
 
-export type EtcdApiValues = Values<typeof etcdApiOptions>;
+export type EtcdApiValues = Values<typeof etcdApiOptions> & {
+  readonly 'listen-metrics-urls'?: readonly string[] | undefined;
+};

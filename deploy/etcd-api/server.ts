@@ -13,15 +13,14 @@ import type { OwnNode } from '../../transport/ports/own-node.js';
 import { every, realClock, within } from '../clock.js';
 import { errorText } from '../error-text.js';
 import { requestMemoryBytesMax } from '../heap.js';
-import { inListeningOrder, listenAt } from '../listen.js';
+import { inListeningOrder, listenAtUrl } from '../listen.js';
 import { etcdVersion } from '../version.js';
 import { linkNowOrLater } from './late-link.js';
 import type { EtcdApiListener } from './listeners.js';
-import { followTlsFiles, tlsOptions } from './tls-files.js';
+import { keepTlsCurrent, TLS_CHECK_MS, tlsOptions } from './tls-files.js';
 
 /** The time that open calls get when the server closes; streams never end by themselves. */
 const GRACE_MS = 5_000;
-const TLS_CHECK_MS = 1_000;
 
 export interface EtcdApiSettings {
   readonly listeners: readonly EtcdApiListener[];
@@ -41,6 +40,8 @@ export interface EtcdApiSettings {
 }
 
 export interface EtcdApi {
+  /** Where it listens, in the order of the settings, with the ports that it got for 0. */
+  readonly urls: readonly string[];
   /** Takes no more calls, and resolves when those that were open are answered, or were given enough time. */
   close(): Promise<void>;
 }
@@ -79,9 +80,7 @@ export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi> {
   });
   const tls = listeners.find((listener) => listener.tls !== null)?.tls;
   if (tls) {
-    const check = followTlsFiles(tls, (renewed) => api.renew(renewed), logger);
-    process.on('SIGHUP', () => void check());
-    every(TLS_CHECK_MS, () => void check());
+    keepTlsCurrent(tls, (renewed) => api.renew(renewed), logger);
     every(TLS_CHECK_MS, () => refusals.tick());
   }
   const servers = listeners.map(({ tls }) => api.listener(tls === null ? null : tlsOptions(tls)));
@@ -93,15 +92,17 @@ export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi> {
   };
   let ended: Promise<void> | undefined;
   const close = (): Promise<void> => (ended ??= end());
+  const bound = new Map<string, string>();
   try {
-    for (const [address, { url, host, port }] of listeners.entries()) {
+    for (const [address, { url }] of listeners.entries()) {
       const server = servers[address];
-      if (server !== undefined) await listenAt(server, { host, port }, `--listen-client-urls: ${url}`);
+      if (server !== undefined) bound.set(url, await listenAtUrl(server, url, 'listen-client-urls'));
     }
   } catch (error) {
     await close();
     throw error;
   }
-  logger.info('etcd clients are answered', { urls: listeners.map(({ url }) => url) });
-  return { close };
+  const urls = settings.listeners.map(({ url }) => bound.get(url) ?? url);
+  logger.info('etcd clients are answered', { urls });
+  return { urls, close };
 }

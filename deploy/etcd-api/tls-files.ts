@@ -6,7 +6,7 @@ import { createSecureContext } from 'node:tls';
 import type { TlsOptions } from 'node:tls';
 import type { Logger } from '../../actors/ports.js';
 import { pemOf } from '../../transport/nats/access-files.js';
-import { realClock } from '../clock.js';
+import { every, realClock } from '../clock.js';
 import { errorText } from '../error-text.js';
 import { ConfigError } from '../options/config.js';
 
@@ -98,6 +98,15 @@ const countPast = (dates: readonly number[]): number => dates.filter((date) => d
 
 const authorityDates = ({ clientCa }: ListenerTls): readonly number[] =>
   (clientCa?.toString().match(CERTIFICATE) ?? []).flatMap((block) => parsed(block) ?? []).flatMap(datesOf);
+
+export const TLS_CHECK_MS = 1_000;
+
+/** Looks at the files once a second, and at SIGHUP. */
+export function keepTlsCurrent(first: ListenerTls, renew: (tls: TlsOptions) => void, logger: Logger): void {
+  const check = followTlsFiles(first, renew, logger);
+  process.on('SIGHUP', () => void check());
+  every(TLS_CHECK_MS, () => void check());
+}
 
 /** Returns a function that calls `renew` if the files have changed, or an authority has become valid or expired. */
 export function followTlsFiles(first: ListenerTls, renew: (tls: TlsOptions) => void, logger: Logger) {

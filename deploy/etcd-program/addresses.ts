@@ -1,11 +1,12 @@
 /** Gives the URLs and TLS flags etcd's defaults, and settles what etcd takes and `quorate serve` refuses. */
 import { hostname } from 'node:os';
+import { hasTls } from '../listen.js';
 import { ConfigError } from '../options/config.js';
 import { bare } from '../options/spellings.js';
 import { isOn } from './settings.js';
 import type { Draft } from './types.js';
 
-const WILDCARD = /(?<=^https?:\/\/)(0\.0\.0\.0|\[::\])(?=:)/i;
+const WILDCARD = /(?<=^https?:\/\/)(0\.0\.0\.0|\[::\]|)(?=:)/i;
 
 const urlsIn = (text = ''): string[] =>
   bare(text)
@@ -14,7 +15,6 @@ const urlsIn = (text = ''): string[] =>
     .filter((url) => url !== '');
 
 const joined = (urls: readonly string[]): string => [...new Set(urls)].join();
-const isSecure = (url: string): boolean => /^(https|unixs):/i.test(url);
 const hasFreePort = (url: string): boolean => /^https?:.*:0\/?$/i.test(url);
 
 /** Go listens on IPv4 for localhost, where Node.js may choose IPv6; and for it no host means every address. */
@@ -37,7 +37,7 @@ export function settleClients(draft: Draft): void {
   if (advertised.length > 0)
     flags['advertise-client-urls'] = joined(advertised.map((url) => url.replace(WILDCARD, host)));
 
-  if (![...all, ...metrics].some(isSecure)) {
+  if (![...all, ...metrics].some(hasTls)) {
     drop(draft, ['cert-file', 'key-file', 'trusted-ca-file', 'client-cert-auth'], 'no client URL has TLS');
   } else if (isOn(etcd, 'auto-tls') && flags['cert-file'] === undefined) {
     throw new ConfigError(
@@ -66,7 +66,7 @@ export function settlePeers(draft: Draft): void {
   if (flags['initial-cluster'] === undefined && !listened.some((url) => WILDCARD.test(url) || hasFreePort(url))) {
     flags['initial-advertise-peer-urls'] ??= joined(listened);
   }
-  if (!listened.some(isSecure)) drop(draft, PEER_TLS, 'no peer URL begins with https://');
+  if (!listened.some(hasTls)) drop(draft, PEER_TLS, 'no peer URL begins with https://');
   else if (isOn(etcd, 'peer-client-cert-auth') && flags['peer-trusted-ca-file'] === undefined) {
     throw new ConfigError('--peer-client-cert-auth needs --peer-trusted-ca-file, --peer-cert-file and --peer-key-file');
   }

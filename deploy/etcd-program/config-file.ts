@@ -1,4 +1,4 @@
-/** Reads etcd's configuration file. Its keys are the names of the flags, but for two sections on TLS. */
+/** Reads etcd's configuration file. Its keys are the names of the flags, but for a few sections. */
 import { flagOf, parseConfigFile, textOf } from '../options/config-file.js';
 import { ConfigError } from '../options/config.js';
 import { readPath } from '../options/spellings.js';
@@ -9,6 +9,7 @@ import type { Note, Setting, Settings } from './types.js';
 const SECTIONS = new Map([
   ['client-transport-security', ''],
   ['peer-transport-security', 'peer-'],
+  ['discovery-config', ''],
 ]);
 
 /** The keys of those sections whose flags are named otherwise. No flag limits clients' common names. */

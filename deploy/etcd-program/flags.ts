@@ -97,6 +97,7 @@ export const etcdFlags: ReadonlyMap<string, EtcdFlag> = new Map([
     `enable-pprof? ${alsoExperimental(`enable-distributed-tracing? distributed-tracing-address
     distributed-tracing-service-name distributed-tracing-instance-id distributed-tracing-sampling-rate`)}`,
   ),
+  ...ignored('no CORS headers are sent', 'cors'),
   ...ignored('only the v3 API is served', 'enable-v2? experimental-enable-v2v3 v2-deprecation'),
   ...ignored(
     'there is no discovery and no proxy',
@@ -124,5 +125,5 @@ export const etcdFlags: ReadonlyMap<string, EtcdFlag> = new Map([
   ...refused('cipher-suites', 'the ciphers cannot be limited: they are the defaults of Node.js and of NATS'),
   ...refused('tls-min-version', 'TLS 1.2 and 1.3 are both taken', 'TLS1.2'),
   ...refused('tls-max-version', 'TLS 1.2 and 1.3 are both taken', 'TLS1.3'),
-  ...refused('cors host-whitelist', 'there is no list of origins or hosts: use TLS with client certificates', '*'),
+  ...refused('host-whitelist', 'there is no list of hosts: use TLS with client certificates', '*'),
 ]);

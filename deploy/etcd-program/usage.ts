@@ -2,7 +2,7 @@
 import { etcdVersion, version } from '../version.js';
 import { etcdFlags, type Fate } from './flags.js';
 
-/** Some take the last `version: X` that they find for etcd's, so ours is worded otherwise. */
+/** Tools search this for `version: X`, so only etcd's is worded that way. */
 export const versionText = (): string =>
   `etcd Version: ${etcdVersion}\nQuorate ${version} on Node.js ${process.versions.node}, ${process.platform}/${process.arch}\n`;
 

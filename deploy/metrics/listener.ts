@@ -1,9 +1,12 @@
 /** A node's HTTP servers for metrics and health probes, one for each configured URL. */
 import { createServer } from 'node:http';
 import type { Server } from 'node:http';
+import { createServer as createSecureServer } from 'node:https';
+import type { Logger } from '../../actors/ports.js';
 import { answeringHalfClosed } from '../../transport/etcd-api/json/half-close.js';
 import type { HttpListener } from '../../transport/etcd-api/json/http-types.js';
-import { closeServer, inListeningOrder, listenAt, listenAddressOf } from '../listen.js';
+import { keepTlsCurrent, type ListenerTls, tlsOptions } from '../etcd-api/tls-files.js';
+import { closeServer, hasTls, inListeningOrder, listenAtUrl } from '../listen.js';
 
 /** Ample for a request without a body. */
 const REQUEST_MAX_MS = 10_000;
@@ -21,16 +24,24 @@ export function startingPages(): { readonly listener: HttpListener; answer(by: H
 }
 
 /** Throws a ConfigError that names what cannot be listened on. */
-export async function listen(urls: readonly string[]): Promise<Listener> {
+export async function listen(urls: readonly string[], tls: ListenerTls | null, logger: Logger): Promise<Listener> {
   const pages = startingPages();
   const servers: Server[] = [];
   const close = async (): Promise<void> => {
     await Promise.all(servers.map(closeServer));
   };
+  const options = { requestTimeout: REQUEST_MAX_MS };
+  const serverFor = (url: string): Server => {
+    if (tls === null || !hasTls(url)) return createServer(options, pages.listener);
+    const server = createSecureServer({ ...options, ...tlsOptions(tls) }, pages.listener);
+    keepTlsCurrent(tls, (renewed) => server.setSecureContext(renewed), logger);
+    return server;
+  };
   for (const url of inListeningOrder(urls, String)) {
-    const server = answeringHalfClosed(createServer({ requestTimeout: REQUEST_MAX_MS }, pages.listener));
+    const server = answeringHalfClosed(serverFor(url));
     try {
-      await listenAt(server, listenAddressOf(url), `--listen-metrics-urls: ${url}`);
+      const bound = await listenAtUrl(server, url, 'listen-metrics-urls');
+      if (bound !== url) logger.info('metrics are served', { url: bound });
       servers.push(server);
     } catch (error) {
       await close();

@@ -1,8 +1,11 @@
 /** Creates the directory of `--data-dir` if it is missing, and checks that it is writable. */
-import { accessSync, constants, mkdirSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { accessSync, constants, existsSync, mkdirSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import type { NodeSettings } from '../../actors/ports.js';
+import { PATH } from '../../store/identity-format.js';
 import { nameInFile } from '../../store/member-file-name.js';
 import { ConfigError } from './config.js';
+import { quoted } from './spellings.js';
 import { errorText } from '../error-text.js';
 
 export function prepareDirectory(given: string): string {
@@ -14,6 +17,21 @@ export function prepareDirectory(given: string): string {
     throw new ConfigError(`--data-dir: ${JSON.stringify(given)} is not a directory to write in: ${errorText(error)}`);
   }
   return directory;
+}
+
+/** [safety] A node would take etcd's directory for an empty one, and its clients would find all keys gone. */
+export function refuseEtcdDirectory(directory: string, { name, cluster_name, initial_members }: NodeSettings): void {
+  const has = (path: string): boolean => existsSync(join(directory, path));
+  if (has(PATH) || !(has('member/snap') || has('member/wal'))) return;
+  const [here, aside] = [quoted(directory), quoted(`${directory}.old`)];
+  const members = initial_members.length > 0 ? initial_members.join() : 'ALL,MEMBERS';
+  throw new ConfigError(
+    `--data-dir: ${JSON.stringify(directory)} holds the data of an etcd (member/). To move it, stop all etcd members and run:\n` +
+      `  mv ${here} ${aside}\n` +
+      `  quorate restore ${aside}/member/snap/db --skip-hash-check --bump-revision 0 --name ${name} ` +
+      `--initial-members ${members} --cluster-name ${cluster_name} --data-dir ${here}\n` +
+      "Then start this node again. Several members must all restore one file, the last leader's (docs/moving-from-etcd.md)",
+  );
 }
 
 export const defaultDirectory = (member: string): string => `${nameInFile(member)}.quorate`;

@@ -119,6 +119,18 @@ export const clientUrl: Kind<string> = {
   },
 };
 
+/** A node also takes a Unix socket, port 0 for a free one, and TLS. */
+export const nodeUrl = (kind: Kind<string>): Kind<string> => ({
+  ...kind,
+  takes: `${kind.takes}; also with port 0 for a free one, or unix://PATH`,
+  read: (text) => {
+    const url = urlIn(text, '');
+    if (/^unixs?:\/\/[^\0]+$/.test(url)) return url.length > limits.client_url_length_max ? undefined : url;
+    if (/:0\/?$/.test(url)) return clientUrl.read(url.replace(/0\/?$/, '1'))?.replace(/1$/, '0');
+    return kind.read(text) ?? clientUrl.read(text);
+  },
+});
+
 /** A page to show in a frame. */
 export const pageUrl: Kind<string> = {
   takes: 'the URL of its page (https://stately.ai/inspect where nothing is said)',

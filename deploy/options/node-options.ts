@@ -10,6 +10,7 @@ import {
   listOf,
   memberName,
   milliseconds,
+  nodeUrl,
   oneOf,
   path,
   secretText,
@@ -143,8 +144,8 @@ export const serveOptions = {
   'data-dir': { help: 'data directory of this node (default: NAME.quorate)', kind: path },
   'peer-key-file': { help: 'file with the secret that members share', kind: path },
   'listen-metrics-urls': {
-    help: 'URLs at which to serve /metrics, /health, /livez, /readyz and /version (default: none)',
-    kind: listOf(listenUrl, 32),
+    help: 'URLs at which to serve /metrics, /health, /livez, /readyz and /version; https:// uses --cert-file (default: none)',
+    kind: listOf(nodeUrl(listenUrl), 32),
   },
   'log-outputs': { help: 'where to log: stderr, stdout or files (default: stderr)', kind: listOf(path, 8) },
   ...ownNatsOptions,

@@ -79,3 +79,7 @@ export function readPath(text: string): string {
   if (literal !== undefined || !/^~(\/|$)/.test(written)) return literal ?? written;
   return join(homedir(), written.slice(1));
 }
+
+/** As one word for a shell. */
+export const quoted = (word: string): string =>
+  /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;

@@ -6,9 +6,9 @@ import { collectTexts, resolveOptions } from '../options/config.js';
 import type { Given } from '../options/config.js';
 import { within } from '../clock.js';
 import { composeNode, type NodeSetup } from '../container.js';
-import { defaultDirectory, prepareDirectory } from '../options/data-directory.js';
+import { defaultDirectory, prepareDirectory, refuseEtcdDirectory } from '../options/data-directory.js';
 import { openNodeEtcdApi } from '../etcd-api/node-server.js';
-import { etcdApiListeners } from '../etcd-api/listeners.js';
+import { etcdApiListeners, metricsTls } from '../etcd-api/listeners.js';
 import { exitCodeOf, exitCodes } from '../exit-codes.js';
 import { listen } from '../metrics/listener.js';
 import { isOpenToOthers, natsAccess } from '../options/nats-options.js';
@@ -50,6 +50,7 @@ export async function serve(given: Given, compose: typeof composeNode = composeN
   const keyFile = values['peer-key-file'];
   const givenKey = plan !== null && keyFile === undefined ? null : readPeerKey(keyFile, flagged, logger);
   const directory = prepareDirectory(values['data-dir'] ?? defaultDirectory(flagged.name));
+  refuseEtcdDirectory(directory, flagged);
   if (plan === null && isOpenToOthers(outside)) {
     logger.warn('the NATS servers ask for no credentials: whoever reaches them can read and write', {
       servers: outside.servers,
@@ -86,9 +87,9 @@ async function runNode(
   const urls = values['listen-metrics-urls'];
   // Loaded only if pages are served: it would slow every start.
   const monitor = urls === undefined && apiListeners === null ? null : await import('../metrics/monitor.js');
-  const listener = await listen(urls ?? []);
+  const listener = await listen(urls ?? [], metricsTls(values, apiListeners), logger);
   const api = apiListeners === null ? null : await openNodeEtcdApi(apiListeners, access, settings, logger);
-  const node = startNode(ports, settings);
+  const node = startNode(ports, { ...settings, client_urls: values['advertise-client-urls'] ?? api?.urls ?? [] });
   own?.follow(node);
   api?.begin(node);
   const made = monitor?.nodePages(node, ports, settings);

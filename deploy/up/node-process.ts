@@ -4,6 +4,7 @@ import type { ChildProcess } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { environmentName } from '../options/config.js';
+import { quoted } from '../options/spellings.js';
 import type { Option, Options } from '../options/config.js';
 import { clusterOptions } from '../options/node-options.js';
 
@@ -69,6 +70,3 @@ export function commandLine(
   const line = [...words, ...open.map(([flag, text]) => quoted(`--${flag}=${text}`))].join(' ');
   return variables.length === 0 ? line : `${line}  # with ${variables.join(' and ')}`;
 }
-
-export const quoted = (word: string): string =>
-  /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;

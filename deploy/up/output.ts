@@ -4,7 +4,8 @@ import { delimiter, dirname, join, relative } from 'node:path';
 import { withoutSecrets } from '../../transport/nats/server-urls.js';
 import { environmentName } from '../options/config.js';
 import { natsOptions } from '../options/node-options.js';
-import { commandLine, program, quoted } from './node-process.js';
+import { quoted } from '../options/spellings.js';
+import { commandLine, program } from './node-process.js';
 
 export interface Running {
   readonly names: readonly string[];

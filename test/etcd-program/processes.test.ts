@@ -1,0 +1,169 @@
+/** `quorate-etcd` as real processes, started through a link named `etcd`. */
+import assert from 'node:assert/strict';
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import http from 'node:http';
+import https from 'node:https';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { text as textOf } from 'node:stream/consumers';
+import { after, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { pause } from '../../deploy/clock.js';
+import { commandLineOf, endChild, hasEnded } from '../../deploy/process-control.js';
+import { freePorts } from '../../deploy/up/nats-server.js';
+import { whatIsMissing } from '../interop/etcd-process.js';
+import { listProcesses } from '../process/support/processes.js';
+import * as users from './users.js';
+
+const bin = fileURLToPath(new URL('../../../deploy/bin', import.meta.url));
+const root = mkdtempSync(join(tmpdir(), 'quorate-etcd-'));
+const link = join(root, 'etcd');
+symlinkSync(join(bin, 'quorate-etcd'), link);
+const children: ChildProcess[] = [];
+after(async () => {
+  await Promise.all(children.map((child) => endChild(child, 10_000)));
+  rmSync(root, { recursive: true });
+});
+
+const promised: number[] = [];
+async function newPlace(): Promise<users.Place> {
+  const [client = 0, peer = 0, metrics = 0] = await freePorts(3, promised);
+  promised.push(client, peer, metrics);
+  return { directory: mkdtempSync(join(root, 'd')), client, peer, metrics };
+}
+
+function launch({ directory }: users.Place, { words, variables }: users.Start, program = link) {
+  const child = spawn(program, words, { cwd: directory, env: { PATH: process.env['PATH'], ...variables } });
+  children.push(child);
+  let output = '';
+  const ready = new Promise<void>((resolve, reject) => {
+    const add = (chunk: Buffer): void => {
+      output += chunk.toString();
+      if (/^ready: |ready to serve client/m.test(output)) resolve();
+    };
+    for (const stream of [child.stdout, child.stderr]) stream.on('data', add);
+    child.once('close', (code) => reject(new Error(`exit code ${code}: ${output}`)));
+  });
+  return { child, ready, stop: () => endChild(child, 20_000) };
+}
+
+const at = (port: number) => ({ host: '127.0.0.1', port });
+
+async function call(to: https.RequestOptions, path: string, body?: object): Promise<string> {
+  const method = body === undefined ? 'GET' : 'POST';
+  const request = (to.ca === undefined ? http : https).request({ ...to, path, method, agent: false });
+  const [response] = (await once(request.end(JSON.stringify(body)), 'response')) as [http.IncomingMessage];
+  const text = await textOf(response);
+  assert.equal(response.statusCode, 200, text);
+  return text;
+}
+
+const put = (to: https.RequestOptions) => call(to, '/v3/kv/put', { key: btoa('k'), value: btoa('kept') });
+const hasKey = async (to: https.RequestOptions) =>
+  assert.ok((await call(to, '/v3/kv/range', { key: btoa('k') })).includes(btoa('kept')));
+
+async function members(to: https.RequestOptions) {
+  const text = await call(to, '/v3/cluster/member/list', {});
+  return (JSON.parse(text) as { members: { name: string; clientURLs?: string[] }[] }).members;
+}
+
+const processesIn = (directory: string) => listProcesses().filter(({ command }) => command.includes(directory));
+
+test("Kubernetes' tests: a socket in the data directory, and nothing is left after kill -9", async () => {
+  const place = await newPlace();
+  const [start, to] = [users.kubernetesTests(place), { socketPath: join(place.directory, 'data/etcd.sock') }];
+  const first = launch(place, start);
+  await first.ready;
+  await put(to);
+  assert.match(commandLineOf(first.child.pid ?? 0), /^etcd --data-dir /);
+
+  const other = await newPlace();
+  const rival = launch(other, { words: [...start.words, `--data-dir=${other.directory}`] });
+  await assert.rejects(rival.ready, /exit code 2: .*etcd.sock cannot be listened on: its path is in use/s);
+  assert.deepEqual(processesIn(other.directory), []);
+
+  first.child.kill('SIGKILL');
+  while (!hasEnded(first.child) || processesIn(place.directory).length > 0) await pause(20);
+  assert.ok(existsSync(to.socketPath));
+  const second = launch(place, start);
+  await second.ready;
+  await hasKey(to);
+  await second.stop();
+  assert.deepEqual([second.child.exitCode, processesIn(place.directory), existsSync(to.socketPath)], [0, [], false]);
+});
+
+test('kubeadm, with TLS also on a socket and for metrics, a free port, and a log file', async () => {
+  const place = await newPlace();
+  const { words } = users.kubeadm(place);
+  const more = [
+    `--listen-client-urls=https://127.0.0.1:0,unixs://tls.sock`,
+    '--advertise-client-urls=',
+    `--listen-metrics-urls=https://127.0.0.1:${place.metrics}`,
+    '--log-outputs=etcd.log',
+  ];
+  const node = launch(place, { words: [...words, ...more] });
+  await node.ready;
+  const read = (name: string) => readFileSync(join(place.directory, name), 'utf8');
+  const [anonymous, certified] = [
+    { ca: read('ca.crt') },
+    { ca: read('ca.crt'), cert: read('a.crt'), key: read('a.key') },
+  ];
+  const socket = { host: '127.0.0.1', socketPath: join(place.directory, 'tls.sock') };
+  await put({ ...socket, ...certified });
+  const [url = ''] = (await members({ ...socket, ...certified }))[0]?.clientURLs ?? [];
+  await hasKey({ ...at(Number(new URL(url).port)), ...certified });
+  await call({ ...at(place.metrics), ...certified }, '/readyz');
+  for (const to of [at(place.metrics), socket]) await assert.rejects(call({ ...to, ...anonymous }, '/readyz'));
+  assert.match(read('etcd.log'), /--feature-gates.*this member leads/s);
+  await node.stop();
+});
+
+test("Patroni's variables give a cluster of three, and --force-new-cluster one of a survivor", async () => {
+  const places = [await newPlace(), await newPlace(), await newPlace()] as const;
+  const nodes = places.map((place, index) => launch(place, users.patroni(places, index)));
+  await Promise.all(nodes.map(({ ready }) => ready));
+  const [first, last] = [at(places[0].client), at(places[2].client)];
+  await put(last);
+  await hasKey(first);
+  assert.deepEqual((await members(first)).map(({ name }) => name).sort(), ['etcd1', 'etcd2', 'etcd3']);
+  await Promise.all(nodes.map(({ stop }) => stop()));
+
+  const { words, variables } = users.patroni(places, 0);
+  const changed = { ...variables, ETCD_INITIAL_CLUSTER_TOKEN: 'another' };
+  const survivor = launch(places[0], { words: [...words, '--force-new-cluster'], variables: changed });
+  await survivor.ready;
+  await hasKey(first);
+  assert.equal((await members(first)).length, 1);
+  await survivor.stop();
+});
+
+test("etcd's data directory is refused, with commands that move it", { skip: whatIsMissing() }, async () => {
+  const place = await newPlace();
+  const start = {
+    words: [...users.envtest(place).words.slice(0, -1), `--listen-peer-urls=http://127.0.0.1:${place.peer}`],
+  };
+  const etcd = launch(place, start, 'etcd');
+  await etcd.ready;
+  await put(at(place.client));
+  await etcd.stop();
+
+  const refusal = await launch(place, start).ready.then(String, String);
+  assert.match(refusal, /exit code 2: .*holds the data of an etcd/s);
+  const commands = refusal.match(/^ {2}\w.*/gm)?.join(' && ') ?? '';
+  const env = { PATH: `${bin}:${process.env['PATH']}` };
+  const moved = spawnSync('sh', ['-c', commands], { env, encoding: 'utf8' });
+  assert.equal(moved.status, 0, moved.stderr);
+  // Scripts give `existing` to a member with data, and etcd then ignores it.
+  const node = launch(place, { ...start, variables: { ETCD_INITIAL_CLUSTER_STATE: 'existing' } });
+  await node.ready;
+  await hasKey(at(place.client));
+  await node.stop();
+});
+
+test('an error names the setting as the user wrote it', async () => {
+  const place = await newPlace();
+  const { ready } = launch(place, { ...users.envtest(place), variables: { ETCD_HEARTBEAT_INTERVAL: 'often' } });
+  await assert.rejects(ready, /exit code 2: etcd: ETCD_HEARTBEAT_INTERVAL: "often" is not what it takes/);
+});

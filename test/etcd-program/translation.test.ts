@@ -1,0 +1,180 @@
+/** What `quorate serve` makes of etcd's flags, variables and files. Nothing listens here. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { hostname, tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, describe, test } from 'node:test';
+import { etcdApiListeners } from '../../deploy/etcd-api/listeners.js';
+import { etcdFlags } from '../../deploy/etcd-program/flags.js';
+import { readCommandLine } from '../../deploy/etcd-program/settings.js';
+import { translate } from '../../deploy/etcd-program/translate.js';
+import { helpText, versionText } from '../../deploy/etcd-program/usage.js';
+import { collectTexts, resolveOptions } from '../../deploy/options/config.js';
+import { nodeSettings, serveOptions } from '../../deploy/options/node-options.js';
+import { planOwnNats } from '../../deploy/own-nats/options.js';
+import { whatIsMissing } from '../interop/etcd-process.js';
+import * as users from './users.js';
+
+const directory = mkdtempSync(join(tmpdir(), 'quorate-etcd-flags-'));
+after(() => rmSync(directory, { recursive: true }));
+const place = { directory, client: 1001, peer: 1002, metrics: 1003 };
+
+/** Goes through the checks that `serve` makes before it opens anything. */
+function outcome({ words, variables = {} }: users.Start) {
+  const { given, notes } = translate(readCommandLine(words), variables);
+  const values = resolveOptions(serveOptions, given);
+  const settings = nodeSettings(values);
+  etcdApiListeners(values);
+  const plan = planOwnNats(values, settings.peer_urls, collectTexts(serveOptions, given).has('servers'));
+  return { ...values, ...settings, routes: plan?.routes, log: JSON.stringify(notes) };
+}
+type Outcome = ReturnType<typeof outcome>;
+
+const line = (text: string, variables = {}): users.Start => ({ words: text.split(' ').filter(Boolean), variables });
+
+function file(text: string): users.Start {
+  const path = join(directory, 'etcd.yaml');
+  writeFileSync(path, text);
+  return { words: [`--config-file=${path}`] };
+}
+
+function gives(start: users.Start, expected: Partial<Outcome>): string {
+  const found = outcome(start);
+  const keys = Object.keys(expected) as (keyof Outcome)[];
+  assert.deepEqual(Object.fromEntries(keys.map((key) => [key, found[key]])), expected);
+  return found.log;
+}
+
+describe("etcd's users", () => {
+  test('kubeadm: the key of the peer certificate is not the peer key', () => {
+    const expected = { 'peer-key-file': undefined, 'peer-cert-key-file': join(directory, 'a.key') };
+    gives(users.kubeadm(place), {
+      ...expected,
+      'auto-peer-key': true,
+      'client-cert-auth': true,
+      watch_progress_ms: 5000,
+    });
+  });
+  test('envtest', () => {
+    const log = gives(users.envtest(place), { name: 'default', routes: { host: '127.0.0.1', port: 0 } });
+    assert.match(log, /--unsafe-no-fsync/);
+  });
+  test('kwokctl', () => {
+    gives(users.kwok(place), { client_urls: [`http://${hostname()}:1001`], initial_members: ['node0'] });
+  });
+  test('k3s', () => {
+    gives(users.k3s(place), {
+      'listen-client-urls': ['https://127.0.0.1:1001', 'https://127.0.0.1:0'],
+      'client-cert-auth': true,
+      'peer-trusted-ca-file': join(directory, 'ca.crt'),
+      'peer-key-file': undefined,
+      watch_progress_ms: 5000,
+    });
+  });
+  test('Patroni', () => {
+    const places = [place, { ...place, peer: 2002 }, { ...place, peer: 3002 }];
+    const expected = { initial_members: ['etcd1', 'etcd2', 'etcd3'], client_urls: ['http://127.0.0.1:1001'] };
+    gives(users.patroni(places, 1, '0.0.0.0'), { ...expected, 'data-dir': 'etcd2.etcd' });
+  });
+  test('Milvus', () => {
+    gives(users.milvus(place), { auto_compaction: { mode: 'revision', retention: 1000 }, quota_bytes: 2 ** 32 });
+  });
+  test('APISIX', () => {
+    gives(users.apisix(place), { 'listen-client-urls': ['http://0.0.0.0:1001'], client_urls: ['http://etcd:1001'] });
+  });
+  test("bitnami: variables that are not etcd's are named, without their values", () => {
+    const log = gives(users.bitnami(place), { name: 'default', 'cert-file': undefined });
+    assert.match(log, /ETCD_ROOT_PASSWORD/);
+    assert.doesNotMatch(log, /hunter2/);
+  });
+  test("Kubernetes' integration tests", () => {
+    gives(users.kubernetesTests(place), { 'log-level': 'warn', client_urls: ['http://127.0.0.111:0'] });
+  });
+});
+
+describe('sources', () => {
+  test("etcd's defaults", () => {
+    gives(line(''), {
+      name: 'default',
+      'data-dir': 'default.etcd',
+      'listen-client-urls': ['http://127.0.0.1:2379'],
+      client_urls: ['http://localhost:2379'],
+      peer_urls: ['http://localhost:2380'],
+      routes: { host: '127.0.0.1', port: 2380 },
+    });
+  });
+  test('a flag beats a variable, and that one of QUORATE_, which beats the default', () => {
+    const own = { QUORATE_NAME: 'c', QUORATE_DRILL: 'true' };
+    gives(line('-name x --name=a', { ETCD_NAME: 'b', ...own }), { name: 'a', drill: true });
+    gives(line('', { ETCD_NAME: 'b', ...own }), { name: 'b' });
+    gives(line('', own), { name: 'c' });
+  });
+  test('a file replaces flags and variables, and its unknown keys are named', () => {
+    const words = [...file('name: a\nnmae: b\n').words, '--max-txn-ops=7'];
+    const log = gives({ words, variables: { ETCD_DATA_DIR: 'd' } }, { 'data-dir': 'a.etcd', txn_ops_max: 128 });
+    assert.match(log, /ETCD_DATA_DIR.*--max-txn-ops.*nmae/);
+  });
+  test('QUORATE_ variables give a peer key, or outside NATS servers', () => {
+    gives(line('', { QUORATE_PEER_KEY_FILE: 'k' }), { 'peer-key-file': 'k', 'auto-peer-key': false });
+    gives(line('--listen-peer-urls=http://a:1', { QUORATE_SERVERS: 'nats://b:1' }), { routes: undefined });
+  });
+  test('members meet whatever their tokens are, since one that joins is given none', () => {
+    gives(line('--initial-cluster-token=any/thing.at*all'), { cluster_name: outcome(line('')).cluster_name });
+  });
+});
+
+describe('values that only etcd takes', () => {
+  const cases: readonly (readonly [string, Partial<Outcome>])[] = [
+    ['--log-level=fatal --log-outputs=default,stdout', { 'log-level': 'error', 'log-outputs': ['stderr', 'stdout'] }],
+    ['--snapshot-count=5 --max-txn-ops=100000', { 'snapshot-count': 10, txn_ops_max: 10_000 }],
+    ['--max-request-bytes=104857600 --quota-backend-bytes=-5', { request_bytes_max: 2 ** 25, quota_bytes: -1 }],
+    ['--auto-compaction-mode=revision --auto-compaction-retention=5m', { auto_compaction: { mode: 'off' } }],
+    ['--cert-file=none --key-file=none --peer-key-file=none', { 'cert-file': undefined }],
+    [
+      '--listen-client-urls=http://:1 --proxy=off --tls-min-version=TLS1.2',
+      { 'listen-client-urls': ['http://0.0.0.0:1'] },
+    ],
+    ['--force-new-cluster', { force_new_cluster: undefined }],
+  ];
+  for (const [text, expected] of cases) test(text, () => void gives(line(text), expected));
+});
+
+describe('refused', () => {
+  const cases: readonly (readonly [string, RegExp])[] = [
+    ['--nmae=a', /not defined: -nmae/],
+    ['--name', /needs an argument: -name/],
+    ['--client-cert-auth false', /argument 2 is not a flag/],
+    ['--client-cert-auth=perhaps', /--client-cert-auth: "perhaps"/],
+    ['--client-crl-file=a --cipher-suites=b', /--client-crl-file is not supported.*\n--cipher-suites is not/],
+    ['--peer-cert-allowed-cn=a', /--peer-cert-allowed-cn is not supported/],
+    ['--tls-min-version=TLS1.3', /not supported, except as TLS1.2/],
+    ['--discovery-srv=example.org', /--initial-cluster/],
+    ['--auto-tls --listen-client-urls=https://127.0.0.1:1', /--auto-tls is not supported/],
+    ['--peer-client-cert-auth --listen-peer-urls=https://127.0.0.1:1', /needs --peer-trusted-ca-file/],
+  ];
+  for (const [text, error] of cases) test(text, () => assert.throws(() => outcome(line(text)), error));
+
+  test('also in a variable or a file', () => {
+    assert.throws(() => outcome(line('', { ETCD_PEER_CRL_FILE: 'a' })), /ETCD_PEER_CRL_FILE is not supported/);
+    for (const side of ['client', 'peer']) {
+      const start = file(`${side}-transport-security:\n  allowed-cn: [a]\n`);
+      assert.throws(() => outcome(start), /security.allowed-cn in .*etcd.yaml is not supported/);
+    }
+  });
+});
+
+test("--version and --help have etcd's forms", () => {
+  assert.deepEqual(versionText().match(/.*version: .*/gi), ['etcd Version: 3.6.0']);
+  assert.match(helpText(), /^\s*--unsafe-no-fsync\b/m);
+});
+
+test('every flag of the installed etcd is known, and is a switch if it is one there', { skip: whatIsMissing() }, () => {
+  const { stdout, stderr } = spawnSync('etcd', ['--help'], { encoding: 'utf8' });
+  const listed = [...(stdout + stderr).matchAll(/^ {2}--([\w-]+)(.*)/gm)];
+  assert.ok(listed.length > 50);
+  for (const [, name = '', preset = ''] of listed) {
+    assert.ok(etcdFlags.has(name), name);
+    if (preset !== '') assert.equal(etcdFlags.get(name)?.isSwitch, /^ '?(true|false)/.test(preset), name);
+  }
+});
