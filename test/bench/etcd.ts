@@ -8,6 +8,7 @@ import { pause, within } from '../../deploy/clock.js';
 import { freePorts } from '../../deploy/up/nats-server.js';
 import { endChild, hasEnded } from '../../deploy/process-control.js';
 import { buildGoProgram, hasGoClient } from '../interop/go-program.js';
+import { endWithThisProcess } from '../process/support/processes.js';
 import { makeRealDirectory } from '../process/support/real-directory.js';
 import { operations } from './cases.js';
 import type { Cluster, System } from './system.js';
@@ -68,7 +69,6 @@ export async function startEtcd({ nodes = 3, flags = [], start_max_ms, prepare }
     peer: `http://127.0.0.1:${ports[index + nodes]}`,
   }));
   const children = new Map<string, ChildProcess>();
-  process.once('exit', () => children.forEach((child) => child.kill('SIGKILL')));
   const memberNamed = (name: string) => members.find((member) => member.name === name) as Member;
   const launch = (member: Member) =>
     children.set(member.name, spawnMember(member, [...memberFlags(directory, members, member), ...flags]));
@@ -124,7 +124,7 @@ function spawnMember({ client, peer }: Member, flags: readonly string[]): ChildP
     ...['--listen-peer-urls', peer],
     ...['--heartbeat-interval', '100', '--election-timeout', '1000', '--log-level', 'error'],
   ];
-  return spawn('etcd', args, { stdio: 'ignore' });
+  return endWithThisProcess(spawn('etcd', args, { stdio: 'ignore' }));
 }
 
 /** Whichever comes first: it says that it is healthy, or it answers a read from its own state. */

@@ -9,6 +9,7 @@ import { pause } from '../../deploy/clock.js';
 import { findNatsServer } from '../../deploy/nats-program.js';
 import { freePorts } from '../../deploy/up/nats-server.js';
 import { endChild } from '../../deploy/process-control.js';
+import { endWithThisProcess } from '../process/support/processes.js';
 import { makeRealDirectory } from '../process/support/real-directory.js';
 import type { Cluster, System } from './system.js';
 
@@ -57,7 +58,6 @@ async function startJetStream(syncs: boolean): Promise<Cluster> {
   const routes = ports.slice(3).map((port) => `"nats-route://127.0.0.1:${port}"`);
   const names = ['j1', 'j2', 'j3'];
   const children = new Map<string, ChildProcess>();
-  process.once('exit', () => children.forEach((child) => child.kill('SIGKILL')));
   for (const [index, name] of names.entries()) {
     const files = join(directory, name);
     mkdirSync(files);
@@ -68,7 +68,8 @@ async function startJetStream(syncs: boolean): Promise<Cluster> {
       `cluster { name: "bench", listen: "127.0.0.1:${ports[index + 3]}", routes: [${routes.join(', ')}] }`,
     ];
     writeFileSync(join(files, 'nats.conf'), lines.join('\n'));
-    children.set(name, spawn(findNatsServer().path, ['-c', join(files, 'nats.conf')], { stdio: 'ignore' }));
+    const server = spawn(findNatsServer().path, ['-c', join(files, 'nats.conf')], { stdio: 'ignore' });
+    children.set(name, endWithThisProcess(server));
   }
   const servers = ports.slice(0, 3).map((port) => `nats://127.0.0.1:${port}`);
   await makeBucket(servers);

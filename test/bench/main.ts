@@ -3,7 +3,7 @@
  *
  *   --only put,get,… --skip big    parts: put, get, get-serializable, mixed, txn, range, delay, idle, watch, stalled,
  *                                  leases, election, bulk, big; only if --only names them: start, join, backup,
- *                                  auth, soak
+ *                                  auth, hop, soak
  *   --systems quorate,etcd-api,etcd,jetstream   --callers 1,10,100,1000   --rounds 1   --connections N
  *   --seconds 5 (of a case; warm-ups and the other timed parts go by it)
  *   --leases 100000 (with `--only leases`: so many, and what they cost the puts beside them)
@@ -38,6 +38,7 @@ import type { BenchOptions } from './options.js';
 import { findQuorate } from './quorate.js';
 import { allFigures, asMarkdown, goalTable } from './report.js';
 import type { Report } from './report.js';
+import { benchSecondHop } from './second-hop.js';
 import type { Cluster, System } from './system.js';
 import { benchWatching, measureDelay } from './watching.js';
 import { benchThroughput, warmUp } from './throughput.js';
@@ -61,6 +62,7 @@ type Results = Omit<Report, 'took_minutes' | 'notes'> & {
   readonly backup: readonly Backup[];
   readonly join?: Join;
   readonly auth?: string;
+  readonly hop?: string;
   readonly soak?: string;
 };
 
@@ -112,6 +114,7 @@ function save(...remarks: readonly string[]): string {
     asMarkdown(report) +
     (report.join ? `\n${joinAsMarkdown(report.join)}` : '') +
     (report.auth ?? '') +
+    (report.hop ?? '') +
     (report.soak ?? '');
   mkdirSync(directory, { recursive: true });
   writeFileSync(`${file}.json`, `${JSON.stringify(report, undefined, 2)}\n`);
@@ -177,5 +180,6 @@ if (options.start_keys > 0)
 if (options.backup_keys.length > 0) await part('backup', async () => ({ backup: await benchBackup(systems, options) }));
 if (options.join_keys > 0) await part('join', async () => ({ join: await benchJoin(options) }));
 if (options.auth_cases.length > 0) await part('auth', async () => ({ auth: await benchAuth(options) }));
+if (options.hop_cases.length > 0) await part('hop', async () => ({ hop: await benchSecondHop(options) }));
 if (options.soak_minutes > 0) await part('soak', async () => ({ soak: await soak(options.soak_minutes) }));
 process.stdout.write(`${save()}\n${file}.json\n`);

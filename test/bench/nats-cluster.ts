@@ -3,6 +3,7 @@ import { rmSync } from 'node:fs';
 import { pause } from '../../deploy/clock.js';
 import { endChild } from '../../deploy/process-control.js';
 import { freePorts, greets, startNatsServers } from '../../deploy/up/nats-server.js';
+import { endWithThisProcess } from '../process/support/processes.js';
 import { makeRealDirectory } from '../process/support/real-directory.js';
 
 const WAIT_MAX_MS = 20_000;
@@ -19,7 +20,7 @@ export async function startNatsCluster(count: number): Promise<NatsCluster> {
   const directory = makeRealDirectory('quorate-bench-nats-');
   const [port = 0] = await freePorts(count);
   const servers = (await startNatsServers(directory, count, port)).map((server) => ({ ...server }));
-  process.once('exit', () => servers.forEach((server) => server.process.kill('SIGKILL')));
+  for (const server of servers) endWithThisProcess(server.process);
   return {
     urls: servers.map(({ url }) => url),
     pids: () => servers.map((server) => server.process.pid ?? 0),
@@ -27,7 +28,7 @@ export async function startNatsCluster(count: number): Promise<NatsCluster> {
       const server = servers[index];
       if (server === undefined) throw new Error(`there is no NATS server ${index}, only 0 to ${count - 1}`);
       await endChild(server.process, WAIT_MAX_MS);
-      server.process = server.launch();
+      server.process = endWithThisProcess(server.launch());
       const deadline_ms = performance.now() + WAIT_MAX_MS;
       while (!(await greets(port + index))) {
         if (performance.now() > deadline_ms) throw new Error(`${server.name} is not back after ${WAIT_MAX_MS} ms`);

@@ -35,6 +35,8 @@ export interface BenchOptions {
   readonly backup_keys: readonly number[];
   /** Empty unless `--only` names `auth`. */
   readonly auth_cases: readonly Case[];
+  /** Empty unless `--only` names `hop`. */
+  readonly hop_cases: readonly Case[];
   readonly restarts: number;
   /** In place of what each system takes by itself. */
   readonly connections: number | undefined;
@@ -65,7 +67,7 @@ export function readOptions(): BenchOptions {
   const values = { ...(given.quick ? quickRun : wholeRun), ...given };
   const seconds = whole('seconds', values.seconds);
   const names = [...operations, ...parts];
-  const only = listed('only', values.only, [...names, 'start', 'join', 'backup', 'auth', 'soak']);
+  const only = listed('only', values.only, [...names, 'start', 'join', 'backup', 'auth', 'hop', 'soak']);
   const rowNames = electionRows.map(({ name }) => name);
   const rows = listed('rows', values.rows, rowNames) ?? rowNames;
   const skip = listed('skip', values.skip, names);
@@ -94,6 +96,7 @@ export function readOptions(): BenchOptions {
     join_keys: only?.includes('join') ? whole('keys', values.keys) : 0,
     backup_keys: only?.includes('backup') ? values.keys.split(',').map((text) => whole('keys', text)) : [],
     auth_cases: only?.includes('auth') ? [...casesOf('get'), ...casesOf('put')] : [],
+    hop_cases: only?.includes('hop') ? [...casesOf('put'), ...casesOf('get')] : [],
     restarts: whole('restarts', values.restarts),
     connections: values.connections === undefined ? undefined : whole('connections', values.connections),
     // `door` is another name for `etcd-api`.

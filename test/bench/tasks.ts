@@ -8,6 +8,8 @@ import type { Case, Measured, Plan } from './cases.js';
 export interface Target {
   readonly servers: readonly string[];
   readonly cluster_name: string;
+  /** The `client.json` of a node's own NATS server, in place of `servers`. */
+  readonly access_file?: string;
   readonly user?: { readonly username: string; readonly userPassword: string };
 }
 

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { pause } from '../../../deploy/clock.js';
 import { endChild, hasEnded } from '../../../deploy/process-control.js';
 import { missingTools } from '../../interop/backup/tools.js';
+import { endWithThisProcess } from '../../process/support/processes.js';
 import { makeRealDirectory } from '../../process/support/real-directory.js';
 import { attempt, log } from '../attempts.js';
 import type { Plan } from '../cases.js';
@@ -99,7 +100,7 @@ async function saveUnderLoad(system: System, cluster: Restored, file: string, pl
   const task: LoadTask = { ...plan, mode: 'load', operation: 'put', callers: CALLERS, connections: 1, seconds: 3_600 };
   const [program = '', ...args] = [...system.load, JSON.stringify({ target: cluster.target, task })];
   const load = spawn(program, args, { stdio: ['ignore', 'ignore', 'inherit'] });
-  process.once('exit', () => load.kill('SIGKILL'));
+  endWithThisProcess(load);
   try {
     await pause(3 * plan.seconds * 1_000);
     const before = await during(cluster, () => pause(2 * plan.seconds * 1_000));

@@ -5,13 +5,13 @@ import type { Operation } from '../cases.js';
 import { measure, timeToFirstAnswer } from '../measure.js';
 import { ELECTION_PUT_MAX_MS, FILL_CALLERS, FILL_KEYS_PER_TXN, keyAt, RANGE_KEYS } from '../tasks.js';
 import type { FillTask, LoadTask, Results, Task, Target } from '../tasks.js';
+import { connectOptions } from './connect-options.js';
 import { delay, page } from './latency.js';
 import { leases, stalled, watch } from './watching.js';
 
 const { target, task } = JSON.parse(process.argv[2] ?? '{}') as { readonly target: Target; readonly task: Task };
 
-const open = (): Promise<Client> =>
-  connect({ servers: target.servers, clusterName: target.cluster_name, timeoutMs: 30_000, ...target.user });
+const open = (): Promise<Client> => connect(connectOptions(target));
 
 async function load(wanted: LoadTask): Promise<Results['load']> {
   const clients = await Promise.all(Array.from({ length: wanted.connections }, open));

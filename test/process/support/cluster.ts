@@ -12,6 +12,7 @@ import { freePorts, startNatsServers } from '../../../deploy/up/nats-server.js';
 import type { NatsServer } from '../../../deploy/up/nats-server.js';
 import { program, runtimeFlags } from '../../../deploy/up/node-process.js';
 import { endChild, hasEnded } from '../../../deploy/process-control.js';
+import { endWithThisProcess } from './processes.js';
 import { makeRealDirectory } from './real-directory.js';
 
 const ready_max_ms = 60_000;
@@ -30,7 +31,7 @@ export interface TestClusterOptions {
   readonly runtimeFlags?: readonly string[];
   /** Its NATS server takes the largest request as one message. Otherwise `max_payload` is NATS's default. */
   readonly wholeRequests?: boolean;
-  /** Join these servers instead of starting one. */
+  /** Join these servers instead of starting one. None: `flags` give each node its own, and the first members. */
   readonly servers?: readonly string[];
 }
 
@@ -125,9 +126,8 @@ async function layOut(options: TestClusterOptions = {}): Promise<TestCluster> {
   const launch = (name: string, as = name, own: Readonly<Record<string, string>> = {}): NodeProcess => {
     const flags = {
       name,
-      'initial-members': names.join(','),
       'cluster-name': clusterName,
-      servers: servers.join(','),
+      ...(servers.length > 0 && { servers: servers.join(','), 'initial-members': names.join(',') }),
       'data-dir': join(directory, name),
       'peer-key-file': keyFile,
       ...(typeof options.flags === 'function' ? options.flags(name) : options.flags),
@@ -247,15 +247,4 @@ async function ownNats(directory: string, { wholeRequests }: TestClusterOptions)
       current = await begin();
     },
   };
-}
-
-const children = new Set<ChildProcess>();
-
-function endWithThisProcess(child: ChildProcess): void {
-  if (children.size === 0) {
-    process.once('exit', () => children.forEach((each) => each.kill('SIGKILL')));
-    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => process.exit(1));
-  }
-  children.add(child);
-  child.once('exit', () => children.delete(child));
 }

@@ -1,4 +1,5 @@
 /** The processes of this machine, without a program to list them: images often have none. */
+import type { ChildProcess } from 'node:child_process';
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { commandLineOf } from '../../../deploy/process-control.js';
@@ -15,4 +16,18 @@ export function listProcesses(): readonly Listed[] {
   }
   const listed = spawnSync('ps', ['-eo', 'pid=,command='], { encoding: 'utf8' }).stdout.trim().split('\n');
   return listed.map((line) => ({ pid: Number.parseInt(line, 10), command: line.replace(/^\s*\d+\s+/, '') }));
+}
+
+const children = new Set<ChildProcess>();
+let isListening = false;
+
+/** Kills the child if it still runs when this process ends. */
+export function endWithThisProcess(child: ChildProcess): ChildProcess {
+  if (!isListening) {
+    isListening = true;
+    process.once('exit', () => children.forEach((each) => each.kill('SIGKILL')));
+    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => process.exit(1));
+  }
+  children.add(child);
+  return child.once('exit', () => children.delete(child));
 }

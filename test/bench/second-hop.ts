@@ -1,0 +1,121 @@
+/** `--only hop`: what the second NATS hop costs. Nodes with their own servers take turns with nodes that share one. */
+import { readFileSync } from 'node:fs';
+import { connect } from '../../client/index.js';
+import { pause } from '../../deploy/clock.js';
+import { findNatsServer } from '../../deploy/nats-program.js';
+import { filesIn } from '../../deploy/own-nats/files.js';
+import { freePorts } from '../../deploy/up/nats-server.js';
+import { leaderOf, startTestCluster, type TestCluster } from '../process/support/cluster.js';
+import { log } from './attempts.js';
+import type { Case, Measured } from './cases.js';
+import { findEtcdApi } from './etcd-api.js';
+import { median } from './measure.js';
+import type { BenchOptions } from './options.js';
+import { findQuorate } from './quorate.js';
+import { connectOptions } from './quorate-load/connect-options.js';
+import { perform, resident_MiB, type System } from './system.js';
+import type { Target } from './tasks.js';
+import { warmUp } from './throughput.js';
+
+const SETTLE_MS = 5_000;
+
+interface Layout {
+  readonly cluster: TestCluster;
+  readonly serverPids: readonly number[];
+  targetOf(system: System): Promise<Target>;
+}
+
+/** Returns the figures as Markdown. */
+export async function benchSecondHop(options: BenchOptions): Promise<string> {
+  const systems = [await findQuorate(), await findEtcdApi()].filter((system) => system !== undefined);
+  const layouts: Layout[] = [];
+  try {
+    for (const hasOwnServers of [false, true]) layouts.push(await start(hasOwnServers));
+    await pause(SETTLE_MS);
+    const memory = layouts.map(memoryOf);
+    const rows: string[] = [];
+    for (const system of systems) {
+      for (const layout of layouts) await warm(system, layout, options);
+      for (const each of options.hop_cases) rows.push(await compare(system, layouts, each, options));
+    }
+    return [
+      `\nThe second hop, NATS ${findNatsServer().version}; medians of the turns: calls a second (latency).\n`,
+      '| | one outside server | own servers | calls a second, own over outside (lowest to highest turn) |',
+      '|---|--:|--:|--:|',
+      ...rows,
+      `| idle memory, MiB | ${memory.join(' | ')} | |\n`,
+    ].join('\n');
+  } finally {
+    await Promise.all(layouts.map(({ cluster }) => cluster.stop()));
+  }
+}
+
+async function start(hasOwnServers: boolean): Promise<Layout> {
+  const names = ['n1', 'n2', 'n3'];
+  const ports = await freePorts(2 * names.length);
+  const clientUrl = (name: string): string => `http://127.0.0.1:${ports[names.indexOf(name)]}`;
+  const peerUrl = (name: string): string => `https://127.0.0.1:${ports[names.length + names.indexOf(name)]}`;
+  const initial = names.map((name) => `${name}=${peerUrl(name)}`).join(',');
+  const flags = (name: string) => ({
+    'listen-client-urls': clientUrl(name),
+    ...(hasOwnServers && { 'listen-peer-urls': peerUrl(name), 'initial-cluster': initial }),
+  });
+  const cluster = await startTestCluster({ clusterName: 'bench', flags, ...(hasOwnServers && { servers: [] }) });
+  const filesOf = (name: string) => filesIn(cluster.dataDirectory(name));
+  const natsAt = (name: string): Target => ({
+    servers: cluster.servers,
+    cluster_name: cluster.clusterName,
+    ...(hasOwnServers && { access_file: filesOf(name).client }),
+  });
+  return {
+    cluster,
+    get serverPids() {
+      return hasOwnServers ? names.map((name) => Number(readFileSync(filesOf(name).pid, 'utf8'))) : [cluster.natsPid];
+    },
+    targetOf: async (system) => {
+      if (system.name !== 'Quorate') return { servers: names.map(clientUrl), cluster_name: '' };
+      // Two clients in three are at a follower's server, where a write has the longer way.
+      const client = await connect(connectOptions(natsAt('n1')));
+      const leader = await leaderOf(client, names).finally(() => client.close());
+      return natsAt(leader === 'n1' ? 'n2' : 'n1');
+    },
+  };
+}
+
+function memoryOf({ cluster, serverPids }: Layout): string {
+  const each = (pids: readonly number[]): string => `${pids.length} × ${Math.round(median(pids.map(resident_MiB)))}`;
+  return `nodes ${each(cluster.names.map((name) => cluster.pid(name)))}, servers ${each(serverPids)}`;
+}
+
+async function warm(system: System, layout: Layout, { plan }: BenchOptions): Promise<void> {
+  const target = await layout.targetOf(system);
+  await perform(system, { target }, { mode: 'fill', keys: plan.keys, value_bytes: plan.value_bytes });
+  for (const operation of ['get', 'put'] as const) {
+    await perform(system, { target }, { mode: 'load', ...plan, ...warmUp(plan), operation });
+  }
+}
+
+async function compare(system: System, layouts: readonly Layout[], each: Case, options: BenchOptions): Promise<string> {
+  const task = { mode: 'load', ...each, ...options.plan, connections: options.connections ?? 1 } as const;
+  const sides = layouts.map((layout) => ({ layout, turns: [] as Measured[] }));
+  for (let round = 0; round < options.rounds; round++) {
+    for (const { layout, turns } of round % 2 === 0 ? sides : [...sides].reverse()) {
+      const measured = await perform(system, { target: await layout.targetOf(system) }, task);
+      if (measured.errors > 0) throw new Error(`${measured.errors} calls failed`);
+      turns.push(measured);
+    }
+  }
+  const rate = ({ count, seconds }: Measured): number => count / seconds;
+  const cells = sides.map(({ turns }) => {
+    const latency_ms = median(turns.map(({ p50_us }) => p50_us)) / 1_000;
+    return `${Math.round(median(turns.map(rate)))} (${latency_ms.toFixed(2)} ms)`;
+  });
+  const [outside = [], own = []] = sides.map(({ turns }) => turns.map(rate));
+  const ratios = own.map((value, round) => value / (outside[round] ?? NaN));
+  const [middle, lowest, highest] = [median(ratios), Math.min(...ratios), Math.max(...ratios)].map((it) =>
+    it.toFixed(2),
+  );
+  const name = `${system.name}: ${each.operation}, ${each.callers} callers`;
+  log(`${name}: ${middle}`);
+  return `| ${name} | ${cells.join(' | ')} | ${middle} (${lowest} to ${highest}) |`;
+}
