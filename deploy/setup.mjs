@@ -20,6 +20,7 @@ import {
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { bindPrebuilds } from './bind-locally.mjs';
+import { hasCurrentCopy, makeCopy } from './nats-package/into-clone.mjs';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const installedStamp = join(root, 'node_modules', '.package-lock.json');
@@ -144,7 +145,8 @@ function checkStorageBinding() {
   report('RocksDB has no ready-made binary for this machine: compiling it, which takes a while');
   const manager = managers.find((candidate) => which(candidate.program));
   if (!which('make') || !which('g++') || !which('python3')) {
-    if (manager) installSystemPackages(manager, compilers[manager.program]);
+    const packages = compilers[manager?.program];
+    if (manager && !installSystemPackages(manager, packages)) fail(installByHand(manager, packages));
   }
   npm(['rebuild', 'rocksdb', '--foreground-scripts']);
   if (!bindingLoads()) {
@@ -168,35 +170,45 @@ function loads(script) {
 }
 
 function installNatsServer() {
-  if (process.env.QUORATE_SETUP_NATS === 'no' || which('nats-server')) return;
+  if (process.env.QUORATE_SETUP_NATS === 'no' || hasCurrentCopy() || which('nats-server')) return;
   const manager = managers.find((candidate) => which(candidate.program));
-  if (!manager) {
-    fail(
-      'nats-server is not on PATH, and no known package manager is here ' +
-        `(${managers.map((candidate) => candidate.program).join(', ')}).\n` +
-        'Install the NATS server, 2.9 or newer, so that `nats-server -v` works: https://github.com/nats-io/nats-server/releases',
-    );
-  }
-  report(`installing the NATS server (${manager.program})`);
-  const hadService = existsSync('/run/systemd/system');
-  installSystemPackages(manager, ['nats-server']);
-  // Debian's package starts a server of its own on port 4222. Quorate starts the one that it needs.
-  if (hadService) runQuietly(elevated(['systemctl', 'disable', '--now', 'nats-server'], manager));
-  if (!which('nats-server')) fail(`${manager.program} installed nats-server, but it is not on PATH.`);
-}
-
-function installSystemPackages(manager, packages) {
-  const commands = [
-    ...(manager.before ? [[manager.program, ...manager.before]] : []),
-    [manager.program, ...manager.install, ...packages],
-  ];
-  for (const command of commands) {
-    const whole = elevated(command, manager);
-    if (whole === undefined || spawnSync(whole[0], whole.slice(1), { stdio: toStderr, env: unattended }).status !== 0) {
-      const lines = commands.map((each) => `  ${manager.asUser ? '' : 'sudo '}${each.join(' ')}`).join('\n');
-      fail(`${packages.join(', ')} could not be installed from here. Please run:\n${lines}`);
+  if (manager && elevated([], manager)) {
+    report(`installing the NATS server (${manager.program})`);
+    if (installSystemPackages(manager, ['nats-server'])) {
+      // Debian's package starts a server of its own on port 4222. Quorate starts the one that it needs.
+      if (existsSync('/run/systemd/system'))
+        runQuietly(elevated(['systemctl', 'disable', '--now', 'nats-server'], manager));
+      if (which('nats-server')) return;
+      report(`${manager.program} installed nats-server, but it is not on PATH.`);
     }
   }
+  if (makeCopy(which, report)) return;
+  const withGo = 'Or install Go (https://go.dev/dl), with which it is built here without root.';
+  if (manager) fail(`${installByHand(manager, ['nats-server'])}\n${withGo}`);
+  fail(
+    'nats-server is not on PATH, and no known package manager is here ' +
+      `(${managers.map((candidate) => candidate.program).join(', ')}).\n` +
+      'Install the NATS server, 2.9 or newer, so that `nats-server -v` works: ' +
+      `https://github.com/nats-io/nats-server/releases\n${withGo}`,
+  );
+}
+
+const installCommands = (manager, packages) => [
+  ...(manager.before ? [[manager.program, ...manager.before]] : []),
+  [manager.program, ...manager.install, ...packages],
+];
+
+/** False if it has failed, or takes rights that cannot be had. */
+function installSystemPackages(manager, packages) {
+  return installCommands(manager, packages).every((command) => {
+    const whole = elevated(command, manager);
+    return whole && spawnSync(whole[0], whole.slice(1), { stdio: toStderr, env: unattended }).status === 0;
+  });
+}
+
+function installByHand(manager, packages) {
+  const lines = installCommands(manager, packages).map((each) => `  ${manager.asUser ? '' : 'sudo '}${each.join(' ')}`);
+  return `${packages.join(', ')} could not be installed from here. Please run:\n${lines.join('\n')}`;
 }
 
 /** The command with the rights that it needs, or undefined when they cannot be had without asking. */

@@ -29,5 +29,10 @@ jobs:
           persist-credentials: false
       # The checkout belongs to the runner's user, not to root.
       - run: git config --global --add safe.directory '*'
+      # Debian's Go is too old for the NATS server. This also keeps Go's build cache between runs.
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: deploy/nats-package/go.mod
+          cache-dependency-path: deploy/nats-package/go.sum
       - run: apt-get update
       - run: .ci/run

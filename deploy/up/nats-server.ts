@@ -39,9 +39,9 @@ export async function startNatsServers(
   count: number,
   port: number | undefined,
   request_bytes_max: number | null = limits.request_bytes_max,
+  program = findNatsServer().path,
 ): Promise<readonly NatsServer[]> {
   await mkdir(directory, { recursive: true });
-  const program = findNatsServer().path;
   for (let index = 0; index < count; index++) {
     const files = filesOf(directory, index);
     await endLeftover(files.pid, files.config);

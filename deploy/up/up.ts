@@ -7,6 +7,8 @@ import { collectTexts, ConfigError, resolveOptions } from '../options/config.js'
 import type { Given, Options, Values } from '../options/config.js';
 import { prepareDirectory } from '../options/data-directory.js';
 import { checkListenable } from '../listen.js';
+import { findNatsServer } from '../nats-program.js';
+import { ownNatsOptions } from '../own-nats/options.js';
 import { greets, NATS_PORT, startNatsServers } from './nats-server.js';
 import type { NatsServer } from './nats-server.js';
 import { natsAccess } from '../options/nats-options.js';
@@ -34,6 +36,7 @@ export const upOptions = {
     kind: wholeNumber(1, 65_000),
   },
   'nats-nodes': { help: '1, or 3 for a NATS cluster on the ports from there on', kind: oneOf('1', '3'), preset: '1' },
+  'nats-server-path': ownNatsOptions['nats-server-path'],
   'listen-metrics-urls': {
     help: 'where each node answers /metrics, /health, /livez, /readyz and /version, one for each, in order',
     kind: listOf(listenUrl, 31),
@@ -139,13 +142,16 @@ async function checkUrls(values: UpValues, nodes: number): Promise<void> {
 }
 
 async function startNats(cluster: UpCluster, directory: string, values: UpValues): Promise<readonly string[]> {
+  const program = findNatsServer(values['nats-server-path']);
   const servers = await startNatsServers(
     join(directory, 'nats'),
     Number(values['nats-nodes']),
     values['nats-port'],
     values['max-request-bytes'],
+    program.path,
   );
   for (const server of servers) cluster.keepNats(server);
+  report(`the NATS server is ${program.path}, version ${program.version}`);
   if (values['nats-port'] === undefined) await reportOtherPort(servers);
   return servers.map((server) => server.url);
 }

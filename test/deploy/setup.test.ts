@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
 import {
   chmodSync,
-  copyFileSync,
+  cpSync,
+  existsSync,
   lstatSync,
   mkdirSync,
   mkdtempSync,
@@ -24,7 +25,8 @@ let root = '';
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'quorate-setup-'));
   mkdirSync(join(root, 'deploy'));
-  for (const name of ['setup.mjs', 'bind-locally.mjs']) copyFileSync(join(deploy, name), join(root, 'deploy', name));
+  for (const name of ['setup.mjs', 'bind-locally.mjs', 'nats-package'])
+    cpSync(join(deploy, name), join(root, 'deploy', name), { recursive: true });
   for (const name of ['package.json', 'package-lock.json', 'tsconfig.json', 'machines/source.ts'])
     write(name, '{}', -60);
   write('deploy/inspector/build-page.mjs', "console.error('the page is built')", -60);
@@ -141,4 +143,55 @@ test('npm install in a clone does not compile RocksDB on Linux with arm64', () =
     });
   };
   assert.deepEqual([rebuildOn('arm64'), rebuildOn('riscv64')], ['', 'compiles']);
+});
+
+/** A user without root who has only these scripts: the system's own programs are hidden. */
+function setUpWithoutRoot(scripts: Readonly<Record<string, string>>) {
+  rmSync(join(root, 'bin'), { recursive: true });
+  for (const [name, script] of Object.entries(scripts)) {
+    write(`bin/${name}`, `#!/bin/sh\nPATH=/usr/bin:/bin\n${script}\n`);
+    chmodSync(join(root, 'bin', name), 0o755);
+  }
+  write(
+    'machine.cjs',
+    `const fs = require('node:fs');
+    const { accessSync } = fs;
+    fs.accessSync = (path, mode) => accessSync(path.startsWith('/usr/') ? '' : path, mode);
+    require('node:module').syncBuiltinESMExports();
+    process.getuid = () => 1000;`,
+  );
+  const { status, stderr } = spawnSync(process.execPath, ['--require', './machine.cjs', 'deploy/setup.mjs'], {
+    cwd: root,
+    encoding: 'utf8',
+    env: { PATH: join(root, 'bin') },
+  });
+  const copy = join(root, '.cache', 'nats-server');
+  return { status, stderr, copy: existsSync(copy) ? execFileSync(copy, { encoding: 'utf8' }).trim() : undefined };
+}
+
+const makeServer = (path: string, says: string) => `printf '#!/bin/sh\\necho ${says}' >${path}; chmod +x ${path}`;
+const go = `while [ "$1" != -o ]; do shift; done; ${makeServer('"$2"', 'built')}`;
+const debian = {
+  // Its lists of packages are empty.
+  'apt-get': 'case "$*" in *Lists=*download*) touch server.deb;; *Lists=*update) ;; *) exit 100;; esac',
+  dpkg: `mkdir -p usr/sbin; ${makeServer('usr/sbin/nats-server', 'unpacked')}`,
+};
+
+test('without root the NATS server is built once, and again for a new pin', () => {
+  assert.equal(setUpWithoutRoot({ go, ...debian }).copy, 'built');
+  assert.deepEqual(setUpWithoutRoot(debian), { status: 0, stderr: '', copy: 'built' });
+  utimesSync(join(root, '.cache', 'nats-server'), 0, 0);
+  assert.equal(setUpWithoutRoot(debian).copy, 'unpacked');
+});
+
+test("where Go fails, the system's package is unpacked", () => {
+  const { status, stderr, copy } = setUpWithoutRoot({ go: 'exit 1', ...debian });
+  assert.match(stderr, /takes Go 1\.\d+/);
+  assert.deepEqual([status, copy], [0, 'unpacked']);
+});
+
+test('where every way fails, it says what to install, and keeps no server that does not run', () => {
+  const { status, stderr, copy } = setUpWithoutRoot({ ...debian, dpkg: 'mkdir -p usr/bin; touch usr/bin/nats-server' });
+  assert.match(stderr, /Please run:\n.*\n {2}sudo apt-get install .*nats-server\nOr install Go/);
+  assert.deepEqual([status, copy], [1, undefined]);
 });

@@ -3,9 +3,9 @@
  * the newest Node. Each git URL builds the last commit anew, so this is a step of its own: `npm run test:install`.
  */
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, before, describe, test } from 'node:test';
@@ -38,9 +38,11 @@ async function withNode(version: string): Promise<NodeJS.ProcessEnv> {
   return { ...plainEnvironment, PATH: [programs, process.env.PATH].join(delimiter) };
 }
 
-async function pack(): Promise<string> {
-  const words = ['pack', '--silent', '--pack-destination', directory];
-  const { stdout } = await run('npm', words, { cwd: root, env: plainEnvironment });
+async function pack(program: string, ...words: readonly string[]): Promise<string> {
+  const { stdout } = await run(program, [...words, '--pack-destination', directory], {
+    cwd: root,
+    env: plainEnvironment,
+  });
   return join(directory, stdout.trim().split('\n').at(-1) ?? '');
 }
 
@@ -61,10 +63,49 @@ async function install(
   const isGlobal = scope === 'global';
   if (!isGlobal) writeFileSync(join(prefix, 'package.json'), '{"private":true,"type":"module"}');
   const flags = isGlobal ? ['--global', '--prefix', prefix] : [];
-  await run('npm', ['install', ...flags, ...quietly, ...sources], { cwd: prefix, env });
+  const words = ['install', '--loglevel=http', ...flags, ...quietly, ...sources];
+  const { stderr } = await run('npm', words, { cwd: prefix, env });
+  // A package of that name in a registry would be a stranger's.
+  assert.doesNotMatch(stderr, /https?:\S+quorate-nats/);
   const cwd = isGlobal ? join(prefix, 'lib') : prefix;
   const programs = join(prefix, isGlobal ? 'bin' : 'node_modules/.bin');
   return { cwd, folder: join(cwd, 'node_modules', 'quorate'), programs, env };
+}
+
+/** Resolves with the lines of its standard error, which go on growing. */
+async function untilReady(child: ChildProcessWithoutNullStreams): Promise<readonly string[]> {
+  const reported: string[] = [];
+  createInterface({ input: child.stderr }).on('line', (line) => reported.push(line));
+  const ready = once(createInterface({ input: child.stdout }), 'line');
+  const ended = once(child, 'exit').then(() => assert.fail(`${child.spawnfile} has ended:\n${reported.join('\n')}`));
+  await Promise.race([ready, ended]);
+  ended.catch(() => undefined);
+  return reported;
+}
+
+/** Starts a node on the packed NATS server, with nothing but Node.js on PATH. */
+async function tryOwnServer({ cwd, programs, env }: Installation): Promise<void> {
+  const server = join(cwd, 'node_modules', 'quorate-nats-linux-x64');
+  const licences = readFileSync(join(server, 'LICENSE'), 'utf8');
+  for (const part of ['nats-server/v2 v2.', 'golang.org/x/crypto v', '= go1.', 'Apache License']) {
+    assert.ok(licences.includes(part), part);
+  }
+  const [client, peer] = await freePorts(2);
+  const flags = [`--listen-client-urls=http://127.0.0.1:${client}`, `--listen-peer-urls=http://127.0.0.1:${peer}`];
+  const onlyNode = { ...env, PATH: env.PATH?.split(delimiter)[0] };
+  const node = spawn(join(programs, 'quorate-etcd'), ['--data-dir=own', ...flags], { cwd, env: onlyNode });
+  try {
+    const log = await untilReady(node);
+    const put = await fetch(`http://127.0.0.1:${client}/v3/kv/put`, { method: 'POST', body: '{"key":"YQ=="}' });
+    assert.equal(put.status, 200, await put.text());
+    // The system's server is found without PATH too, so only the log shows which one runs.
+    assert.ok(
+      log.some((line) => line.includes(join(server, 'nats-server'))),
+      log.join('\n'),
+    );
+  } finally {
+    await endChild(node, 30_000);
+  }
 }
 
 /** Checks its files, runs a cluster from them, writes by quoratectl and reads by the client. */
@@ -76,12 +117,7 @@ async function tryOut({ cwd, folder, programs, env }: Installation): Promise<voi
   const bin = (program: string) => join(programs, program);
   const up = spawn(bin('quorate'), ['up', '--data-dir', 'data', '--nats-port', String(port)], { cwd, env });
   try {
-    const reported: string[] = [];
-    createInterface({ input: up.stderr }).on('line', (line) => reported.push(line));
-    const ready = once(createInterface({ input: up.stdout }), 'line');
-    const ended = once(up, 'exit').then(() => assert.fail(`quorate up has ended:\n${reported.join('\n')}`));
-    await Promise.race([ready, ended]);
-    ended.catch(() => undefined);
+    await untilReady(up);
     assert.equal(
       (await run(bin('quoratectl'), ['--servers', servers, 'put', 'foo', 'bar'], { cwd, env })).stdout,
       'OK\n',
@@ -130,10 +166,18 @@ describe('installed outside the clone', { skip: reasonToSkip(), concurrency: 2 }
   const fromGit = { skip: existsSync(join(root, '.git')) ? false : 'not a clone' };
   const gitUrl = `git+file://${root}`;
   let tarball: string;
+  let natsTarball: Promise<string>;
   let oldest: NodeJS.ProcessEnv;
   let newest: NodeJS.ProcessEnv;
   before(async () => {
-    [tarball, oldest, newest] = await Promise.all([pack(), withNode('20.19.0'), withNode('latest')]);
+    // Go builds while the first tests run. Its failure is reported by the test that awaits it.
+    natsTarball = pack('node', 'deploy/nats-package/pack.mjs');
+    natsTarball.catch(() => undefined);
+    [tarball, oldest, newest] = await Promise.all([
+      pack('npm', 'pack', '--silent'),
+      withNode('20.19.0'),
+      withNode('latest'),
+    ]);
   });
 
   test('from a git URL, globally, on the oldest Node', fromGit, async () => {
@@ -146,16 +190,18 @@ describe('installed outside the clone', { skip: reasonToSkip(), concurrency: 2 }
     await tryTestCluster(installation);
   });
 
-  test('from a tarball, in a project, on the oldest Node', async () => {
-    const installation = await install('project', [tarball], oldest);
+  test('from a tarball, in a project, on the oldest Node, with the NATS server', async () => {
+    const installation = await install('project', [tarball, await natsTarball], oldest);
     await tryOut(installation);
+    await tryOwnServer(installation);
     await tryTestCluster(installation);
   });
 
   test('from a tarball, globally, on the newest Node, with the second package of RocksDB', async () => {
     const env = { ...newest, QUORATE_ROCKSDB_PACKAGE: 'rocksdb-js' };
-    const installation = await install('global', [tarball, '@harperfast/rocksdb-js@2'], env);
+    const installation = await install('global', [tarball, await natsTarball, '@harperfast/rocksdb-js@2'], env);
     await tryOut(installation);
+    await tryOwnServer(installation);
     await runCompliance(installation);
   });
 });

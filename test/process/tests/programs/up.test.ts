@@ -79,6 +79,14 @@ test('a second one on the same port is refused, with what to do', () => {
   assert.equal(second.status, 2);
 });
 
+test('--nats-server-path comes before any other server, and must be one', () => {
+  const missing = join(directory, 'no-server');
+  const args = [program, 'up', '--data-dir', join(directory, 'other'), '--nats-server-path', missing];
+  const second = spawnSync(process.execPath, [...args, '--nats-port', String(port)], { encoding: 'utf8' });
+  assert.ok(second.stderr.includes(`${missing} is not a NATS server that runs here`), second.stderr);
+  assert.equal(second.status, 2);
+});
+
 test('what dies is started again: each node in turn, and the NATS server', async () => {
   const client = await connect({ servers: `nats://127.0.0.1:${port}`, timeoutMs: 60_000 });
   for (const name of ['n1', 'n2', 'n3']) {

@@ -1,0 +1,68 @@
+/** Gets a clone a NATS server of its own, without root: built with Go, or unpacked from the system's package. */
+import { spawnSync } from 'node:child_process';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, statSync, utimesSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { fileURLToPath, URL } from 'node:url';
+import { buildNatsServer, pinFile } from './build.mjs';
+
+/** deploy/nats-program.ts looks for it here. */
+const copy = fileURLToPath(new URL('../../.cache/nats-server', import.meta.url));
+
+/** Removes a copy that is older than the pin: it would hide a newer server on PATH. */
+export function hasCurrentCopy() {
+  if (existsSync(copy) && statSync(copy).mtimeMs < statSync(pinFile).mtimeMs) rmSync(copy);
+  return existsSync(copy);
+}
+
+const ways = [
+  { program: 'go', doing: 'building the NATS server, which takes a minute', get: build },
+  { program: 'apt-get', doing: "unpacking the system's package of the NATS server", get: unpack },
+];
+
+/** Tries each way whose program `isInstalled`. False if none has worked. */
+export function makeCopy(isInstalled, report) {
+  mkdirSync(dirname(copy), { recursive: true });
+  for (const { program, doing, get } of ways.filter((way) => isInstalled(way.program))) {
+    report(`${doing} (${program}, into .cache/)`);
+    const folder = mkdtempSync(`${copy}-`);
+    try {
+      const made = get(folder);
+      run(folder, made, '-v');
+      utimesSync(made, new Date(), new Date());
+      renameSync(made, copy);
+      return true;
+    } catch (error) {
+      report(error.message);
+    } finally {
+      rmSync(folder, { recursive: true, force: true });
+    }
+  }
+  return false;
+}
+
+function build(folder) {
+  buildNatsServer(join(folder, 'nats-server'));
+  return join(folder, 'nats-server');
+}
+
+function unpack(folder) {
+  try {
+    run(folder, 'apt-get', 'download', 'nats-server');
+  } catch {
+    // The system's lists of packages may be missing or old, and only root can update those.
+    mkdirSync(join(folder, 'lists', 'partial'), { recursive: true });
+    const ownLists = ['-o', `Dir::State::Lists=${join(folder, 'lists')}`, '-o', `Dir::Cache=${folder}`];
+    run(folder, 'apt-get', ...ownLists, 'update');
+    run(folder, 'apt-get', ...ownLists, 'download', 'nats-server');
+  }
+  const archive = readdirSync(folder).find((name) => name.endsWith('.deb'));
+  run(folder, 'dpkg', '-x', archive, '.');
+  const found = ['sbin', 'bin'].map((each) => join(folder, 'usr', each, 'nats-server')).find(existsSync);
+  if (found === undefined) throw new Error(`${archive} has no nats-server in /usr/sbin or /usr/bin`);
+  return found;
+}
+
+function run(cwd, program, ...args) {
+  const { status, error } = spawnSync(program, args, { cwd, stdio: ['ignore', 2, 2] });
+  if (status !== 0) throw new Error(`${program} ${args.join(' ')} failed${error ? `: ${error.message}` : ''}`);
+}
