@@ -24,16 +24,19 @@ export interface ListenerTls {
   readonly clientCa: Buffer | null;
 }
 
+type FlagNames = readonly [cert: string, key: string, ca: string];
+const CLIENT_FLAGS: FlagNames = ['cert-file', 'key-file', 'trusted-ca-file'];
+
 /** Throws a ConfigError that names the file that is wrong. */
-export function readTlsFiles(files: TlsFiles): ListenerTls {
+export function readTlsFiles(files: TlsFiles, [certFlag, keyFlag, caFlag] = CLIENT_FLAGS): ListenerTls {
   const { certFile, keyFile, caFile } = files;
-  const cert = readPem('cert-file', certFile, (pem) => createSecureContext({ cert: pem }));
-  const key = readPem('key-file', keyFile, (pem) => createSecureContext({ key: pem }));
-  const clientCa = caFile === undefined ? null : readPem('trusted-ca-file', caFile, (pem) => void checkCa(pem));
+  const cert = readPem(certFlag, certFile, (pem) => createSecureContext({ cert: pem }));
+  const key = readPem(keyFlag, keyFile, (pem) => createSecureContext({ key: pem }));
+  const clientCa = caFile === undefined ? null : readPem(caFlag, caFile, (pem) => void checkCa(pem));
   try {
     createSecureContext({ cert, key });
   } catch (error) {
-    throw new ConfigError(`--key-file: "${keyFile}" is not the key of --cert-file "${certFile}": ${errorText(error)}`);
+    throw new ConfigError(`--${keyFlag}: "${keyFile}" is not the key of --${certFlag} "${certFile}": ${errorText(error)}`);
   }
   return { files, cert, key, clientCa };
 }

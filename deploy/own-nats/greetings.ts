@@ -14,6 +14,10 @@ export interface Greeting {
   readonly urls: readonly string[];
   /** It has no peer key yet. */
   readonly wants_key: boolean;
+  /** Tells which key it has drawn or was handed. */
+  readonly key_id: string | null;
+  /** It is the only member of its cluster. */
+  readonly is_alone: boolean;
   /** It asks the others to greet at once. */
   readonly asks: boolean;
   /** The peer key, and the name of the node that it is meant for. */

@@ -1,11 +1,12 @@
 /** A node's dealings with the other nodes that have servers of their own: it waits for routes, and for the peer key. */
-import { randomBytes } from 'node:crypto';
 import { connect } from 'node:net';
 import type { Logger, NodeSettings } from '../../actors/ports.js';
 import { pause, realClock } from '../clock.js';
 import { listenAddressOf } from '../listen.js';
+import { ConfigError } from '../options/config.js';
 import type { Greeting } from './greetings.js';
 import type { Routes } from './routes.js';
+import type { Secrets } from './secrets.js';
 
 const ASK_EVERY_MS = 50;
 /** NATS gives up a dial after one second and a TLS handshake after two. */
@@ -14,14 +15,15 @@ const ROUTE_MS_MAX = 3_000;
 const SILENT_MS = 6_000;
 const REMIND_EVERY_MS = 10_000;
 
-export interface NeighboursOptions {
+interface NeighboursOptions {
   readonly settings: NodeSettings;
   readonly logger: Logger;
   readonly routes: Routes;
-  /** The secret that the members draw and pass on. Null: the operator gives the peer key, and it is never sent. */
-  readonly drawn: { secret: string | null; keep(secret: string): void } | null;
-  send(greeting: Greeting): void;
-  routeUp(): void;
+  readonly secrets: Secrets;
+  readonly send: (greeting: Greeting) => void;
+  readonly routeUp: () => void;
+  /** This node must end. */
+  readonly fail: (error: Error) => void;
 }
 
 export class Neighbours {
@@ -29,33 +31,50 @@ export class Neighbours {
 
   constructor(private readonly options: NeighboursOptions) {}
 
-  greet(asks = false, more: Partial<Greeting> = {}): void {
-    const { settings, drawn } = this.options;
-    this.options.send({
-      name: settings.name,
-      urls: settings.peer_urls,
-      wants_key: drawn?.secret === null,
-      asks,
-      ...more,
-    });
+  greet(more: Partial<Greeting> = {}): void {
+    const { settings, secrets, routes, send } = this.options;
+    const own = { name: settings.name, urls: settings.peer_urls, is_alone: routes.isAlone };
+    send({ ...own, wants_key: secrets.key === null, key_id: secrets.drawnId, asks: false, ...more });
   }
 
   receive(greeting: Greeting): void {
-    const { settings, routes, drawn, logger } = this.options;
+    const { settings, routes, secrets, logger, routeUp, fail } = this.options;
     const { name, urls, key } = greeting;
     // A replacement has this node's name, but other URLs.
     if (name === settings.name && urls.join() === settings.peer_urls.join()) return;
     const [before, at_ms] = [this.#heard.get(name), realClock.now_ms()];
+    const isNew = at_ms - (before?.at_ms ?? -Infinity) > SILENT_MS;
     this.#heard.set(name, { ...greeting, at_ms });
     routes.heard(name, urls);
-    if (at_ms - (before?.at_ms ?? -Infinity) > SILENT_MS) this.options.routeUp();
-    if (drawn?.secret === null && key?.to === settings.name && !greeting.wants_key) {
-      drawn.keep(key.secret);
+    if (isNew) routeUp();
+    if (secrets.key === null && key?.to === settings.name) {
+      try {
+        secrets.keep(key.secret);
+      } catch (error) {
+        return fail(new Error('the peer key cannot be written', { cause: error }));
+      }
       logger.info('the peer key was handed over', { by: name });
     }
+    this.#compareKeys(greeting, isNew || before?.key_id !== greeting.key_id);
     const isOwed = greeting.wants_key && routes.admits(name, urls, settings.initial_members);
-    if (isOwed && drawn?.secret) this.greet(false, { key: { to: name, secret: drawn.secret } });
+    if (isOwed && secrets.drawn !== null) this.greet({ key: { to: name, secret: secrets.drawn } });
     else if (greeting.asks) this.greet();
+  }
+
+  /**
+   * [safety] A founder that lists only itself and has lost its directory draws a key before anybody has dialled it. With
+   * two keys the clusters cannot read each other's claims to the name, and both would answer clients.
+   */
+  #compareKeys({ name, urls, key_id, is_alone }: Greeting, isNews: boolean): void {
+    const { secrets, routes, logger, fail } = this.options;
+    if (key_id === null || secrets.drawn === null || key_id === secrets.drawnId) return;
+    if (routes.isAlone && !is_alone) {
+      const text =
+        `this node has founded a cluster of its own, but ${name} at ${urls.join()} is in another of the same name, with ` +
+        'another peer key. If this node belongs there, announce it with `member replace`, and start it on an empty ' +
+        'directory with --initial-cluster-state existing; what was written here is not carried over';
+      fail(new ConfigError(text));
+    } else if (isNews) logger.warn('a peer has drawn another key', { peer: name, urls });
   }
 
   /**
@@ -67,27 +86,30 @@ export class Neighbours {
     const awaited = new Set(urls);
     for (const url of urls) void isListening(url).then((listens) => listens || awaited.delete(url));
     for (let asked = 0; awaited.size > 0 && realClock.now_ms() < until_ms; asked++) {
-      if (asked % 5 === 0) this.greet(true);
+      if (asked % 5 === 0) this.greet({ asks: true });
       await pause(ASK_EVERY_MS / 5);
       for (const greeting of this.#heard.values()) for (const url of greeting.urls) awaited.delete(url);
     }
   }
 
-  /** The first of the first members draws the key, once all others have said that they have none. */
-  async untilKeyIsKnown(): Promise<void> {
-    const { settings, drawn, logger } = this.options;
+  /** [safety] Only the first of the first members draws a key, and only once all others have said that they have none. */
+  async untilKeyIsKnown(): Promise<Uint8Array> {
+    const { settings, secrets, logger } = this.options;
     const [founder, ...others] = settings.initial_members.toSorted();
-    const lacking = () => others.filter((name) => this.#heard.get(name)?.wants_key !== true);
-    for (let waited_ms = 0; drawn?.secret === null; waited_ms += ASK_EVERY_MS) {
-      // [safety] The key signs users' tokens, so it is random and derived from nothing.
-      if (founder === settings.name && lacking().length === 0) return drawn.keep(randomBytes(32).toString('hex'));
+    const nobodyHasOne = (): boolean =>
+      [...others, ...this.#heard.keys()].every((name) => this.#heard.get(name)?.wants_key === true);
+    for (let waited_ms = 0; secrets.key === null; waited_ms += ASK_EVERY_MS) {
       if (waited_ms % REMIND_EVERY_MS === ROUTE_MS_MAX) {
         const advice = founder === undefined ? 'announce this node with `member add`' : 'start all first members';
         logger.warn('waiting for the peer key', { heard: [...this.#heard.keys()], do: advice });
       }
-      this.greet(true);
-      await pause(ASK_EVERY_MS);
+      if (founder === settings.name && nobodyHasOne()) secrets.draw();
+      else {
+        this.greet({ asks: true });
+        await pause(ASK_EVERY_MS);
+      }
     }
+    return secrets.key;
   }
 }
 

@@ -3,6 +3,7 @@ import { hostname } from 'node:os';
 import { limits } from '../../machines/common/limits.js';
 import { readAddress } from '../../transport/nats/server-urls.js';
 import type { EtcdApiValues } from '../etcd-api/options.js';
+import { readTlsFiles } from '../etcd-api/tls-files.js';
 import { type ListenAddress, listenAddressOf } from '../listen.js';
 import { ConfigError, type Options, type Values } from '../options/config.js';
 import { type Kind, listOf, path, yesOrNo } from '../options/flag-types.js';
@@ -127,8 +128,10 @@ function requireRoutable(url: string): void {
 
 function routeTls(values: ServeValues): TlsFiles | null {
   const [cert_file, key_file, ca_file] = PEER_TLS_FLAGS.map((flag) => values[flag]);
-  if (cert_file !== undefined && key_file !== undefined && ca_file !== undefined)
+  if (cert_file !== undefined && key_file !== undefined && ca_file !== undefined) {
+ readTlsFiles({ certFile: cert_file, keyFile: key_file, caFile: ca_file }, PEER_TLS_FLAGS);
     return { cert_file, key_file, ca_file };
+}
   const missing = PEER_TLS_FLAGS.filter((flag) => values[flag] === undefined);
   if (missing.length === PEER_TLS_FLAGS.length) return null;
   throw new ConfigError(
@@ -141,8 +144,11 @@ function clientListener(values: ServeValues): OwnNatsPlan['clients'] {
   if (url === undefined) return null;
   const address = listenAddressOf(url.replace(/^\w+/, 'http'));
   if (/^tls/i.test(url)) {
-    if (cert_file !== undefined && key_file !== undefined) return { ...address, tls: { cert_file, key_file } };
+    if (cert_file === undefined || key_file === undefined) {
     throw new ConfigError(`--listen-nats-urls: ${url} needs --cert-file and --key-file`);
+    }
+    readTlsFiles({ certFile: cert_file, keyFile: key_file, caFile: undefined });
+    return { ...address, tls: { cert_file, key_file } };
   }
   if (isLoopback(address.host) || values['insecure-listen']) return { ...address, tls: null };
   throw new ConfigError(

@@ -38,6 +38,11 @@ export class Routes {
     this.#members = { others, isCurrent: others.length < members.length };
   }
 
+  /** Whether this node is the only member of its cluster. */
+  get isAlone(): boolean {
+    return this.#members.isCurrent && this.#members.others.length === 0;
+  }
+
   /** Whether a node is a member, has been announced, or is listed in the flags while the members are not known. */
   admits(name: string, urls: readonly string[], initial: readonly string[]): boolean {
     const { others, isCurrent } = this.#members;

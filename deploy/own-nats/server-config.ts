@@ -7,13 +7,12 @@ import { hostAndPort, type TlsFiles } from './options.js';
 export interface ServerConfig {
   readonly server_name: string;
   readonly cluster_name: string;
-  readonly pid_file: string;
   readonly request_bytes_max: number;
   readonly clients: ListenAddress & { readonly tls: TlsFiles | null };
   readonly listen: ListenAddress;
   readonly advertised: string;
   readonly routeTls: TlsFiles;
-  readonly passwords: { readonly node: string; readonly app: string };
+  readonly node_password: string;
 }
 
 export const APP_INBOX = '_INBOX.app';
@@ -28,17 +27,17 @@ const tlsBlock = (files: TlsFiles): string =>
     .join(', ')} }`;
 
 /** The users of docs/access.md. [safety] Also on loopback, nobody gets in without a password. */
-function users({ cluster_name: cluster, passwords }: ServerConfig): string {
+function users({ cluster_name: cluster, node_password }: ServerConfig, app_password: string): string {
   const feed = [`${cluster}.events.>`, `${cluster}.beat`];
   const shared = [`_quorate.${cluster}.>`, `${cluster}.>`];
   return `authorization {
   users: [
     {
-      user: "node", password: ${quoted(passwords.node)}
+      user: "node", password: ${quoted(node_password)}
       permissions: { publish: ${listed([...shared, '$SRV.INFO.quorate', '_INBOX.>'])}, subscribe: ${listed([...shared, '$SRV.>'])} }
     }
     {
-      user: "app", password: ${quoted(passwords.app)}
+      user: "app", password: ${quoted(app_password)}
       permissions: {
         publish: { allow: ${listed([`${cluster}.>`, '$SRV.INFO.quorate'])}, deny: ${listed(feed)} }
         subscribe: ${listed([`${APP_INBOX}.>`, ...feed])}
@@ -49,19 +48,18 @@ function users({ cluster_name: cluster, passwords }: ServerConfig): string {
 }
 
 /** NATS verifies the certificates of a route both ways. The server tells its clients of no other. */
-export function serverConfig(config: ServerConfig, peerUrls: readonly string[]): string {
+export function serverConfig(config: ServerConfig, app_password: string, peerUrls: readonly string[]): string {
   const { clients } = config;
   const addressOf = (url: string): string => hostAndPort(listenAddressOf(url));
   const lines = [
     '# Written by the node at each start, and when the members change.',
     `server_name: ${quoted(config.server_name)}`,
     `listen: ${quoted(hostAndPort(clients))}`,
-    `pid_file: ${quoted(config.pid_file)}`,
     'logtime: false',
     ...commonSettings(config.request_bytes_max),
     // The node itself connects without TLS, on this machine.
     ...(clients.tls === null ? [] : [tlsBlock(clients.tls), 'allow_non_tls: true']),
-    users(config),
+    users(config, app_password),
     'cluster {',
     `  name: ${quoted(config.cluster_name)}`,
     `  listen: ${quoted(hostAndPort(config.listen))}`,

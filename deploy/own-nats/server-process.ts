@@ -2,38 +2,46 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type { Logger } from '../../actors/ports.js';
-import { createLogThrottle } from '../../actors/stats/log-throttle.js';
 import { realClock } from '../clock.js';
 import { serverEnvironment } from '../up/nats-server.js';
 import { supervise } from '../up/supervisor.js';
+import { type OwnNatsFiles, writePrivate } from './files.js';
+import { serverLog } from './server-log.js';
 
 const FAILED_STARTS_MAX = 5;
 const SECOND_PAUSE_MS = 250;
-const LINES_KEPT = 8;
+const START_MS_MAX = 10_000;
 const STOP_MS = 1_000;
+/** The server is pinged twice in an election timeout, and is frozen after three without an answer. */
+const PINGS_MISSED_MAX = 6;
 
 export interface ServerProcess {
   /** Resolves when the server cannot be started any more. */
   readonly failed: Promise<Error>;
+  /** Replaces a frozen server. It counts pings and not time, so that a stall of the node is not taken for one. */
+  pinged(): void;
   /** The server has served the node, so its start counts as a success. */
-  worked(): void;
-  /** Has the server read its configuration file again. */
+  answered(): void;
+  /** Has the server read its configuration file and certificates again. */
   reload(): void;
-  /** Ends a frozen server, after which another is started. False if none runs. */
-  kill(): boolean;
   stop(): Promise<void>;
 }
 
-export function runServer(program: string, config: string, logger: Logger): ServerProcess {
-  const output = serverOutput(logger);
+export function runServer(program: string, files: OwnNatsFiles, logger: Logger): ServerProcess {
+  const log = serverLog(logger, realClock);
   let child: ChildProcess;
-  let [isUp, mustReload, failedStarts] = [false, false, 0];
+  let [isUp, mustReload, failedStarts, missed, launched_ms] = [false, false, 0, 0, 0];
   let fail: (error: Error) => void;
   const failed = new Promise<Error>((resolve) => (fail = resolve));
   const supervised = supervise({
     launch: () => {
-      [isUp, mustReload] = [false, false];
-      child = launch(program, config, output.add);
+      [isUp, mustReload, missed, launched_ms] = [false, false, 0, realClock.now_ms()];
+      child = launch(program, files.config, (line) => log.add(line));
+      try {
+        writePrivate(files.pid, `${child.pid ?? ''}\n`);
+      } catch (error) {
+        logger.warn("the NATS server's process id cannot be written", { error });
+      }
       return child;
     },
     pause_ms: () => (failedStarts === 0 ? 0 : SECOND_PAUSE_MS * 2 ** (failedStarts - 1)),
@@ -42,7 +50,7 @@ export function runServer(program: string, config: string, logger: Logger): Serv
       isUp = false;
       const how = error?.message ?? (signal === null ? `exit code ${code}` : `killed by ${signal}`);
       if (failedStarts < FAILED_STARTS_MAX) logger.warn('the NATS server has ended, and is started again', { how });
-      else fail(new Error(`the NATS server did not start, ${failedStarts} times in a row (${how}): ${output.last()}`));
+      else fail(new Error(`the NATS server did not start, ${failedStarts} times in a row (${how}): ${log.last()}`));
       return failedStarts < FAILED_STARTS_MAX;
     },
   });
@@ -53,12 +61,16 @@ export function runServer(program: string, config: string, logger: Logger): Serv
   };
   return {
     failed,
-    worked() {
-      isUp = true;
+    pinged() {
+      if (++missed <= PINGS_MISSED_MAX || (!isUp && realClock.now_ms() - launched_ms < START_MS_MAX)) return;
+      missed = 0;
+      if (child.kill('SIGKILL')) logger.warn('the NATS server does not answer, and is killed');
+    },
+    answered() {
+      [isUp, missed] = [true, 0];
       if (mustReload) reload();
     },
     reload,
-    kill: () => child.kill('SIGKILL'),
     stop: () => supervised.stop(STOP_MS),
   };
 }
@@ -84,38 +96,4 @@ function launch(program: string, config: string, onLine: (line: string) => void)
   guard.on('error', () => undefined);
   server.once('exit', () => guard.kill('SIGKILL'));
   return server;
-}
-
-/** Keeps the server's last lines, and passes its complaints on to the node's log. */
-function serverOutput(logger: Logger) {
-  const lines: string[] = [];
-  const complaints = createLogThrottle<Complaint>(
-    realClock,
-    ([text, fields], times) => logger.warn(text, { ...fields, ...(times > 1 && { times }) }),
-    { quiet_ms: 60_000, kinds_max: 64 },
-  );
-  return {
-    last: () => lines.join('\n'),
-    add: (line: string): void => {
-      if (lines.push(line) > LINES_KEPT) lines.shift();
-      const said = /\[(?:WRN|ERR|FTL)\] (.*)/.exec(line)?.[1];
-      const complaint = said === undefined ? null : complaintOf(said);
-      // Ports and connection ids differ at each attempt.
-      if (complaint !== null) complaints.note(said?.replace(/:\d+/g, '') ?? '', complaint);
-    },
-  };
-}
-
-type Complaint = readonly [text: string, fields: Record<string, string>];
-
-function complaintOf(said: string): Complaint | null {
-  // The passwords are in a file that only the node's user reads.
-  if (said.startsWith('Plaintext passwords')) return null;
-  const [, address = '', reason] = /^(\S+) - .*TLS route handshake error: (.*)/.exec(said) ?? [];
-  if (reason !== undefined) {
-    const advice = 'give all members the same peer key and cluster name, or certificates of one CA for their peer URLs';
-    return ['the TLS handshake with a peer failed', { address, reason, do: advice }];
-  }
-  const dial = /^Error trying to connect to route[^:]*: (.*)/.exec(said)?.[1];
-  return dial === undefined ? ['the NATS server reports', { said }] : ['a peer cannot be reached', { reason: dial }];
 }

@@ -42,7 +42,7 @@ export async function serve(given: Given, compose: typeof composeNode = composeN
   surviveHangup();
   optimizeEarly();
   const values = resolveOptions(serveOptions, given);
-  const apiListeners = etcdApiListeners(values);
+  const apiListeners = etcdApiListeners(withoutNatsCertificate(values));
   const flagged = nodeSettings(values);
   const logger = openLogger(flagged.name, values['log-level'], values['log-format'], values['log-outputs']);
   const plan = planOwnNats(values, flagged.peer_urls, collectTexts(serveOptions, given).has('servers'));
@@ -61,28 +61,43 @@ export async function serve(given: Given, compose: typeof composeNode = composeN
   warnOfSetting(flagged, directory, logger);
   warnOfEmptyConfig(values['config-file'], Object.keys(serveOptions), logger);
   warnOfVariables(given.environment, [...Object.keys(serveOptions), ...upOnly], logger);
+  const stopped = new Promise<string>(onStop).then((why) => logger.info('stopping', { why }));
   const [program, initial] = [values['nats-server-path'], values['initial-cluster'] ?? new Map<string, string[]>()];
-  const [rocksdb, own] = await Promise.all([
-    loadRocksdb(values['rocksdb-package']),
-    plan && startOwnNats({ plan, settings: flagged, directory, logger, program, initial, peerKey: givenKey }),
-  ]);
-  const [access, peerKey] = [own?.access ?? outside, own?.peerKey ?? givenKey];
-  const settings = { ...flagged, peer_urls: own?.peer_urls ?? flagged.peer_urls };
-  const setup = { directory, rocksdb, access, peerKey, settings, logger, drill: values.drill };
+  const own =
+    plan && (await startOwnNats({ plan, settings: flagged, directory, logger, program, initial, peerKey: givenKey }));
   try {
-    return await runNode(compose(setup), setup, values, apiListeners, own);
+    const rocksdb = await loadRocksdb(values['rocksdb-package']);
+    const peerKey = own === null ? givenKey : await Promise.race([stopped, own.failed, own.ready]);
+    if (peerKey === undefined) return exitCodes.stopped;
+    if (peerKey instanceof Error) return endedBy(peerKey, logger);
+    const [access, settings] = [own?.access ?? outside, own?.settings ?? flagged];
+    const setup = { directory, rocksdb, access, peerKey, settings, logger, drill: values.drill };
+    return await runNode(compose(setup), setup, { values, apiListeners, own, stopped });
   } finally {
     // Last, because the node needs it to hand over.
     await own?.stop();
   }
 }
 
+/** The etcd API refuses a certificate that none of its URLs needs, but the node's own NATS server may need it. */
+function withoutNatsCertificate(values: ServeValues): ServeValues {
+  const isForApi = values['listen-client-urls']?.some((url) => url.startsWith('https:'));
+  if (isForApi || !/^tls/i.test(values['listen-nats-urls'] ?? '')) return values;
+  return { ...values, 'cert-file': undefined, 'key-file': undefined };
+}
+
+interface Surroundings {
+  readonly values: ServeValues;
+  readonly apiListeners: ReturnType<typeof etcdApiListeners>;
+  readonly own: OwnNats | null;
+  /** Resolves when the process is told to stop. */
+  readonly stopped: Promise<void>;
+}
+
 async function runNode(
   ports: NodePorts,
   { access, settings, logger }: NodeSetup,
-  values: ServeValues,
-  apiListeners: ReturnType<typeof etcdApiListeners>,
-  own: OwnNats | null,
+  { values, apiListeners, own, stopped }: Surroundings,
 ): Promise<number> {
   const urls = values['listen-metrics-urls'];
   // Loaded only if pages are served: it would slow every start.
@@ -98,8 +113,7 @@ async function runNode(
     api?.answer(made(etcdVersion));
   }
   endOnFault(logger);
-  onStop((why) => {
-    logger.info('stopping', { why });
+  void stopped.then(() => {
     // The etcd API's open calls need the node. After them it hands over, drains and closes.
     if (api === null) void node.stop();
     else void within(API_DRAIN_MS, api.close()).then(() => node.stop());
@@ -109,12 +123,14 @@ async function runNode(
   });
   const outcome = await Promise.race([node.closed, ...(own === null ? [] : [own.failed.then(failure)])]);
   await Promise.all([listener.close(), api?.close()]);
-  if (!outcome.ok) {
-    logger.error('the node has ended', { error: outcome.error });
-    return exitCodeOf(outcome.error);
-  }
+  if (!outcome.ok) return endedBy(outcome.error, logger);
   if (outcome.retired) logger.warn(new RemovedError().message);
   return outcome.retired ? exitCodes.removed : exitCodes.stopped;
+}
+
+function endedBy(error: unknown, logger: Logger): number {
+  logger.error('the node has ended', { error });
+  return exitCodeOf(error);
 }
 
 const failure = (error: Error) => ({ ok: false, error }) as const;

@@ -1,0 +1,65 @@
+/** The peer key of a node with its own NATS server, and the secrets that are derived from it. */
+import { hkdfSync, randomBytes } from 'node:crypto';
+import { existsSync, readFileSync } from 'node:fs';
+import { peerKeyIn } from '../options/peer-key.js';
+import { writePrivate } from './files.js';
+
+export class Secrets {
+  #key: Uint8Array | null;
+  #drawn: string | null = null;
+  /** For as long as there is no key to derive a password from. */
+  readonly #placeholder = randomBytes(32);
+
+  /** `given` is the operator's key. Without one the members draw a key, which is kept in `file`. */
+  constructor(
+    private readonly given: Uint8Array | null,
+    private readonly file: string,
+    private readonly cluster: string,
+  ) {
+    this.#key = given;
+    if (given === null && existsSync(file)) this.#read();
+  }
+
+  /** Null until the members have drawn it. */
+  get key(): Uint8Array | null {
+    return this.#key;
+  }
+
+  /** What to hand to a new member. [safety] Null with the operator's key, which is never sent. */
+  get drawn(): string | null {
+    return this.#drawn;
+  }
+
+  /** Tells drawn keys apart, and gives none away. */
+  get drawnId(): string | null {
+    return this.#drawn === null ? null : this.#derive(this.#key, 'key id').toString('hex', 0, 8);
+  }
+
+  get appPassword(): string {
+    return this.#derive(this.#key ?? this.#placeholder, 'app').toString('hex');
+  }
+
+  /** A drawn key travels over routes. Their authority is then one that anybody can derive, and TLS only encrypts. */
+  get authoritySeed(): Uint8Array {
+    return this.#derive(this.given, 'routes');
+  }
+
+  /** [safety] The key signs users' tokens, so it is random and derived from nothing. */
+  draw(): void {
+    this.keep(randomBytes(32).toString('hex'));
+  }
+
+  keep(drawn: string): void {
+    writePrivate(this.file, `${drawn}\n`, true);
+    this.#read();
+  }
+
+  #read(): void {
+    this.#key = peerKeyIn(this.file, this.cluster);
+    this.#drawn = readFileSync(this.file, 'utf8').trim();
+  }
+
+  #derive(key: Uint8Array | null, purpose: string): Buffer {
+    return Buffer.from(hkdfSync('sha256', key ?? new Uint8Array(32), this.cluster, `quorate ${purpose}`, 32));
+  }
+}

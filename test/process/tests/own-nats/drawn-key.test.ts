@@ -1,0 +1,58 @@
+/** `--auto-peer-key`: the members draw one key, and hand it to those whom they admit. */
+import assert from 'node:assert/strict';
+import { existsSync, readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { exitCodes } from '../../../../deploy/exit-codes.js';
+import { isRunning, listOf, type OwnNode, OwnNodes, startAll } from '../../support/own-nats-nodes.js';
+
+const drawing = { 'peer-key-file': undefined, 'auto-peer-key': 'true' };
+const existing = { 'initial-cluster-state': 'existing' };
+const keyOf = (node: OwnNode): string => readFileSync(node.files.peerKey, 'utf8').trim();
+
+test('the first members agree on a key, and a wiped founder draws no second one', async (t) => {
+  const nodes = new OwnNodes(t);
+  const [n1, n2, n3] = await nodes.three(drawing);
+  await Promise.all([n1, n2].map((node) => node.launch().logged(/waiting for the peer key.*start all first members/)));
+  assert.ok(!existsSync(n1.files.peerKey), 'n3 has not said yet that it has none');
+  await Promise.all([n1.ready(), n2.ready(), n3.launch().ready()]);
+  const key = keyOf(n1);
+  assert.deepEqual([keyOf(n2), keyOf(n3)], [key, key]);
+  assert.equal(n3.access().password, n1.access().password);
+  await (await nodes.connect(n3)).kv.put('key', 'value');
+
+  await n1.stop('SIGKILL');
+  n1.wipe();
+  await n1.launch().logged(/the peer key was handed over/);
+  assert.equal(keyOf(n1), key);
+  for (const { output } of [n1, n2, n3]) assert.ok(!output.includes(key));
+});
+
+test('a lone founder hands its key only to an announced node, and yields once it has lost it', async (t) => {
+  const nodes = new OwnNodes(t);
+  const n1 = await nodes.add('n1', drawing);
+  const n2 = await nodes.add('n2', { ...drawing, ...existing, 'initial-cluster': listOf(n1) });
+  await startAll(n1);
+  await n2.launch().logged(/waiting for the peer key.*n1.*member add/);
+  assert.ok(!existsSync(n2.files.peerKey));
+
+  const server = n2.serverPid();
+  assert.equal(await n2.stop(), exitCodes.stopped, 'a signal ends a node that waits');
+  assert.ok(!isRunning(server));
+
+  await (await nodes.connect(n1)).cluster.memberAdd({ peerUrls: [n2.url] });
+  await startAll(n2);
+  assert.equal(keyOf(n2), keyOf(n1));
+
+  // n2 is away while n1 draws anew, which is what nothing can prevent.
+  await Promise.all([n1.stop('SIGKILL'), n2.stop('SIGKILL')]);
+  n1.wipe();
+  await startAll(n1);
+  assert.notEqual(keyOf(n1), keyOf(n2));
+  n2.launch();
+  await n1.logged(/has founded a cluster of its own, but n2 at https:/);
+  assert.equal(await n1.exitCode(), exitCodes.badConfiguration);
+
+  n1.wipe();
+  await n1.launch(existing).logged(/the peer key was handed over/);
+  assert.equal(keyOf(n1), keyOf(n2));
+});
