@@ -14,6 +14,8 @@ const listed = [
   ['process/tests/faults/disk-full.test', 'mounting a small file system is not permitted'],
   // Many containers have none.
   ['process/tests/programs/as-installed.test', 'no IPv6'],
+  // It takes Linux, iproute2 and the permission to make them.
+  ['process/tests/own-nats/hosts.test', 'no network namespaces'],
   // An archive of the sources has no history.
   ['', 'not a clone'],
 ];

@@ -41,6 +41,7 @@ export function serverLog(logger: Logger, clock: Clock): ServerLog {
       if (lines.push(line) > LINES_KEPT) lines.shift();
       const said = /\[(?:WRN|ERR|FTL)\] (.*)/.exec(line)?.[1] ?? '';
       const complaint = complaintOf(said);
+      complaints.tick();
       // Ports and connection ids differ at each attempt.
       const kind = said.replace(/:\d+/g, '');
       if (complaint !== null && (complaint[0] !== REFUSED || isRefusedAgain(kind))) complaints.note(kind, complaint);

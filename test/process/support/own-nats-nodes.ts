@@ -32,7 +32,7 @@ export const isRunning = (pid: number): boolean => commandLineOf(pid).trim() !==
 
 export class OwnNode {
   readonly files: OwnNatsFiles;
-  /** Of its latest start. */
+  /** Of its latest start, with one line for each entry. */
   output = '';
   /** Words before the command, such as those that enter a network namespace. */
   prefix: readonly string[] = [];
@@ -49,13 +49,14 @@ export class OwnNode {
   }
 
   launch(more: Flags = {}): this {
-    const flags: Flags = { name: this.name, 'log-format': 'text', 'data-dir': this.directory, ...this.flags, ...more };
+    const flags: Flags = { name: this.name, 'log-format': 'console', 'data-dir': this.directory, ...this.flags, ...more };
     const args = Object.entries(flags).flatMap(([flag, text]) => (text === undefined ? [] : `--${flag}=${text}`));
     const [command = '', ...words] = [...this.prefix, process.execPath, ...shortLivedFlags, program, 'serve', ...args];
     // The channel ends the node when the test's process is gone.
     const child = (this.#child = spawn(command, words, { stdio: ['ignore', 'pipe', 'pipe', 'ipc'] }));
     this.output = '';
-    for (const stream of [child.stdout, child.stderr]) stream?.on('data', (text) => (this.output += String(text)));
+    const add = (text: Buffer) => (this.output = `${this.output}${String(text)}`.replace(/\n +/g, ' '));
+    for (const stream of [child.stdout, child.stderr]) stream?.on('data', add);
     this.#ended = once(child, 'close');
     return this;
   }

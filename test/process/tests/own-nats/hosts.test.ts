@@ -1,0 +1,23 @@
+/** Nodes with NATS servers of their own on three hosts, with a partition and a slow link. */
+import assert from 'node:assert/strict';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+
+const env = { ...process.env, PATH: `${process.env.PATH ?? ''}:/usr/sbin:/sbin`, NODE_TEST_CONTEXT: undefined };
+const trial = [
+  'ip link add name hub type bridge',
+  'ip link add name a type veth peer name b',
+  'tc qdisc add dev a root tbf rate 1mbit burst 64kb latency 1ms',
+  'unshare -n nsenter -n -t $$ true',
+].join(' && ');
+const skip = spawnSync('unshare', ['-rn', 'sh', '-c', trial], { env }).status !== 0 && 'no network namespaces';
+
+test('a cluster on three hosts outlasts a partition and a slow link', { skip }, async () => {
+  const inside = fileURLToPath(new URL('three-hosts.js', import.meta.url));
+  const child = spawn('unshare', ['-rn', process.execPath, '--test-reporter=spec', inside], { env });
+  let output = '';
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (output += String(text)));
+  assert.deepEqual(await once(child, 'close'), [0, null], output);
+});
