@@ -36,7 +36,9 @@ export function readTlsFiles(files: TlsFiles, [certFlag, keyFlag, caFlag] = CLIE
   try {
     createSecureContext({ cert, key });
   } catch (error) {
-    throw new ConfigError(`--${keyFlag}: "${keyFile}" is not the key of --${certFlag} "${certFile}": ${errorText(error)}`);
+    throw new ConfigError(
+      `--${keyFlag}: "${keyFile}" is not the key of --${certFlag} "${certFile}": ${errorText(error)}`,
+    );
   }
   return { files, cert, key, clientCa };
 }

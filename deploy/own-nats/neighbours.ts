@@ -5,14 +5,12 @@ import { pause, realClock } from '../clock.js';
 import { listenAddressOf } from '../listen.js';
 import { ConfigError } from '../options/config.js';
 import type { Greeting } from './greetings.js';
-import type { Routes } from './routes.js';
+import { type Routes, SILENT_MS } from './routes.js';
 import type { Secrets } from './secrets.js';
 
 const ASK_EVERY_MS = 50;
 /** NATS gives up a dial after one second and a TLS handshake after two. */
 const ROUTE_MS_MAX = 3_000;
-/** A node that greets after this much silence has a new route. */
-const SILENT_MS = 6_000;
 const REMIND_EVERY_MS = 10_000;
 
 interface NeighboursOptions {
@@ -43,9 +41,10 @@ export class Neighbours {
     // A replacement has this node's name, but other URLs.
     if (name === settings.name && urls.join() === settings.peer_urls.join()) return;
     const [before, at_ms] = [this.#heard.get(name), realClock.now_ms()];
+    // A node that greets after a silence has a new route.
     const isNew = at_ms - (before?.at_ms ?? -Infinity) > SILENT_MS;
     this.#heard.set(name, { ...greeting, at_ms });
-    routes.heard(name, urls);
+    routes.heard(name, urls, at_ms);
     if (isNew) routeUp();
     if (secrets.key === null && key?.to === settings.name) {
       try {
@@ -62,17 +61,17 @@ export class Neighbours {
   }
 
   /**
-   * [safety] A founder that lists only itself and has lost its directory draws a key before anybody has dialled it. With
-   * two keys the clusters cannot read each other's claims to the name, and both would answer clients.
+   * [safety] A lone founder that has lost its directory draws a key before anybody has dialled it. With two keys the
+   * clusters cannot read each other's claims to the name, and both would answer clients.
    */
   #compareKeys({ name, urls, key_id, is_alone }: Greeting, isNews: boolean): void {
     const { secrets, routes, logger, fail } = this.options;
     if (key_id === null || secrets.drawn === null || key_id === secrets.drawnId) return;
     if (routes.isAlone && !is_alone) {
       const text =
-        `this node has founded a cluster of its own, but ${name} at ${urls.join()} is in another of the same name, with ` +
-        'another peer key. If this node belongs there, announce it with `member replace`, and start it on an empty ' +
-        'directory with --initial-cluster-state existing; what was written here is not carried over';
+        `this node has founded a cluster of its own, but ${name} at ${urls.join()} is in another of the same name, ` +
+        'with another peer key. If this node belongs there, announce it with `member replace`, and start it on an ' +
+        'empty directory with --initial-cluster-state existing; what was written here is not carried over';
       fail(new ConfigError(text));
     } else if (isNews) logger.warn('a peer has drawn another key', { peer: name, urls });
   }
@@ -92,7 +91,7 @@ export class Neighbours {
     }
   }
 
-  /** [safety] Only the first of the first members draws a key, and only once all others have said that they have none. */
+  /** [safety] Only the first of the first members draws a key, once all others have said that they have none. */
   async untilKeyIsKnown(): Promise<Uint8Array> {
     const { settings, secrets, logger } = this.options;
     const [founder, ...others] = settings.initial_members.toSorted();

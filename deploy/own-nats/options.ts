@@ -25,7 +25,7 @@ export const ownNatsOptions = {
     kind: listOf(urlOf('https?', 'https://0.0.0.0:2380'), limits.client_urls_max),
   },
   'listen-nats-urls': {
-    help: "where NATS clients of other machines reach the node's own server; tls:// uses --cert-file (default: nowhere)",
+    help: "where other machines' NATS clients reach the node's server; tls:// uses --cert-file (default: nowhere)",
     kind: urlOf('nats|tls', 'tls://0.0.0.0:4222'),
   },
   'peer-cert-file': { help: 'certificate for the peer URLs (default: one made from the peer key)', kind: path },
@@ -95,7 +95,7 @@ export function planOwnNats(
   const outside = hasServers ? 'servers' : OUTSIDE_ONLY.find((flag) => values[flag] !== undefined);
   if (outside !== undefined) {
     throw new ConfigError(
-      `--${outside} is for outside NATS servers, and --listen-peer-urls starts one of the node's own: give one of the two`,
+      `--${outside} is for outside NATS servers, and --listen-peer-urls starts the node's own: give one of the two`,
     );
   }
   if (values['peer-key-file'] === undefined && !values['auto-peer-key']) {
@@ -107,7 +107,7 @@ export function planOwnNats(
   for (const url of [...advertised, ...[...(values['initial-cluster']?.values() ?? [])].flat()]) requireRoutable(url);
   // A NATS server has one listener for routes.
   const addresses = urls.map(listenAddressOf);
-  const routes = addresses.find(({ host }) => !isLoopback(host)) ?? (addresses[0] as ListenAddress);
+  const routes = addresses.find(({ host }) => !isLoopback(host)) ?? listenAddressOf(urls[0] ?? '');
   return { routes, clients: clientListener(values), advertised, routeTls: routeTls(values) };
 }
 
@@ -129,13 +129,13 @@ function requireRoutable(url: string): void {
 function routeTls(values: ServeValues): TlsFiles | null {
   const [cert_file, key_file, ca_file] = PEER_TLS_FLAGS.map((flag) => values[flag]);
   if (cert_file !== undefined && key_file !== undefined && ca_file !== undefined) {
- readTlsFiles({ certFile: cert_file, keyFile: key_file, caFile: ca_file }, PEER_TLS_FLAGS);
+    readTlsFiles({ certFile: cert_file, keyFile: key_file, caFile: ca_file }, PEER_TLS_FLAGS);
     return { cert_file, key_file, ca_file };
-}
+  }
   const missing = PEER_TLS_FLAGS.filter((flag) => values[flag] === undefined);
   if (missing.length === PEER_TLS_FLAGS.length) return null;
   throw new ConfigError(
-    `--${missing.join(' and --')} must be given too: members verify each other both ways, with a certificate, its key and the CA`,
+    `--${missing.join(' and --')} must be given too: members verify each other with a certificate, its key and the CA`,
   );
 }
 
@@ -145,7 +145,7 @@ function clientListener(values: ServeValues): OwnNatsPlan['clients'] {
   const address = listenAddressOf(url.replace(/^\w+/, 'http'));
   if (/^tls/i.test(url)) {
     if (cert_file === undefined || key_file === undefined) {
-    throw new ConfigError(`--listen-nats-urls: ${url} needs --cert-file and --key-file`);
+      throw new ConfigError(`--listen-nats-urls: ${url} needs --cert-file and --key-file`);
     }
     readTlsFiles({ certFile: cert_file, keyFile: key_file, caFile: undefined });
     return { ...address, tls: { cert_file, key_file } };

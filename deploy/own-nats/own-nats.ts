@@ -109,7 +109,7 @@ export async function startOwnNats(setup: OwnNatsSetup): Promise<OwnNats> {
   };
 }
 
-/** [safety] Only the holder of the lock may take a running server for one that was left behind. It holds it for good. */
+/** [safety] Only the lock's holder may take a running server for one that was left behind. It never releases it. */
 async function takeOver(files: OwnNatsFiles): Promise<void> {
   await new SocketLock(files.directory).acquire().catch((error: unknown) => {
     throw new ConfigError(`--data-dir: ${errorText(error)}`);
@@ -165,7 +165,13 @@ function configWriter(files: OwnNatsFiles, config: ServerConfig, secrets: Secret
     const text = serverConfig(config, password, routes.urls());
     if (text === written) return false;
     const { cluster_name } = config;
-    const client: ClientAccess = { url: localUrl(config), cluster_name, user: 'app', password, inbox_prefix: APP_INBOX };
+    const client: ClientAccess = {
+      url: localUrl(config),
+      cluster_name,
+      user: 'app',
+      password,
+      inbox_prefix: APP_INBOX,
+    };
     writePrivate(files.config, text);
     writePrivate(files.client, `${JSON.stringify(client, null, 2)}\n`);
     written = text;

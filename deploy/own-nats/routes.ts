@@ -9,11 +9,15 @@ import { isRoutable } from './options.js';
 
 type UrlsByName = ReadonlyMap<string, readonly string[]>;
 
+/** A node has missed three greetings. */
+export const SILENT_MS = 6_000;
+
 export class Routes {
   /** What the flags, the last run and the other nodes themselves have said. */
   readonly #known: Map<string, readonly string[]>;
   /** The other members, and whether they are current: a node that joins first sees lists that do not have it. */
   #members: { readonly others: readonly Member[]; readonly isCurrent: boolean } = { others: [], isCurrent: false };
+  readonly #told_ms = new Map<string, number>();
   #saved = '';
 
   constructor(
@@ -28,9 +32,15 @@ export class Routes {
     }
   }
 
-  /** A node has told its own URLs, which replace what was known under its name. */
-  heard(name: string, urls: readonly string[]): void {
-    this.#known.set(name, urls);
+  /**
+   * A node has told its own URLs. They replace what was known under its name, unless that was told lately too: a member
+   * and its successor run side by side, and neither may lose its route.
+   */
+  heard(name: string, urls: readonly string[], now_ms: number): void {
+    for (const [url, at_ms] of this.#told_ms) if (now_ms - at_ms > SILENT_MS) this.#told_ms.delete(url);
+    for (const url of urls) this.#told_ms.set(url, now_ms);
+    const kept = (this.#known.get(name) ?? []).filter((url) => this.#told_ms.has(url));
+    this.#known.set(name, [...new Set([...kept, ...urls])]);
   }
 
   membersChanged(members: readonly Member[], self: Member['id']): void {

@@ -34,7 +34,10 @@ function users({ cluster_name: cluster, node_password }: ServerConfig, app_passw
   users: [
     {
       user: "node", password: ${quoted(node_password)}
-      permissions: { publish: ${listed([...shared, '$SRV.INFO.quorate', '_INBOX.>'])}, subscribe: ${listed([...shared, '$SRV.>'])} }
+      permissions: {
+        publish: ${listed([...shared, '$SRV.INFO.quorate', '_INBOX.>'])}
+        subscribe: ${listed([...shared, '$SRV.>'])}
+      }
     }
     {
       user: "app", password: ${quoted(app_password)}

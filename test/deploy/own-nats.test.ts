@@ -90,7 +90,11 @@ test("a drawn key is random and kept, and the operator's is never handed on", ()
   }
 });
 
-const member = (id: number, name: string, ...peer_urls: string[]) => ({ id: BigInt(id), name, peer_urls }) as Member;
+const member = (id: number, name: string, ...peer_urls: string[]) => ({
+  id: BigInt(id) as Member['id'],
+  name,
+  peer_urls,
+});
 const self = member(1, 'n1', 'https://a:1');
 const routesIn = (path: string, initial: Record<string, string[]> = {}) =>
   new Routes(path, { name: 'n1', urls: ['https://a:1'] }, new Map(Object.entries(initial)));
@@ -104,11 +108,22 @@ test('routes follow the members, announced ones too, and are there at the next s
   assert.deepEqual(routes.urls(), ['https://b:1', 'https://c:1']);
 
   routes.membersChanged([self, member(3, 'n3', 'https://c:1'), member(4, '', 'https://d:1', 'unix://d:1')], self.id);
-  routes.heard('n3', ['https://moved:1', 'https://"quote:1']);
-  routes.heard('stranger', ['https://e:1']);
+  routes.heard('n3', ['https://moved:1', 'https://"quote:1'], 0);
+  routes.heard('stranger', ['https://e:1'], 0);
   const expected = ['https://c:1', 'https://moved:1', 'https://d:1'];
   assert.deepEqual(routes.urls(), expected);
   assert.deepEqual(routesIn(path).urls(), expected);
+});
+
+test('a member and its successor both keep their routes, until one falls silent', () => {
+  const routes = routesIn(file());
+  routes.membersChanged([self, member(2, 'n2')], self.id);
+  const after = (url: string, now_ms: number) => (routes.heard('n2', [url], now_ms), routes.urls());
+  const [old, next] = ['https://old:1', 'https://next:1'];
+  assert.deepEqual(after(old, 0), [old]);
+  assert.deepEqual(after(next, 1_000), [old, next]);
+  assert.deepEqual(after(old, 2_000), [old, next]);
+  assert.deepEqual(after(next, 9_000), [next]);
 });
 
 test('the flags admit a node only until the members are known', () => {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { exitCodes } from '../../../../deploy/exit-codes.js';
-import { isRunning, listOf, type OwnNode, OwnNodes, startAll } from '../../support/own-nats-nodes.js';
+import { isRunning, listOf, type OwnNode, OwnNodes, startAll } from './nodes.js';
 
 const drawing = { 'peer-key-file': undefined, 'auto-peer-key': 'true' };
 const existing = { 'initial-cluster-state': 'existing' };

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { exitCodes } from '../../../../deploy/exit-codes.js';
 import { leaderOf } from '../../support/cluster.js';
 import { assertKept, assertSameState, startLoad } from '../../support/load.js';
-import { isRunning, type OwnNode, OwnNodes, startAll, until } from '../../support/own-nats-nodes.js';
+import { isRunning, type OwnNode, OwnNodes, startAll, until } from './nodes.js';
 
 const killServer = (node: OwnNode, signal: NodeJS.Signals): void => void process.kill(node.serverPid(), signal);
 

@@ -7,7 +7,7 @@ import { exitCodes } from '../../../../deploy/exit-codes.js';
 import { program } from '../../../../deploy/up/node-process.js';
 import { hex16 } from '../../../../machines/common/base/bytes.js';
 import { assertSameState } from '../../support/load.js';
-import { isRunning, listOf, type OwnNode, OwnNodes, startAll, until } from '../../support/own-nats-nodes.js';
+import { isRunning, listOf, type OwnNode, OwnNodes, startAll, until } from './nodes.js';
 
 const dials = (node: OwnNode, url: string): boolean => node.config().includes(url.replace('https', 'nats-route'));
 
@@ -47,8 +47,7 @@ test('members join, move, are replaced and removed, and find each other without 
     await startAll(next);
     assert.equal(await n3.exitCode(), exitCodes.removed);
     await assertSameState(client, ['n2', 'n3']);
-    await until('n2 dials the successor alone', () => n2.config().match(/nats-route/g)?.length === 1);
-    assert.ok(dials(n2, next.url));
+    await until('n2 dials the successor', () => dials(n2, next.url));
     for (const { output } of [n1, n2, n3, next]) assert.doesNotMatch(output, /another key|handshake/);
   });
 });
@@ -61,10 +60,7 @@ test('a new cluster is forced only once the old one is gone, and a backup is res
   const client = await nodes.connect(n1);
   const { header } = await client.kv.put('key', 'value');
   const backup = join(nodes.directory, 'backup.db');
-  const { url, user, password, inbox_prefix } = n1.access();
-  const env = { ...process.env, QUORATE_NATS_PASSWORD: password };
-  const access = [`--servers=${url}`, `--nats-user=${user}`, `--inbox-prefix=${inbox_prefix}`];
-  execFileSync(process.execPath, [`${program}ctl`, ...access, 'snapshot', 'save', backup], { env, stdio: 'pipe' });
+  execFileSync(process.execPath, [`${program}ctl`, `--data-dir=${n1.directory}`, 'snapshot', 'save', backup]);
   await until('n1 knows the address of n2', () => dials(n1, n2.url));
   await n1.stop('SIGKILL');
 
@@ -79,7 +75,9 @@ test('a new cluster is forced only once the old one is gone, and a backup is res
 
   // A node that has waited for a key in vain leaves the files of its server behind, and no others.
   const restored = await nodes.add('n3', { 'peer-key-file': undefined, 'auto-peer-key': 'true' });
-  await restored.launch({ 'initial-cluster-state': 'existing', 'initial-cluster': listOf(n1) }).logged(/a peer cannot be reached/);
+  await restored
+    .launch({ 'initial-cluster-state': 'existing', 'initial-cluster': listOf(n1) })
+    .logged(/a peer cannot be reached/);
   await restored.stop();
   execFileSync(process.execPath, [program, 'restore', backup, '--name=n3', `--data-dir=${restored.directory}`]);
   await startAll(restored);

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { connect as connectNats } from 'nats';
 import { commandLineOf } from '../../../../deploy/process-control.js';
 import { type Authority, newAuthority } from '../../../access/certificates.js';
-import { listOf, OwnNodes, startAll, until } from '../../support/own-nats-nodes.js';
+import { listOf, OwnNodes, startAll, until } from './nodes.js';
 
 const ANOTHER_KEY = /a peer has another key.*127\.0\.0\.1:\d+.*the same peer key/;
 

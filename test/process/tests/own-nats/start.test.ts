@@ -8,11 +8,11 @@ import { exitCodes } from '../../../../deploy/exit-codes.js';
 import { findNatsServer } from '../../../../deploy/nats-program.js';
 import { endChild, hasEnded } from '../../../../deploy/process-control.js';
 import { greets } from '../../../../deploy/up/nats-server.js';
-import { isRunning, OwnNodes, startAll, until } from '../../support/own-nats-nodes.js';
+import { isRunning, OwnNodes, startAll, until } from './nodes.js';
 
 const { path: nats } = findNatsServer();
 
-test('a running node keeps its directory and port, is not ready without its server, and ends if none starts', async (t) => {
+test('a node keeps its directory and port, is not ready without its server, and ends if none starts', async (t) => {
   const nodes = new OwnNodes(t);
   const broken = `${nodes.directory}/broken`;
   const script = `#!/bin/sh\n[ -e '${broken}' ] && { echo 'out of order' >&2; exit 7; }\nexec '${nats}' "$@"\n`;

@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { test } from 'node:test';
 import { leaderOf } from '../../support/cluster.js';
 import { assertSameState } from '../../support/load.js';
-import { type OwnNode, OwnNodes, startAll } from '../../support/own-nats-nodes.js';
+import { type OwnNode, OwnNodes, startAll } from './nodes.js';
 
 function run(line: string, prefix: readonly string[] = []): void {
   const [command = '', ...words] = [...prefix, ...line.split(' ')];

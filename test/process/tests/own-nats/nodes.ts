@@ -5,14 +5,14 @@ import { once } from 'node:events';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { type Client, connect, type ConnectOptions } from '../../../client/index.js';
-import { pause } from '../../../deploy/clock.js';
-import { type ClientAccess, filesIn, type OwnNatsFiles } from '../../../deploy/own-nats/files.js';
-import { commandLineOf, hasEnded } from '../../../deploy/process-control.js';
-import { freePorts } from '../../../deploy/up/nats-server.js';
-import { program } from '../../../deploy/up/node-process.js';
-import { makeRealDirectory } from './real-directory.js';
-import { shortLivedFlags } from './with-cluster.js';
+import { type Client, connect, type ConnectOptions } from '../../../../client/index.js';
+import { pause } from '../../../../deploy/clock.js';
+import { type ClientAccess, filesIn, type OwnNatsFiles } from '../../../../deploy/own-nats/files.js';
+import { commandLineOf, hasEnded } from '../../../../deploy/process-control.js';
+import { freePorts } from '../../../../deploy/up/nats-server.js';
+import { program } from '../../../../deploy/up/node-process.js';
+import { makeRealDirectory } from '../../support/real-directory.js';
+import { shortLivedFlags } from '../../support/with-cluster.js';
 
 /** `undefined` leaves a flag out. */
 export type Flags = Record<string, string | undefined>;
@@ -49,7 +49,13 @@ export class OwnNode {
   }
 
   launch(more: Flags = {}): this {
-    const flags: Flags = { name: this.name, 'log-format': 'console', 'data-dir': this.directory, ...this.flags, ...more };
+    const flags: Flags = {
+      name: this.name,
+      'log-format': 'console',
+      'data-dir': this.directory,
+      ...this.flags,
+      ...more,
+    };
     const args = Object.entries(flags).flatMap(([flag, text]) => (text === undefined ? [] : `--${flag}=${text}`));
     const [command = '', ...words] = [...this.prefix, process.execPath, ...shortLivedFlags, program, 'serve', ...args];
     // The channel ends the node when the test's process is gone.
