@@ -114,7 +114,7 @@ export function keepTlsCurrent(first: ListenerTls, renew: (tls: TlsOptions) => v
 }
 
 /** Returns a function that calls `renew` if the files have changed, or an authority has become valid or expired. */
-export function followTlsFiles(first: ListenerTls, renew: (tls: TlsOptions) => void, logger: Logger) {
+function followTlsFiles(first: ListenerTls, renew: (tls: TlsOptions) => void, logger: Logger) {
   const readChanged = changeReader(first.files, logger);
   let tls = first;
   let dates = authorityDates(tls);

@@ -4,7 +4,8 @@ import { etcdFlags, type Fate } from './flags.js';
 
 /** Tools search this for `version: X`, so only etcd's is worded that way. */
 export const versionText = (): string =>
-  `etcd Version: ${etcdVersion}\nQuorate ${version} on Node.js ${process.versions.node}, ${process.platform}/${process.arch}\n`;
+  `etcd Version: ${etcdVersion}\n` +
+  `Quorate ${version} on Node.js ${process.versions.node}, ${process.platform}/${process.arch}\n`;
 
 function describe(fate: Fate): string {
   if (fate.is === 'passed') return `see --${fate.to} in \`quorate serve --help\``;

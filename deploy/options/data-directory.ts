@@ -26,11 +26,13 @@ export function refuseEtcdDirectory(directory: string, { name, cluster_name, ini
   const [here, aside] = [quoted(directory), quoted(`${directory}.old`)];
   const members = initial_members.length > 0 ? initial_members.join() : 'ALL,MEMBERS';
   throw new ConfigError(
-    `--data-dir: ${JSON.stringify(directory)} holds the data of an etcd (member/). To move it, stop all etcd members and run:\n` +
+    `--data-dir: ${JSON.stringify(directory)} holds the data of an etcd (member/). ` +
+      `To move it, stop all etcd members and run:\n` +
       `  mv ${here} ${aside}\n` +
       `  quorate restore ${aside}/member/snap/db --skip-hash-check --bump-revision 0 --name ${name} ` +
       `--initial-members ${members} --cluster-name ${cluster_name} --data-dir ${here}\n` +
-      "Then start this node again. Several members must all restore one file, the last leader's (docs/moving-from-etcd.md)",
+      "Then start this node again. Several members must all restore one file, the last leader's " +
+      '(docs/moving-from-etcd.md)',
   );
 }
 

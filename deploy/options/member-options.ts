@@ -13,7 +13,9 @@ const peerUrl: Kind<string> = {
 
 /** etcd's form. A name stands once for each of its URLs. */
 const namedUrls: Kind<ReadonlyMap<string, readonly string[]>> = {
-  takes: `up to ${limits.members_max} members such as n1=https://a:2380,n2=https://b:2380; a name is ${memberName.takes}`,
+  takes:
+    `up to ${limits.members_max} members such as n1=https://a:2380,n2=https://b:2380; ` +
+    `a name is ${memberName.takes}`,
   secret: (text) => text.includes('@'),
   read: (text) => {
     const members = new Map<string, readonly string[]>();
@@ -33,7 +35,7 @@ const namedUrls: Kind<ReadonlyMap<string, readonly string[]>> = {
 
 export const memberOptions = {
   'initial-cluster': {
-    help: 'the founding members with their peer URLs, in place of --initial-members; for a node that joins, running ones',
+    help: 'the founding members with their peer URLs, in place of --initial-members; to join, running ones',
     kind: namedUrls,
   },
   'initial-members': {
@@ -51,7 +53,9 @@ export const memberOptions = {
     preset: 'new',
   },
   'initial-advertise-peer-urls': {
-    help: 'peer URLs that this node is listed with, or was announced with by `member add` (default: its own in --initial-cluster)',
+    help:
+      'peer URLs that this node is listed with, or was announced with by `member add` ' +
+      '(default: its own in --initial-cluster)',
     kind: listOf(peerUrl, limits.client_urls_max),
   },
 } satisfies Options;
@@ -70,8 +74,8 @@ export function firstMembers(name: string, values: Values<typeof memberOptions>)
   if (members.includes(name)) return members;
   if (values.join) return [];
   throw new ConfigError(
-    `--initial-${listed ? 'cluster' : 'members'}: ${JSON.stringify(members.join(','))} does not name this node: it takes all first members, ` +
-      `${name} among them`,
+    `--initial-${listed ? 'cluster' : 'members'}: ${JSON.stringify(members.join(','))} ` +
+      `does not name this node: it takes all first members, ${name} among them`,
   );
 }
 

@@ -144,7 +144,9 @@ export const serveOptions = {
   'data-dir': { help: 'data directory of this node (default: NAME.quorate)', kind: path },
   'peer-key-file': { help: 'file with the secret that members share', kind: path },
   'listen-metrics-urls': {
-    help: 'URLs at which to serve /metrics, /health, /livez, /readyz and /version; https:// uses --cert-file (default: none)',
+    help:
+      'URLs at which to serve /metrics, /health, /livez, /readyz and /version; ' +
+      'https:// uses --cert-file (default: none)',
     kind: listOf(nodeUrl(listenUrl), 32),
   },
   'log-outputs': { help: 'where to log: stderr, stdout or files (default: stderr)', kind: listOf(path, 8) },

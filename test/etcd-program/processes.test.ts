@@ -120,7 +120,7 @@ test('kubeadm, with TLS also on a socket and for metrics, a free port, and a log
   await node.stop();
 });
 
-test("Patroni's variables give a cluster of three, and --force-new-cluster one of a survivor", async () => {
+test("Patroni's variables give a cluster of three, a survivor can force a new one, and another join it", async () => {
   const places = [await newPlace(), await newPlace(), await newPlace()] as const;
   const nodes = places.map((place, index) => launch(place, users.patroni(places, index)));
   await Promise.all(nodes.map(({ ready }) => ready));
@@ -136,7 +136,16 @@ test("Patroni's variables give a cluster of three, and --force-new-cluster one o
   await survivor.ready;
   await hasKey(first);
   assert.equal((await members(first)).length, 1);
-  await survivor.stop();
+
+  // As `member add` prints them, the variables of a new member have no token.
+  const added = await newPlace();
+  await call(first, '/v3/cluster/member/add', { peerURLs: [`http://127.0.0.1:${added.peer}`] });
+  const start = users.patroni([places[0], added], 1);
+  const joining = { ...start.variables, ETCD_INITIAL_CLUSTER_STATE: 'existing', ETCD_INITIAL_CLUSTER_TOKEN: '' };
+  const joiner = launch(added, { ...start, variables: joining });
+  await joiner.ready;
+  await hasKey(at(added.client));
+  await Promise.all([survivor.stop(), joiner.stop()]);
 });
 
 test("etcd's data directory is refused, with commands that move it", { skip: whatIsMissing() }, async () => {
