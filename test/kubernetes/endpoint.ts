@@ -1,0 +1,48 @@
+/** JSON over HTTPS with a client certificate, as the API server and the store both take it. */
+import { once } from 'node:events';
+import type { IncomingMessage } from 'node:http';
+import { Agent, request } from 'node:https';
+import { createInterface } from 'node:readline';
+import { text } from 'node:stream/consumers';
+
+export interface Credentials {
+  readonly ca: Buffer;
+  readonly cert: Buffer;
+  readonly key: Buffer;
+}
+
+const answer_max_ms = 60_000;
+
+export class Endpoint {
+  private readonly agent: Agent;
+
+  constructor(
+    readonly url: string,
+    credentials: Credentials,
+  ) {
+    this.agent = new Agent({ ...credentials, keepAlive: true });
+  }
+
+  async call<T>(method: string, path: string, body?: object): Promise<T> {
+    return JSON.parse(await text(await this.open(method, path, body))) as T;
+  }
+
+  async read(path: string): Promise<string> {
+    return text(await this.open('GET', path));
+  }
+
+  async *lines<T>(path: string): AsyncGenerator<T> {
+    for await (const line of createInterface({ input: await this.open('GET', path) })) yield JSON.parse(line) as T;
+  }
+
+  private async open(method: string, path: string, body?: object): Promise<IncomingMessage> {
+    const headers = { 'content-type': method === 'PATCH' ? 'application/merge-patch+json' : 'application/json' };
+    const sent = request(this.url + path, { method, headers, agent: this.agent }).end(body && JSON.stringify(body));
+    const timer = setTimeout(() => sent.destroy(new Error(`${method} ${path}: no answer`)), answer_max_ms);
+    const [response] = (await once(sent, 'response').finally(() => clearTimeout(timer))) as [IncomingMessage];
+    // Later errors reach the reader of the response.
+    sent.on('error', () => undefined);
+    if ((response.statusCode ?? 0) < 300) return response;
+    throw new Error(`${method} ${path}: ${response.statusCode} ${(await text(response)).slice(0, 300)}`);
+  }
+}
