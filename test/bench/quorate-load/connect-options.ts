@@ -7,5 +7,11 @@ export function connectOptions({ servers, cluster_name, user, access_file }: Tar
   const options = { servers, clusterName: cluster_name, timeoutMs: 30_000, ...user };
   if (access_file === undefined) return options;
   const access = readJson(access_file) as ClientAccess;
-  return { ...options, servers: access.url, natsUser: access.user, password: access.password };
+  return {
+    ...options,
+    servers: access.url,
+    user: access.user,
+    password: access.password,
+    inboxPrefix: access.inbox_prefix,
+  };
 }
