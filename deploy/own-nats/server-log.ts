@@ -42,8 +42,8 @@ export function serverLog(logger: Logger, clock: Clock): ServerLog {
       const said = /\[(?:WRN|ERR|FTL)\] (.*)/.exec(line)?.[1] ?? '';
       const complaint = complaintOf(said);
       complaints.tick();
-      // Ports and connection ids differ at each attempt.
-      const kind = said.replace(/:\d+/g, '');
+      // Ports, connection ids and the count differ at each attempt.
+      const kind = said.replace(/:\d+|attempt \d+/g, '');
       if (complaint !== null && (complaint[0] !== REFUSED || isRefusedAgain(kind))) complaints.note(kind, complaint);
     },
   };

@@ -69,8 +69,8 @@ export class OwnNode {
 
   async logged(wanted: RegExp): Promise<void> {
     const isOver = (): boolean => this.#child?.stderr?.closed === true && this.#child.stdout?.closed === true;
-    await until(`${this.name} logs ${String(wanted)}`, () => wanted.test(this.output) || isOver());
-    assert.match(this.output, wanted);
+    await until('', () => wanted.test(this.output) || isOver()).catch(() => undefined);
+    assert.ok(wanted.test(this.output), `${this.name} did not log ${String(wanted)}:\n${this.output.slice(-4_000)}`);
   }
 
   ready = (): Promise<void> => this.logged(/^ready: /m);
@@ -103,7 +103,6 @@ export class OwnNodes {
     t.after(async () => {
       await Promise.all(this.#clients.map((client) => client.close()));
       await Promise.all(this.#nodes.map((node) => node.stop('SIGKILL')));
-      if (!(t as { passed?: boolean }).passed) for (const { output } of this.#nodes) t.diagnostic(output.slice(-3_000));
       rmSync(this.directory, { recursive: true, force: true });
     });
   }

@@ -12,7 +12,7 @@ const ANOTHER_KEY = /a peer has another key.*127\.0\.0\.1:\d+.*the same peer key
 
 test('with a peer key', async (t) => {
   const nodes = new OwnNodes(t);
-  const n1 = await nodes.add('n1', { 'listen-nats-urls': undefined, 'event-feed': 'true' });
+  const n1 = await nodes.add('n1', { 'listen-nats-urls': undefined, 'event-feed': 'true', 'bcrypt-cost': '4' });
   await startAll(n1);
   const { url: servers, user, password: pass, inbox_prefix: inboxPrefix } = n1.access();
   const client = await nodes.connect(n1);
