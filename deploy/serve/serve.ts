@@ -79,10 +79,10 @@ export async function serve(given: Given, compose: typeof composeNode = composeN
   }
 }
 
-/** The etcd API refuses a certificate that none of its URLs needs, but the node's own NATS server may need it. */
+/** A certificate that no https:// URL needs is refused, but the node's own NATS server may need it. */
 function withoutNatsCertificate(values: ServeValues): ServeValues {
-  const isForApi = values['listen-client-urls']?.some((url) => url.startsWith('https:'));
-  if (isForApi || !/^tls/i.test(values['listen-nats-urls'] ?? '')) return values;
+  const urls = [...(values['listen-client-urls'] ?? []), ...(values['listen-metrics-urls'] ?? [])];
+  if (urls.some((url) => url.startsWith('https:')) || !/^tls/i.test(values['listen-nats-urls'] ?? '')) return values;
   return { ...values, 'cert-file': undefined, 'key-file': undefined };
 }
 
@@ -102,7 +102,7 @@ async function runNode(
   const urls = values['listen-metrics-urls'];
   // Loaded only if pages are served: it would slow every start.
   const monitor = urls === undefined && apiListeners === null ? null : await import('../metrics/monitor.js');
-  const listener = await listen(urls ?? [], metricsTls(values, apiListeners), logger);
+  const listener = await listen(urls ?? [], metricsTls(withoutNatsCertificate(values), apiListeners), logger);
   const api = apiListeners === null ? null : await openNodeEtcdApi(apiListeners, access, settings, logger);
   const node = startNode(ports, { ...settings, client_urls: values['advertise-client-urls'] ?? api?.urls ?? [] });
   own?.follow(node);

@@ -46,10 +46,9 @@ test('three hosts', async (t) => {
     const server = far.serverPid();
     run(`ip link set dev ${far.name} nomaster`);
     await client.kv.put('during', 'the partition');
-    // Until NATS has given the routes up, so that they must be dialled again.
-    await far.logged(/a peer cannot be reached.*(timeout|no route)/);
+    await far.logged(/nothing heard from a quorum/);
     run(`ip link set dev ${far.name} master hub`);
-    await assertSameState(client, names).catch(() => assertSameState(client, names));
+    await assertSameState(client, names);
     assert.equal(far.serverPid(), server);
   });
 
