@@ -16,6 +16,8 @@ import type { List } from './watch.js';
 import { Writer } from './writer.js';
 
 const controllers = ['kube-controller-manager', 'kube-scheduler'];
+/** A controller ends itself if it cannot renew its lease within 10 s. */
+const longLeases = { 'leader-elect-lease-duration': '90s', 'leader-elect-renew-deadline': '60s' };
 
 function adminOf(folder: string): Endpoint {
   const { clusters, users } = parse(readFileSync(join(folder, 'super-admin.conf'), 'utf8')) as {
@@ -119,7 +121,7 @@ function printCosts(meter: Meter, metrics: string, writers: readonly Writer[], g
   for (const [name, value] of Object.entries(figures)) process.stdout.write(`${name.padEnd(40)}${value}\n`);
 }
 
-export async function runControlPlane(directory: string): Promise<void> {
+export async function runControlPlane(directory: string, isBusy: boolean): Promise<void> {
   report(`kubeadm ${runKubeadm(directory)} has written certificates and static pods`);
   const meter = new Meter();
   const members = hosts.map((host) => new Member(directory, host, meter, hosts[0] ?? host));
@@ -140,7 +142,7 @@ export async function runControlPlane(directory: string): Promise<void> {
   report('the API server is ready');
   for (const name of controllers) {
     const paths = name === 'kube-scheduler' ? {} : { 'flex-volume-plugin-dir': join(folder, 'plugins') };
-    start(directory, name, commandOf(folder, name, paths));
+    start(directory, name, commandOf(folder, name, { ...paths, ...(isBusy ? longLeases : {}) }));
   }
 
   const pods = new Pods(api);

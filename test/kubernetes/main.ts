@@ -57,11 +57,12 @@ function buildController(): string {
   return program;
 }
 
-const { store, only } = new Command('npm run test:kubernetes --')
+const { store, only, busy } = new Command('npm run test:kubernetes --')
   .addOption(new Option('--store <name>', 'etcd is the one on PATH').choices(['quorate', 'etcd']).default('quorate'))
   .addOption(new Option('--only <part>', 'run one part').choices(['envtest', 'kubeadm']))
+  .option('--busy', 'give the controllers longer leases, for a machine that has other work')
   .parse()
-  .opts<{ store: string; only?: string }>();
+  .opts<{ store: string; only?: string; busy?: true }>();
 
 const unshare = ['--map-root-user', '--net', '--pid', '--mount-proc', '--kill-child'];
 const network = [
@@ -83,7 +84,7 @@ mkdirSync(join(directory, 'bin'));
 symlinkSync(etcd, join(directory, 'bin', 'etcd'));
 for (const name of kubernetesPrograms) symlinkSync(join(kubernetes, name), join(directory, 'bin', name));
 
-const run: Run = { directory, controller, withKubeadm: only !== 'envtest' };
+const run: Run = { directory, controller, withKubeadm: only !== 'envtest', isBusy: busy === true };
 const steps = [process.execPath, fileURLToPath(new URL('steps.js', import.meta.url)), JSON.stringify(run)];
 // The shell stays as process 1, which collects orphans: Node.js would leave them as zombies.
 const child = spawn('unshare', [...unshare, 'sh', '-c', `${network} && "$@"; exit $?`, 'sh', ...steps], {

@@ -14,6 +14,7 @@ export interface Run {
   /** The compiled test of `envtest/`, unless that part is left out. */
   readonly controller: string | undefined;
   readonly withKubeadm: boolean;
+  readonly isBusy: boolean;
 }
 
 const wait_max_ms = 120_000;

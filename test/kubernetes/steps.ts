@@ -23,8 +23,8 @@ function runEnvtest(directory: string, controller: string): void {
   report("envtest has passed the controller's test, and left no process");
 }
 
-const { directory, controller, withKubeadm } = JSON.parse(process.argv[2] ?? '') as Run;
+const { directory, controller, withKubeadm, isBusy } = JSON.parse(process.argv[2] ?? '') as Run;
 if (controller !== undefined) runEnvtest(directory, controller);
-if (withKubeadm) await runControlPlane(directory);
+if (withKubeadm) await runControlPlane(directory, isBusy);
 // The control plane ends with its namespace.
 process.exit(0);
