@@ -26,7 +26,8 @@ function accessIn(directory: string): ClientAccess {
     if (code === 'EACCES') throw badArguments(`--data-dir: ${file} cannot be read: run quoratectl as the node's user`);
     if (code !== undefined) {
       throw badArguments(
-        `--data-dir: ${errorText(error)}. It takes the directory of a node with --listen-peer-urls; for others give --servers`,
+        `--data-dir: ${errorText(error)}. It takes the directory of a node with --listen-peer-urls; for others ` +
+          `give --servers`,
       );
     }
   }

@@ -84,7 +84,8 @@ const outputOf = (globals: Globals, ownNats: boolean): Output<MemberAddResponse>
     changeLine(response.member.id, changeOf(response.member), response),
     '',
     ownNats
-      ? "Start it on an empty data directory, with the other members' peer key, and their peer certificate flags if they have any:"
+      ? "Start it on an empty data directory, with the other members' peer key, and their peer certificate " +
+        'flags if they have any:'
       : "Start it on an empty data directory, adding the other members' --peer-key-file and NATS credentials:",
     startCommand(response, globals, ownNats),
   ],
