@@ -54,7 +54,7 @@ const faults: Record<string, (node: OwnNode, others: () => Promise<void>) => Pro
 
 test('each fault hits the leader of the moment', async (t) => {
   const nodes = new OwnNodes(t);
-  const three = await nodes.three({ 'election-timeout': '500', 'heartbeat-interval': '50' });
+  const three = await nodes.three();
   const names = three.map(({ name }) => name);
   await startAll(...three);
   const client = await nodes.connect(three[0], { servers: three.map((node) => node.access().url) });
