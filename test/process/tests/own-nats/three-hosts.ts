@@ -8,6 +8,10 @@ import { leaderOf } from '../../support/cluster.js';
 import { assertSameState } from '../../support/load.js';
 import { type OwnNode, OwnNodes, startAll } from './nodes.js';
 
+// Ends with the test that started it, and its nodes end with it.
+process.stdin.on('end', () => process.exit(1)).resume();
+process.stdin.unref();
+
 function run(line: string, prefix: readonly string[] = []): void {
   const [command = '', ...words] = [...prefix, ...line.split(' ')];
   execFileSync(command, words);
