@@ -1,6 +1,6 @@
 /** Builds the NATS server with Go: the release that go.mod names, from sources that must match go.sum. */
 import { spawnSync } from 'node:child_process';
-import { readFileSync, readdirSync } from 'node:fs';
+import { existsSync, readFileSync, readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -29,14 +29,14 @@ export function licences(platform) {
   const format = '{{with .Module}}{{.Path}} {{.Version}}\t{{.Dir}}{{end}}';
   const modules = new Set(go(['list', '-mod=readonly', '-deps', '-f', format, server], platform).split('\n'));
   const [version, goRoot] = go(['env', 'GOVERSION', 'GOROOT']).split('\n');
-  // The server comes last in Go's list. Homebrew and Debian keep Go's licence outside its root.
-  const parts = [...modules].reverse().map((line) => line.split('\t'));
+  const parts = [...modules].sort().map((line) => line.split('\t'));
+  // Homebrew and Debian keep Go's licence outside its root.
   const goFolders = [goRoot, dirname(goRoot), `/usr/share/doc/golang-${/\d+\.\d+/.exec(version)}-go`];
   return [...parts, [version, ...goFolders]].map(([name, ...folders]) => licenceOf(name, folders)).join('\n');
 }
 
 function licenceOf(name, folders) {
-  for (const folder of folders) {
+  for (const folder of folders.filter(existsSync)) {
     const files = readdirSync(folder).filter((file) => /^(licen[cs]e|copying|copyright|notice|patents)/i.test(file));
     const texts = files.map((file) => readFileSync(join(folder, file), 'utf8'));
     if (texts.length > 0) return [`======== ${name} ========\n`, ...texts].join('\n');
