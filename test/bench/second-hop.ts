@@ -102,6 +102,7 @@ async function compare(system: System, layouts: readonly Layout[], each: Case, o
     for (const { layout, turns } of round % 2 === 0 ? sides : [...sides].reverse()) {
       const measured = await perform(system, { target: await layout.targetOf(system) }, task);
       if (measured.errors > 0) throw new Error(`${measured.errors} calls failed`);
+      if (measured.count === 0) throw new Error('no call was answered in time');
       turns.push(measured);
     }
   }
