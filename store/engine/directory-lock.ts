@@ -33,6 +33,9 @@ interface Held {
   readonly directory: Shortened;
 }
 
+/** A holder may drop its lock without releasing it, and the garbage collector would then close the directory. */
+const heldLocks = new Set<SocketLock>();
+
 export class SocketLock implements DirectoryLock {
   #held: Held | null = null;
 
@@ -44,6 +47,7 @@ export class SocketLock implements DirectoryLock {
     const own = `${PREFIX}${randomUUID()}`;
     try {
       this.#held = { server: await listen(join(directory.path, own)), directory };
+      heldLocks.add(this);
     } catch (error) {
       await directory.close();
       throw new DirectoryError(`${this.directory}: cannot make the lock's socket: ${String(error)}`, { cause: error });
@@ -64,6 +68,7 @@ export class SocketLock implements DirectoryLock {
   async release(): Promise<void> {
     const held = this.#held;
     this.#held = null;
+    heldLocks.delete(this);
     if (held === null) return;
     // Closing removes the socket by its path, so the shortened directory has to last until then.
     await new Promise<void>((resolve) => held.server.close(() => resolve()));
