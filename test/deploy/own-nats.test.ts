@@ -1,15 +1,19 @@
 /** The parts of a node's own NATS server that need no process: flags, certificates, routes and its log. */
 import assert from 'node:assert/strict';
 import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import type { NodeSettings } from '../../actors/ports.js';
 import { realClock } from '../../deploy/clock.js';
 import { listenAddressOf } from '../../deploy/listen.js';
 import { resolveOptions } from '../../deploy/options/config.js';
 import { serveOptions } from '../../deploy/options/node-options.js';
 import { routeCertificates } from '../../deploy/own-nats/certificate.js';
+import { Neighbours } from '../../deploy/own-nats/neighbours.js';
 import { planOwnNats } from '../../deploy/own-nats/options.js';
 import { Routes } from '../../deploy/own-nats/routes.js';
 import { Secrets } from '../../deploy/own-nats/secrets.js';
@@ -132,6 +136,26 @@ test('the flags admit a node only until the members are known', () => {
   assert.deepEqual(admitted(), ['n2']);
   routes.membersChanged([self, member(3, 'n3'), member(4, '', 'https://d:1')], self.id);
   assert.deepEqual(admitted(), ['n3', 'd']);
+});
+
+test('a node waits for the greeting of a peer whose port is open', async (t) => {
+  const peer = createServer().listen(0, '127.0.0.1');
+  t.after(() => peer.close());
+  await once(peer, 'listening');
+  const urls = [`https://127.0.0.1:${(peer.address() as AddressInfo).port}`];
+  const greeting = { name: 'n2', urls, wants_key: false, key_id: null, is_alone: false, asks: false };
+  let asked = 0;
+  const neighbours: Neighbours = new Neighbours({
+    settings: { name: 'n1', peer_urls: [], initial_members: [] } as unknown as NodeSettings,
+    logger: silentLogger,
+    routes: routesIn(file()),
+    secrets: new Secrets(randomBytes(32), file(), 'quorate'),
+    send: () => void (++asked === 3 && neighbours.receive(greeting)),
+    routeUp: () => undefined,
+    fail: (error) => assert.fail(error),
+  });
+  await neighbours.untilRoutesSettle(urls);
+  assert.equal(asked, 3);
 });
 
 test('only a certificate that is refused again gets advice about keys, and no line has a password', () => {
