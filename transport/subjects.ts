@@ -30,10 +30,10 @@ const tokenOf = (member: string): string => member.replaceAll('.', '~');
 export type Endpoint = Operation | 'batch' | 'batch.read' | SessionOperation;
 type DrillEndpoint = `drill.${Drill}`;
 
-const servedBy = (server: 'leader' | 'member'): readonly Operation[] =>
+const servedBy = (server: 'leader' | 'member' | 'named'): readonly Operation[] =>
   declarations.filter((each) => each.servedBy === server).map(({ name }) => name);
 
-export const OPERATIONS: readonly Operation[] = [...servedBy('leader'), ...servedBy('member')];
+export const OPERATIONS: readonly Operation[] = [...servedBy('leader'), ...servedBy('member'), ...servedBy('named')];
 
 /** Only the leader serves these on the cluster's subjects; see nats/client-api.ts for reads. */
 export const LEADER_ENDPOINTS: readonly Endpoint[] = [...servedBy('leader'), 'batch'];

@@ -1,4 +1,5 @@
 /** The handler of each operation that is answered from a member's state. reads.ts decides when it may run. */
+import { badRequest } from '../../machines/common/api/errors.js';
 import { invariant } from '../../machines/common/base/invariant.js';
 import { limits } from '../../machines/common/limits.js';
 import type { RequestBody, ResultBody, RoutedTo } from '../../machines/common/api/operations/registry.js';
@@ -52,6 +53,7 @@ const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>
   'lease.list': (_, { ports }) => ({ leases: Array.from(ports.kv.leases.all(), ({ id }) => id) }),
   'cluster.list': memberList,
   'maintenance.status': (_, node, applied) => statusOf({ ...node, applied }),
+  'maintenance.report': () => Promise.reject(badRequest('this member gives no report')),
   'maintenance.hashkv': (body, { ports }) => ports.kv.hashKv(body.revision),
   'maintenance.defragment': (_, { ports }) => ports.kv.reclaim().then(() => ({})),
   'snapshot.begin': async (_, { system, settings, memberState }) => ({

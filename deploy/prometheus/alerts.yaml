@@ -4,6 +4,8 @@
 #   scrape_configs:
 #     - job_name: quorate
 #       static_configs: [{ targets: ['10.0.0.1:2381', '10.0.0.2:2381', '10.0.0.3:2381'] }]
+#
+# Each `runbook` is a section of the manual, which the package has in docs/. Begin with `quoratectl doctor`.
 groups:
   - name: quorate
     rules:
@@ -12,6 +14,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
+          runbook: docs/troubleshooting.md#silent-member
           summary: '{{ $labels.instance }} does not answer'
           description: A majority of the members must run. Look at the end of its log, and at its exit code.
       - alert: QuorateMemberSilent
@@ -19,6 +22,7 @@ groups:
         for: 30s
         labels: { severity: warning }
         annotations:
+          runbook: docs/troubleshooting.md#silent-member
           summary: '{{ $labels.instance }} receives nothing from member {{ $labels.Remote }}'
           description: The member is down, or a connection to NATS is broken on either side.
       - alert: QuorateNoLeader
@@ -26,12 +30,14 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
+          runbook: docs/troubleshooting.md#no-quorum
           summary: '{{ $labels.instance }} has no leader'
           description: No write and no linearizable read is answered there. Is a majority running, and is NATS?
       - alert: QuorateLeaderChanges
         expr: increase(etcd_server_leader_changes_seen_total{job="quorate"}[15m]) > 4
         labels: { severity: warning }
         annotations:
+          runbook: docs/troubleshooting.md#leader-changes
           summary: '{{ $labels.instance }} saw {{ $value | humanize }} changes of leader in 15 minutes'
           description: Slow disks, a slow event loop, or connections to NATS that break.
       - alert: QuorateLogSyncSlow
@@ -40,6 +46,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
+          runbook: docs/troubleshooting.md#slow-disk
           summary: 'one in a hundred syncs of the log on {{ $labels.instance }} takes {{ $value | humanizeDuration }}'
           description: Every write waits for such a sync on a majority of the members.
       - alert: QuorateStoreWriteSlow
@@ -48,6 +55,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
+          runbook: docs/troubleshooting.md#slow-disk
           summary: 'one in a hundred writes of the state on {{ $labels.instance }} takes {{ $value | humanizeDuration }}'
           description: It is off the path of writes, but reads and watches wait for it.
       - alert: QuorateApplyBehind
@@ -55,6 +63,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
+          runbook: docs/troubleshooting.md#member-behind
           summary: 'the state of {{ $labels.instance }} is {{ $value }} entries behind its log'
           description: Reads from this member wait, and writes are refused once it is too much.
       - alert: QuorateStateNearQuota
@@ -62,6 +71,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
+          runbook: docs/troubleshooting.md#quota
           summary: 'the state of {{ $labels.instance }} fills {{ $value | humanizePercentage }} of its quota'
           description: Puts are refused from the quota on. Compact, delete, or raise --quota-backend-bytes.
       - alert: QuorateProposalsFail
@@ -69,6 +79,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
+          runbook: docs/troubleshooting.md#leader-changes
           summary: '{{ $value | humanize }} writes failed on {{ $labels.instance }} in 5 minutes'
           description: They were refused by raft, lost with a leader, or came too late.
       - alert: QuorateNatsDisconnected
@@ -76,18 +87,21 @@ groups:
         for: 30s
         labels: { severity: critical }
         annotations:
+          runbook: docs/troubleshooting.md#nats-unreachable
           summary: 'the connection "{{ $labels.connection }}" of {{ $labels.instance }} to NATS is broken'
           description: The node dials for ever; its log says what the servers say.
       - alert: QuorateNatsReconnects
         expr: increase(quorate_nats_reconnects_total{job="quorate"}[15m]) > 3
         labels: { severity: warning }
         annotations:
+          runbook: docs/troubleshooting.md#nats-unreachable
           summary: 'the connection "{{ $labels.connection }}" of {{ $labels.instance }} to NATS broke {{ $value | humanize }} times'
           description: The server disconnects slow consumers (see its log), or the network between them is bad.
       - alert: QuorateNatsSlowConsumer
         expr: increase(quorate_nats_slow_consumers_total{job="quorate"}[15m]) > 0
         labels: { severity: warning }
         annotations:
+          runbook: docs/troubleshooting.md#late-event-loop
           summary: '{{ $labels.instance }} reads "{{ $labels.connection }}" too slowly for NATS'
           description: The connection broke while more came than the node had read. Look at its event loop, and at the log of the NATS server.
       - alert: QuorateEventLoopLate
@@ -95,6 +109,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
+          runbook: docs/troubleshooting.md#late-event-loop
           summary: 'the event loop of {{ $labels.instance }} is {{ $value | humanizeDuration }} late'
           description: Heartbeats wait in it too; an election timeout of lateness deposes a leader.
       - alert: QuorateFileDescriptors
@@ -102,6 +117,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
+          runbook: docs/troubleshooting.md#file-descriptors
           summary: '{{ $labels.instance }} has {{ $value | humanizePercentage }} of its file descriptors open'
           description: Raise LimitNOFILE.
       - alert: QuorateBackupOverdue
@@ -109,6 +125,7 @@ groups:
         for: 30m
         labels: { severity: critical }
         annotations:
+          runbook: docs/troubleshooting.md#no-recent-backup
           summary: 'the scheduled backup of {{ $labels.job }} is overdue'
           description: No member with --backup-dir has written it. `quoratectl endpoint status` shows their errors.
       - alert: QuorateBackupFailing
@@ -116,5 +133,6 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
+          runbook: docs/troubleshooting.md#no-recent-backup
           summary: 'scheduled backups fail on {{ $labels.instance }}'
           description: Its log and `quoratectl endpoint status` say why. Other members step in if they can.

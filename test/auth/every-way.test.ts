@@ -156,6 +156,7 @@ const bodies: Record<Operation, readonly Json[] | typeof OPEN> = {
   'cluster.update': [{ name: follower, peer_urls: ['http://n9:2380'] }],
   'cluster.replace': [{ name: follower }],
   'maintenance.status': OPEN,
+  'maintenance.report': [{}],
   'maintenance.hashkv': [{}],
   'maintenance.defragment': [{}],
   'maintenance.moveleader': [{ target: 1 }],

@@ -2,6 +2,7 @@
 import { field } from './field.js';
 import { message } from './message.js';
 import { operation } from './operation.js';
+import { report } from './report.js';
 
 const vitals = field.optionalMap('vitals', {
   /** How late the event loop ran its timers. */
@@ -58,6 +59,14 @@ export const maintenanceOperations = [
     route: 'local',
     effect: 'read',
     needs: 'nothing',
+  }),
+  operation('maintenance.report', {
+    request: {},
+    response: report,
+    servedBy: 'named',
+    route: 'local',
+    effect: 'read',
+    needs: 'root',
   }),
   operation('maintenance.hashkv', {
     request: {

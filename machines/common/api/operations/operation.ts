@@ -40,8 +40,8 @@ export interface GrpcMethod {
 }
 
 interface Behaviour<Body, Command> {
-  /** Which members subscribe to `<cluster>.<name>`: the leader, or all that know a leader. */
-  readonly servedBy: 'leader' | 'member';
+  /** Which members subscribe to `<cluster>.<name>`: the leader, all that know a leader, or none (`named`). */
+  readonly servedBy: 'leader' | 'member' | 'named';
   /**
    * A `write` carries a request id, and may have been applied when its answer is lost. An `idempotent` operation
    * changes something, but is safe to repeat. Only a `read` is allowed in `batch.read`.

@@ -1,0 +1,72 @@
+/** What a member knows of itself and of the others, for `quoratectl doctor`. Times are ages, so clocks may differ. */
+import { field } from './field.js';
+import { message } from './message.js';
+
+/** Why a leader went, as far as the reporting member can tell. A leader knows most about itself. */
+export const DEPARTURES = [
+  'unknown',
+  'handed over',
+  'connection closed',
+  'disk stood still',
+  'event loop late',
+  'lost NATS',
+  'lost its quorum',
+  'fell silent',
+] as const;
+
+/** Another member, or this one, as listed in this member's configuration. */
+const peer = field.map('peer', {
+  id: field.memberId,
+  name: field.text,
+  state: field.oneOf(['voter', 'learner', 'joining', 'unstarted']),
+  /** Since its last frame, or since this member expects any. Followers expect none from each other, and report 0. */
+  silent_ms: field.number,
+  /** From a leader only: the committed entries that it lacks, and for how long it has lacked entries. */
+  behind_entries: field.integer,
+  behind_ms: field.number,
+  /** From a leader only: the median time until it answers a heartbeat. 0: not known. */
+  round_trip_ms: field.number,
+  /** Its starts that this member has seen in the last ten minutes, the first one not counted. */
+  restarts: field.integer,
+});
+
+const departure = field.map('departure', {
+  age_ms: field.number,
+  /** The leader that went, and its term. */
+  leader: field.text,
+  term: field.integer,
+  why: field.oneOf(DEPARTURES),
+});
+
+export const report = message('report', {
+  wall_ms: field.number,
+  uptime_ms: field.number,
+  members: field.list(peer),
+  /** Those of the last hour, at most 32. */
+  departures: field.list(departure),
+  /** The names in frames of the last minute that were not signed with this member's peer key. They are not verified. */
+  wrong_key_from: field.texts,
+  has_peer_key: field.flag,
+  auth_enabled: field.flag,
+  /** What NATS refuses this member now, such as a subscription, with the subject. */
+  nats_refusals: field.texts,
+  /** Its listeners that other machines reach without a certificate or a NATS password. */
+  open_listeners: field.texts,
+  compact_revision: field.integer,
+  auto_compaction: field.flag,
+  /** Estimates, given once half of the quota is used: the bytes of old revisions, and the largest key prefixes. */
+  history_bytes: field.integer,
+  prefixes: field.list(field.map('prefix', { prefix: field.bytes, bytes: field.integer })),
+  /** Of the file system with the data directory; both 0 if that is not known. */
+  disk_free_bytes: field.integer,
+  disk_total_bytes: field.integer,
+  /** 0 without a schedule. */
+  backup_interval_ms: field.number,
+  /** Of the newest backup that it knows of, scheduled or saved; below 0 if there is none. */
+  backup_age_ms: field.number,
+  /** The certificates that it presents or trusts, by flag. `left_ms` is below 0 for one that has ended. */
+  certificates: field.list(field.map('certificate', { flag: field.text, file: field.text, left_ms: field.number })),
+  /** The flags that should be the same at all members, without their dashes. */
+  settings: field.list(field.map('setting', { flag: field.text, value: field.text })),
+  election_timeout_ms: field.number,
+});

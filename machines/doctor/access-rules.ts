@@ -1,0 +1,135 @@
+/** Rules about the way to the cluster: NATS, the cluster's name, permissions, and who else could get in. */
+import { hex16 } from '../common/base/bytes.js';
+import { down, type Rule, warning } from './cluster-view.js';
+import { duration, listed, namesOf } from './words.js';
+
+const CERTIFICATE_WARNING_MS = 14 * 86_400_000;
+
+/** If this finds something, no member has answered, and no other rule has anything to go by. */
+export const unreached: Rule = ({ no_connection, servers, cluster_name, denied, other_clusters, answers, mute }) => {
+  if (no_connection !== null) {
+    const evidence = [no_connection.reason];
+    if (no_connection.is_refused) {
+      const remedy = [
+        'give the credentials (--nats-user, --nats-creds, --nats-token, --nats-nkey) or TLS files (--cacert, ' +
+          '--cert, --key) that it asks for',
+      ];
+      return [down('nats-refuses', `NATS at ${servers} refuses this client`, { evidence, remedy })];
+    }
+    const remedy = [
+      'start a NATS server there, or name the right ones with --servers',
+      'for a node with a server of its own: start the node, and give --data-dir',
+    ];
+    return [down('nats-unreachable', `no NATS server answers at ${servers}`, { evidence, remedy })];
+  }
+  if (answers.length > 0) return [];
+  if (denied.length > 0)
+    return [down('missing-permission', 'NATS does not let this client reach the members', permissionFor(denied))];
+  if (mute.length > 0) {
+    const evidence = mute.map(({ name, reason }) => `${name}: ${reason}`);
+    const remedy = [
+      "read these nodes' logs: one that waits for other first members or for its admission says so there",
+    ];
+    return [
+      down('no-quorum', `${listed(namesOf(mute))} can be found, but no member gives its status`, { evidence, remedy }),
+    ];
+  }
+  const hasOthers = other_clusters.length > 0;
+  return [
+    down('no-such-cluster', `no member of a cluster "${cluster_name}" answers at ${servers}`, {
+      evidence: [
+        hasOthers
+          ? `the clusters that answer there: ${other_clusters.join(', ')}`
+          : 'no other cluster answers there either',
+      ],
+      remedy: [
+        ...(hasOthers ? [`if one of those is meant: quoratectl doctor --cluster-name ${other_clusters[0]}`] : []),
+        'start the nodes; if they run, see that they use these NATS servers, this account and this --cluster-name',
+      ],
+    }),
+  ];
+};
+
+const permissionFor = (denied: readonly string[]) => ({
+  evidence: denied.map((action) => `it may not ${action}`),
+  remedy: [
+    "allow that in the NATS user's permissions (docs/access.md), or give the --inbox-prefix that the user may " +
+      'subscribe to',
+  ],
+});
+
+const callerDenied: Rule = ({ denied }) =>
+  denied.length === 0
+    ? []
+    : [warning('missing-permission', 'NATS denies this client a request', permissionFor(denied))];
+
+const memberDenied: Rule = ({ reports }) =>
+  reports
+    .filter(({ report }) => report.nats_refusals.length > 0)
+    .map(({ name, report }) =>
+      warning('missing-permission', `NATS refuses ${name} something that it needs`, {
+        members: [name],
+        evidence: report.nats_refusals,
+        remedy: [
+          `mend the permissions or max_subscriptions of ${name}'s NATS user (docs/access.md), and reload NATS; ` +
+            `${name} retries by itself`,
+        ],
+      }),
+    );
+
+const strangers: Rule = ({ strangers: others, own }) =>
+  others.map(({ cluster_id, status: { name } }) =>
+    warning('foreign-node', `${name} belongs to another cluster of the same name`, {
+      members: [name],
+      evidence: [`its cluster is ${hex16(cluster_id)}, that of the others ${hex16(own[0]?.cluster_id ?? 0n)}`],
+      remedy: [`stop ${name}, or give its cluster another --cluster-name (docs/disaster-recovery.md)`],
+    }),
+  );
+
+/** On one machine a single server is no further risk. */
+const oneServer: Rule = ({ nats, voters, own }) =>
+  nats.servers > 1 || nats.is_local || voters.length < 2 || own.some(({ status }) => status.own_nats)
+    ? []
+    : [
+        warning('one-nats-server', 'the cluster depends on one NATS server', {
+          evidence: [`${voters.length} members stop serving when that server is down`],
+          remedy: ['run three NATS servers as a cluster, and give all of them to the nodes with --servers'],
+        }),
+      ];
+
+const openToAll: Rule = ({ nats, reports, servers }) => {
+  if (reports.length === 0 || reports.some(({ report }) => report.auth_enabled)) return [];
+  const evidence = [
+    ...(nats.is_open && !nats.is_local ? [`NATS at ${servers} asks for no credentials`] : []),
+    ...reports.flatMap(({ name, report }) =>
+      report.open_listeners.map((url) => `${name} listens at ${url} for any client`),
+    ),
+  ];
+  const remedy = [
+    'give NATS users, and the etcd API --client-cert-auth; or add users and run quoratectl auth enable ' +
+      '(docs/access.md)',
+  ];
+  return evidence.length === 0
+    ? []
+    : [warning('open-to-everybody', 'anybody on the network can read and write all keys', { evidence, remedy })];
+};
+
+const certificates: Rule = ({ reports }) =>
+  reports.flatMap(({ name, report }) =>
+    report.certificates
+      .filter(({ left_ms }) => left_ms < CERTIFICATE_WARNING_MS)
+      .map(({ flag, file, left_ms }) =>
+        warning(
+          'certificate-ends',
+          `a certificate of ${name} ` +
+            `${left_ms < 0 ? `ended ${duration(-left_ms)} ago` : `ends in ${duration(left_ms)}`}`,
+          {
+            members: [name],
+            evidence: [`--${flag} ${file}`],
+            remedy: [`renew that file, and send ${name} SIGHUP`],
+          },
+        ),
+      ),
+  );
+
+export const accessRules: readonly Rule[] = [callerDenied, memberDenied, strangers, oneServer, openToAll, certificates];

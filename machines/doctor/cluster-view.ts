@@ -1,0 +1,87 @@
+/** What the rules share: the members and their roles, put together from answers that may disagree. */
+import { quorumSize } from '../raft/quorum.js';
+import type { Examination, Finding, MemberAnswer, MemberReport, Peer } from './examination.js';
+
+export interface Reported extends MemberAnswer {
+  readonly name: string;
+  readonly report: MemberReport;
+}
+
+export interface ClusterView extends Examination {
+  /** The answers of the cluster that most of them belong to, and the rest. */
+  readonly own: readonly MemberAnswer[];
+  readonly strangers: readonly MemberAnswer[];
+  readonly reports: readonly Reported[];
+  /** The member that leads the highest term, if it has answered. */
+  readonly leader: MemberAnswer | undefined;
+  /** With the leader's figures for each, if it gave a report. */
+  readonly members: readonly (Pick<Peer, 'id' | 'name' | 'state'> & Partial<Peer>)[];
+  readonly voters: ClusterView['members'];
+  readonly quorum: number;
+  /** Members that gave no answer, or that the leader does not hear. */
+  readonly absent: ClusterView['members'];
+  readonly election_timeout_ms: number;
+}
+
+export type Rule = (view: ClusterView) => readonly Finding[];
+
+const USUAL_ELECTION_TIMEOUT_MS = 1_000;
+/** A member is silent after this many election timeouts. */
+const SILENT_TIMEOUTS = 3;
+
+export function viewOf(examination: Examination): ClusterView {
+  const { answers } = examination;
+  const size = ({ cluster_id }: MemberAnswer): number =>
+    answers.filter((other) => other.cluster_id === cluster_id).length;
+  const cluster_id = highest(answers, size)?.cluster_id;
+  const own = answers.filter((answer) => answer.cluster_id === cluster_id);
+  const reports = own.flatMap((answer) => {
+    const { status, report } = answer;
+    return report === null ? [] : [{ ...answer, name: status.name, report }];
+  });
+  const term = Math.max(0, ...own.map(({ status }) => status.raft_term));
+  const leader = own.find(({ status }) => status.role === 'leader' && status.raft_term === term);
+  const best = leader?.report ?? highest(reports, ({ status }) => status.raft_index)?.report;
+  const members: ClusterView['members'] = best?.members ?? examination.listed;
+  const voters = members.filter(({ state }) => state === 'voter');
+  const election_timeout_ms = best?.election_timeout_ms ?? USUAL_ELECTION_TIMEOUT_MS;
+  // The leader's word counts before the caller's: a busy member may answer the caller late.
+  const isAbsent = ({ id, state, silent_ms = 0 }: ClusterView['members'][number]): boolean => {
+    const hasAnswered = own.some((answer) => answer.id === id);
+    if (state === 'unstarted') return false;
+    if (leader?.report == null) return !hasAnswered;
+    return silent_ms >= (hasAnswered ? SILENT_TIMEOUTS : 1) * election_timeout_ms;
+  };
+  return {
+    ...examination,
+    own,
+    strangers: answers.filter((answer) => !own.includes(answer)),
+    reports,
+    leader,
+    members,
+    voters,
+    quorum: quorumSize(voters.length),
+    absent: members.filter(isAbsent),
+    election_timeout_ms,
+  };
+}
+
+export const highest = <T>(items: readonly T[], rank: (item: T) => number): T | undefined =>
+  items.reduce<T | undefined>((best, item) => (best === undefined || rank(item) > rank(best) ? item : best), undefined);
+
+type Details = Partial<Pick<Finding, 'members' | 'evidence' | 'remedy'>>;
+
+const finding =
+  (severity: Finding['severity']) =>
+  (kind: string, what: string, details: Details): Finding => ({
+    kind,
+    severity,
+    what,
+    members: [],
+    evidence: [],
+    remedy: [],
+    ...details,
+  });
+
+export const down = finding('down');
+export const warning = finding('warning');

@@ -1,0 +1,55 @@
+/** Applies all rules to an examination. `quoratectl doctor` and the inspector both show what this returns. */
+import { accessRules, unreached } from './access-rules.js';
+import { type ClusterView, viewOf } from './cluster-view.js';
+import type { Diagnosis, Examination, Finding } from './examination.js';
+import { differenceRules } from './difference-rules.js';
+import { leaderChanges } from './leader-changes.js';
+import { memberRules } from './member-rules.js';
+import { resourceRules } from './resource-rules.js';
+import { bytes, counted, duration } from './words.js';
+
+const rules = [...memberRules, ...resourceRules, leaderChanges, ...differenceRules, ...accessRules];
+
+export function diagnose(examination: Examination): Diagnosis {
+  const view = viewOf(examination);
+  const blocked = unreached(view);
+  const all = blocked.length > 0 ? blocked : rules.flatMap((rule) => rule(view));
+  const findings = all.toSorted((a, b) => Number(b.severity === 'down') - Number(a.severity === 'down'));
+  const health = findings[0]?.severity ?? 'healthy';
+  return { health, verdict: verdictOf(view, findings), findings, facts: blocked.length > 0 ? [] : factsOf(view) };
+}
+
+function verdictOf({ cluster_name, members, leader }: ClusterView, findings: readonly Finding[]): string {
+  const [first] = findings;
+  const more = findings.length > 1 ? ` (and ${findings.length - 1} more)` : '';
+  if (first?.severity === 'down') return `${cluster_name} does not serve: ${first.what}${more}`;
+  if (first !== undefined) return `${cluster_name} serves, but ${first.what}${more}`;
+  const size = members.length > 0 ? [counted(members.length, 'member')] : [];
+  const details = [...size, ...(leader === undefined ? [] : [`${leader.status.name} leads`])];
+  return `${cluster_name} is healthy${details.length > 0 ? `: ${details.join(', ')}` : ''}`;
+}
+
+function factsOf({ leader, own, reports, nats, is_limited }: ClusterView): readonly string[] {
+  const status = (leader ?? own[0])?.status;
+  if (status === undefined) return [];
+  const quota = status.db_size_quota > 0 ? ` of ${bytes(status.db_size_quota)}` : '';
+  const ages = reports.map(({ report }) => report.backup_age_ms).filter((age_ms) => age_ms >= 0);
+  const setUp = [
+    status.own_nats
+      ? 'NATS servers of their own'
+      : `${counted(nats.servers, 'NATS server')}${nats.is_open ? ' without credentials' : ''}`,
+    ...reports
+      .slice(0, 1)
+      .flatMap(({ report }) => [
+        `users ${report.auth_enabled ? 'on' : 'off'}`,
+        `automatic compaction ${report.auto_compaction ? 'on' : 'off'}`,
+        ages.length === 0 ? 'no backup known' : `newest backup ${duration(Math.min(...ages))} old`,
+      ]),
+  ];
+  return [
+    `version ${status.version}, term ${status.raft_term}, revision ${status.revision}, ` +
+      `${bytes(status.db_size_in_use)}${quota} used`,
+    setUp.join(', '),
+    ...(is_limited ? ['only the role root sees all findings: give --user'] : []),
+  ];
+}

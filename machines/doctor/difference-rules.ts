@@ -1,0 +1,58 @@
+/** Rules about what should be the same at all members: the version, the settings, and the time. */
+import { type Rule, warning } from './cluster-view.js';
+import { duration, listed } from './words.js';
+
+const CLOCKS_APART_MS = 1_000;
+
+/** One line for each value, such as `n1 and n2: 1000`; none if all are equal. */
+function differences(values: readonly (readonly [name: string, value: string])[]): readonly string[] {
+  const distinct = [...new Set(values.map(([, value]) => value))];
+  const holders = (value: string): string => listed(values.filter((each) => each[1] === value).map(([name]) => name));
+  return distinct.length < 2 ? [] : distinct.map((value) => `${holders(value)}: ${value}`);
+}
+
+const versions: Rule = ({ own, is_limited }) => {
+  // Builds may share a version. One that gives no report is older than one that does.
+  const versionOf = ({ status, report }: (typeof own)[number]): string =>
+    `${status.version}${report === null && !is_limited ? ', an earlier build' : ''}`;
+  const evidence = differences(own.map((answer) => [answer.status.name, versionOf(answer)]));
+  const remedy = ['finish the upgrade, one member at a time (docs/upgrading.md)'];
+  return evidence.length === 0
+    ? []
+    : [warning('versions-differ', 'the members run different versions', { evidence, remedy })];
+};
+
+const settings: Rule = ({ reports }) =>
+  [...new Set(reports.flatMap(({ report }) => report.settings.map(({ flag }) => flag)))].flatMap((flag) => {
+    const values = reports.flatMap(({ name, report }) =>
+      report.settings.filter((each) => each.flag === flag).map(({ value }) => [name, value] as const),
+    );
+    const evidence = differences(values);
+    const remedy = [`give all members the same --${flag}, and restart the odd ones one at a time`];
+    return evidence.length === 0
+      ? []
+      : [warning('settings-differ', `--${flag} differs between the members`, { evidence, remedy })];
+  });
+
+/** Members are compared with the middle one, so the caller's own clock does not matter. */
+const clocks: Rule = ({ reports }) => {
+  const middle = reports.toSorted((a, b) => a.clock_offset_ms - b.clock_offset_ms)[Math.floor(reports.length / 2)];
+  return reports.flatMap(({ name, clock_offset_ms }) => {
+    const apart_ms = clock_offset_ms - (middle?.clock_offset_ms ?? 0);
+    if (Math.abs(apart_ms) < CLOCKS_APART_MS) return [];
+    return [
+      warning(
+        'clocks-differ',
+        `the clock of ${name} is ${duration(Math.abs(apart_ms))} ${apart_ms > 0 ? 'ahead of' : 'behind'} that ` +
+          `of ${middle?.name}`,
+        {
+          members: [name],
+          evidence: ['Raft and leases do not depend on it; tokens, certificates and the times in logs do'],
+          remedy: [`synchronise the clock of ${name}'s machine, for example with NTP`],
+        },
+      ),
+    ];
+  });
+};
+
+export const differenceRules: readonly Rule[] = [versions, settings, clocks];

@@ -1,0 +1,64 @@
+/** What was found by asking NATS and the members, and the diagnosis that the rules make of it. */
+import type { ResultBody } from '../common/api/operations/registry.js';
+import type { StatusResult } from '../common/api/status.js';
+import type { ClusterId, MemberId } from '../common/raft-types.js';
+
+export type MemberReport = ResultBody<'maintenance.report'>;
+export type Peer = MemberReport['members'][number];
+
+export interface MemberAnswer {
+  readonly id: MemberId;
+  readonly cluster_id: ClusterId;
+  readonly status: StatusResult;
+  /** Null if it is of an earlier version, or if the caller may not see it. */
+  readonly report: MemberReport | null;
+  /** By how much its clock is ahead of the caller's at least, or behind if below 0. The round trip is taken off. */
+  readonly clock_offset_ms: number;
+}
+
+export interface Examination {
+  readonly cluster_name: string;
+  /** The NATS addresses that were dialled, without secrets. */
+  readonly servers: string;
+  /** Why there is no connection to NATS, if there is none. Then nothing else is known. */
+  readonly no_connection: { readonly is_refused: boolean; readonly reason: string } | null;
+  /** The servers in the NATS cluster; whether all are on loopback; whether the caller needed no credentials. */
+  readonly nats: { readonly servers: number; readonly is_local: boolean; readonly is_open: boolean };
+  /** What NATS did not let the caller do, such as `publish to quorate.kv.range`. */
+  readonly denied: readonly string[];
+  /** The other clusters that answer at these servers. */
+  readonly other_clusters: readonly string[];
+  /** The member list of any one member, for callers that get no reports. Empty if there is none. */
+  readonly listed: readonly Pick<Peer, 'id' | 'name' | 'state'>[];
+  readonly answers: readonly MemberAnswer[];
+  /** Nodes that service discovery lists under this cluster's name, but that gave no status, and why. */
+  readonly mute: readonly { readonly name: string; readonly reason: string }[];
+  /** Whether a linearizable read was answered, which takes a leader and a quorum. A refusal for rights is an answer. */
+  readonly has_read: boolean;
+  /** Reports were withheld because the caller is not root, or NATS denies their subject. */
+  readonly is_limited: boolean;
+}
+
+/** `down`: requests fail. `warning`: they work, but somebody should act. */
+export type Severity = 'down' | 'warning';
+
+export interface Finding {
+  /** Stable, for scripts. It is also the anchor of its section in docs/troubleshooting.md. */
+  readonly kind: string;
+  readonly severity: Severity;
+  /** The members that it is about. */
+  readonly members: readonly string[];
+  readonly what: string;
+  readonly evidence: readonly string[];
+  readonly remedy: readonly string[];
+}
+
+export interface Diagnosis {
+  readonly health: 'healthy' | Severity;
+  /** One line. */
+  readonly verdict: string;
+  /** The gravest first. */
+  readonly findings: readonly Finding[];
+  /** What is worth knowing and calls for nothing: a line or two. */
+  readonly facts: readonly string[];
+}

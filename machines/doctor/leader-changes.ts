@@ -1,0 +1,55 @@
+/** The rule about leaders that change often: when each went, and why. */
+import { DEPARTURES } from '../common/api/operations/report.js';
+import { type ClusterView, highest, type Rule, warning } from './cluster-view.js';
+import type { MemberReport } from './examination.js';
+import { duration } from './words.js';
+
+const CHANGES_MIN = 3;
+const CHANGES_WITHIN_MS = 15 * 60_000;
+
+type Departure = MemberReport['departures'][number];
+
+const remedies: Readonly<Record<Departure['why'], string>> = {
+  unknown: "read the old leader's log at that time",
+  'handed over': 'a hand-over follows a stop or move-leader: find what orders them',
+  'connection closed':
+    'a closed connection means that the process or its NATS server ended: read both logs at that time',
+  'disk stood still': 'give the data directory a disk of its own, or a faster one',
+  'event loop late': 'give the process more processor time or memory, and see that nothing pauses it or swaps it out',
+  'lost NATS': "see to the NATS servers, and the member's link to them",
+  'lost its quorum': 'see to the links between the members, and between their NATS servers',
+  'fell silent': 'a silent leader was frozen, cut off or without power: see to its machine and its link',
+};
+
+/** For each term, what its leader says of itself counts before what a follower saw. */
+function departuresOf({ reports }: ClusterView): readonly Departure[] {
+  const all = reports.flatMap(({ name, report }) =>
+    report.departures.map((each) => ({ ...each, isOwn: each.leader === name })),
+  );
+  const rank = ({ why, isOwn }: (typeof all)[number]): number =>
+    why === 'unknown' ? 0 : (isOwn ? 100 : 50) - DEPARTURES.indexOf(why);
+  const terms = [...new Set(all.map(({ term }) => term))].sort((a, b) => a - b);
+  return terms.flatMap(
+    (term) =>
+      highest(
+        all.filter((each) => each.term === term),
+        rank,
+      ) ?? [],
+  );
+}
+
+export const leaderChanges: Rule = (view) => {
+  const recent = departuresOf(view).filter(({ age_ms }) => age_ms < CHANGES_WITHIN_MS);
+  // A rolling restart hands over once for each member.
+  const unplanned = recent.filter(({ why }) => why !== 'handed over');
+  if (unplanned.length < CHANGES_MIN && recent.length < view.voters.length + CHANGES_MIN) return [];
+  return [
+    warning('leader-changes', `the leader has changed ${recent.length} times in ${duration(CHANGES_WITHIN_MS)}`, {
+      members: [...new Set(recent.map(({ leader }) => leader))],
+      evidence: recent
+        .slice(-8)
+        .map(({ age_ms, leader, term, why }) => `${duration(age_ms)} ago, ${leader} in term ${term}: ${why}`),
+      remedy: [...new Set(recent.map(({ why }) => remedies[why]))],
+    }),
+  ];
+};

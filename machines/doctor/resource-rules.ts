@@ -1,0 +1,195 @@
+/** Rules about speed and space: disks, event loops, links, the quota, and backups. */
+import { hasNoSpace } from '../common/api/status.js';
+import { toText } from '../common/base/bytes.js';
+import { down, highest, type Reported, type Rule, warning } from './cluster-view.js';
+import { bytes, duration, listed, percent } from './words.js';
+
+/** Medians are judged, because a healthy member under load has slow moments too. */
+const SLOW_DISK_MS = 100;
+const LATE_LOOP_MS = 100;
+const SLOW_LINK_MS = 100;
+const QUOTA_WARNING_SHARE = 0.8;
+const UNCOMPACTED_REVISIONS = 1_000_000;
+const DISK_LEFT_BYTES = 256 * 1024 * 1024;
+const DISK_LEFT_SHARE = 0.05;
+const UNSCHEDULED_BACKUP_MS = 7 * 86_400_000;
+
+const slowDisk: Rule = ({ own, election_timeout_ms }) =>
+  own.flatMap(({ status: { name, vitals } }) => {
+    if (vitals === null) return [];
+    const usual_ms = Math.max(vitals.log_sync_p50_ms, vitals.store_write_p50_ms / 4) - vitals.event_loop_delay_p50_ms;
+    const stuck_ms = Math.max(vitals.log_sync_under_way_ms, vitals.store_write_under_way_ms);
+    if (usual_ms < SLOW_DISK_MS && stuck_ms < election_timeout_ms) return [];
+    const what =
+      stuck_ms >= election_timeout_ms
+        ? `has stood still for ${duration(stuck_ms)}`
+        : `is slow: a sync takes ${duration(vitals.log_sync_p50_ms)}`;
+    return [
+      warning('slow-disk', `the disk of ${name} ${what}`, {
+        members: [name],
+        evidence: [
+          `in the last minute, syncs of the log took ${duration(vitals.log_sync_p50_ms)} (median) and up to ` +
+            `${duration(vitals.log_sync_max_ms)}, ` +
+            `writes of the store ${duration(vitals.store_write_p50_ms)}; a healthy disk needs under 10 ms`,
+        ],
+        remedy: [`find what else uses that disk, or move the data directory of ${name} to a local SSD`],
+      }),
+    ];
+  });
+
+const lateLoop: Rule = ({ own, election_timeout_ms }) =>
+  own.flatMap(({ status: { name, vitals } }) => {
+    if (vitals === null) return [];
+    const { event_loop_delay_p50_ms: usual_ms, event_loop_delay_max_ms: worst_ms } = vitals;
+    if (usual_ms < LATE_LOOP_MS && worst_ms < election_timeout_ms) return [];
+    return [
+      warning('late-event-loop', `the event loop of ${name} runs late, by up to ${duration(worst_ms)}`, {
+        members: [name],
+        evidence: [
+          `in the last minute its timers were ${duration(usual_ms)} late (median); a leader that is ` +
+            `${duration(election_timeout_ms)} late is replaced`,
+        ],
+        remedy: [`give ${name} more processor time or memory, and see that nothing pauses it or swaps it out`],
+      }),
+    ];
+  });
+
+/** The delay of both ends' event loops is part of a round trip, but says nothing about the link. */
+const slowLink: Rule = ({ members, own, leader, absent }) => {
+  const late = (id: bigint | undefined): number =>
+    own.find((answer) => answer.id === id)?.status.vitals?.event_loop_delay_p99_ms ?? 0;
+  return members
+    .filter(
+      (member) =>
+        !absent.includes(member) && (member.round_trip_ms ?? 0) - late(member.id) - late(leader?.id) >= SLOW_LINK_MS,
+    )
+    .map(({ name, round_trip_ms = 0 }) =>
+      warning(
+        'slow-link',
+        `the link between ${name} and the leader ${leader?.status.name} is slow: a round trip takes ` +
+          `${duration(round_trip_ms)}`,
+        {
+          members: [name],
+          evidence: ['the median time in which it answers a heartbeat, which waits for no disk'],
+          remedy: [
+            'see to the network between the two and their NATS servers; if all links of the leader are slow, ' +
+              'its own is at fault',
+            'where the distance is meant: raise --election-timeout to ten round trips',
+          ],
+        },
+      ),
+    );
+};
+
+const compactNow = ({ revision }: Reported['status']): string =>
+  `quoratectl compaction ${revision}, which drops all history before now`;
+const COMPACT_ALWAYS = 'start the members with --auto-compaction-retention 1h, so that history does not grow again';
+
+function usageOf({ report, status }: Reported): readonly string[] {
+  const prefixes = report.prefixes.map(
+    ({ prefix, bytes: size }) => `${JSON.stringify(toText(prefix) ?? '(binary)')} ${bytes(size)}`,
+  );
+  return [
+    `about ${percent(report.history_bytes, status.db_size_in_use)} of it is history: ` +
+      `${status.revision - Math.max(0, report.compact_revision)} revisions are kept`,
+    ...(prefixes.length === 0 ? [] : [`the largest prefixes: ${prefixes.join(', ')}`]),
+  ];
+}
+
+const quota: Rule = ({ own, reports }) => {
+  const limited = own.filter(({ status }) => status.db_size_quota > 0);
+  const fullest = highest(limited, ({ status }) => status.db_size_in_use / status.db_size_quota);
+  if (fullest === undefined) return [];
+  const { status } = fullest;
+  const isFull = hasNoSpace(status);
+  if (!isFull && status.db_size_in_use < QUOTA_WARNING_SHARE * status.db_size_quota) return [];
+  const reported = reports.find(({ id }) => id === fullest.id);
+  const isHistory = reported === undefined || reported.report.history_bytes >= status.db_size_in_use / 4;
+  const details = {
+    members: [status.name],
+    evidence: [
+      `${status.name} uses ${bytes(status.db_size_in_use)} of ${bytes(status.db_size_quota)}`,
+      ...(reported ? usageOf(reported) : []),
+    ],
+    remedy: [
+      isHistory
+        ? compactNow(status)
+        : 'delete keys that are not needed (quoratectl del PREFIX --prefix), then run doctor again for the compaction',
+      ...(isHistory && reported?.report.auto_compaction === false ? [COMPACT_ALWAYS] : []),
+      'or restart the members, one at a time, with a larger --quota-backend-bytes',
+    ],
+  };
+  if (isFull) return [down('quota', 'the quota is full: puts are refused', details)];
+  return [warning('quota', `${percent(status.db_size_in_use, status.db_size_quota)} of the quota is used`, details)];
+};
+
+/** Some clients compact by themselves, as Kubernetes does, so the flag alone says nothing. */
+const noCompaction: Rule = (view) => {
+  const member = view.reports[0];
+  if (member === undefined || member.report.auto_compaction || quota(view).length > 0) return [];
+  const { status, report } = member;
+  const kept = status.revision - Math.max(0, report.compact_revision);
+  const isLarge = status.db_size_quota > 0 && report.history_bytes >= status.db_size_quota / 4;
+  if (kept < UNCOMPACTED_REVISIONS && !isLarge) return [];
+  const evidence = [`${kept} revisions are kept, and the state has ${bytes(status.db_size_in_use)}`];
+  return [
+    warning('no-compaction', 'history is not compacted, and grows until the quota is full', {
+      evidence,
+      remedy: [compactNow(status), COMPACT_ALWAYS],
+    }),
+  ];
+};
+
+/** A large disk that is nearly full is no trouble while the state could still grow to its quota. */
+const diskSpace: Rule = ({ reports }) =>
+  reports
+    .filter(({ report: { disk_free_bytes: free, disk_total_bytes: total }, status }) => {
+      const needed = Math.max(
+        Math.min(DISK_LEFT_BYTES, total / 4),
+        status.db_size,
+        Math.min(DISK_LEFT_SHARE * total, status.db_size_quota),
+      );
+      return total > 0 && free < needed;
+    })
+    .map(({ name, report, status }) =>
+      warning('little-disk', `${name} has ${bytes(report.disk_free_bytes)} of disk left`, {
+        members: [name],
+        evidence: [
+          `its disk has ${bytes(report.disk_total_bytes)}, its state ${bytes(status.db_size)}; a member whose ` +
+            `disk is full ends`,
+        ],
+        remedy: [`free space on the disk of ${name}'s data directory, or enlarge it`],
+      }),
+    );
+
+const backups: Rule = ({ reports, own }) => {
+  const ages = reports.map(({ report }) => report.backup_age_ms).filter((age_ms) => age_ms >= 0);
+  const uptime_ms = Math.max(0, ...reports.map(({ report }) => report.uptime_ms));
+  const intervals = reports.map(({ report }) => report.backup_interval_ms).filter((each) => each > 0);
+  const failing = own.filter(({ status }) => status.backup_error !== '').map(({ status }) => status);
+  const age_ms = ages.length === 0 ? uptime_ms : Math.min(...ages);
+  // A member that has just started has had no time to write one.
+  const isOverdue =
+    Math.min(age_ms, uptime_ms) >
+    (intervals.length === 0 ? UNSCHEDULED_BACKUP_MS : 2 * Math.min(...intervals) + 10_000);
+  if (!isOverdue && failing.length === 0) return [];
+  const names = failing.map(({ name }) => name);
+  const overdue =
+    ages.length === 0
+      ? `no backup has been made in ${duration(age_ms)}`
+      : `the newest backup is ${duration(age_ms)} old`;
+  return [
+    warning('no-recent-backup', isOverdue ? overdue : `the scheduled backups of ${listed(names)} fail`, {
+      members: names,
+      evidence: failing.map(({ name, backup_error }) => `${name}: ${backup_error}`),
+      remedy: [
+        'quoratectl snapshot save backup.db',
+        intervals.length === 0
+          ? 'schedule backups with --backup-dir (docs/backup.md)'
+          : 'see that --backup-dir can be written, and has room',
+      ],
+    }),
+  ];
+};
+
+export const resourceRules: readonly Rule[] = [quota, slowDisk, lateLoop, slowLink, diskSpace, noCompaction, backups];

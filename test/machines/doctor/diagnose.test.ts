@@ -1,0 +1,157 @@
+/** The doctor's rules on made-up answers: what each finds, and what it must not take for trouble. */
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { diagnose } from '../../../machines/doctor/diagnose.js';
+import { examined, type Changes } from './examined.js';
+
+const MiB = 1024 * 1024;
+const DAY_MS = 86_400_000;
+const kindsOf = (changes: Changes): string[] => diagnose(examined(changes)).findings.map(({ kind }) => kind);
+const departed = (why: string, ...terms: number[]) =>
+  terms.map((term) => ({ age_ms: 60_000, leader: 'n2', term, why }));
+
+const troubles: readonly (readonly [kind: string, changes: Changes, text: RegExp])[] = [
+  ['nats-unreachable', { top: { no_connection: { is_refused: false, reason: 'refused' } } }, /nats:\/\/here:4222/],
+  ['nats-refuses', { top: { no_connection: { is_refused: true, reason: 'Authorization' } } }, /--nats-user/],
+  ['no-such-cluster', { down: ['n1', 'n2', 'n3'], top: { other_clusters: ['orders'] } }, /--cluster-name orders/],
+  ['missing-permission', { down: ['n1', 'n2', 'n3'], top: { denied: ['publish to q.x'] } }, /may not publish to q\.x/],
+  ['missing-permission', { reports: { n2: { nats_refusals: ['subscription to q.>'] } } }, /refuses n2.*q\.>/],
+  [
+    'no-quorum',
+    { down: ['n1', 'n2'], top: { has_read: false } },
+    /n1 and n2 are missing.*start n3 with --force-new-cluster 0+7/,
+  ],
+  ['no-leader', { statuses: { n1: { role: 'follower' } }, top: { has_read: false } }, /no leader is elected/],
+  [
+    'silent-member',
+    { down: ['n3'], peers: { n3: { silent_ms: 240_000 } } },
+    /n3 has been silent for 4 min; one more loss stops writes/,
+  ],
+  ['silent-member', { peers: { n3: { silent_ms: 5_000 } } }, /answers this client, but the leader does not hear it/],
+  ['member-behind', { peers: { n2: { behind_entries: 900, behind_ms: 20_000 } } }, /n2 is 900 entries behind/],
+  ['restarting-member', { peers: { n2: { restarts: 4 } } }, /n2 has restarted 4 times/],
+  ['unstarted-member', { down: ['n3'], peers: { n3: { state: 'unstarted' } } }, /member remove 3/],
+  ['states-differ', { statuses: { n2: { errors: ['memberID:2 alarm:CORRUPT'] } } }, /hashkv/],
+  [
+    'leader-changes',
+    {
+      reports: {
+        n1: { departures: departed('fell silent', 2, 3, 4) },
+        n2: { departures: departed('disk stood still', 3) },
+      },
+    },
+    /term 2: fell silent.*term 3: disk stood still.*term 4/,
+  ],
+  ['slow-disk', { vitals: { n2: { log_sync_p50_ms: 400 } } }, /disk of n2 is slow: a sync takes 400 ms/],
+  ['slow-disk', { vitals: { n2: { log_sync_under_way_ms: 5_000 } } }, /stood still for 5 s/],
+  ['late-event-loop', { vitals: { n3: { event_loop_delay_max_ms: 1_500 } } }, /n3 runs late, by up to 1500 ms/],
+  ['slow-link', { peers: { n2: { round_trip_ms: 300 } } }, /n2 and the leader n1.*300 ms/],
+  [
+    'quota',
+    { statuses: { n1: { db_size_in_use: 90 * MiB } }, reports: { n1: { history_bytes: 45 * MiB } } },
+    /90 %.*50 % of it is history.*quoratectl compaction 50/,
+  ],
+  [
+    'quota',
+    {
+      statuses: { n1: { db_size_in_use: 99 * MiB, errors: ['memberID:1 alarm:NOSPACE'] } },
+      reports: { n1: { prefixes: [{ prefix: Buffer.from('logs/'), bytes: 90 * MiB }] } },
+    },
+    /does not serve.*logs\/.* 90 MiB.*delete keys/,
+  ],
+  ['no-compaction', { statuses: { n1: { revision: 2_000_000 } } }, /--auto-compaction-retention/],
+  ['little-disk', { reports: { n3: { disk_free_bytes: 50 * MiB } } }, /n3 has 50 MiB of disk left/],
+  ['no-recent-backup', { reports: { n1: { backup_interval_ms: 60_000, backup_age_ms: 600_000 } } }, /10 min old/],
+  ['no-recent-backup', { statuses: { n2: { backup_error: 'no space' } } }, /backups of n2 fail.*no space/],
+  ['no-recent-backup', { reports: { n1: { uptime_ms: 8 * DAY_MS } } }, /no backup has been made in 8 days/],
+  [
+    'certificate-ends',
+    { reports: { n1: { certificates: [{ flag: 'cert-file', file: 'a.pem', left_ms: 3 * DAY_MS }] } } },
+    /ends in 3 days.*a\.pem/,
+  ],
+  ['versions-differ', { statuses: { n3: { version: '0.2.0' } } }, /n1 and n2: 0\.1\.0.*n3: 0\.2\.0/],
+  [
+    'settings-differ',
+    { reports: { n2: { settings: [{ flag: 'max-txn-ops', value: '9' }] } } },
+    /--max-txn-ops differs.*n2: 9/,
+  ],
+  ['clocks-differ', { answers: { n2: { clock_offset_ms: -30_000 } } }, /n2 is 30 s behind/],
+  ['one-nats-server', { top: { nats: { servers: 1, is_local: false, is_open: false } } }, /three NATS servers/],
+  ['open-to-everybody', { reports: { n1: { open_listeners: ['http://0.0.0.0:2379'] } } }, /n1 listens at http/],
+];
+
+for (const [kind, changes, text] of troubles) {
+  test(`${kind}: ${text.source}`, () => {
+    assert.deepEqual(kindsOf(changes), [kind]);
+    assert.match(JSON.stringify(diagnose(examined(changes))), text);
+  });
+}
+
+test('the member with the odd peer key is named, not those that it complains of', () => {
+  const reports = { n1: { wrong_key_from: ['n3'] }, n3: { wrong_key_from: ['n1', 'n2'] } };
+  const { findings } = diagnose(examined({ reports, peers: { n3: { silent_ms: 9_000 } } }));
+  assert.deepEqual(
+    findings.filter(({ kind }) => kind === 'wrong-peer-key').flatMap(({ members }) => members),
+    ['n3'],
+  );
+});
+
+const harmless: Readonly<Record<string, Changes>> = {
+  nothing: {},
+  'a cluster on one machine, open to it': { top: { nats: { servers: 1, is_local: true, is_open: true } } },
+  'slow moments': { vitals: { n1: { log_sync_p99_ms: 600, log_sync_max_ms: 800, event_loop_delay_max_ms: 700 } } },
+  'a member that answers the caller late while the leader hears it': { down: ['n3'] },
+  'a round trip that late event loops explain': {
+    peers: { n2: { round_trip_ms: 120 } },
+    vitals: { n2: { event_loop_delay_p99_ms: 90 } },
+  },
+  'a rolling restart': {
+    reports: { n1: { departures: departed('handed over', 2, 3, 4) } },
+    peers: { n2: { restarts: 1 } },
+  },
+  "the caller's own clock": {
+    answers: { n1: { clock_offset_ms: 9e4 }, n2: { clock_offset_ms: 9e4 }, n3: { clock_offset_ms: 9e4 } },
+  },
+  'a caller that gets no reports': {
+    answers: { n1: { report: null }, n2: { report: null }, n3: { report: null } },
+    top: { is_limited: true },
+  },
+};
+
+for (const [what, changes] of Object.entries(harmless)) {
+  test(`no alarm for ${what}`, () => {
+    const { health, verdict, findings } = diagnose(examined(changes));
+    assert.deepEqual([health, verdict, findings], ['healthy', 'quorate is healthy: 3 members, n1 leads', []]);
+  });
+}
+
+test('what stops requests comes first, and makes the verdict', () => {
+  const changes = { down: ['n1', 'n2'], vitals: { n3: { log_sync_p50_ms: 400 } }, top: { has_read: false } };
+  const { health, verdict } = diagnose(examined(changes));
+  assert.deepEqual(
+    [health, verdict],
+    ['down', 'quorate does not serve: no quorum: n1 and n2 are missing (and 1 more)'],
+  );
+});
+
+test('each kind of finding and each alert has its section in the manual', () => {
+  const read = (path: string): string => readFileSync(path, 'utf8');
+  const all = (text: string, pattern: RegExp): string[] => [...text.matchAll(pattern)].map(([, found = '']) => found);
+  const anchors = all(read('docs/troubleshooting.md'), /^### (.*)/gm).map((title) =>
+    title.toLowerCase().replaceAll(' ', '-'),
+  );
+  const kinds = readdirSync('machines/doctor').flatMap((file) =>
+    all(read(`machines/doctor/${file}`), /(?:down|warning)\(\s*'([\w-]+)'/g),
+  );
+  const alerts = readdirSync('deploy/prometheus')
+    .map((file) => read(`deploy/prometheus/${file}`))
+    .join('');
+  const linked = all(alerts, /docs\/troubleshooting\.md#([\w-]+)/g);
+  assert.ok(kinds.length > 20);
+  assert.equal(linked.length, all(alerts, /- alert: (\w+)/g).length);
+  assert.deepEqual(
+    [...kinds, ...linked].filter((kind) => !anchors.includes(kind)),
+    [],
+  );
+});

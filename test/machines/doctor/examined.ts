@@ -1,0 +1,56 @@
+/** The examination of a healthy cluster of three, which n1 leads, and changes to it by member name. */
+import type { Examination } from '../../../machines/doctor/examination.js';
+
+type ByName = Readonly<Record<string, object>>;
+
+export interface Changes {
+  readonly top?: Partial<Examination>;
+  /** Members that give no answer. */
+  readonly down?: readonly string[];
+  readonly answers?: ByName;
+  readonly statuses?: ByName;
+  readonly vitals?: ByName;
+  readonly reports?: ByName;
+  /** How every report lists that member. */
+  readonly peers?: ByName;
+}
+
+const names = ['n1', 'n2', 'n3'];
+const GiB = 1024 ** 3;
+const idOf = (name: string): bigint => BigInt(name.slice(1));
+
+const calm = Object.fromEntries(
+  ['event_loop_delay', 'log_sync', 'store_write'].flatMap((what) =>
+    ['p50', 'p99', 'max', 'under_way'].map((figure) => [`${what}_${figure}_ms`, 1]),
+  ),
+);
+
+export function examined(changes: Changes): Examination {
+  const quiet = { silent_ms: 0, behind_entries: 0, behind_ms: 0, round_trip_ms: 1, restarts: 0 };
+  const members = names.map((name) => ({ id: idOf(name), name, state: 'voter', ...quiet, ...changes.peers?.[name] }));
+  const status = (name: string) => ({
+    ...{ name, version: '0.1.0', role: name === 'n1' ? 'leader' : 'follower', raft_term: 5, raft_index: 60 },
+    ...{ revision: 50, db_size: 1_000, db_size_in_use: 1_000, db_size_quota: 100 * 1024 * 1024 },
+    ...{ errors: [], backup_error: '', own_nats: false, vitals: { ...calm, ...changes.vitals?.[name] } },
+    ...changes.statuses?.[name],
+  });
+  const report = (name: string) => ({
+    ...{ uptime_ms: 3_600_000, members, departures: [], wrong_key_from: [], nats_refusals: [], open_listeners: [] },
+    ...{ auth_enabled: false, compact_revision: -1, auto_compaction: false, history_bytes: 0, prefixes: [] },
+    ...{ disk_free_bytes: 50 * GiB, disk_total_bytes: 100 * GiB, backup_interval_ms: 0, backup_age_ms: -1 },
+    ...{ certificates: [], settings: [{ flag: 'max-txn-ops', value: '128' }], election_timeout_ms: 1_000 },
+    ...changes.reports?.[name],
+  });
+  const answers = names
+    .filter((name) => !changes.down?.includes(name))
+    .map((name) => ({
+      ...{ id: idOf(name), cluster_id: 7n, status: status(name), report: report(name), clock_offset_ms: 0 },
+      ...changes.answers?.[name],
+    }));
+  return {
+    ...{ cluster_name: 'quorate', servers: 'nats://here:4222', no_connection: null },
+    ...{ nats: { servers: 3, is_local: false, is_open: false }, denied: [], other_clusters: [] },
+    ...{ listed: members, answers, mute: [], has_read: true, is_limited: false },
+    ...changes.top,
+  } as unknown as Examination;
+}
