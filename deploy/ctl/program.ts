@@ -10,6 +10,7 @@ import { completionCommand } from './commands/completion.js';
 import { contextCommand } from './commands/context.js';
 import { defragCommand } from './commands/defrag.js';
 import { delCommand } from './commands/del.js';
+import { doctorCommand } from './commands/doctor.js';
 import { electCommand } from './commands/elect.js';
 import { endpointCommand } from './commands/endpoint/endpoint.js';
 import { getCommand } from './commands/get.js';
@@ -50,6 +51,7 @@ export function buildProgram(): Command {
     electCommand(),
     makeMirrorCommand(),
     checkCommand(),
+    doctorCommand(),
     endpointCommand(),
     defragCommand(),
     moveLeaderCommand(),

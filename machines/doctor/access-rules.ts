@@ -88,7 +88,7 @@ const strangers: Rule = ({ strangers: others, own }) =>
 
 /** On one machine a single server is no further risk. */
 const oneServer: Rule = ({ nats, voters, own }) =>
-  nats.servers > 1 || nats.is_local || voters.length < 2 || own.some(({ status }) => status.own_nats)
+  nats.is_clustered || nats.is_local || voters.length < 2 || own.some(({ status }) => status.own_nats)
     ? []
     : [
         warning('one-nats-server', 'the cluster depends on one NATS server', {

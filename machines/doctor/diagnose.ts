@@ -37,7 +37,7 @@ function factsOf({ leader, own, reports, nats, is_limited }: ClusterView): reado
   const setUp = [
     status.own_nats
       ? 'NATS servers of their own'
-      : `${counted(nats.servers, 'NATS server')}${nats.is_open ? ' without credentials' : ''}`,
+      : `${nats.is_clustered ? 'a NATS cluster' : 'one NATS server'}${nats.is_open ? ' without credentials' : ''}`,
     ...reports
       .slice(0, 1)
       .flatMap(({ report }) => [

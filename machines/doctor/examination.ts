@@ -22,8 +22,8 @@ export interface Examination {
   readonly servers: string;
   /** Why there is no connection to NATS, if there is none. Then nothing else is known. */
   readonly no_connection: { readonly is_refused: boolean; readonly reason: string } | null;
-  /** The servers in the NATS cluster; whether all are on loopback; whether the caller needed no credentials. */
-  readonly nats: { readonly servers: number; readonly is_local: boolean; readonly is_open: boolean };
+  /** Whether NATS is a cluster; whether all are on loopback; whether the caller needed no credentials. */
+  readonly nats: { readonly is_clustered: boolean; readonly is_local: boolean; readonly is_open: boolean };
   /** What NATS did not let the caller do, such as `publish to quorate.kv.range`. */
   readonly denied: readonly string[];
   /** The other clusters that answer at these servers. */
@@ -33,10 +33,14 @@ export interface Examination {
   readonly answers: readonly MemberAnswer[];
   /** Nodes that service discovery lists under this cluster's name, but that gave no status, and why. */
   readonly mute: readonly { readonly name: string; readonly reason: string }[];
+  /** A request to all members was neither answered nor returned by NATS: somebody subscribes, and is silent. */
+  readonly has_subscribers: boolean;
   /** Whether a linearizable read was answered, which takes a leader and a quorum. A refusal for rights is an answer. */
   readonly has_read: boolean;
   /** Reports were withheld because the caller is not root, or NATS denies their subject. */
   readonly is_limited: boolean;
+  /** Why the cluster refused the caller's name and password; empty if it did not. */
+  readonly login_failure: string;
 }
 
 /** `down`: requests fail. `warning`: they work, but somebody should act. */

@@ -54,6 +54,11 @@ export class NatsLink extends BaseLink {
     return info !== undefined && info.auth_required !== true && info.tls_verify !== true;
   }
 
+  get isClustered(): boolean {
+    const { cluster, connect_urls } = this.nats.info ?? {};
+    return cluster !== undefined && connect_urls?.length !== 1;
+  }
+
   get connected(): boolean {
     return this.online && this.nats.info !== undefined;
   }

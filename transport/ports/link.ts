@@ -28,6 +28,8 @@ export interface ClientLink {
   readonly trouble?: LinkError | undefined;
   /** The server asks for neither credentials nor a certificate. */
   readonly isOpenToAll?: boolean;
+  /** The server is one of several, as far as it tells. */
+  readonly isClustered?: boolean;
   /** One answer; rejects with NoResponders, Timeout or Disconnected (LinkError). */
   request(
     subject: string,

@@ -6,7 +6,8 @@ import { omitEmpty } from '../go-format/json.js';
 import type { Json } from '../go-format/json.js';
 import { quote, quoteText } from '../go-format/quote.js';
 import { runForwardingSignals } from '../job/forward-signals.js';
-import { explanationOf, isAboutRights } from '../output/explain-errors.js';
+import { explanationOf } from '../output/explain-errors.js';
+import { isAboutRights } from '../../../machines/common/api/errors.js';
 import type { Output, Printer } from '../output/printer.js';
 import {
   field,

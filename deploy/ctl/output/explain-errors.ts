@@ -1,5 +1,5 @@
 /** Explanations for etcd's error texts. The original text comes first, since programs match it. */
-import { errors, isError, QuorateError } from '../../../machines/common/api/errors.js';
+import { errors, QuorateError } from '../../../machines/common/api/errors.js';
 import { formatDuration } from '../go-format/numbers.js';
 import { loginOf, shownServers } from '../globals.js';
 import type { Globals } from '../globals.js';
@@ -57,9 +57,6 @@ function deniedMeaning(globals: Globals): string {
   const role = globals.asNatsUser === '' ? '' : ', and --as-nats-user needs the role quorate:nats';
   return `quoratectl user get ${name} --detail shows what the user may do${role}`;
 }
-
-export const isAboutRights = (error: unknown): boolean =>
-  (['UserEmpty', 'AuthFailed', 'InvalidAuthToken', 'PermissionDenied'] as const).some((name) => isError(error, name));
 
 /** Empty if the text needs no explanation. */
 export function explanationOf(error: unknown, globals: Globals | undefined): string {

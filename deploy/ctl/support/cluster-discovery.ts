@@ -4,7 +4,7 @@ import { type ClientLink, LinkError } from '../../../transport/ports/link.js';
 import { readMemberInfo } from '../../../transport/nats/member-info.js';
 import { clusterSubject } from '../../../transport/subjects.js';
 import { every, realClock } from '../../clock.js';
-import { isAboutRights } from '../output/explain-errors.js';
+import { isAboutRights } from '../../../machines/common/api/errors.js';
 import { CommandFailure, exitCodes } from './command-error.js';
 
 const LOOK_EVERY_MS = 300;

@@ -39,16 +39,15 @@ export interface Connection extends Client {
 }
 
 export async function connectCluster(globals: Globals): Promise<Connection> {
-  const options = connectOptions(globals);
-  const wrong = wrongAccess(accessOf(options), accessFlags);
-  if (wrong.length > 0) throw badArguments(`${wrong.join('\n')}${inContext(globals)}`);
+  const options = checkedOptions(globals);
   let link: ClientLink | undefined;
-  const connection = await connectionOver(options, async (clock) => (link = await dial(globals, options, clock))).catch(
-    (error: unknown) => {
-      // Once the link is open, only the login can fail.
-      throw link === undefined ? noConnection(globals, error) : error;
-    },
-  );
+  const connection = await connectionOver(
+    options,
+    async (clock) => (link = await dial(options, globals.dialTimeout, clock)),
+  ).catch((error: unknown) => {
+    // Once the link is open, only the login can fail.
+    throw link === undefined ? noConnection(globals, error) : error;
+  });
   const client = clientOn(connection);
   const absence = searchCluster({
     cluster: globals.clusterName,
@@ -69,12 +68,19 @@ export async function connectCluster(globals: Globals): Promise<Connection> {
   };
 }
 
-async function dial(globals: Globals, options: ConnectOptions, clock: Clock): Promise<ClientLink> {
-  const connecting = connectLink(accessOf(options), clock, options.name);
-  const link = await within(globals.dialTimeout + REASON_MS, connecting);
+export function checkedOptions(globals: Globals): ConnectOptions {
+  const options = connectOptions(globals);
+  const wrong = wrongAccess(accessOf(options), accessFlags);
+  if (wrong.length > 0) throw badArguments(`${wrong.join('\n')}${inContext(globals)}`);
+  return options;
+}
+
+export async function dial(options: ConnectOptions, timeout_ms: number, clock: Clock): Promise<ClientLink> {
+  const connecting = connectLink({ ...accessOf(options), dial_timeout_ms: timeout_ms }, clock, options.name);
+  const link = await within(timeout_ms + REASON_MS, connecting);
   if (link !== undefined) return link;
   connecting.then((late) => late.close()).catch(() => undefined); // it is too late for either outcome to matter
-  throw new Error(`no answer within --dial-timeout ${globals.dialTimeout} ms`);
+  throw new Error(`no answer within --dial-timeout ${timeout_ms} ms`);
 }
 
 const noConnection = (globals: Globals, why: unknown): CommandFailure =>
@@ -99,7 +105,7 @@ const inContext = ({ context }: Globals): string =>
   context === '' ? '' : `; the settings are those of context "${context}": quoratectl context show ${context}`;
 
 /** Drops the list of servers, which the message has already. */
-const reasonOf = (why: unknown): string =>
+export const reasonOf = (why: unknown): string =>
   (why instanceof Error ? why.message : String(why)).replace(
     /^quorate: (no NATS server of .*? lets quoratectl in: )?/,
     '',

@@ -154,6 +154,9 @@ export const detailedError = (name: ErrorName, detail: string): QuorateError =>
 export const isError = (error: unknown, name: ErrorName): boolean =>
   error instanceof QuorateError && error.message === errors[name].message;
 
+export const isAboutRights = (error: unknown): boolean =>
+  (['UserEmpty', 'AuthFailed', 'InvalidAuthToken', 'PermissionDenied'] as const).some((name) => isError(error, name));
+
 export const tooManyValues = (values_max: number): QuorateError =>
   detailedError('RequestTooLarge', `it has more than ${values_max} fields and list items`);
 

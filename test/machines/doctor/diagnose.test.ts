@@ -77,7 +77,11 @@ const troubles: readonly (readonly [kind: string, changes: Changes, text: RegExp
     /--max-txn-ops differs.*n2: 9/,
   ],
   ['clocks-differ', { answers: { n2: { clock_offset_ms: -30_000 } } }, /n2 is 30 s behind/],
-  ['one-nats-server', { top: { nats: { servers: 1, is_local: false, is_open: false } } }, /three NATS servers/],
+  [
+    'one-nats-server',
+    { top: { nats: { is_clustered: false, is_local: false, is_open: false } } },
+    /three NATS servers/,
+  ],
   ['open-to-everybody', { reports: { n1: { open_listeners: ['http://0.0.0.0:2379'] } } }, /n1 listens at http/],
 ];
 
@@ -99,7 +103,7 @@ test('the member with the odd peer key is named, not those that it complains of'
 
 const harmless: Readonly<Record<string, Changes>> = {
   nothing: {},
-  'a cluster on one machine, open to it': { top: { nats: { servers: 1, is_local: true, is_open: true } } },
+  'a cluster on one machine, open to it': { top: { nats: { is_clustered: false, is_local: true, is_open: true } } },
   'slow moments': { vitals: { n1: { log_sync_p99_ms: 600, log_sync_max_ms: 800, event_loop_delay_max_ms: 700 } } },
   'a member that answers the caller late while the leader hears it': { down: ['n3'] },
   'a round trip that late event loops explain': {

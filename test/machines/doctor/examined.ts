@@ -48,8 +48,14 @@ export function examined(changes: Changes): Examination {
       ...changes.answers?.[name],
     }));
   return {
-    ...{ cluster_name: 'quorate', servers: 'nats://here:4222', no_connection: null },
-    ...{ nats: { servers: 3, is_local: false, is_open: false }, denied: [], other_clusters: [] },
+    ...{
+      cluster_name: 'quorate',
+      servers: 'nats://here:4222',
+      no_connection: null,
+      has_subscribers: false,
+      login_failure: '',
+    },
+    ...{ nats: { is_clustered: true, is_local: false, is_open: false }, denied: [], other_clusters: [] },
     ...{ listed: members, answers, mute: [], has_read: true, is_limited: false },
     ...changes.top,
   } as unknown as Examination;

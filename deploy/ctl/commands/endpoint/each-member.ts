@@ -1,6 +1,6 @@
 /** Selects the members that an `endpoint` command is about, and sends a request to each. */
 import { namesIn } from '../../globals.js';
-import { isAboutRights } from '../../output/explain-errors.js';
+import { isAboutRights } from '../../../../machines/common/api/errors.js';
 import type { CommandContext } from '../../support/command-context.js';
 import { CommandFailure, exitCodes } from '../../support/command-error.js';
 

@@ -1,0 +1,39 @@
+/** Connects for `doctor`, and has the cluster examined within the time that is left. Loaded on demand. */
+import { subjectRootOf } from '../../../client/convert/connect-options.js';
+import { diagnose } from '../../../machines/doctor/diagnose.js';
+import type { Diagnosis } from '../../../machines/doctor/examination.js';
+import { type ClientLink, LinkError } from '../../../transport/ports/link.js';
+import { realClock } from '../../clock.js';
+import { examine, unconnected } from '../../doctor/examine.js';
+import { type Globals, loginOf, type Settings, shownServers } from '../globals.js';
+import { checkedOptions, dial, reasonOf } from './connect.js';
+
+/** With the start of the process, these stay below 3 s. */
+const DIAL_MS = 1_200;
+const TOTAL_MS = 2_000;
+const EXAMINATION_MIN_MS = 800;
+
+/** Timeouts that are among the `settings` take the place of its own. */
+export async function diagnoseCluster(globals: Globals, settings: Settings): Promise<Diagnosis> {
+  const began_ms = realClock.now_ms();
+  const options = checkedOptions(globals);
+  const { name, password = '' } = loginOf(globals);
+  const target = {
+    cluster: globals.clusterName,
+    root: subjectRootOf(options),
+    servers: shownServers(globals.servers),
+    login: name === '' ? undefined : { name, password },
+  };
+  let link: ClientLink;
+  try {
+    link = await dial(options, settings.has('dial-timeout') ? globals.dialTimeout : DIAL_MS, realClock);
+  } catch (error) {
+    const is_refused = error instanceof LinkError && ['refused', 'denied'].includes(error.reason);
+    return diagnose(unconnected(target, { is_refused, reason: reasonOf(error) }));
+  }
+  const left_ms = Math.max(EXAMINATION_MIN_MS, began_ms + TOTAL_MS - realClock.now_ms());
+  const timeout_ms = settings.has('command-timeout') ? globals.commandTimeout : left_ms;
+  const examination = await examine(link, { ...target, timeout_ms });
+  await link.close();
+  return diagnose(examination);
+}

@@ -1,0 +1,199 @@
+/** Finds the members of a cluster, by service discovery and by each other's lists, and asks each of them. */
+import { isAboutRights, isError } from '../../machines/common/api/errors.js';
+import { isMemberName } from '../../machines/common/api/members.js';
+import { rangeRequest } from '../../machines/common/api/operations/kv-request-codec.js';
+import type { StatusResult } from '../../machines/common/api/status.js';
+import type { Examination, MemberAnswer } from '../../machines/doctor/examination.js';
+import type { Operation } from '../../transport/ports/client-api.js';
+import type { ClientLink } from '../../transport/ports/link.js';
+import { clusterSubject, leaderlessSubject, memberSubject } from '../../transport/subjects.js';
+import { formatClusterId } from '../../transport/wire/codec.js';
+import { realClock, within } from '../clock.js';
+import { type Addressed, DISCOVERY_SUBJECT, failedFor, Questions } from './questions.js';
+
+export interface SurveyOptions {
+  readonly cluster: string;
+  /** What subjects begin with, if not with the cluster's name: the `userRoot` of a NATS user. */
+  readonly root?: string | undefined;
+  readonly token?: string | undefined;
+  /** In place of a token. A login takes a quorum; without one, the members are asked as by nobody. */
+  readonly login?: { readonly name: string; readonly password: string } | undefined;
+}
+
+/** Addresses an operation to one member. */
+type At = (op: Operation, token?: string) => Addressed;
+
+/** No member has this name, so a NATS server that works says at once that nobody serves it. */
+const NOBODY = '.nobody';
+/** The read for a header alone, which takes no right. */
+const HEADER_READ = rangeRequest.readRequest({ key: new Uint8Array(1), keys_only: true, limit: 1 });
+
+function deferred<T>(): { readonly promise: Promise<T>; readonly resolve: (value: T) => void } {
+  let resolve: (value: T) => void = () => undefined;
+  const promise = new Promise<T>((given) => (resolve = given));
+  return { promise, resolve };
+}
+
+export class Survey {
+  isNatsSilent = false;
+  private readonly questions: Questions;
+  private readonly root: string;
+  /** By name and cluster id. */
+  private readonly visits = new Map<string, Promise<void>>();
+  private readonly firstFound = deferred<void>();
+  private readonly firstRead = deferred<void>();
+  private readonly token = deferred<string>();
+  private readonly discovered = new Set<string>();
+  private readonly otherClusters = new Set<string>();
+  private readonly answers: MemberAnswer[] = [];
+  private readonly failures = new Map<string, string>();
+  /** The member list of the member that is furthest ahead. */
+  private list = { raft_index: -1, members: [] as Examination['listed'] };
+  private loginFailure = '';
+  private hasRead = false;
+  private hasSubscribers = false;
+  private isLimited = false;
+
+  constructor(
+    link: ClientLink,
+    private readonly options: SurveyOptions,
+  ) {
+    this.questions = new Questions(link);
+    this.root = options.root ?? options.cluster;
+    if (options.login === undefined) this.token.resolve(options.token ?? '');
+  }
+
+  /** Resolves when all have answered, or soon after `end`. */
+  async run(discovery_ms: number): Promise<void> {
+    const discovered = within(discovery_ms, this.discover());
+    // These find a first member where service discovery is denied, or does not pass an account's import.
+    const entries = [clusterSubject(this.root, 'maintenance.status'), leaderlessSubject(this.root)];
+    const searched = Promise.all([discovered, this.checkNats(), ...entries.map((subject) => this.enterAt(subject))]);
+    const read = this.read({ subject: clusterSubject(this.root, 'kv.range') }).then(() => {
+      this.firstRead.resolve();
+      if (!this.hasRead) this.token.resolve('');
+    });
+    await Promise.race([this.firstFound.promise, searched]);
+    await this.visited();
+    if (this.list.members.length === 0) await discovered;
+    await read;
+    await this.visited();
+  }
+
+  end(): void {
+    this.questions.end();
+    this.token.resolve('');
+  }
+
+  result() {
+    const { answers, questions } = this;
+    const isOptional = (subject: string): boolean =>
+      [DISCOVERY_SUBJECT, leaderlessSubject(this.root)].includes(subject) || subject.endsWith('.maintenance.report');
+    const denied = [...questions.denied].filter((subject) => answers.length === 0 || !isOptional(subject));
+    const mute = [...this.failures].filter(([name]) => this.discovered.has(name));
+    return {
+      denied: denied.sort().map((subject) => `publish to ${subject}`),
+      other_clusters: [...this.otherClusters].sort(),
+      listed: this.list.members,
+      answers: answers.toSorted((a, b) => a.status.name.localeCompare(b.status.name)),
+      mute: mute.map(([name, reason]) => ({ name, reason })),
+      has_subscribers: this.hasSubscribers,
+      has_read: this.hasRead,
+      is_limited: this.isLimited,
+      login_failure: this.loginFailure,
+    } satisfies Partial<Examination>;
+  }
+
+  private discover(): Promise<unknown> {
+    return this.questions.discover(({ cluster, cluster_id = '', member = '' }) => {
+      if (cluster === undefined) return;
+      if (cluster !== this.options.cluster) return void this.otherClusters.add(cluster);
+      this.discovered.add(member);
+      if (/^\d*$/.test(cluster_id)) this.visit(member, cluster_id);
+    });
+  }
+
+  private async checkNats(): Promise<void> {
+    const subject = memberSubject(this.root, NOBODY, 'maintenance.status');
+    const { error } = await this.questions.ask('maintenance.status', {}, { subject });
+    this.questions.denied.delete(subject);
+    this.isNatsSilent = failedFor(error, 'timeout');
+  }
+
+  private async enterAt(subject: string): Promise<void> {
+    const { header, body, error } = await this.questions.ask('maintenance.status', {}, { subject });
+    if (error === undefined) this.visit(body.name, formatClusterId(header.cluster_id));
+    else this.hasSubscribers ||= failedFor(error, 'timeout');
+  }
+
+  private async read(to: Addressed): Promise<void> {
+    const { error } = await this.questions.ask('kv.range', HEADER_READ, to);
+    this.hasRead ||= error === undefined || isAboutRights(error);
+  }
+
+  /** Also waits for the visits that begin meanwhile. */
+  private async visited(): Promise<void> {
+    for (const visit of this.visits.values()) await visit;
+  }
+
+  private visit(name: string, cluster_id: string): void {
+    const key = `${name} ${cluster_id}`;
+    if (this.visits.has(key) || !isMemberName(name)) return;
+    const at: At = (op, token = '') => ({ subject: memberSubject(this.root, name, op), cluster_id, token });
+    this.visits.set(key, this.askMember(name, at));
+    this.firstFound.resolve();
+  }
+
+  private async askMember(name: string, at: At): Promise<void> {
+    const {
+      header,
+      body: status,
+      error,
+    } = await this.questions.ask('maintenance.status', {}, at('maintenance.status'));
+    if (error !== undefined) return void this.failures.set(name, error.message);
+    const { member_id: id, cluster_id } = header;
+    const asLeader = status.role === 'leader' ? Promise.all([this.readAgain(at), this.logIn(at)]) : undefined;
+    const token = await this.token.promise;
+    const [reported] = await Promise.all([
+      this.askReport(at('maintenance.report', token)),
+      this.askList(at('cluster.list', token), status),
+      asLeader,
+    ]);
+    this.answers.push({ id, cluster_id, status, ...reported });
+  }
+
+  /** The first read may have met a change of leader, or two clusters of one name. */
+  private async readAgain(atLeader: At): Promise<void> {
+    await this.firstRead.promise;
+    if (!this.hasRead) await this.read(atLeader('kv.range'));
+  }
+
+  private async logIn(atLeader: At): Promise<void> {
+    const { login } = this.options;
+    if (login === undefined) return;
+    const { body, error } = await this.questions.ask('auth.authenticate', login, atLeader('auth.authenticate'));
+    if (error !== undefined && isError(error, 'AuthFailed')) this.loginFailure = error.message;
+    this.token.resolve(body?.token ?? '');
+  }
+
+  private async askReport(to: Addressed): Promise<Pick<MemberAnswer, 'report' | 'clock_offset_ms'>> {
+    const sent_ms = realClock.wall_ms();
+    const { body: report, error } = await this.questions.ask('maintenance.report', {}, to);
+    this.isLimited ||= isAboutRights(error) || failedFor(error, 'denied');
+    if (report === undefined) return { report: null, clock_offset_ms: 0 };
+    const nearest_ms = Math.min(Math.max(report.wall_ms, sent_ms), realClock.wall_ms());
+    return { report, clock_offset_ms: report.wall_ms - nearest_ms };
+  }
+
+  private async askList(to: Addressed, { raft_index }: StatusResult): Promise<void> {
+    const { header, body, error } = await this.questions.ask('cluster.list', { linearizable: false }, to);
+    if (error !== undefined) return;
+    const members = body.members.map(({ id, name, announced_name, state }) => ({
+      id,
+      name: name || announced_name,
+      state,
+    }));
+    if (raft_index > this.list.raft_index) this.list = { raft_index, members };
+    for (const { name } of body.members) this.visit(name, formatClusterId(header.cluster_id));
+  }
+}
