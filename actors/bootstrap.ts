@@ -153,7 +153,7 @@ function awaitBootstrap(input: JoinInput, signal: AbortSignal): Promise<LogState
 /** A new round: all listed members are asked again, and only answers to this round will count. */
 function startRound(state: BootstrapState): void {
   const { ports, self, known, inbound } = state;
-  inbound.refused.tick();
+  inbound.nats.tick();
   const verdict = verdictOf(known);
   if (verdict.type === 'waiting' && verdict.missing.length > 0 && known.round % ROUNDS_BETWEEN_LOGS === 1) {
     ports.logger.info('waiting for all first members before the cluster is born', { missing: verdict.missing });

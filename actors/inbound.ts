@@ -6,7 +6,9 @@ import type { NodeStatus, OwnNode } from '../transport/ports/own-node.js';
 import type { PeerHandlers } from '../transport/ports/peers.js';
 import { serviceStatsOf, type NodeStats } from './stats/node-stats.js';
 import { post, type System } from './dispatch.js';
-import type { Logger, NodePorts } from './ports.js';
+import type { NodePorts } from './ports.js';
+import { NatsTrouble } from './report/nats-trouble.js';
+import type { Observed } from './report/observer.js';
 import { createLogThrottle, type LogThrottle } from './stats/log-throttle.js';
 import type { WatchStats } from './watch/hub-state.js';
 
@@ -35,8 +37,10 @@ export interface InboundHandlers {
   steppedDown: (() => void) | null;
   /** Called when a leader is known, so that the node can serve requests. */
   readonly leaderKnown: () => void;
-  /** Logs the operations that NATS refuses. */
-  readonly refused: LogThrottle;
+  readonly started_ms: number;
+  /** What the peers actor has seen of the other members. */
+  observed: (() => Observed) | null;
+  readonly nats: NatsTrouble;
   /** Requests that were dropped for their reply subject. */
   readonly misdirected: LogThrottle<Misdirected>;
   /** Unforeseen errors in decoding or answering a request. */
@@ -65,7 +69,9 @@ export const newInboundHandlers = ({ clock, logger, drill }: NodePorts, leaderKn
   isLearner: false,
   steppedDown: null,
   leaderKnown,
-  refused: createLogThrottle(clock, (reason, times) => logger.warn('NATS refuses', counted(reason, times))),
+  started_ms: clock.now_ms(),
+  observed: null,
+  nats: new NatsTrouble(clock, logger),
   misdirected: createLogThrottle<Misdirected>(
     clock,
     (request, times) =>
@@ -78,22 +84,22 @@ export const newInboundHandlers = ({ clock, logger, drill }: NodePorts, leaderKn
 /** The most characters to log of a subject that a client chose. */
 const SHOWN_MAX = 128;
 
-const counted = (reason: string, times: number): Record<string, unknown> =>
-  times === 1 ? { reason } : { reason, times };
-
 export const peerHandlers = (inbound: InboundHandlers): PeerHandlers => ({
   message: (message) => inbound.peers?.message(message),
   noResponders: (number) => inbound.peers?.noResponders?.(number),
   bootstrap: (from, message) => inbound.peers?.bootstrap(from, message),
   membership: (from, message) => inbound.peers?.membership?.(from, message),
-  wrongKey: (of) => inbound.peers?.wrongKey?.(of),
+  wrongKey: (of, from) => inbound.peers?.wrongKey?.(of, from),
   addresses: (from, known) => inbound.peers?.addresses(from, known),
   hash: (from, stateHash) => inbound.peers?.hash(from, stateHash),
   backupReport: (from, report) => inbound.peers?.backupReport?.(from, report),
   piece: (from, id, number) => inbound.peers?.piece(from, id, number) ?? Promise.resolve(null),
-  link: (link, state) => inbound.peers?.link(link, state),
+  link: (link, state) => {
+    inbound.nats.linkChanged(link, state);
+    inbound.peers?.link(link, state);
+  },
   dropped: (reason, from) => inbound.peers?.dropped(reason, from),
-  refused: (kind, reason) => inbound.refused.note(kind, reason),
+  refused: inbound.nats.refused,
 });
 
 const identified = ({ identify }: InboundHandlers, pending: PendingRequest): PendingRequest =>
@@ -120,21 +126,22 @@ export const clientApiHandlers = (inbound: InboundHandlers): ClientApiHandlers =
     if (!inbound.knowsRights()) throw errorOf('CatchingUp');
     return inbound.drill(drill, for_ms, inbound.identify(principal));
   },
-  link: (state) => inbound.clientApi?.link(state),
+  link: (state) => {
+    inbound.nats.linkChanged('door', state);
+    inbound.clientApi?.link(state);
+  },
   stats: () => serviceStatsOf(inbound.stats?.() ?? null),
-  refused: (kind, reason) => inbound.refused.note(kind, reason),
+  refused: inbound.nats.refused,
   misdirected: (subject, reply) => inbound.misdirected.note('reply', { subject, reply: reply.slice(0, SHOWN_MAX) }),
   failed: (error) => inbound.failed.note('request', error),
 });
 
-/** Logs that a connection went silent or recovered. Raft is notified if a leader needs that connection. */
+/** A connection went silent or recovered. Raft is notified if a leader needs that connection. */
 export function linkChanged(
-  logger: Logger,
   system: System,
   link: 'control' | 'bulk' | 'snapshot' | 'door',
   state: 'silent' | 'heard',
 ): void {
-  logger[state === 'silent' ? 'warn' : 'info'](`connection ${state}`, { link });
   // No election can happen over a silent connection, so the count restarts when it is back.
   const leaderless_ticks = state === 'heard' ? 0 : -Infinity;
   post(system, 'requests', { type: 'stateUpdated', update: { leaderless_ticks } });

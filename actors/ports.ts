@@ -26,6 +26,18 @@ export interface NodePorts {
   readonly drill: Faults | null;
   /** Absent without a backup schedule. */
   readonly backupDirectory?: BackupDirectory | undefined;
+  /** Absent for a node in memory. */
+  readonly host?: HostFacts | undefined;
+}
+
+/** What the member's report says about its machine. Neither promise rejects. */
+export interface HostFacts {
+  /** The URLs at which other machines get access without a certificate or a NATS password. */
+  readonly open_listeners: readonly string[];
+  /** Of the file system with the data directory; undefined if that is not known. */
+  diskSpace(): Promise<{ readonly free_bytes: number; readonly total_bytes: number } | undefined>;
+  /** As the files are now. One that cannot be read is left out. */
+  certificates(): Promise<readonly { readonly flag: string; readonly file: string; readonly left_ms: number }[]>;
 }
 
 /** The cryptography of passwords and tokens. Both promises reject with a QuorateError if too many wait. */

@@ -17,6 +17,7 @@ import { errorInCost } from './apply/command-cost.js';
 import { exportState } from './etcd-file/export.js';
 import { hashKv, hashState } from './read/hash.js';
 import { readHistory, readPage } from './read/history.js';
+import { estimateUsage } from './read/usage-estimate.js';
 import { readPrevious } from './read/previous.js';
 import { readKeyChanges } from './read/key-changes.js';
 import type { AppliedEntry, KvStatus, KvStore, LeaseView, SnapshotSource, FlushResult } from './ports.js';
@@ -165,6 +166,7 @@ export class MvccStore implements KvStore {
   readonly previous: KvStore['previous'] = (events) => this.#read((state) => readPrevious(state, events));
   readonly page: KvStore['page'] = (request) => this.#read((state) => readPage(state, this.clock, request));
   readonly hashKv: KvStore['hashKv'] = (revision) => this.#read((state) => hashKv(state, revision));
+  readonly estimateUsage: KvStore['estimateUsage'] = () => this.#read(estimateUsage);
 
   /** If the state is replaced during a read, the read is retried on the new one. */
   async #read<T>(work: (state: StoreState) => Promise<T>): Promise<T> {

@@ -212,6 +212,13 @@ export interface KvStatus {
   readonly keys: number;
 }
 
+export interface UsageEstimate {
+  /** What a compaction at the current revision would free. */
+  readonly history_bytes: number;
+  /** The largest first, with their history. */
+  readonly prefixes: readonly { readonly prefix: Uint8Array; readonly bytes: number }[];
+}
+
 export interface LeaseView {
   get(id: bigint): Lease | undefined;
   all(): Iterable<Lease>;
@@ -335,6 +342,8 @@ export interface KvStore {
   noteAtQuota(isAtQuota: boolean): void;
   /** Releases it now, with all that the flushed compaction frees. Throws QuorateError if the disk is too full. */
   reclaim(): Promise<void>;
+  /** Samples the flushed state; its cost does not grow with the state. */
+  estimateUsage(): Promise<UsageEstimate>;
   /** Reads everything. Throws DamagedStateError unless the flushed state is whole. */
   verify(): Promise<void>;
   /** A consistent stream of the flushed state. */

@@ -19,6 +19,7 @@ import { LeaderProbe } from './leader-probe.js';
 import { nameOf, logRoleChanges, reasonOf } from './role-log.js';
 import { holdNotices, type Notices, type Outgoing, WaitingReports, WATCHING } from './commit-notices.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
+import { Observer } from '../report/observer.js';
 import { findMember } from '../../machines/common/api/members.js';
 
 export interface PeersInput {
@@ -44,9 +45,11 @@ export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, inp
   const logLeader = logLeaderChanges(ports);
   const logRole = logRoleChanges(ports);
 
+  const observer = new Observer(input, system);
   const notices = holdNotices(ports.clock, (envelopes) => ports.peers.send(envelopes));
   const send = (envelopes: readonly Outgoing[]): void => {
     const leaving = notices.takeSendable(envelopes);
+    observer.sent(leaving);
     if (leaving.length > 0) ports.peers.send(leaving);
   };
   const waiting = new WaitingReports(input.self.member.id, ports.clock);
@@ -61,7 +64,8 @@ export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, inp
   });
 
   ports.peers.join(cluster, known.configuration);
-  inbound.peers = handlersOf(input, system, known, { clientUrls, notices, leaderProbe });
+  inbound.peers = handlersOf(input, system, known, { clientUrls, notices, leaderProbe, observer });
+  inbound.observed = () => observer.report();
 
   receive((message) => {
     switch (message.type) {
@@ -72,6 +76,7 @@ export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, inp
       case 'reportStatus':
         waiting.statusChanged(message);
         leaderProbe.statusChanged(message);
+        observer.statusChanged(message);
         if (message.configuration !== known.configuration) {
           known.configuration = message.configuration;
           ports.peers.join(cluster, known.configuration);
@@ -84,27 +89,35 @@ export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, inp
         known.removed = new Set(message.ids);
         return;
       case 'tick':
-        inbound.refused.tick();
+        inbound.nats.tick();
         clientUrls.tick(message.now_ms);
         leaderProbe.tick(message.now_ms);
         if (ticks++ % settings.heartbeat_ticks !== 0) return;
         ports.peers.probe();
+        observer.tick();
         if (!hadLeader) post(system, 'raft', { type: 'discoverLeader' });
     }
   });
 
   return () => {
-    inbound.peers = null;
+    inbound.peers = inbound.observed = null;
     notices.close();
     leaderProbe.close();
   };
 });
 
+interface Parts {
+  readonly clientUrls: ClientUrls;
+  readonly notices: Notices;
+  readonly leaderProbe: LeaderProbe;
+  readonly observer: Observer;
+}
+
 function handlersOf(
   input: PeersInput,
   system: System,
   known: KnownMembers,
-  { clientUrls, notices, leaderProbe }: { clientUrls: ClientUrls; notices: Notices; leaderProbe: LeaderProbe },
+  { clientUrls, notices, leaderProbe, observer }: Parts,
 ): Omit<PeerHandlers, 'refused'> {
   const { ports, self } = input;
   const logDropped = logDroppedFrames(ports, self.member.name);
@@ -114,6 +127,7 @@ function handlersOf(
     message: (message) => {
       // [safety] A removed member disturbs nobody, whatever its term.
       if (known.removed.has(message.from)) return;
+      observer.received(message);
       leaderProbe.received(message);
       if (message.type === 'readIndex' && message.id === WATCHING) notices.markWatching(message.from);
       else if (hasCapacity(message)) post(system, 'raft', message);
@@ -125,20 +139,22 @@ function handlersOf(
       answerBootstrap(input, from, message.round);
     },
     membership: (from, message) => post(system, 'members', { type: 'received', from, message }),
-    wrongKey: (of) => {
+    wrongKey: (of, from) => {
       if (of === 'answer') return;
-      logDropped('signature of a request to join');
+      if (from !== undefined) observer.wrongKey(from);
+      logDropped('signature of a request to join', from);
       post(system, 'members', { type: 'wrongKey' });
     },
     addresses: (from, reports) => clientUrls.receive(from, reports),
     hash: (from, stateHash) => post(system, 'hashCheck', { type: 'hashed', from, report: stateHash }),
     backupReport: (from, report) => post(system, 'backupSchedule', { type: 'reported', from, report }),
     piece: (from, id, number) => requestPiece(system, from, id, number),
-    link: (link, state) => linkChanged(ports.logger, system, link, state),
+    link: (link, state) => linkChanged(system, link, state),
     dropped: (reason, from) => {
       if (reason === 'superseded') return failIn(system, 'requests')(supersededError(self.member.name));
       // [safety] A member that cannot read the log must not go on answering heartbeats as if it could.
       if (reason === 'newer format') return failIn(system, 'requests')(newerFormatError());
+      if (reason === 'signature' && from !== undefined) observer.wrongKey(from);
       // A node that is still catching up does not know the members yet.
       if (reason !== 'not a member' || findMember(known.configuration, self.member.id)) logDropped(reason, from);
     },

@@ -19,7 +19,7 @@ export function logDroppedFrames({ logger, clock }: Pick<NodePorts, 'logger' | '
   const log = ({ reason, from }: Dropped, times: number, first: boolean): void => {
     const more = first ? {} : { since_then: times - 1 };
     const level = reason === 'answer to an earlier life' ? 'info' : 'warn';
-    const sender = from === undefined ? {} : { from };
+    const sender = from === undefined ? {} : { [reason.startsWith('signature') ? 'unverified_sender' : 'from']: from };
     logger[level]('peer frame dropped', { reason, ...sender, ...more, ...meaning(reason, from, self) });
   };
   const throttle = createLogThrottle(clock, log, bounds);

@@ -34,6 +34,8 @@ export interface MemberState {
   catch_up: ReadonlyMap<MemberId, CatchUp>;
   /** Null without a backup schedule. */
   backup: BackupState | null;
+  /** When a client last read a snapshot of this member to its end. */
+  snapshot_saved_ms: number;
 }
 
 export const initialState = (): MemberState => ({
@@ -50,6 +52,7 @@ export const initialState = (): MemberState => ({
   reports: [],
   catch_up: new Map(),
   backup: null,
+  snapshot_saved_ms: -Infinity,
 });
 
 export const admissionStateOf = (

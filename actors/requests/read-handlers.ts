@@ -1,5 +1,4 @@
 /** The handler of each operation that is answered from a member's state. reads.ts decides when it may run. */
-import { badRequest } from '../../machines/common/api/errors.js';
 import { invariant } from '../../machines/common/base/invariant.js';
 import { limits } from '../../machines/common/limits.js';
 import type { RequestBody, ResultBody, RoutedTo } from '../../machines/common/api/operations/registry.js';
@@ -13,6 +12,7 @@ import { stoppingError } from '../backup/copy.js';
 import { post, type System } from '../dispatch.js';
 import type { MemberState } from './member-state.js';
 import { listMembers } from '../members/member-list.js';
+import { reportOf } from '../report/report.js';
 import type { RequestsInput } from './input.js';
 import { statusOf } from './responses.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
@@ -53,7 +53,7 @@ const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>
   'lease.list': (_, { ports }) => ({ leases: Array.from(ports.kv.leases.all(), ({ id }) => id) }),
   'cluster.list': memberList,
   'maintenance.status': (_, node, applied) => statusOf({ ...node, applied }),
-  'maintenance.report': () => Promise.reject(badRequest('this member gives no report')),
+  'maintenance.report': (_, node) => reportOf(node),
   'maintenance.hashkv': (body, { ports }) => ports.kv.hashKv(body.revision),
   'maintenance.defragment': (_, { ports }) => ports.kv.reclaim().then(() => ({})),
   'snapshot.begin': async (_, { system, settings, memberState }) => ({
@@ -61,10 +61,12 @@ const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>
     member: settings.name,
     is_leader: memberState.role === 'leader',
   }),
-  'snapshot.read': (request, { system, memberState }) => {
+  'snapshot.read': async (request, { system, memberState, ports }) => {
     // A download always has a read waiting, which would hold up the shutdown.
     if (memberState.draining) throw stoppingError();
-    return callBackup<ResultBody<'snapshot.read'>>(system, (reply) => ({ type: 'read', request, reply }));
+    const part = await callBackup<ResultBody<'snapshot.read'>>(system, (reply) => ({ type: 'read', request, reply }));
+    if (part.done_bytes === part.file?.size_bytes) memberState.snapshot_saved_ms = ports.clock.now_ms();
+    return part;
   },
   'snapshot.end': ({ id }, { system }) =>
     callBackup<void>(system, (reply) => ({ type: 'end', id, reply })).then(() => ({})),

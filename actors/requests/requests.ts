@@ -88,7 +88,7 @@ export const requestsActor = fromCallback<RequestsMessage, ActorInput>((actor) =
   };
   input.inbound.clientApi = {
     received: (requests) => post(system, 'requests', { type: 'received', requests }),
-    link: (change) => linkChanged(input.ports.logger, system, 'door', change),
+    link: (change) => linkChanged(system, 'door', change),
     status: () => statusOf(state),
   };
   input.inbound.formatNeeded = () => formatNeeded(state);

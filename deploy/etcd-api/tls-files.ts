@@ -69,7 +69,7 @@ export const tlsOptions = ({ cert, key, clientCa }: ListenerTls): TlsOptions => 
   ...(clientCa === null ? {} : { ca: asTrustAnchors(clientCa), requestCert: true, rejectUnauthorized: true }),
 });
 
-const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
+export const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 
 /** What `openssl x509 -addtrust clientAuth` appends to a certificate. */
 const TRUSTED_FOR_CLIENTS = Buffer.from('300c300a06082b06010505070302', 'hex');

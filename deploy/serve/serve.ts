@@ -18,6 +18,7 @@ import { readPeerKey } from '../options/peer-key.js';
 import { planOwnNats } from '../own-nats/options.js';
 import { type OwnNats, startOwnNats } from '../own-nats/own-nats.js';
 import { onStop, surviveHangup } from '../process-control.js';
+import { hostFacts } from './host-facts.js';
 import { untilCaughtUp } from './readiness.js';
 import { loadRocksdb } from './rocksdb-package.js';
 import { etcdVersion } from '../version.js';
@@ -72,7 +73,8 @@ export async function serve(given: Given, compose: typeof composeNode = composeN
     if (peerKey instanceof Error) return endedBy(peerKey, logger);
     const [access, settings] = [own?.access ?? outside, own?.settings ?? flagged];
     const setup = { directory, rocksdb, access, peerKey, settings, logger, drill: values.drill };
-    return await runNode(compose(setup), setup, { values, apiListeners, own, stopped });
+    const host = hostFacts(directory, values, apiListeners ?? []);
+    return await runNode({ ...compose(setup), host }, setup, { values, apiListeners, own, stopped });
   } finally {
     // Last, because the node needs it to hand over.
     await own?.stop();

@@ -85,6 +85,13 @@ export function changeAt(history: KeyHistory, revision: number): RevisionLocatio
   return at < HEAD ? undefined : { main: history[at] as number, sub: (history[at + 1] as number) >>> 1 };
 }
 
+/** The change with this number, tombstone or not. The oldest that is kept has 0. */
+export function locationAtNumber(history: KeyHistory, number: number): RevisionLocation {
+  if (typeof history === 'number') return { main: history, sub: 0 };
+  const at = HEAD + 2 * number;
+  return { main: history[at] as number, sub: (history[at + 1] as number) >>> 1 };
+}
+
 /** Like `locationAt`, but only whether the key exists: for counting. */
 export function isAliveAt(history: KeyHistory, revision: number): boolean {
   if (typeof history === 'number') return history <= revision;

@@ -39,7 +39,7 @@ import { AuthTable } from '../../store/state/auth-table.js';
 import { instantSecrets } from '../../deploy/testing/simulated/instant-secrets.js';
 
 type StatusReport = Extract<Effect, { type: 'reportStatus' }>;
-type Replaceable = Exclude<keyof NodePorts, 'clock' | 'drill' | 'backupDirectory'>;
+type Replaceable = Exclude<keyof NodePorts, 'clock' | 'drill' | 'backupDirectory' | 'host'>;
 type Changes = { readonly [Name in Replaceable]?: Partial<NodePorts[Name]> } & Partial<Pick<NodePorts, 'clock'>>;
 
 const ignore = (): void => undefined;

@@ -1,5 +1,7 @@
 /** Turns NATS connection and permission errors into readable messages. */
 import { Events, type NatsConnection, type NatsError, type Status } from 'nats';
+import { LinkError } from '../ports/link.js';
+import type { Refused } from '../ports/peers.js';
 import { secretsIn } from './server-urls.js';
 import type { ConnectionOptions } from './credentials.js';
 
@@ -30,6 +32,17 @@ export function classifyDialError(error: unknown, options: ConnectionOptions): D
   if (/CERT_(HAS_EXPIRED|NOT_YET_VALID|REVOKED)|ALTNAME/.test(codes)) return refused(`its certificate: ${text}`);
   if (/CERTIFICATE|ALERT_|SSL_/.test(codes)) return refused(`TLS: ${text}${ownCertificate(options)}`);
   return { reason: 'disconnected', why: codes.includes('TIMEOUT') ? silence(options) : text };
+}
+
+/** A server at its limit of connections refuses too, although a later dial may succeed. */
+export function reportFailedDial(error: unknown, report: Refused): void {
+  const text = error instanceof Error ? error.message : String(error);
+  if (
+    (error instanceof LinkError && error.reason === 'refused') ||
+    /maximum .*exceeded|too many connections/i.test(text)
+  )
+    report('dial', text);
+  else report('dial', text, 'unreachable');
 }
 
 /** The server did not answer in time, or nats.js swallowed its error. */

@@ -4,7 +4,7 @@ import type { Clock } from '../../machines/common/base/clock.js';
 import { connectNats } from './connection.js';
 import type { ConnectionOptions } from './credentials.js';
 import { Probes } from './probes.js';
-import { refusalIn } from './errors.js';
+import { refusalIn, reportFailedDial } from './errors.js';
 import { flushed } from './waiting.js';
 import { LinkError } from '../ports/link.js';
 import type { LinkMeters, Refused } from '../ports/peers.js';
@@ -211,7 +211,7 @@ export class ProbedConnection {
     if (this.closed || this.probes?.fellBehind() !== true) return;
     this.slow_consumers++;
     const { name, refused } = this.options;
-    refused(`${name}: slow`, `${name}: more came than this process read, and the connection broke`);
+    refused(`${name}: slow`, `${name}: more came than this process read, and the connection broke`, 'slow');
   }
 
   private handleRefusal(connection: NatsConnection, status: Status): void {
@@ -236,7 +236,7 @@ export class ProbedConnection {
       this.use(connection);
     } catch (error) {
       if (this.closed) return;
-      this.options.refused(`${this.options.name}: dial`, error instanceof Error ? error.message : String(error));
+      reportFailedDial(error, this.options.refused);
       this.dialAfter(error instanceof LinkError && error.reason === 'refused' ? REFUSED_WAIT_MS : REDIAL_WAIT_MS);
     }
   }

@@ -34,6 +34,7 @@ import {
   setMembership,
   UNKNOWN,
 } from './frame-auth.js';
+import { claimedSender } from './claimed-sender.js';
 import { seal } from './frame-sealing.js';
 import { createPeerCounter, type PeerCounter } from './metrics.js';
 import { addressesBody, type PullRequest } from './payloads.js';
@@ -148,8 +149,10 @@ export abstract class PeerProtocol implements PeerTransport {
       if ('dropped' in assembled) return handlers.dropped(assembled.dropped);
       const opened = openFrame(auth, assembled.frame);
       counter.received(opened, assembled.frame.length);
-      if (route === undefined || opened.kind !== 'dropped' || opened.reason !== 'signature') this.handle(opened);
-      else handlers.wrongKey?.(route === 'join.request' ? 'request' : 'answer');
+      if (opened.kind !== 'dropped' || opened.reason !== 'signature') return this.handle(opened);
+      const from = claimedSender(assembled.frame);
+      if (route === undefined) handlers.dropped('signature', from);
+      else handlers.wrongKey?.(route === 'join.request' ? 'request' : 'answer', from);
     };
   }
 

@@ -47,8 +47,8 @@ export interface PeerHandlers {
   noResponders?(number: number): void;
   bootstrap(from: Member, message: BootstrapMessage): void;
   membership?(from: Member, message: MembershipMessage): void;
-  /** A membership request or answer had a bad signature. Nothing else is known of it. */
-  wrongKey?(of: 'request' | 'answer'): void;
+  /** A membership request or answer had a bad signature. `from` is the name that it claims. */
+  wrongKey?(of: 'request' | 'answer', from?: string): void;
   addresses(from: MemberId, known: readonly ClientAddresses[]): void;
   /** Another member reports the hash of its state. */
   hash(from: MemberId, report: StateHash): void;
@@ -66,8 +66,11 @@ export interface PeerHandlers {
   refused: Refused;
 }
 
-/** Reports that NATS denied this node an action or a connection. Refusals of one `kind` tend to repeat. */
-export type Refused = (kind: string, reason: string) => void;
+/**
+ * Reports that NATS denied this node an action or a connection. Refusals of one `kind` tend to repeat. With `trouble`
+ * it is no refusal: no server answered a dial, or this process read too slowly.
+ */
+export type Refused = (kind: string, reason: string, trouble?: 'unreachable' | 'slow') => void;
 
 /** The counters of one connection to NATS. */
 export interface LinkMeters {

@@ -159,7 +159,7 @@ test('what etcd has too has its type, and its pages answer alike', async (t) => 
 test('without its NATS server no node is ready, and each says why; with it they are again', async () => {
   await cluster.stopNats();
   for (const name of names) {
-    await cluster.logged(name, /connection silent/);
+    await cluster.logged(name, /NATS is unreachable/);
     const { status, body } = await of(name, '/readyz/nats_connected');
     assert.equal(status, 503);
     assert.match(body, /failed: no connection to NATS \(control, bulk, snapshot, door\)/);

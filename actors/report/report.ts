@@ -1,0 +1,77 @@
+/** Answers `maintenance.report` from what this member has at hand. It asks no other member. */
+import type { ResultBody } from '../../machines/common/api/operations/registry.js';
+import type { Clock } from '../../machines/common/base/clock.js';
+import type { Tokens } from '../auth/tokens.js';
+import type { NodeSettings } from '../ports.js';
+import type { RequestsInput } from '../requests/input.js';
+import { type MemberState, quotaUsed } from '../requests/member-state.js';
+
+export type Report = ResultBody<'maintenance.report'>;
+
+/** A member whose disk stands still must report too, so what needs the disk is left out after this long. */
+const DISK_WAIT_MS = 700;
+
+export async function reportOf(
+  node: RequestsInput & { readonly memberState: MemberState; readonly tokens: Tokens },
+): Promise<Report> {
+  const { ports, settings, inbound, memberState } = node;
+  const { clock, kv, host } = ports;
+  // Below a quarter of the quota, neither history nor any prefix is worth a finding.
+  const isLarge = settings.quota_bytes > 0 && quotaUsed(ports) >= settings.quota_bytes / 4;
+  const [usage, space, certificates] = await Promise.all([
+    inTime(clock, isLarge ? kv.estimateUsage() : undefined),
+    inTime(clock, host?.diskSpace()),
+    inTime(clock, host?.certificates()),
+  ]);
+  const now_ms = clock.now_ms();
+  const backup_age_ms = Math.min(memberState.backup?.age_ms ?? Infinity, now_ms - memberState.snapshot_saved_ms);
+  return {
+    wall_ms: clock.wall_ms(),
+    uptime_ms: now_ms - inbound.started_ms,
+    ...(inbound.observed?.() ?? { members: [], departures: [], wrong_key_from: [] }),
+    has_peer_key: node.tokens.canSign,
+    auth_enabled: kv.auth.enabled,
+    nats_refusals: inbound.nats.refusals(),
+    open_listeners: host?.open_listeners ?? [],
+    compact_revision: Math.max(0, kv.status.compact_revision),
+    auto_compaction: settings.auto_compaction.mode !== 'off',
+    ...(usage ?? { history_bytes: 0, prefixes: [] }),
+    disk_free_bytes: space?.free_bytes ?? 0,
+    disk_total_bytes: space?.total_bytes ?? 0,
+    backup_interval_ms: settings.backup_schedule?.interval_ms ?? 0,
+    backup_age_ms: backup_age_ms === Infinity ? -1 : backup_age_ms,
+    certificates: certificates ?? [],
+    settings: Object.entries(sharedSettings(settings)).map(([flag, value]) => ({ flag, value: String(value) })),
+    election_timeout_ms: settings.election_ticks * settings.tick_ms,
+  };
+}
+
+function inTime<T>(clock: Clock, work: Promise<T> | undefined): Promise<T | undefined> {
+  if (work === undefined) return Promise.resolve(undefined);
+  return new Promise((resolve, reject) => {
+    const timer = clock.setTimeout(() => resolve(undefined), DISK_WAIT_MS);
+    work.finally(() => clock.clearTimeout(timer)).then(resolve, reject);
+  });
+}
+
+/** The flags by which the cluster would behave differently under another leader, or at another member. */
+const sharedSettings = (settings: NodeSettings): Record<string, string | number | boolean> => ({
+  'heartbeat-interval': settings.heartbeat_ticks * settings.tick_ms,
+  'election-timeout': settings.election_ticks * settings.tick_ms,
+  'quota-backend-bytes': settings.quota_bytes,
+  'max-request-bytes': settings.request_bytes_max,
+  'max-txn-ops': settings.txn_ops_max,
+  'max-learners': settings.learners_max,
+  'min-lease-ttl': `${settings.min_lease_ttl_ms / 1_000}s`,
+  'auto-compaction-retention': retentionOf(settings),
+  'auth-token-ttl': settings.token_ttl_ms / 1_000,
+  'bcrypt-cost': settings.bcrypt_cost,
+  'corrupt-check-time': `${settings.hash_check_ms / 1_000}s`,
+  'watch-progress-notify-interval': `${settings.watch_progress_ms / 1_000}s`,
+  'event-feed': settings.event_feed,
+});
+
+function retentionOf({ auto_compaction: compaction }: NodeSettings): string {
+  if (compaction.mode === 'off') return '0';
+  return compaction.mode === 'periodic' ? `${compaction.retention_ms / 1_000}s` : `${compaction.retention} revisions`;
+}

@@ -1,0 +1,164 @@
+/**
+ * Estimates how much of the state is history, and which key prefixes take most. The key index knows the number of each
+ * key's records but not their sizes, so a few records of each prefix are read.
+ */
+import type { UsageEstimate } from '../ports.js';
+import { countFrom, isDeleted, type KeyHistory, locationAtNumber } from '../state/key-history.js';
+import { FIRST_KEY, type KeyIndex, PAST_LAST_KEY } from '../state/key-index.js';
+import { fromLatin1 } from '../state/keys.js';
+import { ROW_BYTES } from '../state/replicated-table.js';
+import { revisionKey } from '../state/revision-record.js';
+import type { StoreState } from '../state/store-state.js';
+
+const KEYS_SAMPLED = 8_192;
+const PREFIXES_SAMPLED = 128;
+const PREFIXES_SHOWN = 5;
+const PREFIX_LENGTH_MAX = 128;
+const READS_MAX = 512;
+const READS_AT_ONCE = 32;
+const READ_BYTES_MAX = 32 * 1024 * 1024;
+/** An estimate is used again until the state has changed by this share. */
+const CHANGE_SHARE = 0.02;
+
+interface Sample {
+  readonly key: string;
+  readonly history: KeyHistory;
+}
+
+/** The current or the old records of one prefix's sampled keys. */
+interface Stratum {
+  readonly prefix: string;
+  readonly isOld: boolean;
+  readonly records: number;
+  /** The engine's key of the record at this share of them, 0 ≤ share < 1. */
+  keyAt(share: number): Uint8Array;
+  readonly read: { records: number; bytes: number };
+}
+
+const latest = new WeakMap<StoreState, { readonly of: readonly number[]; readonly usage: Promise<UsageEstimate> }>();
+
+export function estimateUsage(state: StoreState): Promise<UsageEstimate> {
+  const of = [state.flushed.record_bytes, state.flushed.records, state.index.alive];
+  const last = latest.get(state);
+  if (last?.of.every((then, at) => Math.abs((of[at] ?? 0) - then) <= CHANGE_SHARE * then)) return last.usage;
+  const usage = estimate(state);
+  latest.set(state, { of, usage });
+  usage.catch(() => latest.delete(state));
+  return usage;
+}
+
+async function estimate({ index, flushed, engine }: StoreState): Promise<UsageEstimate> {
+  const old_records = Math.max(0, flushed.records - index.alive);
+  const { samples, stride } = sampleKeys(index);
+  const strata = [...groupByPrefix(samples)]
+    .flatMap(([prefix, group]) => [stratumOf(prefix, group, false), stratumOf(prefix, group, true)])
+    .filter(({ records }) => records > 0);
+  await readSizes(engine, strata);
+
+  const total_bytes = flushed.record_bytes + flushed.records * ROW_BYTES;
+  const bytesOf = ({ records, read }: Stratum): number =>
+    stride *
+    records *
+    (read.records > 0 ? ROW_BYTES + read.bytes / read.records : total_bytes / (flushed.records || 1));
+  const [old, current] = [strata.filter(({ isOld }) => isOld), strata.filter(({ isOld }) => !isOld)];
+  const old_sampled = stride * sum(old, ({ records }) => records);
+  // The sample may miss a few keys that have most of the history. That is then what the current records leave.
+  const history_bytes =
+    old_sampled >= old_records / 2
+      ? (sum(old, bytesOf) * old_records) / (old_sampled || 1)
+      : total_bytes - sum(current, bytesOf);
+  const bounded = (bytes: number): number => Math.round(Math.max(0, Math.min(total_bytes, bytes)));
+  const prefixes = [...groupBy(strata, ({ prefix }) => prefix)]
+    .filter(([prefix]) => prefix !== '')
+    .map(([prefix, parts]) => ({ prefix: fromLatin1(prefix), bytes: bounded(sum(parts, bytesOf)) }))
+    .sort((a, b) => b.bytes - a.bytes);
+  return { history_bytes: bounded(history_bytes), prefixes: prefixes.slice(0, PREFIXES_SHOWN) };
+}
+
+/** One key in every `stride`. */
+function sampleKeys(index: KeyIndex): { readonly samples: readonly Sample[]; readonly stride: number } {
+  const stride = Math.max(1, index.measure(FIRST_KEY, PAST_LAST_KEY).keys / KEYS_SAMPLED);
+  const samples: Sample[] = [];
+  let next = 0;
+  index.visitLeaves(FIRST_KEY, PAST_LAST_KEY, (leaf, _first, end) => {
+    for (; next < end; next += stride) {
+      const slot = Math.floor(next);
+      samples.push({ key: leaf.keyAt(slot).slice(0, PREFIX_LENGTH_MAX), history: leaf.historyAt(slot, 0) });
+    }
+    next -= end;
+    return true;
+  });
+  return { samples, stride };
+}
+
+/** The key up to the first slash after `length` characters. A leading slash ends no prefix. */
+const prefixOf = (key: string, length: number): string => key.slice(0, key.indexOf('/', length + 1) + 1 || length);
+
+/**
+ * Prefixes have two parts, such as /registry/events/, or one where the second is an id. Keys without a slash stand for
+ * themselves. The prefixes with the fewest records are put together under the empty one.
+ */
+function groupByPrefix(samples: readonly Sample[]): ReadonlyMap<string, readonly Sample[]> {
+  const groups = [...groupBy(samples, ({ key }) => prefixOf(key, 0) || key)].flatMap(([first, group]) => {
+    const deeper = groupBy(group, ({ key }) => prefixOf(key, first.length));
+    return deeper.size > PREFIXES_SAMPLED ? [[first, group] as const] : [...deeper];
+  });
+  const ranked = groups
+    .map(([prefix, group]) => ({ prefix, group, records: sum(group, ({ history }) => countFrom(history, 0)) }))
+    .sort((a, b) => b.records - a.records);
+  const rest = ranked.splice(PREFIXES_SAMPLED).flatMap(({ group }) => group);
+  return new Map([...ranked.map(({ prefix, group }) => [prefix, group] as const), ['', rest]]);
+}
+
+function stratumOf(prefix: string, group: readonly Sample[], isOld: boolean): Stratum {
+  const currentIn = (history: KeyHistory): number => (isDeleted(history) ? 0 : 1);
+  const oldIn = (history: KeyHistory): number => countFrom(history, 0) - currentIn(history);
+  const countIn = isOld ? oldIn : currentIn;
+  const records = sum(group, ({ history }) => countIn(history));
+  const keyAt = (share: number): Uint8Array => {
+    let left = Math.floor(share * records);
+    const { history } = group.find((sample) => (left -= countIn(sample.history)) < 0) as Sample;
+    const { main, sub } = locationAtNumber(history, isOld ? oldIn(history) + left : oldIn(history));
+    return revisionKey(main, sub);
+  };
+  return { prefix, isOld, records, keyAt, read: { records: 0, bytes: 0 } };
+}
+
+/** Its multiples are spread evenly however early the reading stops, and fall in with no pattern of puts and deletes. */
+const GOLDEN_RATIO = 0.618_033_988_75;
+
+/** Reads from each stratum in turn. The records are chosen first, because writes change histories in place. */
+async function readSizes(engine: StoreState['engine'], strata: readonly Stratum[]): Promise<void> {
+  const rounds = Math.min(2 * READS_AT_ONCE, Math.ceil(READS_MAX / strata.length));
+  const chosen = Array.from({ length: rounds }, (_, round) =>
+    strata
+      .filter(({ records }) => round < records)
+      .map(({ records, keyAt, read }) => ({
+        read,
+        key: keyAt(records <= rounds ? (round + 0.5) / records : ((round + 1) * GOLDEN_RATIO) % 1),
+      })),
+  ).flat();
+  for (let bytes = 0; chosen.length > 0 && bytes < READ_BYTES_MAX;) {
+    const portion = chosen.splice(0, READS_AT_ONCE);
+    const records = await engine.getMany(portion.map(({ key }) => key));
+    for (const [at, { read }] of portion.entries()) {
+      // A compaction may have removed it meanwhile.
+      const length = records[at]?.length ?? 0;
+      read.records += Math.sign(length);
+      read.bytes += length;
+      bytes += length;
+    }
+  }
+}
+
+const sum = <T>(items: readonly T[], valueOf: (item: T) => number): number =>
+  items.reduce((total, item) => total + valueOf(item), 0);
+
+function groupBy<T>(items: readonly T[], nameOf: (item: T) => string): ReadonlyMap<string, readonly T[]> {
+  const groups = new Map<string, T[]>();
+  for (const item of items) {
+    const name = nameOf(item);
+    if (groups.get(name)?.push(item) === undefined) groups.set(name, [item]);
+  }
+  return groups;
+}
