@@ -58,6 +58,7 @@ export const unconnected = (
   answers: [],
   mute: [],
   has_subscribers: false,
+  has_waiting_nodes: false,
   has_read: false,
   is_limited: false,
   login_failure: '',

@@ -50,6 +50,11 @@ export class Questions {
     return this.send<never>(DISCOVERY_SUBJECT, EMPTY, new Map(), (answer) => void found(readMemberInfo(answer)));
   }
 
+  /** Sends an empty message, which nobody answers. Resolves with what NATS says, or at the end. */
+  knock(subject: string): Promise<LinkError> {
+    return this.send<never>(subject, EMPTY, new Map(), () => undefined);
+  }
+
   /** Fails the open requests, and all later ones. */
   end(): void {
     this.ended = new LinkError('timeout', 'no answer in time');

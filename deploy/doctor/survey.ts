@@ -6,7 +6,7 @@ import type { StatusResult } from '../../machines/common/api/status.js';
 import type { Examination, MemberAnswer } from '../../machines/doctor/examination.js';
 import type { Operation } from '../../transport/ports/client-api.js';
 import type { ClientLink } from '../../transport/ports/link.js';
-import { clusterSubject, leaderlessSubject, memberSubject } from '../../transport/subjects.js';
+import { clusterSubject, joinSubject, leaderlessSubject, memberSubject } from '../../transport/subjects.js';
 import { formatClusterId } from '../../transport/wire/codec.js';
 import { realClock, within } from '../clock.js';
 import { type Addressed, DISCOVERY_SUBJECT, failedFor, Questions } from './questions.js';
@@ -51,6 +51,7 @@ export class Survey {
   private list = { raft_index: -1, members: [] as Examination['listed'] };
   private loginFailure = '';
   private hasRead = false;
+  private hasWaitingNodes = false;
   private hasSubscribers = false;
   private isLimited = false;
 
@@ -78,6 +79,7 @@ export class Survey {
     if (this.list.members.length === 0) await discovered;
     await read;
     await this.visited();
+    if (this.visits.size === 0 && this.questions.denied.size === 0) await this.findWaitingNodes();
   }
 
   end(): void {
@@ -98,6 +100,7 @@ export class Survey {
       answers: answers.toSorted((a, b) => a.status.name.localeCompare(b.status.name)),
       mute: mute.map(([name, reason]) => ({ name, reason })),
       has_subscribers: this.hasSubscribers,
+      has_waiting_nodes: this.hasWaitingNodes,
       has_read: this.hasRead,
       is_limited: this.isLimited,
       login_failure: this.loginFailure,
@@ -118,6 +121,21 @@ export class Survey {
     const { error } = await this.questions.ask('maintenance.status', {}, { subject });
     this.questions.denied.delete(subject);
     this.isNatsSilent = failedFor(error, 'timeout');
+  }
+
+  /**
+   * A node that is in no cluster answers no client, but it listens for other nodes. NATS says at once if nobody does,
+   * and in order: before it answers the next request.
+   */
+  private async findWaitingNodes(): Promise<void> {
+    const subject = joinSubject(this.options.cluster, 'join.request');
+    let isHeard = true;
+    void this.questions.knock(subject).then((error) => (isHeard = failedFor(error, 'timeout')));
+    await this.checkNats();
+    // A denial takes a longer way through nats.js than an answer.
+    await new Promise<void>((resolve) => realClock.soon(resolve));
+    this.questions.denied.delete(subject);
+    this.hasWaitingNodes = isHeard && !this.isNatsSilent;
   }
 
   private async enterAt(subject: string): Promise<void> {
@@ -176,13 +194,13 @@ export class Survey {
     this.token.resolve(body?.token ?? '');
   }
 
-  private async askReport(to: Addressed): Promise<Pick<MemberAnswer, 'report' | 'clock_offset_ms'>> {
+  private async askReport(to: Addressed): Promise<Pick<MemberAnswer, 'report' | 'is_earlier' | 'clock_offset_ms'>> {
     const sent_ms = realClock.wall_ms();
     const { body: report, error } = await this.questions.ask('maintenance.report', {}, to);
     this.isLimited ||= isAboutRights(error) || failedFor(error, 'denied');
-    if (report === undefined) return { report: null, clock_offset_ms: 0 };
+    if (report === undefined) return { report: null, is_earlier: failedFor(error, 'noResponders'), clock_offset_ms: 0 };
     const nearest_ms = Math.min(Math.max(report.wall_ms, sent_ms), realClock.wall_ms());
-    return { report, clock_offset_ms: report.wall_ms - nearest_ms };
+    return { report, is_earlier: false, clock_offset_ms: report.wall_ms - nearest_ms };
   }
 
   private async askList(to: Addressed, { raft_index }: StatusResult): Promise<void> {

@@ -1,12 +1,14 @@
 /** Rules about the way to the cluster: NATS, the cluster's name, permissions, and who else could get in. */
 import { hex16 } from '../common/base/bytes.js';
 import { down, type Rule, warning } from './cluster-view.js';
-import { duration, listed, namesOf } from './words.js';
+import { duration, namesOf } from './words.js';
 
 const CERTIFICATE_WARNING_MS = 14 * 86_400_000;
+const LONGER_TIMEOUTS = 'over a slow link, or on a busy machine: give a longer --dial-timeout and --command-timeout';
 
 /** If this finds something, no member has answered, and no other rule has anything to go by. */
-export const unreached: Rule = ({ no_connection, servers, cluster_name, denied, other_clusters, answers, mute }) => {
+export const unreached: Rule = (view) => {
+  const { no_connection, servers, denied, answers, mute } = view;
   if (no_connection !== null) {
     const evidence = [no_connection.reason];
     if (no_connection.is_refused) {
@@ -19,20 +21,42 @@ export const unreached: Rule = ({ no_connection, servers, cluster_name, denied, 
     const remedy = [
       'start a NATS server there, or name the right ones with --servers',
       'for a node with a server of its own: start the node, and give --data-dir',
+      ...(/no answer|silent/.test(no_connection.reason)
+        ? ['if the server runs: see that it is not paused, and that no firewall is in the way', LONGER_TIMEOUTS]
+        : []),
     ];
     return [down('nats-unreachable', `no NATS server answers at ${servers}`, { evidence, remedy })];
   }
   if (answers.length > 0) return [];
   if (denied.length > 0)
     return [down('missing-permission', 'NATS does not let this client reach the members', permissionFor(denied))];
-  if (mute.length > 0) {
-    const evidence = mute.map(({ name, reason }) => `${name}: ${reason}`);
+  return mute.length > 0 || view.has_subscribers ? muteCluster(view) : noCluster(view);
+};
+
+const muteCluster: Rule = ({ mute, cluster_name }) => [
+  down('mute-node', 'members are connected to NATS, but none answers', {
+    members: namesOf(mute),
+    evidence:
+      mute.length > 0
+        ? mute.map(({ name, reason }) => `${name}: ${reason}`)
+        : [`NATS passes requests for "${cluster_name}" on, and no answer comes`],
+    remedy: [
+      'see whether their processes are paused, swapped out or without processor time; let them go on, or restart them',
+      "if they run: see that the nodes' NATS user may publish to this client's inbox (docs/access.md)",
+      LONGER_TIMEOUTS,
+    ],
+  }),
+];
+
+const noCluster: Rule = ({ has_waiting_nodes, cluster_name, servers, other_clusters }) => {
+  if (has_waiting_nodes) {
     const remedy = [
-      "read these nodes' logs: one that waits for other first members or for its admission says so there",
+      'start all nodes of --initial-members, each with the same list and the same peer key',
+      "if they all run: each one's log says what it waits for; if their data are lost, restore a backup " +
+        '(docs/disaster-recovery.md)',
     ];
-    return [
-      down('no-quorum', `${listed(namesOf(mute))} can be found, but no member gives its status`, { evidence, remedy }),
-    ];
+    const evidence = ['they listen for each other, and none serves as a member'];
+    return [down('not-formed', `nodes of "${cluster_name}" run, but have formed no cluster`, { evidence, remedy })];
   }
   const hasOthers = other_clusters.length > 0;
   return [
@@ -62,6 +86,28 @@ const callerDenied: Rule = ({ denied }) =>
   denied.length === 0
     ? []
     : [warning('missing-permission', 'NATS denies this client a request', permissionFor(denied))];
+
+const loginFailed: Rule = ({ login_failure }) =>
+  login_failure === ''
+    ? []
+    : [
+        warning('login-failed', 'the login failed, so not all was examined', {
+          evidence: [login_failure],
+          remedy: ['check --user and --password; for a lost root password see docs/access.md'],
+        }),
+      ];
+
+/** A member that gives no status is judged by whether the leader hears it. */
+const muteNodes: Rule = ({ mute, members, answers }) =>
+  mute
+    .filter(({ name }) => ![...members, ...answers.map(({ status }) => status)].some((each) => each.name === name))
+    .map(({ name, reason }) =>
+      warning('mute-node', `${name} runs under this cluster's name, but gives no status`, {
+        members: [name],
+        evidence: [reason],
+        remedy: [`read the log of ${name}; stop it if it is not meant to be a member`],
+      }),
+    );
 
 const memberDenied: Rule = ({ reports }) =>
   reports
@@ -132,4 +178,13 @@ const certificates: Rule = ({ reports }) =>
       ),
   );
 
-export const accessRules: readonly Rule[] = [callerDenied, memberDenied, strangers, oneServer, openToAll, certificates];
+export const accessRules: readonly Rule[] = [
+  callerDenied,
+  loginFailed,
+  memberDenied,
+  muteNodes,
+  strangers,
+  oneServer,
+  openToAll,
+  certificates,
+];

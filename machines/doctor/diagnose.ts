@@ -6,7 +6,7 @@ import { differenceRules } from './difference-rules.js';
 import { leaderChanges } from './leader-changes.js';
 import { memberRules } from './member-rules.js';
 import { resourceRules } from './resource-rules.js';
-import { bytes, counted, duration } from './words.js';
+import { bytes, counted, duration, listed, printable } from './words.js';
 
 const rules = [...memberRules, ...resourceRules, leaderChanges, ...differenceRules, ...accessRules];
 
@@ -14,19 +14,31 @@ export function diagnose(examination: Examination): Diagnosis {
   const view = viewOf(examination);
   const blocked = unreached(view);
   const all = blocked.length > 0 ? blocked : rules.flatMap((rule) => rule(view));
-  const findings = all.toSorted((a, b) => Number(b.severity === 'down') - Number(a.severity === 'down'));
+  const findings = all
+    .map(printableFinding)
+    .sort((a, b) => Number(b.severity === 'down') - Number(a.severity === 'down'));
   const health = findings[0]?.severity ?? 'healthy';
-  return { health, verdict: verdictOf(view, findings), findings, facts: blocked.length > 0 ? [] : factsOf(view) };
+  const facts = blocked.length > 0 ? [] : factsOf(view).map(printable);
+  return { health, verdict: printable(verdictOf(view, findings)), findings, facts };
 }
 
-function verdictOf({ cluster_name, members, leader }: ClusterView, findings: readonly Finding[]): string {
+const printableFinding = (finding: Finding): Finding => ({
+  ...finding,
+  members: finding.members.map(printable),
+  what: printable(finding.what),
+  evidence: finding.evidence.map(printable),
+  remedy: finding.remedy.map(printable),
+});
+
+function verdictOf({ cluster_name, members, leader, own }: ClusterView, findings: readonly Finding[]): string {
   const [first] = findings;
   const more = findings.length > 1 ? ` (and ${findings.length - 1} more)` : '';
   if (first?.severity === 'down') return `${cluster_name} does not serve: ${first.what}${more}`;
   if (first !== undefined) return `${cluster_name} serves, but ${first.what}${more}`;
-  const size = members.length > 0 ? [counted(members.length, 'member')] : [];
-  const details = [...size, ...(leader === undefined ? [] : [`${leader.status.name} leads`])];
-  return `${cluster_name} is healthy${details.length > 0 ? `: ${details.join(', ')}` : ''}`;
+  const leads = leader === undefined ? '' : `, ${leader.status.name} leads`;
+  if (members.length > 0) return `${cluster_name} is healthy: ${counted(members.length, 'member')}${leads}`;
+  // Without the member list a missing member cannot be seen.
+  return `${cluster_name} serves: it answers at ${listed(own.map(({ status }) => status.name))}${leads}`;
 }
 
 function factsOf({ leader, own, reports, nats, is_limited }: ClusterView): readonly string[] {
@@ -50,6 +62,6 @@ function factsOf({ leader, own, reports, nats, is_limited }: ClusterView): reado
     `version ${status.version}, term ${status.raft_term}, revision ${status.revision}, ` +
       `${bytes(status.db_size_in_use)}${quota} used`,
     setUp.join(', '),
-    ...(is_limited ? ['only the role root sees all findings: give --user'] : []),
+    ...(is_limited ? ['not all was examined: that takes the role root (--user), and a login takes a quorum'] : []),
   ];
 }

@@ -11,10 +11,10 @@ function differences(values: readonly (readonly [name: string, value: string])[]
   return distinct.length < 2 ? [] : distinct.map((value) => `${holders(value)}: ${value}`);
 }
 
-const versions: Rule = ({ own, is_limited }) => {
-  // Builds may share a version. One that gives no report is older than one that does.
-  const versionOf = ({ status, report }: (typeof own)[number]): string =>
-    `${status.version}${report === null && !is_limited ? ', an earlier build' : ''}`;
+const versions: Rule = ({ own }) => {
+  // Builds may share a version.
+  const versionOf = ({ status, is_earlier }: (typeof own)[number]): string =>
+    `${status.version}${is_earlier ? ', an earlier build' : ''}`;
   const evidence = differences(own.map((answer) => [answer.status.name, versionOf(answer)]));
   const remedy = ['finish the upgrade, one member at a time (docs/upgrading.md)'];
   return evidence.length === 0

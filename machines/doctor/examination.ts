@@ -12,6 +12,8 @@ export interface MemberAnswer {
   readonly status: StatusResult;
   /** Null if it is of an earlier version, or if the caller may not see it. */
   readonly report: MemberReport | null;
+  /** It does not know the request for a report. */
+  readonly is_earlier: boolean;
   /** By how much its clock is ahead of the caller's at least, or behind if below 0. The round trip is taken off. */
   readonly clock_offset_ms: number;
 }
@@ -35,6 +37,8 @@ export interface Examination {
   readonly mute: readonly { readonly name: string; readonly reason: string }[];
   /** A request to all members was neither answered nor returned by NATS: somebody subscribes, and is silent. */
   readonly has_subscribers: boolean;
+  /** No member answers, but nodes of this name listen for each other: they are in no cluster yet. */
+  readonly has_waiting_nodes: boolean;
   /** Whether a linearizable read was answered, which takes a leader and a quorum. A refusal for rights is an answer. */
   readonly has_read: boolean;
   /** Reports were withheld because the caller is not root, or NATS denies their subject. */

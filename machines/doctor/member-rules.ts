@@ -18,6 +18,18 @@ const noQuorum: Rule = (view) => {
       `${status.name} runs as ${status.role} in term ${status.raft_term}` +
       `${status.errors.map((error) => `; ${error}`).join('')}`,
   );
+  if (voters.length === 0 && view.leader === undefined) {
+    const names = own.map(({ status }) => status.name);
+    const remedy = [
+      `start the members other than ${listed(names)} again, on their old data directories: nothing is lost`,
+      'if all run: see that they have the same peer key, and that the NATS servers reach each other',
+      'only if most are gone for good: force a new cluster, or restore a backup (docs/disaster-recovery.md)',
+    ];
+    const what = `no leader, and only ${listed(names)} ${names.length === 1 ? 'answers' : 'answer'}`;
+    return [
+      down('no-quorum', what, { evidence: [...present, 'the member list takes a login, and that a quorum'], remedy }),
+    ];
+  }
   if (voters.length - missing.length >= quorum || voters.length === 0) {
     const remedy = [
       'mend the other findings first',
@@ -27,14 +39,15 @@ const noQuorum: Rule = (view) => {
       view.leader === undefined ? 'no leader is elected' : `the leader ${view.leader.status.name} answers no read`;
     return [down('no-leader', what, { evidence: present, remedy })];
   }
+  const needed = quorum - voters.length + missing.length;
   const survivor = highest(own, ({ status }) => status.raft_index)?.status.name ?? '';
   return [
     down('no-quorum', `no quorum: ${listed(missing)} ${missing.length === 1 ? 'is' : 'are'} missing`, {
       members: missing,
       evidence: [`${quorum} of ${counted(voters.length, 'voter')} are needed`, ...present],
       remedy: [
-        `start ${counted(quorum - voters.length + missing.length, 'member')} of ${listed(missing)} again, on ` +
-          `the old data directory: nothing is lost`,
+        `start ${needed < missing.length ? `at least ${needed} of ` : ''}${listed(missing)} again, on the old data ` +
+          `directories: nothing is lost`,
         `only if those are gone for good: stop all members, and start ${survivor} with --force-new-cluster ` +
           `${hex16(own[0]?.cluster_id ?? 0n)}, which loses writes that it never received; or restore a backup ` +
           `(docs/disaster-recovery.md)`,

@@ -5,7 +5,7 @@ import { down, highest, type Reported, type Rule, warning } from './cluster-view
 import { bytes, duration, listed, percent } from './words.js';
 
 /** Medians are judged, because a healthy member under load has slow moments too. */
-const SLOW_DISK_MS = 100;
+export const SLOW_DISK_MS = 100;
 const LATE_LOOP_MS = 100;
 const SLOW_LINK_MS = 100;
 const QUOTA_WARNING_SHARE = 0.8;

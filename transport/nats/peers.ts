@@ -109,7 +109,11 @@ export class NatsPeers extends PeerProtocol {
     // An error is reported through `refused`.
     const subscribe = (subject: string, route?: JoinRoute) =>
       connection.subscribe(subject, {
-        callback: guarded((error, message) => void (error === null && receive(plainBytes(message.data), route))),
+        callback: guarded((error, message) => {
+          // With an empty join request `quoratectl doctor` asks NATS whether any node listens.
+          if (error === null && (route === undefined || message.data.length > 0))
+            receive(plainBytes(message.data), route);
+        }),
       });
     subscribe(peerSubject(self.cluster_name, self.member.id, channel));
     if (channel !== 'control') return;

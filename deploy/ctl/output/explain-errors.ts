@@ -10,12 +10,12 @@ const meanings: ReadonlyMap<string, Meaning> = new Map<string, Meaning>([
   [
     errors.NoLeader.message,
     ({ clusterName }) =>
-      `most members of cluster "${clusterName}" are down, or they are choosing a leader; quoratectl endpoint health ` +
-      'shows which',
+      `most members of cluster "${clusterName}" are down, or they are choosing a leader; quoratectl doctor shows which`,
   ],
   [
     errors.Timeout.message,
-    ({ commandTimeout }) => `no answer within --command-timeout ${formatDuration(commandTimeout)}`,
+    ({ commandTimeout }) =>
+      `no answer within --command-timeout ${formatDuration(commandTimeout)}; quoratectl doctor looks for the cause`,
   ],
   [
     errors.TimeoutDueToConnectionLost.message,
@@ -47,7 +47,9 @@ const meanings: ReadonlyMap<string, Meaning> = new Map<string, Meaning>([
   [errors.TooManyOps.message, () => '--max-txn-ops of the members is the bound'],
   [
     errors.NoSpace.message,
-    () => 'delete keys and compact, or raise --quota-backend-bytes of the members; no alarm has to be disarmed',
+    () =>
+      'delete keys and compact, or raise --quota-backend-bytes of the members; no alarm has to be ' +
+      'disarmed, and quoratectl doctor shows what takes the space',
   ],
 ]);
 

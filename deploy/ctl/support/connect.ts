@@ -11,6 +11,7 @@ import { connectLink } from '../../../transport/nats/link.js';
 import { type ClientLink, LinkError } from '../../../transport/ports/link.js';
 import { withToken } from '../../auth/as-root.js';
 import { realClock, within } from '../../clock.js';
+import { runningMembers } from '../../doctor/running-members.js';
 import { accessFlags, hasCredentials, readSeed } from '../../options/nats-options.js';
 import { campaign, type Held, type HoldOptions, lock } from './lock-session.js';
 import { badArguments, CommandFailure, exitCodes } from './command-error.js';
@@ -28,6 +29,8 @@ export interface Connection extends Client {
   readonly absence?: Absence;
   /** The NATS server asks for no credentials. */
   readonly isOpenToAll?: boolean;
+  /** The names of the members that can be found without a leader. */
+  runningMembers(): Promise<readonly string[]>;
   /** The calls for users and roles, with this token in place of a login. */
   authWith(token: string): Auth;
   /** Resolves when the lock is held. */
@@ -60,6 +63,7 @@ export async function connectCluster(globals: Globals): Promise<Connection> {
     ...client,
     absence,
     isOpenToAll: link?.isOpenToAll === true || !hasCredentials(accessOf(options)),
+    runningMembers: () => runningMembers(connection.state.link, globals.clusterName, connection.state.cluster),
     authWith: (token) => authOf(withToken(connection, token)),
     lock: (name, options) => lock(client, name, options),
     campaign: (name, proposal, options) => campaign(client, name, proposal, options),

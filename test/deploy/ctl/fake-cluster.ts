@@ -58,6 +58,7 @@ export type Answers = Omit<Kv, 'txn'> & { txn: Commit } & Cluster &
 export function fakeCluster(answers: Partial<Answers> = {}): Connection {
   const all = only<Answers>({
     memberList: async () => members,
+    runningMembers: async () => [],
     status: async () => status,
     hashKv: async () => ({ header, hash: 2064120424, compactRevision: -1, hashRevision: 13 }),
     defragment: async () => ({ header }),

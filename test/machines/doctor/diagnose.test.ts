@@ -22,6 +22,16 @@ const troubles: readonly (readonly [kind: string, changes: Changes, text: RegExp
     { down: ['n1', 'n2'], top: { has_read: false } },
     /n1 and n2 are missing.*start n3 with --force-new-cluster 0+7/,
   ],
+  [
+    'no-quorum',
+    { down: ['n1', 'n2'], answers: { n3: { report: null } }, top: { has_read: false, listed: [] } },
+    /only n3 answers/,
+  ],
+  ['not-formed', { down: ['n1', 'n2', 'n3'], top: { has_waiting_nodes: true } }, /--initial-members/],
+  ['mute-node', { down: ['n1', 'n2', 'n3'], top: { has_subscribers: true } }, /does not serve.*paused/],
+  ['mute-node', { top: { mute: [{ name: 'n9', reason: 'no answer in time' }] } }, /serves, but n9 runs/],
+  ['login-failed', { top: { login_failure: 'wrong password' } }, /--password/],
+  ['versions-differ', { answers: { n3: { report: null, is_earlier: true } } }, /n3: 0\.1\.0, an earlier build/],
   ['no-leader', { statuses: { n1: { role: 'follower' } }, top: { has_read: false } }, /no leader is elected/],
   [
     'silent-member',
@@ -110,6 +120,7 @@ const harmless: Readonly<Record<string, Changes>> = {
     peers: { n2: { round_trip_ms: 120 } },
     vitals: { n2: { event_loop_delay_p99_ms: 90 } },
   },
+  'a report that comes too late': { answers: { n3: { report: null } } },
   'a rolling restart': {
     reports: { n1: { departures: departed('handed over', 2, 3, 4) } },
     peers: { n2: { restarts: 1 } },
@@ -129,6 +140,15 @@ for (const [what, changes] of Object.entries(harmless)) {
     assert.deepEqual([health, verdict, findings], ['healthy', 'quorate is healthy: 3 members, n1 leads', []]);
   });
 }
+
+test("no control character in a member's texts is passed on", () => {
+  const hostile = 'a\u001b[2J\u009b\u202e\nb';
+  const statuses = { n1: { name: hostile, version: hostile, backup_error: hostile } };
+  const { verdict, findings, facts } = diagnose(examined({ statuses }));
+  const texts = findings.flatMap(({ what, members, evidence, remedy }) => [what, ...members, ...evidence, ...remedy]);
+  assert.ok(texts.includes('a\\u001b[2J\\u009b\\u202e\\u000ab'));
+  assert.doesNotMatch([verdict, ...facts, ...texts].join(' '), /[^ -~]/);
+});
 
 test('what stops requests comes first, and makes the verdict', () => {
   const changes = { down: ['n1', 'n2'], vitals: { n3: { log_sync_p50_ms: 400 } }, top: { has_read: false } };

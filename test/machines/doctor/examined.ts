@@ -44,7 +44,14 @@ export function examined(changes: Changes): Examination {
   const answers = names
     .filter((name) => !changes.down?.includes(name))
     .map((name) => ({
-      ...{ id: idOf(name), cluster_id: 7n, status: status(name), report: report(name), clock_offset_ms: 0 },
+      ...{
+        id: idOf(name),
+        cluster_id: 7n,
+        status: status(name),
+        report: report(name),
+        clock_offset_ms: 0,
+        is_earlier: false,
+      },
       ...changes.answers?.[name],
     }));
   return {

@@ -14,6 +14,7 @@ import type { Run } from '../../support/command-context.js';
 import { exitCodes, SilentFailure } from '../../support/command-error.js';
 import { requestEach } from './each-member.js';
 import type { MemberResponse } from './each-member.js';
+import { statusOf } from './without-quorum.js';
 
 const statusDescription = `When --write-out is set to simple, this command prints out comma-separated
 status lists for each member. The items in the lists are endpoint, ID, version,
@@ -25,8 +26,7 @@ export const statusCommand = (): Command =>
   defineCommand('status', 'Prints out the status of members', status).summary(statusDescription);
 
 const status: Run<unknown> = async (context) => {
-  const client = await context.client();
-  const { answers, failed } = await requestEach(context, 'status', (endpoint) => client.maintenance.status(endpoint));
+  const { answers, failed } = await requestEach(context, 'status', (endpoint) => statusOf(context, endpoint));
   await context.print(statusOutput, answers);
   if (failed !== undefined) throw new SilentFailure(exitCodes.error);
 };

@@ -1,6 +1,7 @@
 /** `member list`: the members of the cluster. */
 import type { Command } from 'commander';
 import type { Member, MemberListResponse } from '../../../../client/types.js';
+import { QuorateError } from '../../../../machines/common/api/errors.js';
 import { omitEmpty } from '../../go-format/json.js';
 import type { Json } from '../../go-format/json.js';
 import { quoteText } from '../../go-format/quote.js';
@@ -10,6 +11,8 @@ import { field, headerFields, idText, withoutRevision } from '../../output/respo
 import type { Rows } from '../../output/table.js';
 import { defineCommand } from '../../support/command-context.js';
 import type { Run } from '../../support/command-context.js';
+import { type MemberReply, settle } from '../endpoint/each-member.js';
+import { localMemberList, statusOf } from '../endpoint/without-quorum.js';
 import { consistencyFlag, isSerializable } from '../get.js';
 import { withProgress } from './progress.js';
 import { membersShape } from './shapes.js';
@@ -25,10 +28,24 @@ export const listCommand = (): Command =>
   defineCommand('list', 'Lists all members in the cluster', list).summary(description).addOption(consistencyFlag());
 
 const list: Run<MemberListFlags> = async (context, _words, { consistency }) => {
-  const linearizable = !isSerializable(consistency);
-  const response = await (await context.client()).cluster.memberList({ linearizable });
+  if (!isSerializable(consistency)) {
+    return context.print(listOutput, await (await context.client()).cluster.memberList({ linearizable: true }));
+  }
+  const response = await localMemberList(context);
   await context.print(listOutput, response);
+  context.terminal.flush();
+  const started = response.members.map(({ name }) => name).filter((name) => name !== '');
+  const outcomes = await Promise.all(started.map((name) => settle(statusOf(context, name))));
+  // A caller whom NATS denies the question learns nothing about the member.
+  const silent = started.filter((_, at) => isUnavailable(outcomes[at]));
+  for (const name of silent) context.terminal.complain(`Warning: member ${name} does not answer\n`);
 };
+
+const isUnavailable = (outcome: MemberReply<unknown> | undefined): boolean =>
+  outcome !== undefined &&
+  'error' in outcome &&
+  outcome.error instanceof QuorateError &&
+  outcome.error.code === 'Unavailable';
 
 const memberRows = ({ members }: MemberListResponse): Rows => ({
   titles: ['ID', 'STATUS', 'NAME', 'PEER ADDRS', 'CLIENT ADDRS', 'IS LEARNER'],

@@ -1,0 +1,33 @@
+/** The member list and the members' status, asked so that neither a leader nor a dead member is waited for. */
+import type { MemberListResponse, StatusResponse } from '../../../../client/types.js';
+import { isError } from '../../../../machines/common/api/errors.js';
+import { within } from '../../../clock.js';
+import type { CommandContext } from '../../support/command-context.js';
+
+/** A member that is not connected to NATS is given this long to appear, unless --command-timeout is set. */
+const PATIENCE_MS = 1_000;
+const ANY_MEMBER_MS = 300;
+
+export async function statusOf(context: CommandContext, member: string): Promise<StatusResponse> {
+  const { maintenance } = await context.client();
+  const first = context.settings.has('command-timeout') ? undefined : { timeoutMs: PATIENCE_MS };
+  return maintenance.status(member, first).catch((error: unknown) => {
+    // A member that has received the request may only be slow.
+    if (first === undefined || !isError(error, 'Timeout')) throw error;
+    return maintenance.status(member, { timeoutMs: context.globals.commandTimeout - PATIENCE_MS });
+  });
+}
+
+/** The list of any one member. Only members that know a leader share a subject, so the others are asked by name. */
+export async function localMemberList(context: CommandContext): Promise<MemberListResponse> {
+  const client = await context.client();
+  const ofAny = client.cluster.memberList({ linearizable: false });
+  const soon = await within(ANY_MEMBER_MS, ofAny).catch((error: unknown) => {
+    if (!isError(error, 'NoLeader')) throw error;
+  });
+  if (soon !== undefined) return soon;
+  const names = await client.runningMembers();
+  const byName = names.map((member) => client.cluster.memberList({ linearizable: false, member }));
+  // A refusal by a member says more than that there is no leader.
+  return Promise.any([ofAny, ...byName]).catch(() => byName[0] ?? ofAny);
+}
