@@ -1,5 +1,6 @@
 /** The messages from the inspector's server to its pages (`/feed`), and its responses to `/drill` and `/put`. */
 import type { InspectionFrame } from '../../machines/common/api/inspection.js';
+import type { Diagnosis } from '../../machines/doctor/examination.js';
 
 export interface MemberShown {
   readonly name: string;
@@ -11,12 +12,25 @@ export interface MemberShown {
   readonly drill: boolean;
 }
 
+export interface DiagnosisMessage {
+  readonly kind: 'diagnosis';
+  /** Without key prefixes, as the feed has no login. Null: the examination failed. */
+  readonly diagnosis: Diagnosis | null;
+  /** Why it failed; empty if it did not. */
+  readonly error: string;
+  /** Prefixes were left out. The call `/keys/findings` has them. */
+  readonly isRedacted: boolean;
+  /** Time since the examination began. */
+  readonly age_ms: number;
+}
+
 export type FeedMessage =
   /** Also twice a second where nothing has changed: a page that receives none of these has lost its server. */
   | { readonly kind: 'members'; readonly cluster: string; readonly members: readonly MemberShown[] }
   | { readonly kind: 'frame'; readonly frame: InspectionFrame }
   /** The page was too slow, and so many frames were not sent to it. */
   | { readonly kind: 'skipped'; readonly frames: number }
+  | DiagnosisMessage
   | { readonly kind: 'trouble'; readonly text: string };
 
 export type DrillAnswer = { readonly ok: true; readonly said: string } | { readonly ok: false; readonly error: string };

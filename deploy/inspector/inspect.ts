@@ -3,8 +3,10 @@ import { fileURLToPath } from 'node:url';
 import { clientOn, connectionOver } from '../../client/client.js';
 import { isError } from '../../machines/common/api/errors.js';
 import { connectLink } from '../../transport/nats/link.js';
+import { shownServers } from '../../deploy/ctl/globals.js';
 import { realClock } from '../clock.js';
 import { loginOf } from '../ctl/globals.js';
+import { examine } from '../doctor/examine.js';
 import { ConfigError, type Given, type Options, resolveOptions, type Values } from '../options/config.js';
 import { isLoopback } from '../etcd-api/listeners.js';
 import { exitCodes } from '../exit-codes.js';
@@ -14,16 +16,20 @@ import { openLogger } from '../logger.js';
 import { onStop } from '../process-control.js';
 import { anyText, oneOf, pageUrl, path, secretText, wholeNumber } from '../options/flag-types.js';
 import { warnOfVariables } from '../serve/startup-warnings.js';
+import { Examiner } from './examiner.js';
+import type { FeedMessage } from './feed.js';
 import { KEY_MODES, keyAccess } from './keys/access.js';
 import { Readable } from './keys/readable.js';
 import { keyRoutes } from './keys/routes.js';
 import { userLink } from './login.js';
+import { withOwnServer } from './own-server.js';
 import { openRelay } from './relay.js';
 import { servePage } from './server.js';
 
 export const inspectOptions = {
   'cluster-name': clusterOptions['cluster-name'],
   servers: clusterOptions.servers,
+  'data-dir': { help: 'data directory of a node with a NATS server of its own, to connect to that server', kind: path },
   host: {
     help: 'address that the page is served on; the page has no authentication',
     kind: anyText,
@@ -47,7 +53,7 @@ export const inspectOptions = {
 
 /** Runs until it is stopped, and returns the exit code. */
 export async function inspect(given: Given): Promise<number> {
-  const values = resolveOptions(inspectOptions, given);
+  const values = resolveOptions(inspectOptions, withOwnServer(inspectOptions, given));
   const known = Object.keys({ ...serveOptions, ...inspectOptions });
   const logger = openLogger('inspect', 'warn', undefined);
   warnOfVariables(given.environment, known, logger);
@@ -68,18 +74,21 @@ export async function inspect(given: Given): Promise<number> {
   } else if (!onLoopback && keys.mode !== 'off') {
     logger.warn(`the page has no login: everybody who reaches it can ${keys.mode} all keys`, { host: values.host });
   }
+  const cluster = values['cluster-name'];
+  const broadcast = (message: FeedMessage): void => page.broadcast(message);
+  const servers = shownServers(values.servers.join(','));
+  const examineNow = () => examine(connection.state.link, { cluster, servers, token: login?.principal.token });
+  const examiner = new Examiner(examineNow, realClock, broadcast);
   const page = await servePage({
     host: values.host,
     port: values.port,
     directory: fileURLToPath(new URL('page', import.meta.url)),
     framed: values.stately === undefined ? [] : [new URL(values.stately).origin],
-    keys: keyRoutes(client, readable, values['cluster-name'], keys),
+    keys: keyRoutes(client, readable, cluster, keys, examiner),
   });
-  const relay = openRelay(userLink(connection.state), values['cluster-name'], realClock, (message) =>
-    page.broadcast(message),
-  );
+  const relay = openRelay(userLink(connection.state), cluster, realClock, examiner, broadcast);
   page.open(relay);
-  process.stdout.write(`inspecting cluster ${values['cluster-name']}: open ${page.url}\n`);
+  process.stdout.write(`inspecting cluster ${cluster}: open ${page.url}\n`);
   if (values.stately !== undefined) {
     const query = new URLSearchParams({ inspector: values.stately });
     process.stdout.write(`in the Stately inspector: open ${page.url}/stately.html?${query.toString()}\n`);

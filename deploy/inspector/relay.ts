@@ -9,12 +9,13 @@ import { LinkError } from '../../transport/ports/link.js';
 import { readMemberInfo } from '../../transport/nats/member-info.js';
 import { memberSubject } from '../../transport/subjects.js';
 import { errorText } from '../error-text.js';
+import type { Examiner } from './examiner.js';
 import type { FeedMessage, PutAnswer } from './feed.js';
 import type { UserLink } from './login.js';
 import { requestDrill, putHello } from './orders.js';
 
 export interface Relay {
-  /** Whether a page is open; members are inspected only then. */
+  /** Whether a page is open; members are inspected and examined only then. */
   watched(anybody: boolean): void;
   /** The current state, for a page that connects later. */
   known(): readonly FeedMessage[];
@@ -67,6 +68,7 @@ export function openRelay(
   link: UserLink,
   cluster: string,
   clock: Clock,
+  examiner: Examiner,
   broadcast: (message: FeedMessage) => void,
 ): Relay {
   const watch: Watch = {
@@ -100,16 +102,23 @@ export function openRelay(
   return {
     watched: (anybody) => {
       watch.watched = anybody;
+      examiner.watched(anybody);
       for (const tracked of watch.trackedMembers.values()) {
         if (anybody) keepInspecting(watch, tracked);
         else forget(tracked);
       }
     },
-    known: () => [membersOf(watch), ...[...watch.trackedMembers.values()].flatMap(knownOf), ...troubleOf(watch)],
+    known: () => [
+      membersOf(watch),
+      ...[...watch.trackedMembers.values()].flatMap(knownOf),
+      ...troubleOf(watch),
+      ...examiner.known(),
+    ],
     drill: (member, drill, for_ms) => requestDrill(link, cluster, member, drill, for_ms),
     put: () => putHello(link, cluster, clock),
     close: () => {
       watch.closed = true;
+      examiner.watched(false);
       clock.clearTimeout(looking);
       clock.clearTimeout(beating);
       for (const tracked of watch.trackedMembers.values()) tracked.stop?.();

@@ -76,6 +76,7 @@ export const layers: readonly Layer[] = [
       'machines/common/base/file-text.ts',
       'machines/common/api/inspection.ts',
       'machines/common/api/feed-names.ts',
+      'machines/doctor/examination.ts',
       'machines/chart-labels.ts',
     ],
     packages: { react: all, 'react-dom': all, elkjs: all },

@@ -23,7 +23,7 @@ function accessIn(directory: string): ClientAccess {
     if (typeof access.url === 'string' && typeof access.password === 'string') return access;
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    if (code === 'EACCES') throw badArguments(`--data-dir: ${file} cannot be read: run quoratectl as the node's user`);
+    if (code === 'EACCES') throw badArguments(`--data-dir: ${file} cannot be read: run this as the node's user`);
     if (code !== undefined) {
       throw badArguments(
         `--data-dir: ${errorText(error)}. It takes the directory of a node with --listen-peer-urls; for others ` +

@@ -2,8 +2,11 @@
  * The key browser's requests (`POST /keys/NAME`) and their results. Keys travel in the spelling of `key-text.ts`, and
  * values as base64.
  */
+import type { Finding } from '../../../machines/doctor/examination.js';
 
 export interface KeyCalls {
+  /** Those of the last diagnosis, with the key prefixes that the feed leaves out. */
+  findings(request: object): readonly Finding[];
   status(request: object): StoreStatus;
   list(request: ListRequest & Consistency): Listing;
   facts(request: OfKey & Consistency): KeyFacts;

@@ -3,6 +3,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { needsLogin } from '../../../client/connection/tokens.js';
 import { type Client, QuorateError } from '../../../client/index.js';
 import { isError } from '../../../machines/common/api/errors.js';
+import type { Examiner } from '../examiner.js';
 import { type JsonBody, readJson, respond } from '../json-http.js';
 import { type KeyAccess, refusalOf } from './access.js';
 import type { CallName, ResultOf } from './protocol.js';
@@ -20,9 +21,16 @@ const writes = { put: putKey, delete: deleteKey, undo: undoKey };
 
 const needsUser = (error: QuorateError): boolean => needsLogin(error) || isError(error, 'AuthFailed');
 
-export function keyRoutes(client: Client, readable: Readable, cluster: string, access: KeyAccess): KeyRoutes {
+export function keyRoutes(
+  client: Client,
+  readable: Readable,
+  cluster: string,
+  access: KeyAccess,
+  examiner: Examiner,
+): KeyRoutes {
   const handlers: Handlers = {
     status: async () => ({ ...(await readStatus(readable)), cluster, editable: access.mode === 'edit' }),
+    findings: () => Promise.resolve(examiner.findings()),
     list: (_, body) => readListing(readable, body),
     facts: readFacts,
     value: readValue,

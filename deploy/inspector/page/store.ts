@@ -45,6 +45,7 @@ const nothing = (): Known => ({
   heard: [],
   at_ms: null,
   trouble: '',
+  examined: null,
   selected: null,
   frames: 0,
 });
@@ -68,6 +69,7 @@ export function createPageStore(fetcher: typeof fetch): PageStore {
       if (message.kind === 'members') receiveInto(live, message);
       else if (message.kind === 'frame') add(live, message.frame, bytes);
       else if (message.kind === 'skipped') live.recording.skip(message.frames);
+      else if (message.kind === 'diagnosis') live.examined = { ...message, at_ms: performance.now() - message.age_ms };
       else live.trouble = message.text;
       if (known === live) screen.changed();
     },

@@ -1,6 +1,7 @@
 /** The view: everything to draw for one point in time, rebuilt at most ten times a second. */
 import type { MemberShown } from '../feed.js';
 import type { Freshness, FreshnessTracker } from './model/freshness.js';
+import { type Examined, type Health, healthOf } from './model/health.js';
 import type { Member } from './model/member.js';
 import type { ListedMember } from './model/membership.js';
 import type { Missing, Recording } from './model/recording.js';
@@ -14,6 +15,8 @@ export interface View {
   readonly file: string | null;
   /** Whether the server and the members are reporting now, whatever time is selected. */
   readonly freshness: Freshness;
+  /** Of the cluster now, whatever time is selected. Unknown for a file. */
+  readonly health: Health;
   readonly cluster: string;
   readonly heard: readonly MemberShown[];
   /** The view follows the feed, instead of showing a past time. */
@@ -42,6 +45,7 @@ export interface Known {
   /** Null: live. */
   at_ms: number | null;
   trouble: string;
+  examined: Examined | null;
   selected: View['selected'];
   frames: number;
 }
@@ -88,12 +92,14 @@ function lookAt(known: Known, version: number, before: View | undefined): View {
   const { span } = recording;
   const isUnmoved = before?.isLive === false && before.at_ms === at_ms && before.recording === recording;
   const members = at_ms === null ? recording.now() : isUnmoved ? before.members : recording.at(at_ms);
-  const freshness = known.freshness.at(performance.now());
+  const now_ms = performance.now();
+  const freshness = known.freshness.at(now_ms);
   return {
     version,
     recording,
     file: known.file,
     freshness,
+    health: healthOf(known.examined, freshness, known.eventLog.membershipAt(Infinity), now_ms),
     cluster: known.cluster,
     heard: known.heard,
     isLive: at_ms === null,

@@ -43,6 +43,16 @@ const cutOff = `[...document.querySelectorAll('button, h1, h2, h3, p, dt, dd, td
   .filter((each) => getComputedStyle(each).overflowX !== 'visible')
   .map((each) => each.textContent)`;
 
+/** The elements with a green text, fill or line. */
+const green = `[...document.querySelectorAll('#page *')].filter((each) => {
+  const style = getComputedStyle(each);
+  if (each.tagName === 'METER') return style.filter === 'none';
+  return ['color', 'backgroundColor', 'borderTopColor', 'borderLeftColor', 'fill', 'stroke'].some((name) => {
+    const [r, g, b] = (style[name].match(/[\\d.]+/g) ?? []).map(Number);
+    return g > r * 1.04 && g > b * 1.04;
+  });
+}).map((each) => each.tagName + ' ' + (each.getAttribute('class') ?? ''))`;
+
 describe('the page', { skip }, () => {
   let cluster: TestCluster;
   let inspecting: Inspecting;
@@ -81,10 +91,14 @@ describe('the page', { skip }, () => {
 
   for (const viewport of wide) {
     // Would be red if the timeline, or anything else, stood before what people press or read.
-    test(`at ${viewport.width}×${viewport.height} the buttons and an opened message are in sight`, async () => {
+    test(`at ${viewport.width}×${viewport.height} the verdict, the members and a message are in sight`, async () => {
       const page = await open(viewport);
+      await page.locator('.verdict', { hasText: /is healthy|serves/ }).waitFor();
       await page.screenshot({ path: pictureAt(`inspector-${viewport.width}.png`) });
       assert.deepEqual(await page.evaluate(hiddenOf('[data-put], [data-drill]')), []);
+      assert.equal(await page.locator('.card .facts').count(), 3);
+      assert.deepEqual(await page.evaluate(hiddenOf('.verdict, .card > h3, .card .facts, .card svg.picture')), []);
+      assert.notDeepEqual(await page.evaluate(green), []);
       await openMessage(page);
       await page.screenshot({ path: pictureAt(`inspector-${viewport.width}-message.png`) });
       assert.deepEqual(await page.evaluate(hiddenOf('.opened, .timeline')), []);
@@ -142,6 +156,7 @@ describe('the page', { skip }, () => {
     own.signal('SIGSTOP');
     await moment('broken').waitFor();
     assert.match(await moment('broken').innerText(), /no connection since \d\d:\d\d:\d\d/);
+    assert.match(await page.locator('.verdict').innerText(), /^Health unknown: quorate inspect does not answer/);
     own.signal('SIGCONT');
     await moment('live').waitFor();
     await own.stop();
@@ -180,13 +195,21 @@ describe('the page', { skip }, () => {
     await cluster.start(old);
   });
 
-  // Would be red if a page without a leader kept the person waiting, or said nothing of why.
-  test('says why a key cannot be put when too few members are left', async () => {
+  // Would be red if a page without a leader looked well, kept the person waiting, or said nothing of why.
+  test('with too few members it shows the verdict, nothing green, and why a key cannot be put', async () => {
     const page = await open({ width: 1280, height: 800 });
     for (const name of cluster.names.slice(1)) await cluster.kill(name, 'SIGKILL');
     for (const name of cluster.names.slice(1))
       await page.locator(`[data-member="${name}"][data-role="silent"]`).waitFor();
     await page.locator('[data-member="n1"]:not([data-role="leader"])').waitFor();
+    await page.locator('[data-verdict="down"] summary', { hasText: /does not serve/ }).click();
+    await page.locator('[data-finding="no-quorum"]', { hasText: /n2 and n3.*Remedy.*--force-new-cluster/ }).waitFor();
+    await page.locator('[data-moment="live"]').waitFor();
+    for (const theme of ['light', 'dark']) {
+      if (theme === 'dark') await page.getByRole('button', { name: 'Show in dark colours' }).click();
+      await page.screenshot({ path: pictureAt(`inspector-no-quorum-${theme}.png`), animations: 'disabled' });
+      assert.deepEqual(await page.evaluate(green), [], theme);
+    }
     await page.locator('[data-put]').click();
     const alert = page.locator('[role="alert"]');
     await alert.waitFor();

@@ -27,12 +27,14 @@ export function FirstPut({ store, view, names }: Props) {
     });
   };
   return (
-    <section className="first panel" aria-label="Put a key and follow it">
+    <section className={answer === null ? 'first' : 'first panel'} aria-label="Put a key and follow it">
       <div className="first-line">
-        <button type="button" className="strong large" disabled={isPending} onClick={put} data-put="hello">
+        <button type="button" className="strong" disabled={isPending} onClick={put} data-put="hello">
           Put a key and follow it
         </button>
-        <p>New here? This writes one small key and shows, step by step, how the members agree on it.</p>
+        <p className="hint">
+          New here? This writes one small key and shows, step by step, how the members agree on it.
+        </p>
         {answer !== null && (
           <button type="button" className="small" onClick={() => setAnswer(null)}>
             Close

@@ -1,4 +1,4 @@
-/** The page header: the cluster, the selected time, gaps in the feed, and the recording's controls. */
+/** The page header: the cluster, the selected time, the verdict, gaps in the feed, and the recording's controls. */
 import { useState } from 'react';
 import { linesOf, saveRecording } from '../browser.js';
 import type { PageStore } from '../store.js';
@@ -6,6 +6,7 @@ import type { View } from '../view.js';
 import type { Freshness } from '../model/freshness.js';
 import { agoText, bytesText, clockText, missingTexts, timeText } from '../model/format.js';
 import { ThemeButton, Title } from './title.js';
+import { Verdict } from './verdict.js';
 
 interface Props {
   readonly store: PageStore;
@@ -23,6 +24,7 @@ export function Header({ store, view }: Props) {
         <Files store={store} view={view} />
         <ThemeButton />
       </div>
+      <Verdict view={view} />
       <Notices store={store} view={view} />
     </header>
   );

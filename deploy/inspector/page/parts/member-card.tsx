@@ -1,4 +1,4 @@
-/** A member's card: its role and the age of that report, its drills, its chart and its progress. */
+/** A member's card: its role and the age of that report, its numbers, its drills and its chart. */
 import type { MemberSummaryReport } from '../../../../machines/common/api/inspection.js';
 import type { PageStore } from '../store.js';
 import { type Member, raftOf } from '../model/member.js';
@@ -40,6 +40,7 @@ export function MemberCard({ store, view, name }: Props) {
         {status.term > 0 && <span className="term">term {status.term}</span>}
       </h3>
       <p className="last-heard">{lastReportText(status)}</p>
+      {member?.summary && <Numbers summary={member.summary} />}
       {takesDrills && view.isLive && view.file === null && <Drills store={store} name={name} />}
       {member !== undefined && raft !== undefined ? (
         <>
@@ -51,7 +52,7 @@ export function MemberCard({ store, view, name }: Props) {
           {member === undefined ? 'It has reported nothing yet.' : 'It has not begun its Raft protocol yet.'}
         </p>
       )}
-      {member?.summary && <Summary summary={member.summary} />}
+      {member?.summary && <Progress summary={member.summary} />}
     </article>
   );
 }
@@ -98,9 +99,9 @@ function Trail({ member }: { readonly member: Member }) {
   );
 }
 
-function Summary({ summary }: { readonly summary: MemberSummaryReport }) {
+function Numbers({ summary }: { readonly summary: MemberSummaryReport }) {
   const facts: readonly (readonly [string, string, string])[] = [
-    ['leader', summary.leader ?? 'none known', 'Which member it takes for the leader'],
+    ['leader', summary.leader ?? 'none', 'Which member it takes for the leader'],
     ['vote', summary.vote ?? 'none', 'For which member it voted in this term'],
     ['commit', countText(summary.commit), 'The last entry of its log that it knows to be safe on a majority'],
     ['applied', countText(summary.applied), 'The last entry that its data shows'],
@@ -110,17 +111,14 @@ function Summary({ summary }: { readonly summary: MemberSummaryReport }) {
     ['requests', countText(summary.requests), 'Requests that came to it since it is inspected'],
   ];
   return (
-    <>
-      <dl className="facts">
-        {facts.map(([what, value, why]) => (
-          <div key={what} title={why}>
-            <dt>{what}</dt>
-            <dd>{value}</dd>
-          </div>
-        ))}
-      </dl>
-      <Progress summary={summary} />
-    </>
+    <dl className="facts">
+      {facts.map(([what, value, why]) => (
+        <div key={what} title={why}>
+          <dt>{what}</dt>
+          <dd>{value}</dd>
+        </div>
+      ))}
+    </dl>
   );
 }
 

@@ -21,7 +21,7 @@ export function Page({ store }: { readonly store: PageStore }) {
   const current = names.filter((name) => !hasLeft(view.membership, name));
   const [opened, open] = useState<Message | null>(null);
   return (
-    <>
+    <div className="cluster-view" data-health={view.health.state}>
       <Header store={store} view={view} />
       <div className="middle">
         <main>
@@ -30,8 +30,8 @@ export function Page({ store }: { readonly store: PageStore }) {
           ) : (
             <>
               {view.file === null && <FirstPut store={store} view={view} names={current} />}
-              <MembershipPanel view={view} />
               <Cards store={store} view={view} names={current} />
+              <MembershipPanel view={view} />
               <Lazy>
                 <ActorsPanel store={store} view={view} names={names} />
               </Lazy>
@@ -47,7 +47,7 @@ export function Page({ store }: { readonly store: PageStore }) {
         {opened !== null && <OpenedMessage key={opened.key} message={opened} close={() => open(null)} />}
       </div>
       {names.length > 0 && <Timeline store={store} view={view} names={names} />}
-    </>
+    </div>
   );
 }
 
@@ -60,15 +60,15 @@ interface CardsProps {
 function Cards({ store, view, names }: CardsProps) {
   return (
     <section aria-label="Cluster">
-      <p className="hint">
-        The members, each with the chart of its Raft protocol as it runs: the lit state is where it is now, a lit arrow
-        was just taken. Point at an arrow to read what takes it.
-      </p>
       <div className="cards">
         {names.map((name) => (
           <MemberCard key={name} store={store} view={view} name={name} />
         ))}
       </div>
+      <p className="hint">
+        The members, each with the chart of its Raft protocol as it runs: the lit state is where it is now, a lit arrow
+        was just taken. Point at an arrow to read what takes it.
+      </p>
     </section>
   );
 }

@@ -7,6 +7,7 @@ import { exitCodes } from '../../../../deploy/exit-codes.js';
 import { program } from '../../../../deploy/up/node-process.js';
 import { hex16 } from '../../../../machines/common/base/bytes.js';
 import { assertSameState } from '../../support/load.js';
+import { startInspect } from '../../support/inspecting.js';
 import { isRunning, listOf, type OwnNode, OwnNodes, startAll, until } from './nodes.js';
 
 const dials = (node: OwnNode, url: string): boolean => node.config().includes(url.replace('https', 'nats-route'));
@@ -61,6 +62,12 @@ test('a new cluster is forced only once the old one is gone, and a backup is res
   const { header } = await client.kv.put('key', 'value');
   const backup = join(nodes.directory, 'backup.db');
   execFileSync(process.execPath, [`${program}ctl`, `--data-dir=${n1.directory}`, 'snapshot', 'save', backup]);
+  const flags = [`--data-dir=${n1.directory}`];
+  const inspector = await startInspect({ clusterName: '', servers: [], directory: nodes.directory }, flags);
+  const put = await fetch(`${inspector.url}/put`, { method: 'POST', headers: { 'x-quorate-inspect': '1' } })
+    .then((response) => response.text())
+    .finally(() => inspector.stop());
+  assert.match(put, /"ok":true/, 'the inspector finds its way in as quoratectl does');
   await until('n1 knows the address of n2', () => dials(n1, n2.url));
   await n1.stop('SIGKILL');
 

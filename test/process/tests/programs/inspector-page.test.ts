@@ -80,10 +80,12 @@ describe('the inspector’s page', { skip }, () => {
     const old = await leaderNow();
     await card(old).locator('[data-drill="kill"]').click();
     await page.getByRole('button', { name: `Kill ${old}` }).click();
+    // The list is redrawn only while it is on screen.
+    await page.locator('section[aria-label="What happened"]').scrollIntoViewIfNeeded();
     for (const hasText of ['leader.gone', /leads from now on, \d+ ms after the leader was killed/]) {
       await page.locator('.happenings li', { hasText }).first().waitFor();
     }
-    await page.evaluate('scrollTo(0, 0)');
+    await page.locator('[data-put]').scrollIntoViewIfNeeded();
     await page.locator(`[data-member="${old}"][data-role="silent"]`).waitFor();
     const elected = page.locator('[data-trail$="preCandidate candidate leader"]');
     // The old leader has the same trail if the page saw its election too.
@@ -102,6 +104,7 @@ describe('the inspector’s page', { skip }, () => {
     await page.mouse.move(track.x + track.width * 0.3, y, { steps: 4 });
     await page.mouse.up();
     await page.locator('[data-moment="past"]').waitFor();
+    await page.locator('[data-verdict="unknown"]', { hasText: 'an earlier moment' }).waitFor();
     await litIn(old, 'raft.leader').waitFor();
     await litIn(fresh, 'raft.follower').waitFor();
     await page.screenshot({ path: pictureAt('inspector-past.png') });
@@ -135,6 +138,7 @@ describe('the inspector’s page', { skip }, () => {
     await page.getByText('line 1 is no recorded frame').waitFor();
     await input.setInputFiles(file);
     await page.getByText('recording, at').waitFor();
+    await page.locator('[data-verdict="unknown"]', { hasText: 'A recording has no verdict' }).waitFor();
     for (const name of cluster.names) await card(name).locator('svg.picture').waitFor();
     await page.getByRole('button', { name: 'Back to the cluster' }).click();
     await page.locator('[data-moment="live"]').waitFor();

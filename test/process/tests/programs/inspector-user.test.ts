@@ -66,6 +66,8 @@ test('a confined user browses what it may read, and only with the token', async 
   const page = confined;
   const [, token = ''] = (await page.keysUrl()).split('token=');
   await assert.rejects(call(page, '', 'status', {}), /Open the “browse its keys” link/);
+  await assert.rejects(call(page, '', 'findings', {}), /Open the “browse its keys” link/);
+  assert.deepEqual(await call(page, token, 'findings', {}), []);
   assert.equal((await call(page, token, 'status', {})).count, 63);
   const list = async (request: object) => {
     const { entries, earlier, later } = await call(page, token, 'list', request);
