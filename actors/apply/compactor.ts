@@ -1,6 +1,6 @@
 /**
  * The actor that proposes automatic compactions while this member leads. On any member it also lets the store know when
- * its files have the size of the quota.
+ * its files have the size of the quota, and logs a full quota and a slow disk.
  */
 import { fromCallback } from 'xstate';
 import { beginRetention, retain, type Retention } from '../../machines/auto-compaction.js';
@@ -8,18 +8,20 @@ import { errorOf } from '../../machines/common/api/errors.js';
 import { fillsQuota } from '../../machines/common/api/status.js';
 import type { Term } from '../../machines/common/raft-types.js';
 import { post } from '../dispatch.js';
+import { logStorageTroubles } from '../report/storage-troubles.js';
 import type { ProposalResult } from '../requests/messages.js';
 import type { CompactorMessage } from './messages.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 
 export interface CompactorInput {
-  readonly ports: Pick<NodePorts, 'kv' | 'clock' | 'logger'>;
+  readonly ports: Pick<NodePorts, 'kv' | 'clock' | 'logger' | 'vitals'>;
   readonly settings: NodeSettings;
 }
 
 export const compactorActor = fromCallback<CompactorMessage, CompactorInput>(({ receive, input, system }) => {
   const { kv, clock, logger } = input.ports;
   const { auto_compaction: mode, quota_bytes } = input.settings;
+  const logTroubles = logStorageTroubles(input.ports, input.settings);
   let leading: Term | null = null;
   let retention: Retention | null = null;
 
@@ -46,6 +48,7 @@ export const compactorActor = fromCallback<CompactorMessage, CompactorInput>(({ 
       return;
     }
     kv.noteAtQuota(fillsQuota(kv.status.db_size, quota_bytes));
+    logTroubles(message.now_ms);
     if (leading === null || retention === null) return;
     const [next, revision] = retain(mode, retention, message.now_ms, kv.status.revision);
     retention = next;

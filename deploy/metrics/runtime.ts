@@ -77,17 +77,23 @@ function timeApply(counts: Counts): () => void {
   };
 }
 
+/** So many slow writes in a row outweigh any number of fast ones before them. */
+const RUN_WRITES = 3;
+
 /** Writes that come one at a time. */
 function timeWrites(took: Buckets) {
   const recent = recentDurations();
   let began_ms: number | null = null;
+  const run = { took_ms: Array<number>(RUN_WRITES).fill(0), writes: 0, ended_ms: 0 };
   return {
     begin: () => {
       const began = performance.now();
       began_ms = began;
       return () => {
+        run.ended_ms = performance.now();
+        run.took_ms[run.writes++ % RUN_WRITES] = run.ended_ms - (began_ms ?? began);
         began_ms = null;
-        const took_ms = performance.now() - began;
+        const took_ms = run.ended_ms - began;
         count(took, took_ms / 1_000);
         recent.record(took_ms);
       };
@@ -96,10 +102,18 @@ function timeWrites(took: Buckets) {
     discountStall: (late_ms: number) => {
       if (began_ms !== null && late_ms > 0) began_ms = Math.min(performance.now(), began_ms + late_ms);
     },
-    read: () => ({
-      ...recent.read(),
-      under_way_ms: began_ms === null ? 0 : rounded(performance.now() - began_ms),
-    }),
+    /** A disk that turns slow completes few writes, and would take up to a minute to move the percentiles. */
+    read: () => {
+      const now_ms = performance.now();
+      const least_ms = now_ms - run.ended_ms < 2 * WINDOW_MS ? rounded(Math.min(...run.took_ms)) : 0;
+      const { p50_ms, p99_ms, max_ms } = recent.read();
+      return {
+        p50_ms: Math.max(p50_ms, least_ms),
+        p99_ms: Math.max(p99_ms, least_ms),
+        max_ms: Math.max(max_ms, least_ms),
+        under_way_ms: began_ms === null ? 0 : rounded(now_ms - began_ms),
+      };
+    },
   };
 }
 

@@ -1,5 +1,5 @@
 /** Rules about speed and space: disks, event loops, links, the quota, and backups. */
-import { hasNoSpace } from '../common/api/status.js';
+import { hasNoSpace, type VitalSigns } from '../common/api/status.js';
 import { toText } from '../common/base/bytes.js';
 import { down, highest, type Reported, type Rule, warning } from './cluster-view.js';
 import { bytes, duration, listed, percent } from './words.js';
@@ -14,15 +14,24 @@ const DISK_LEFT_BYTES = 256 * 1024 * 1024;
 const DISK_LEFT_SHARE = 0.05;
 const UNSCHEDULED_BACKUP_MS = 7 * 86_400_000;
 
+const underWay_ms = (vitals: VitalSigns): number =>
+  Math.max(vitals.log_sync_under_way_ms, vitals.store_write_under_way_ms);
+
+/** A node logs by the same rule. */
+export function diskTrouble(vitals: VitalSigns, election_timeout_ms: number): 'stuck' | 'slow' | null {
+  if (underWay_ms(vitals) >= election_timeout_ms) return 'stuck';
+  const usual_ms = Math.max(vitals.log_sync_p50_ms, vitals.store_write_p50_ms / 4) - vitals.event_loop_delay_p50_ms;
+  return usual_ms < SLOW_DISK_MS ? null : 'slow';
+}
+
 const slowDisk: Rule = ({ own, election_timeout_ms }) =>
   own.flatMap(({ status: { name, vitals } }) => {
     if (vitals === null) return [];
-    const usual_ms = Math.max(vitals.log_sync_p50_ms, vitals.store_write_p50_ms / 4) - vitals.event_loop_delay_p50_ms;
-    const stuck_ms = Math.max(vitals.log_sync_under_way_ms, vitals.store_write_under_way_ms);
-    if (usual_ms < SLOW_DISK_MS && stuck_ms < election_timeout_ms) return [];
+    const trouble = diskTrouble(vitals, election_timeout_ms);
+    if (trouble === null) return [];
     const what =
-      stuck_ms >= election_timeout_ms
-        ? `has stood still for ${duration(stuck_ms)}`
+      trouble === 'stuck'
+        ? `has stood still for ${duration(underWay_ms(vitals))}`
         : `is slow: a sync takes ${duration(vitals.log_sync_p50_ms)}`;
     return [
       warning('slow-disk', `the disk of ${name} ${what}`, {

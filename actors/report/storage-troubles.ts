@@ -1,0 +1,42 @@
+/** Logs a slow disk and a full quota, each once when it begins and once when it ends. */
+import { fillsQuota } from '../../machines/common/api/status.js';
+import { diskTrouble } from '../../machines/doctor/resource-rules.js';
+import type { Logger, NodePorts, NodeSettings } from '../ports.js';
+import { quotaUsed } from '../requests/member-state.js';
+
+const CHECK_EVERY_MS = 1_000;
+/** A trouble has ended once it was absent for so long, or a figure near its limit would fill the log. */
+const CALM_MS = 5_000;
+
+/** Returns the function to call at each tick. */
+export function logStorageTroubles(
+  ports: Pick<NodePorts, 'kv' | 'logger' | 'vitals'>,
+  { quota_bytes, election_ticks, tick_ms }: NodeSettings,
+): (now_ms: number) => void {
+  const disk = lasting(ports.logger, 'the disk is slow', 'the disk is fast again');
+  const quota = lasting(ports.logger, 'the quota is full: puts are refused', 'the quota has space again');
+  let checked_ms = -Infinity;
+  return (now_ms) => {
+    if (now_ms - checked_ms < CHECK_EVERY_MS) return;
+    checked_ms = now_ms;
+    const vitals = ports.vitals.read();
+    const { log_sync_p50_ms, log_sync_under_way_ms, store_write_p50_ms, store_write_under_way_ms } = vitals;
+    const isSlow = diskTrouble(vitals, election_ticks * tick_ms) !== null;
+    disk(now_ms, isSlow, { log_sync_p50_ms, log_sync_under_way_ms, store_write_p50_ms, store_write_under_way_ms });
+    const db_size_in_use = quotaUsed(ports);
+    quota(now_ms, fillsQuota(db_size_in_use, quota_bytes), { db_size_in_use, quota_bytes });
+  };
+}
+
+function lasting(logger: Logger, begins: string, ends: string) {
+  let span: { readonly first_ms: number; readonly last_ms: number } | null = null;
+  return (now_ms: number, isPresent: boolean, figures: Record<string, number>): void => {
+    if (isPresent) {
+      if (span === null) logger.warn(begins, figures);
+      span = { first_ms: span?.first_ms ?? now_ms, last_ms: now_ms };
+    } else if (span !== null && now_ms - span.last_ms >= CALM_MS) {
+      logger.info(ends, { ...figures, lasted_ms: Math.round(span.last_ms - span.first_ms) });
+      span = null;
+    }
+  };
+}

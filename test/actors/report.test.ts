@@ -1,0 +1,180 @@
+/** What members report and log of their troubles, in a cluster in memory. */
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import type { NodeSettings } from '../../actors/ports.js';
+import type { Report } from '../../actors/report/report.js';
+import { serveOptions } from '../../deploy/options/node-options.js';
+import { startMemoryCluster } from '../../deploy/testing/memory-cluster.js';
+import type { RequestBody, ResultBody } from '../../machines/common/api/operations/registry.js';
+import { MEMBER } from '../../machines/common/api/principal.js';
+import type { Answer, Operation, PendingRequest } from '../../transport/ports/client-api.js';
+import { putRequest } from '../store/kv-steps.js';
+
+async function start(t: TestContext, settings: Partial<NodeSettings> = {}) {
+  const lines: string[] = [];
+  const logger = (name: string) => {
+    const write = (what: string, fields = {}): void => void lines.push(`${name} ${what} ${JSON.stringify(fields)}`);
+    return { info: write, warn: write, error: write };
+  };
+  const cluster = await startMemoryCluster({ members: 3, seed: 1, settings, logger });
+  t.after(() => cluster.close());
+  await cluster.advance(500);
+  const send = async (name: string, op: Operation, body: unknown): Promise<Answer | undefined> => {
+    const answers: Answer[] = [];
+    const { node } = cluster.member(name);
+    const term = node?.stats()?.status.raft_term ?? null;
+    const answer = (each: Answer): void => void answers.push(each);
+    node?.request([{ request: { op, body }, principal: MEMBER, id: null, term, timeout_ms: 5_000, answer } as PendingRequest]);
+    await cluster.until(() => answers.length > 0, 6_000);
+    return answers[0];
+  };
+  const ask = async <Op extends Operation>(name: string, op: Op, body: RequestBody<Op>) => {
+    const answer = await send(name, op, body);
+    assert.ok(answer?.ok === true && 'result' in answer, `${op}: ${answer?.ok === false ? answer.error.message : 'no answer'}`);
+    return answer.result.body as ResultBody<Op>;
+  };
+  const report = (name: string): Promise<Report> => ask(name, 'maintenance.report', {});
+  return {
+    cluster,
+    send,
+    ask,
+    report,
+    leader: cluster.member('leader'),
+    follower: cluster.member('follower'),
+    logged: (pattern: RegExp) => lines.filter((line) => pattern.test(line)),
+    peer: async (at: string, name: string) => {
+      const found = (await report(at)).members.find((each) => each.name === name);
+      assert.ok(found);
+      return found;
+    },
+    departures: async (at: string) => (await report(at)).departures.map(({ leader, why }) => `${leader}: ${why}`),
+  };
+}
+
+test('a healthy member reports its members and settings, and no trouble', async (t) => {
+  const { cluster, report, logged } = await start(t, { auto_compaction: { mode: 'revision', retention: 7 } });
+  await cluster.advance(10_000);
+  for (const { name } of cluster.members) {
+    const { members, settings, ...rest } = await report(name);
+    assert.deepEqual(members.map((each) => `${each.name} ${each.state}`).sort(), ['n1 voter', 'n2 voter', 'n3 voter']);
+    assert.ok(members.every((each) => each.silent_ms <= 200 && each.behind_entries + each.restarts === 0));
+    assert.deepEqual([rest.departures, rest.wrong_key_from, rest.nats_refusals, rest.prefixes], [[], [], [], []]);
+    assert.deepEqual([rest.auto_compaction, rest.auth_enabled, rest.backup_age_ms], [true, false, -1]);
+    assert.ok(rest.uptime_ms >= 10_000 && rest.election_timeout_ms === 1_000);
+    assert.ok(settings.every(({ flag }) => flag in serveOptions));
+    assert.equal(settings.find(({ flag }) => flag === 'auto-compaction-retention')?.value, '7 revisions');
+  }
+  assert.deepEqual(logged(/silent|slow|quota|NATS/), []);
+});
+
+test('the leader reports a dead follower as silent and behind, and logs that once, and its return once', async (t) => {
+  const { cluster, leader, follower, ask, peer, logged } = await start(t);
+  follower.kill();
+  await ask(leader.name, 'kv.put', putRequest('a', 'b'));
+  await cluster.advance(15_000);
+  const dead = await peer(leader.name, follower.name);
+  assert.ok(dead.silent_ms > 14_000 && dead.behind_ms > 14_000 && dead.behind_entries === 1);
+  follower.restart();
+  await cluster.advance(3_000);
+  const back = await peer(leader.name, follower.name);
+  assert.deepEqual([back.silent_ms <= 200, back.behind_ms, back.behind_entries, back.restarts], [true, 0, 0, 1]);
+  const fields = `{"member":"${follower.name}"`;
+  assert.deepEqual(
+    logged(/silent member|is silent/).map((line) => line.split(',')[0]),
+    [`${leader.name} a member is silent ${fields}`, `${leader.name} a silent member is heard again ${fields}`],
+  );
+  await cluster.advance(600_000);
+  assert.equal((await peer(leader.name, follower.name)).restarts, 0);
+});
+
+test('a member reports without a quorum, and knows that it lost it', async (t) => {
+  const { cluster, leader, report, departures, logged } = await start(t);
+  for (const member of cluster.members) if (member !== leader) member.kill();
+  await cluster.advance(8_000);
+  assert.deepEqual(await departures(leader.name), [`${leader.name}: lost its quorum`]);
+  assert.equal((await report(leader.name)).members.filter(({ silent_ms }) => silent_ms > 7_000).length, 2);
+  assert.equal(logged(/a member is silent/).length, 2);
+});
+
+test('a paused leader blames its event loop and no member; its followers saw it fall silent', async (t) => {
+  const { cluster, leader, departures, logged } = await start(t);
+  leader.pause();
+  await cluster.advance(5_000);
+  const successor = cluster.member('leader').name;
+  leader.resume();
+  await cluster.advance(2_000);
+  assert.deepEqual(await departures(leader.name), [`${leader.name}: event loop late`]);
+  assert.deepEqual(await departures(successor), [`${leader.name}: fell silent`]);
+  assert.deepEqual(logged(new RegExp(`^${leader.name} a member is silent`)), []);
+});
+
+test('a leader whose disk stands still says so', async (t) => {
+  const { cluster, leader, send, departures } = await start(t);
+  leader.slowDisk(60_000);
+  await send(leader.name, 'kv.put', putRequest('a', 'b'));
+  await cluster.advance(3_000);
+  assert.deepEqual(await departures(leader.name), [`${leader.name}: disk stood still`]);
+});
+
+test('all members know of a hand-over, and followers of a closed connection', async (t) => {
+  const { cluster, leader, follower, ask, peer, departures } = await start(t);
+  await ask(leader.name, 'maintenance.moveleader', { target: (await peer(leader.name, follower.name)).id } as never);
+  await cluster.advance(3_000);
+  for (const { name } of cluster.members) assert.deepEqual(await departures(name), [`${leader.name}: handed over`]);
+  follower.kill();
+  await cluster.advance(3_000);
+  assert.equal((await departures(leader.name))[1], `${follower.name}: connection closed`);
+  await cluster.advance(3_600_000);
+  assert.deepEqual(await departures(leader.name), []);
+});
+
+test('a follower that was cut off reports no departure of a leader that has stayed', async (t) => {
+  const { cluster, follower, departures } = await start(t);
+  follower.cutOff();
+  await cluster.advance(4_000);
+  follower.heal();
+  await cluster.advance(1_000);
+  assert.deepEqual(await departures(follower.name), []);
+});
+
+test('the round trip is the median time of the answers to heartbeats', async (t) => {
+  const { cluster, leader, follower, peer } = await start(t);
+  for (let round = 0; round < 12; round++) {
+    follower.pause();
+    await cluster.advance(400);
+    follower.resume();
+    await cluster.advance(1);
+  }
+  const { round_trip_ms } = await peer(leader.name, follower.name);
+  assert.ok(round_trip_ms >= 200 && round_trip_ms <= 401, String(round_trip_ms));
+});
+
+test('a full quota is logged once and its end once, and the report says what fills it', async (t) => {
+  const { cluster, leader, ask, send, report, logged } = await start(t, { quota_bytes: 200_000 });
+  let revision = 1;
+  while ((await send(leader.name, 'kv.put', putRequest('/a/b/c', 'v'.repeat(10_000))))?.ok) revision++;
+  await cluster.advance(8_000);
+  const { history_bytes, prefixes } = await report(leader.name);
+  assert.ok(history_bytes > 150_000, String(history_bytes));
+  assert.deepEqual(prefixes.map(({ prefix }) => Buffer.from(prefix).toString()), ['/a/b/']);
+  await ask(leader.name, 'kv.compact', { revision, physical: true });
+  await cluster.advance(8_000);
+  assert.equal((await report(leader.name)).compact_revision, revision);
+  assert.deepEqual(
+    logged(new RegExp(`^${leader.name} the quota`)).map((line) => line.slice(3).split(' {')[0]),
+    ['the quota is full: puts are refused', 'the quota has space again'],
+  );
+});
+
+test('a snapshot counts as a backup once it is read to its end', async (t) => {
+  const { cluster, leader, ask, report } = await start(t);
+  const { id } = await ask(leader.name, 'snapshot.begin', {} as never);
+  const read = (offset: number, limit: number) => ask(leader.name, 'snapshot.read', { id, offset, limit });
+  let first = await read(0, 1);
+  while (first.file === null) first = await read(0, 1);
+  assert.equal((await report(leader.name)).backup_age_ms, -1);
+  await read(first.total_bytes - 1, 1);
+  await cluster.advance(2_000);
+  const { backup_age_ms } = await report(leader.name);
+  assert.ok(backup_age_ms >= 2_000 && backup_age_ms < 2_500, String(backup_age_ms));
+});
