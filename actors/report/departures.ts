@@ -3,14 +3,14 @@ import type { Clock } from '../../machines/common/base/clock.js';
 import type { EffectOf, MemberId, Term } from '../../machines/common/raft-types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import { nameOf } from '../peers/role-log.js';
-import type { Report } from './report.js';
+import type { MemberReport } from '../../machines/doctor/examination.js';
 
 const KEPT_MS = 3_600_000;
 const KEPT_MAX = 32;
 /** A leader learns that it is deposed up to so many election timeouts after the trouble that caused it. */
 const CAUSE_TIMEOUTS = 2;
 
-type Departure = Report['departures'][number];
+type Departure = MemberReport['departures'][number];
 type Status = EffectOf<'reportStatus'>;
 
 export class Departures {
@@ -63,7 +63,7 @@ export class Departures {
     this.#all = this.#all.filter((each) => each.term !== term);
   }
 
-  report(): Report['departures'] {
+  report(): MemberReport['departures'] {
     const now_ms = this.clock.now_ms();
     return this.#all
       .map(({ at_ms, ...departure }) => ({ age_ms: now_ms - at_ms, ...departure }))

@@ -5,7 +5,7 @@ import type { EffectOf, Member, MemberId, PeerMessage, Round } from '../../machi
 import type { RaftContext } from '../../machines/raft/context.js';
 import { stateOf } from '../members/member-list.js';
 import type { NodePorts } from '../ports.js';
-import type { Report } from './report.js';
+import type { MemberReport } from '../../machines/doctor/examination.js';
 
 /** A member is logged as silent after this many election timeouts. */
 const SILENT_TIMEOUTS = 3;
@@ -90,7 +90,7 @@ export class MemberWatch {
     }
   }
 
-  report(leading: RaftContext | undefined): Report['members'] {
+  report(leading: RaftContext | undefined): MemberReport['members'] {
     if (this.#status === null) return [];
     const { configuration } = this.#status;
     const now_ms = this.ports.clock.now_ms();

@@ -2,18 +2,19 @@
 import { membersOf } from '../../machines/common/api/members.js';
 import type { EffectOf, MemberId, PeerMessage } from '../../machines/common/raft-types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
+import type { Self } from '../../transport/ports/peers.js';
 import type { System } from '../dispatch.js';
-import type { RequestsInput } from '../requests/input.js';
+import type { NodePorts, NodeSettings } from '../ports.js';
 import { raftNow } from '../raft/raft.js';
 import { Departures } from './departures.js';
 import { MemberWatch } from './member-watch.js';
-import type { Report } from './report.js';
+import type { MemberReport } from '../../machines/doctor/examination.js';
 
 const WRONG_KEY_KEPT_MS = 60_000;
 /** Anybody who can publish can claim any number of names. Those of members are kept beyond this. */
 const WRONG_KEY_NAMES_MAX = 16;
 
-export type Observed = Pick<Report, 'members' | 'departures' | 'wrong_key_from'>;
+export type Observed = Pick<MemberReport, 'members' | 'departures' | 'wrong_key_from'>;
 
 export class Observer {
   readonly #members: MemberWatch;
@@ -25,7 +26,7 @@ export class Observer {
   readonly #heartbeat_ms: number;
 
   constructor(
-    private readonly node: Pick<RequestsInput, 'ports' | 'settings' | 'self' | 'inbound'>,
+    private readonly node: { readonly ports: NodePorts; readonly settings: NodeSettings; readonly self: Self },
     private readonly system: System,
   ) {
     const { ports, settings, self } = node;

@@ -1,19 +1,17 @@
 /** Answers `maintenance.report` from what this member has at hand. It asks no other member. */
-import type { ResultBody } from '../../machines/common/api/operations/registry.js';
+import type { MemberReport } from '../../machines/doctor/examination.js';
 import type { Clock } from '../../machines/common/base/clock.js';
 import type { Tokens } from '../auth/tokens.js';
 import type { NodeSettings } from '../ports.js';
 import type { RequestsInput } from '../requests/input.js';
 import { type MemberState, quotaUsed } from '../requests/member-state.js';
 
-export type Report = ResultBody<'maintenance.report'>;
-
 /** A member whose disk stands still must report too, so what needs the disk is left out after this long. */
 const DISK_WAIT_MS = 700;
 
 export async function reportOf(
   node: RequestsInput & { readonly memberState: MemberState; readonly tokens: Tokens },
-): Promise<Report> {
+): Promise<MemberReport> {
   const { ports, settings, inbound, memberState } = node;
   const { clock, kv, host } = ports;
   // Below a quarter of the quota, neither history nor any prefix is worth a finding.

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { NodeSettings } from '../../actors/ports.js';
-import type { Report } from '../../actors/report/report.js';
+import type { MemberReport } from '../../machines/doctor/examination.js';
 import { serveOptions } from '../../deploy/options/node-options.js';
 import { startMemoryCluster } from '../../deploy/testing/memory-cluster.js';
 import type { RequestBody, ResultBody } from '../../machines/common/api/operations/registry.js';
@@ -24,16 +24,21 @@ async function start(t: TestContext, settings: Partial<NodeSettings> = {}) {
     const { node } = cluster.member(name);
     const term = node?.stats()?.status.raft_term ?? null;
     const answer = (each: Answer): void => void answers.push(each);
-    node?.request([{ request: { op, body }, principal: MEMBER, id: null, term, timeout_ms: 5_000, answer } as PendingRequest]);
+    node?.request([
+      { request: { op, body }, principal: MEMBER, id: null, term, timeout_ms: 5_000, answer } as PendingRequest,
+    ]);
     await cluster.until(() => answers.length > 0, 6_000);
     return answers[0];
   };
   const ask = async <Op extends Operation>(name: string, op: Op, body: RequestBody<Op>) => {
     const answer = await send(name, op, body);
-    assert.ok(answer?.ok === true && 'result' in answer, `${op}: ${answer?.ok === false ? answer.error.message : 'no answer'}`);
+    assert.ok(
+      answer?.ok === true && 'result' in answer,
+      `${op}: ${answer?.ok === false ? answer.error.message : 'no answer'}`,
+    );
     return answer.result.body as ResultBody<Op>;
   };
-  const report = (name: string): Promise<Report> => ask(name, 'maintenance.report', {});
+  const report = (name: string): Promise<MemberReport> => ask(name, 'maintenance.report', {});
   return {
     cluster,
     send,
@@ -156,7 +161,10 @@ test('a full quota is logged once and its end once, and the report says what fil
   await cluster.advance(8_000);
   const { history_bytes, prefixes } = await report(leader.name);
   assert.ok(history_bytes > 150_000, String(history_bytes));
-  assert.deepEqual(prefixes.map(({ prefix }) => Buffer.from(prefix).toString()), ['/a/b/']);
+  assert.deepEqual(
+    prefixes.map(({ prefix }) => Buffer.from(prefix).toString()),
+    ['/a/b/'],
+  );
   await ask(leader.name, 'kv.compact', { revision, physical: true });
   await cluster.advance(8_000);
   assert.equal((await report(leader.name)).compact_revision, revision);

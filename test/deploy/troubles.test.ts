@@ -35,7 +35,8 @@ test('a lost NATS is one line for all connections and dials, and no refusal', ()
   const { lines, clock, logger } = recorder();
   const nats = new NatsTrouble(clock, logger);
   for (const link of LINKS) nats.linkChanged(link, 'silent');
-  for (let dial = 0; dial < 50; dial++) reportFailedDial(new LinkError('disconnected', 'CONNECTION_REFUSED'), nats.refused);
+  for (let dial = 0; dial < 50; dial++)
+    reportFailedDial(new LinkError('disconnected', 'CONNECTION_REFUSED'), nats.refused);
   assert.deepEqual([lines, nats.refusals()], [['NATS is unreachable'], []]);
   for (const link of LINKS) nats.linkChanged(link, 'heard');
   assert.deepEqual(lines, ['NATS is unreachable', 'NATS is reachable again']);
@@ -90,7 +91,12 @@ test('a disk that turns slow shows after three writes, is logged once, and clear
 
 test('the claimed sender of a frame is read with or without a key, and only if it is a name', () => {
   const frameOf = (name: string, key: Uint8Array | null): Uint8Array =>
-    seal(createFrameAuth({ ...testSelf, member: { id: memberId(3n), name } }, key), 'messages', memberId(1n), Uint8Array.of());
+    seal(
+      createFrameAuth({ ...testSelf, member: { id: memberId(3n), name } }, key),
+      'messages',
+      memberId(1n),
+      Uint8Array.of(),
+    );
   const signed = frameOf('n3', new Uint8Array(32));
   assert.deepEqual([signed, frameOf('n3', null), frameOf('a\nb', null)].map(claimedSender), ['n3', 'n3', undefined]);
   for (let at = 0; at < signed.length; at++) {
@@ -121,8 +127,16 @@ test('the host reports disk space, open listeners, and the certificates that can
   t.after(() => rmSync(directory, { recursive: true }));
   const file = join(directory, 'cert.pem');
   writeFileSync(file, routeCertificates(new Uint8Array(32), ['localhost']).cert);
-  const listeners = ['http://0.0.0.0:2379', 'http://127.0.0.1:2379'].map((url) => ({ url, tls: null, namesUser: false }));
-  const host = hostFacts(directory, { 'cert-file': file, cacert: file, cert: directory, 'peer-cert-file': `${file}.gone` }, listeners);
+  const listeners = ['http://0.0.0.0:2379', 'http://127.0.0.1:2379'].map((url) => ({
+    url,
+    tls: null,
+    namesUser: false,
+  }));
+  const host = hostFacts(
+    directory,
+    { 'cert-file': file, cacert: file, cert: directory, 'peer-cert-file': `${file}.gone` },
+    listeners,
+  );
   assert.deepEqual(host.open_listeners, ['http://0.0.0.0:2379']);
   const space = await host.diskSpace();
   assert.ok(space !== undefined && space.free_bytes > 0 && space.free_bytes <= space.total_bytes);

@@ -19,7 +19,7 @@ const peer = field.map('peer', {
   id: field.memberId,
   name: field.text,
   state: field.oneOf(['voter', 'learner', 'joining', 'unstarted']),
-  /** Since its last frame, or since this member expects any. Followers expect none from each other, and report 0. */
+  /** Since its last message, or since this member expects any. Followers expect none from each other, and report 0. */
   silent_ms: field.number,
   /** From a leader only: the committed entries that it lacks, and for how long it has lacked entries. */
   behind_entries: field.integer,
@@ -54,7 +54,7 @@ export const report = message('report', {
   open_listeners: field.texts,
   compact_revision: field.integer,
   auto_compaction: field.flag,
-  /** Estimates, given once half of the quota is used: the bytes of old revisions, and the largest key prefixes. */
+  /** Estimates, given once a quarter of the quota is used: the bytes of old revisions, and the largest key prefixes. */
   history_bytes: field.integer,
   prefixes: field.list(field.map('prefix', { prefix: field.bytes, bytes: field.integer })),
   /** Of the file system with the data directory; both 0 if that is not known. */
