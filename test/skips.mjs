@@ -9,9 +9,10 @@ const listed = [
   ['process/tests/programs/', 'run by npm run test:install'],
   // Node 20 does not load it. That later step runs its compliance suites on the newest Node.
   ['store/engine/rocks-engine.test', 'needs the package rocksdb-js'],
-  // No user can run both of these.
+  // No user can run all of these.
   ['deploy/nats-options.test', 'root reads everything'],
   ['process/tests/faults/disk-full.test', 'mounting a small file system is not permitted'],
+  ['process/tests/doctor/space.test', 'mounting a small file system is not permitted'],
   // Many containers have none.
   ['process/tests/programs/as-installed.test', 'no IPv6'],
   // It takes Linux, iproute2 and the permission to make them.

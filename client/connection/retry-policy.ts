@@ -1,5 +1,5 @@
 /** Decides whether an error settles a call or is retried, and builds the errors that callers get. */
-import { errorOf, errors, isError, QuorateError } from '../../machines/common/api/errors.js';
+import { errorOf, errors, isError, QuorateError, silentMember } from '../../machines/common/api/errors.js';
 import type { LinkError } from '../../transport/ports/link.js';
 import type { Call } from './call.js';
 import { needsLogin } from './tokens.js';
@@ -85,7 +85,7 @@ export function deadlineError(call: Call, connected: boolean, link: LinkError | 
   const { destination } = call.queue;
   const member = destination.type === 'member' || destination.type === 'single' ? destination.member : undefined;
   if (member === undefined) return withDoubt(call, errorOf('NoLeader'), false, cause);
-  return new QuorateError('Unavailable', `quorate: no member named "${member}" answers`, false);
+  return silentMember(member);
 }
 
 /** The call's cluster was replaced. */

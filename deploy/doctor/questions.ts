@@ -21,7 +21,7 @@ export interface Addressed {
 
 export const DISCOVERY_SUBJECT = '$SRV.INFO.quorate';
 
-export const failedFor = (error: Error | undefined, reason: LinkError['reason']): boolean =>
+export const failedFor = (error: unknown, reason: LinkError['reason']): boolean =>
   error instanceof LinkError && error.reason === reason;
 
 export class Questions {
@@ -31,6 +31,10 @@ export class Questions {
   private ended: LinkError | undefined;
 
   constructor(private readonly link: Pick<ClientLink, 'stream'>) {}
+
+  get hasEnded(): boolean {
+    return this.ended !== undefined;
+  }
 
   /** Never rejects. */
   async ask<Op extends Operation>(op: Op, body: RequestBody<Op>, to: Addressed): Promise<Reply<Op>> {

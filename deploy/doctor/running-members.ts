@@ -1,9 +1,9 @@
-/** Finds members that run while the cluster has no leader, for commands that must then ask one by name. */
+/** Finds out which members run, for commands that must work while the cluster has no leader. */
 import { isMemberName } from '../../machines/common/api/members.js';
 import type { ClientLink } from '../../transport/ports/link.js';
-import { leaderlessSubject } from '../../transport/subjects.js';
-import { pause } from '../clock.js';
-import { Questions } from './questions.js';
+import { leaderlessSubject, memberSubject } from '../../transport/subjects.js';
+import { pause, within } from '../clock.js';
+import { failedFor, Questions } from './questions.js';
 
 const ANSWERS_WITHIN_MS = 300;
 
@@ -18,4 +18,13 @@ export async function runningMembers(link: ClientLink, cluster: string, root: st
   await pause(ANSWERS_WITHIN_MS);
   questions.end();
   return [...names].filter(isMemberName).sort();
+}
+
+/** False for a member that is connected to NATS, whether or not it answers. */
+export async function isGone(link: ClientLink, root: string, member: string): Promise<boolean> {
+  const questions = new Questions(link);
+  const subject = memberSubject(root, member, 'maintenance.status');
+  const reply = await within(ANSWERS_WITHIN_MS, questions.ask('maintenance.status', {}, { subject }));
+  questions.end();
+  return failedFor(reply?.error, 'noResponders');
 }

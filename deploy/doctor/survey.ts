@@ -8,7 +8,7 @@ import type { Operation } from '../../transport/ports/client-api.js';
 import type { ClientLink } from '../../transport/ports/link.js';
 import { clusterSubject, joinSubject, leaderlessSubject, memberSubject } from '../../transport/subjects.js';
 import { formatClusterId } from '../../transport/wire/codec.js';
-import { realClock, within } from '../clock.js';
+import { pause, realClock, within } from '../clock.js';
 import { type Addressed, DISCOVERY_SUBJECT, failedFor, Questions } from './questions.js';
 
 export interface SurveyOptions {
@@ -25,6 +25,7 @@ type At = (op: Operation, token?: string) => Addressed;
 
 /** No member has this name, so a NATS server that works says at once that nobody serves it. */
 const NOBODY = '.nobody';
+const AGAIN_MS = 100;
 /** The read for a header alone, which takes no right. */
 const HEADER_READ = rangeRequest.readRequest({ key: new Uint8Array(1), keys_only: true, limit: 1 });
 
@@ -67,9 +68,8 @@ export class Survey {
   /** Resolves when all have answered, or soon after `end`. */
   async run(discovery_ms: number): Promise<void> {
     const discovered = within(discovery_ms, this.discover());
-    // These find a first member where service discovery is denied, or does not pass an account's import.
-    const entries = [clusterSubject(this.root, 'maintenance.status'), leaderlessSubject(this.root)];
-    const searched = Promise.all([discovered, this.checkNats(), ...entries.map((subject) => this.enterAt(subject))]);
+    const checked = this.isNatsAnswering().then((is) => (this.isNatsSilent = !is));
+    const searched = Promise.all([discovered, checked, this.enter()]);
     const read = this.read({ subject: clusterSubject(this.root, 'kv.range') }).then(() => {
       this.firstRead.resolve();
       if (!this.hasRead) this.token.resolve('');
@@ -79,7 +79,7 @@ export class Survey {
     if (this.list.members.length === 0) await discovered;
     await read;
     await this.visited();
-    if (this.visits.size === 0 && this.questions.denied.size === 0) await this.findWaitingNodes();
+    if (this.visits.size === 0 && !this.hasSubscribers && this.questions.denied.size === 0) await this.findWaitingNodes();
   }
 
   end(): void {
@@ -91,11 +91,11 @@ export class Survey {
     const { answers, questions } = this;
     const isOptional = (subject: string): boolean =>
       [DISCOVERY_SUBJECT, leaderlessSubject(this.root)].includes(subject) || subject.endsWith('.maintenance.report');
-    const denied = [...questions.denied].filter((subject) => answers.length === 0 || !isOptional(subject));
+    const denied = [...questions.denied].filter((subject) => !isOptional(subject));
     const mute = [...this.failures].filter(([name]) => this.discovered.has(name));
     return {
       denied: denied.sort().map((subject) => `publish to ${subject}`),
-      other_clusters: [...this.otherClusters].sort(),
+      other_clusters: questions.denied.has(DISCOVERY_SUBJECT) ? null : [...this.otherClusters].sort(),
       listed: this.list.members,
       answers: answers.toSorted((a, b) => a.status.name.localeCompare(b.status.name)),
       mute: mute.map(([name, reason]) => ({ name, reason })),
@@ -108,19 +108,20 @@ export class Survey {
   }
 
   private discover(): Promise<unknown> {
-    return this.questions.discover(({ cluster, cluster_id = '', member = '' }) => {
-      if (cluster === undefined) return;
+    return this.questions.discover(({ cluster = '', cluster_id = '', member = '' }) => {
+      // A name may end up in a command that is advised.
+      if (!/^[\w-]+$/.test(cluster)) return;
       if (cluster !== this.options.cluster) return void this.otherClusters.add(cluster);
       this.discovered.add(member);
       if (/^\d*$/.test(cluster_id)) this.visit(member, cluster_id);
     });
   }
 
-  private async checkNats(): Promise<void> {
+  private async isNatsAnswering(): Promise<boolean> {
     const subject = memberSubject(this.root, NOBODY, 'maintenance.status');
     const { error } = await this.questions.ask('maintenance.status', {}, { subject });
     this.questions.denied.delete(subject);
-    this.isNatsSilent = failedFor(error, 'timeout');
+    return !failedFor(error, 'timeout');
   }
 
   /**
@@ -131,17 +132,32 @@ export class Survey {
     const subject = joinSubject(this.options.cluster, 'join.request');
     let isHeard = true;
     void this.questions.knock(subject).then((error) => (isHeard = failedFor(error, 'timeout')));
-    await this.checkNats();
+    const isAnswering = await this.isNatsAnswering();
     // A denial takes a longer way through nats.js than an answer.
     await new Promise<void>((resolve) => realClock.soon(resolve));
     this.questions.denied.delete(subject);
-    this.hasWaitingNodes = isHeard && !this.isNatsSilent;
+    this.hasWaitingNodes = isHeard && isAnswering;
+  }
+
+  /**
+   * Finds a first member where service discovery is denied, or does not pass an account's import. Nobody serves these
+   * subjects during an election, so without discovery it asks again.
+   */
+  private async enter(): Promise<void> {
+    const subjects = [clusterSubject(this.root, 'maintenance.status'), leaderlessSubject(this.root)];
+    const { denied } = this.questions;
+    do {
+      await Promise.all(subjects.map((subject) => this.enterAt(subject)));
+      if (this.visits.size > 0 || !denied.has(DISCOVERY_SUBJECT) || denied.size > 1) return;
+      await pause(AGAIN_MS);
+    } while (!this.questions.hasEnded);
   }
 
   private async enterAt(subject: string): Promise<void> {
+    const sent_ms = realClock.now_ms();
     const { header, body, error } = await this.questions.ask('maintenance.status', {}, { subject });
     if (error === undefined) this.visit(body.name, formatClusterId(header.cluster_id));
-    else this.hasSubscribers ||= failedFor(error, 'timeout');
+    else this.hasSubscribers ||= failedFor(error, 'timeout') && realClock.now_ms() - sent_ms >= AGAIN_MS;
   }
 
   private async read(to: Addressed): Promise<void> {

@@ -58,16 +58,16 @@ const noCluster: Rule = ({ has_waiting_nodes, cluster_name, servers, other_clust
     const evidence = ['they listen for each other, and none serves as a member'];
     return [down('not-formed', `nodes of "${cluster_name}" run, but have formed no cluster`, { evidence, remedy })];
   }
-  const hasOthers = other_clusters.length > 0;
+  const [other] = other_clusters ?? [];
+  const seen =
+    other === undefined
+      ? 'no other cluster answers there either'
+      : `the clusters that answer there: ${other_clusters?.join(', ')}`;
   return [
     down('no-such-cluster', `no member of a cluster "${cluster_name}" answers at ${servers}`, {
-      evidence: [
-        hasOthers
-          ? `the clusters that answer there: ${other_clusters.join(', ')}`
-          : 'no other cluster answers there either',
-      ],
+      evidence: [other_clusters === null ? 'other clusters cannot be seen: this client may not publish to $SRV.INFO.quorate' : seen],
       remedy: [
-        ...(hasOthers ? [`if one of those is meant: quoratectl doctor --cluster-name ${other_clusters[0]}`] : []),
+        ...(other === undefined ? [] : [`if one of those is meant: quoratectl doctor --cluster-name ${other}`]),
         'start the nodes; if they run, see that they use these NATS servers, this account and this --cluster-name',
       ],
     }),

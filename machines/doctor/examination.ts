@@ -28,8 +28,8 @@ export interface Examination {
   readonly nats: { readonly is_clustered: boolean; readonly is_local: boolean; readonly is_open: boolean };
   /** What NATS did not let the caller do, such as `publish to quorate.kv.range`. */
   readonly denied: readonly string[];
-  /** The other clusters that answer at these servers. */
-  readonly other_clusters: readonly string[];
+  /** The other clusters that answer at these servers. Null: NATS denies service discovery. */
+  readonly other_clusters: readonly string[] | null;
   /** The member list of any one member, for callers that get no reports. Empty if there is none. */
   readonly listed: readonly Pick<Peer, 'id' | 'name' | 'state'>[];
   readonly answers: readonly MemberAnswer[];

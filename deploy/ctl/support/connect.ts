@@ -11,7 +11,7 @@ import { connectLink } from '../../../transport/nats/link.js';
 import { type ClientLink, LinkError } from '../../../transport/ports/link.js';
 import { withToken } from '../../auth/as-root.js';
 import { realClock, within } from '../../clock.js';
-import { runningMembers } from '../../doctor/running-members.js';
+import { isGone, runningMembers } from '../../doctor/running-members.js';
 import { accessFlags, hasCredentials, readSeed } from '../../options/nats-options.js';
 import { campaign, type Held, type HoldOptions, lock } from './lock-session.js';
 import { badArguments, CommandFailure, exitCodes } from './command-error.js';
@@ -31,6 +31,8 @@ export interface Connection extends Client {
   readonly isOpenToAll?: boolean;
   /** The names of the members that can be found without a leader. */
   runningMembers(): Promise<readonly string[]>;
+  /** Whether NATS says that no member of this name is connected. */
+  isGone(member: string): Promise<boolean>;
   /** The calls for users and roles, with this token in place of a login. */
   authWith(token: string): Auth;
   /** Resolves when the lock is held. */
@@ -64,6 +66,7 @@ export async function connectCluster(globals: Globals): Promise<Connection> {
     absence,
     isOpenToAll: link?.isOpenToAll === true || !hasCredentials(accessOf(options)),
     runningMembers: () => runningMembers(connection.state.link, globals.clusterName, connection.state.cluster),
+    isGone: (member) => isGone(connection.state.link, connection.state.cluster, member),
     authWith: (token) => authOf(withToken(connection, token)),
     lock: (name, options) => lock(client, name, options),
     campaign: (name, proposal, options) => campaign(client, name, proposal, options),

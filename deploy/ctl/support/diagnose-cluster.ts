@@ -2,9 +2,10 @@
 import { subjectRootOf } from '../../../client/convert/connect-options.js';
 import { diagnose } from '../../../machines/doctor/diagnose.js';
 import type { Diagnosis } from '../../../machines/doctor/examination.js';
-import { type ClientLink, LinkError } from '../../../transport/ports/link.js';
+import type { ClientLink } from '../../../transport/ports/link.js';
 import { realClock } from '../../clock.js';
 import { examine, unconnected } from '../../doctor/examine.js';
+import { failedFor } from '../../doctor/questions.js';
 import { type Globals, loginOf, type Settings, shownServers } from '../globals.js';
 import { checkedOptions, dial, reasonOf } from './connect.js';
 
@@ -28,8 +29,10 @@ export async function diagnoseCluster(globals: Globals, settings: Settings): Pro
   try {
     link = await dial(options, settings.has('dial-timeout') ? globals.dialTimeout : DIAL_MS, realClock);
   } catch (error) {
-    const is_refused = error instanceof LinkError && ['refused', 'denied'].includes(error.reason);
-    return diagnose(unconnected(target, { is_refused, reason: reasonOf(error) }));
+    const reason = reasonOf(error);
+    if (!failedFor(error, 'denied')) return diagnose(unconnected(target, { is_refused: failedFor(error, 'refused'), reason }));
+    // NATS has let it in, but refuses its inbox.
+    return diagnose({ ...unconnected(target, null), denied: [/subscribe to "[^"]*"/.exec(reason)?.[0] ?? reason] });
   }
   const left_ms = Math.max(EXAMINATION_MIN_MS, began_ms + TOTAL_MS - realClock.now_ms());
   const timeout_ms = settings.has('command-timeout') ? globals.commandTimeout : left_ms;

@@ -157,6 +157,9 @@ export const isError = (error: unknown, name: ErrorName): boolean =>
 export const isAboutRights = (error: unknown): boolean =>
   (['UserEmpty', 'AuthFailed', 'InvalidAuthToken', 'PermissionDenied'] as const).some((name) => isError(error, name));
 
+export const silentMember = (name: string): QuorateError =>
+  new QuorateError('Unavailable', `quorate: no member named "${name}" answers`);
+
 export const tooManyValues = (values_max: number): QuorateError =>
   detailedError('RequestTooLarge', `it has more than ${values_max} fields and list items`);
 

@@ -1,27 +1,33 @@
 /**
- * `quorate serve` on a disk that does as it is told through the process's channel: `stall`, `resume`, or `fail`. Run as
- * a program of its own.
+ * `quorate serve` on a disk that does as it is told through the process's channel: `stall`, `slow`, `resume`, or `fail`.
+ * `skew` sets its wall clock a minute ahead. Run as a program of its own.
  */
 import 'reflect-metadata';
 import { parseArgs } from 'node:util';
+import { pause, realClock } from '../../../deploy/clock.js';
 import { composeNode } from '../../../deploy/container.js';
 import { exitCodeOf } from '../../../deploy/exit-codes.js';
 import { serveOptions } from '../../../deploy/options/node-options.js';
 import { errorText } from '../../../deploy/error-text.js';
 import { serve } from '../../../deploy/serve/serve.js';
+import { CLOCK } from '../../../machines/common/base/clock.js';
 import { FileDisk } from '../../../store/engine/file-disk.js';
 import { DATA_DIRECTORY, DISK, type Disk, type DiskFile } from '../../../store/engine/ports.js';
 
-export type DiskOrder = 'stall' | 'resume' | 'fail';
+export type DiskOrder = 'stall' | 'slow' | 'resume' | 'fail' | 'skew';
 
 /** What every use of an open file waits for. */
 let ready = Promise.resolve();
 let goOn = (): void => undefined;
 let failing = false;
+let isSlow = false;
+let skew_ms = 0;
 
 process.on('message', (order: DiskOrder) => {
   if (order === 'stall') ready = new Promise((resolve) => (goOn = resolve));
   if (order === 'resume') goOn();
+  if (order === 'slow' || order === 'resume') isSlow = order === 'slow';
+  if (order === 'skew') skew_ms = 60_000;
   if (order === 'fail') failing = true;
 });
 
@@ -33,6 +39,7 @@ const obedient = (file: DiskFile): DiskFile =>
       if (typeof member !== 'function') return member;
       return async (...given: unknown[]): Promise<unknown> => {
         await ready;
+        if (isSlow) await pause(200);
         if (failing && name !== 'close')
           throw Object.assign(new Error('EIO: i/o error, told to fail'), { code: 'EIO' });
         return Reflect.apply(member, target, given);
@@ -53,6 +60,7 @@ try {
   const flags = values as Record<string, string | undefined>;
   process.exitCode = await serve({ flags, environment: {} }, (index) =>
     composeNode(index, (node) => {
+      node.register(CLOCK, { useValue: { ...realClock, wall_ms: () => realClock.wall_ms() + skew_ms } });
       node.register(DISK, { useFactory: (from) => obedientDisk(new FileDisk(from.resolve(DATA_DIRECTORY))) });
     }),
   );

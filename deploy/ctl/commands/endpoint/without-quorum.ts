@@ -1,6 +1,6 @@
 /** The member list and the members' status, asked so that neither a leader nor a dead member is waited for. */
 import type { MemberListResponse, StatusResponse } from '../../../../client/types.js';
-import { isError } from '../../../../machines/common/api/errors.js';
+import { isError, silentMember } from '../../../../machines/common/api/errors.js';
 import { within } from '../../../clock.js';
 import type { CommandContext } from '../../support/command-context.js';
 
@@ -9,13 +9,12 @@ const PATIENCE_MS = 1_000;
 const ANY_MEMBER_MS = 300;
 
 export async function statusOf(context: CommandContext, member: string): Promise<StatusResponse> {
-  const { maintenance } = await context.client();
-  const first = context.settings.has('command-timeout') ? undefined : { timeoutMs: PATIENCE_MS };
-  return maintenance.status(member, first).catch((error: unknown) => {
-    // A member that has received the request may only be slow.
-    if (first === undefined || !isError(error, 'Timeout')) throw error;
-    return maintenance.status(member, { timeoutMs: context.globals.commandTimeout - PATIENCE_MS });
-  });
+  const client = await context.client();
+  const status = client.maintenance.status(member);
+  if (context.settings.has('command-timeout')) return status;
+  const isGone = async (): Promise<boolean> => (await within(PATIENCE_MS, status)) === undefined && client.isGone(member);
+  if (await Promise.race([status.then(() => false), isGone()])) throw silentMember(member);
+  return status;
 }
 
 /** The list of any one member. Only members that know a leader share a subject, so the others are asked by name. */
