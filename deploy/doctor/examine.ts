@@ -57,6 +57,7 @@ export const unconnected = (
   listed: [],
   answers: [],
   mute: [],
+  gone: [],
   has_subscribers: false,
   has_waiting_nodes: false,
   has_read: false,

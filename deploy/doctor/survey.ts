@@ -47,7 +47,7 @@ export class Survey {
   private readonly discovered = new Set<string>();
   private readonly otherClusters = new Set<string>();
   private readonly answers: MemberAnswer[] = [];
-  private readonly failures = new Map<string, string>();
+  private readonly failures = new Map<string, Error>();
   /** The member list of the member that is furthest ahead. */
   private list = { raft_index: -1, members: [] as Examination['listed'] };
   private loginFailure = '';
@@ -98,7 +98,8 @@ export class Survey {
       other_clusters: questions.denied.has(DISCOVERY_SUBJECT) ? null : [...this.otherClusters].sort(),
       listed: this.list.members,
       answers: answers.toSorted((a, b) => a.status.name.localeCompare(b.status.name)),
-      mute: mute.map(([name, reason]) => ({ name, reason })),
+      mute: mute.map(([name, error]) => ({ name, reason: error.message })),
+      gone: [...this.failures].filter(([, error]) => failedFor(error, 'noResponders')).map(([name]) => name),
       has_subscribers: this.hasSubscribers,
       has_waiting_nodes: this.hasWaitingNodes,
       has_read: this.hasRead,
@@ -184,7 +185,7 @@ export class Survey {
       body: status,
       error,
     } = await this.questions.ask('maintenance.status', {}, at('maintenance.status'));
-    if (error !== undefined) return void this.failures.set(name, error.message);
+    if (error !== undefined) return void this.failures.set(name, error);
     const { member_id: id, cluster_id } = header;
     const asLeader = status.role === 'leader' ? Promise.all([this.readAgain(at), this.logIn(at)]) : undefined;
     const token = await this.token.promise;

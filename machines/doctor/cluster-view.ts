@@ -46,10 +46,12 @@ export function viewOf(examination: Examination): ClusterView {
   const voters = members.filter(({ state }) => state === 'voter');
   const election_timeout_ms = best?.election_timeout_ms ?? USUAL_ELECTION_TIMEOUT_MS;
   // The leader's word counts before the caller's: a busy member may answer the caller late.
-  const isAbsent = ({ id, state, silent_ms = 0 }: ClusterView['members'][number]): boolean => {
+  const isAbsent = ({ id, name, state, silent_ms = 0 }: ClusterView['members'][number]): boolean => {
     const hasAnswered = own.some((answer) => answer.id === id);
     if (state === 'unstarted') return false;
     if (leader?.report == null) return !hasAnswered;
+    // A new leader has not missed anybody yet. A node that joins serves clients only later.
+    if (!hasAnswered && state !== 'joining' && examination.gone.includes(name)) return true;
     return silent_ms >= (hasAnswered ? SILENT_TIMEOUTS : 1) * election_timeout_ms;
   };
   return {

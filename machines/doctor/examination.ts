@@ -35,6 +35,8 @@ export interface Examination {
   readonly answers: readonly MemberAnswer[];
   /** Nodes that service discovery lists under this cluster's name, but that gave no status, and why. */
   readonly mute: readonly { readonly name: string; readonly reason: string }[];
+  /** Listed members of which NATS says that they are not connected. */
+  readonly gone: readonly string[];
   /** A request to all members was neither answered nor returned by NATS: somebody subscribes, and is silent. */
   readonly has_subscribers: boolean;
   /** No member answers, but nodes of this name listen for each other: they are in no cluster yet. */

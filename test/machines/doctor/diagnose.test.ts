@@ -39,6 +39,7 @@ const troubles: readonly (readonly [kind: string, changes: Changes, text: RegExp
     /n3 has been silent for 4 min; one more loss stops writes/,
   ],
   ['silent-member', { peers: { n3: { silent_ms: 5_000 } } }, /answers this client, but the leader does not hear it/],
+  ['silent-member', { down: ['n3'], top: { gone: ['n3'] } }, /n3 does not answer.*not connected to NATS/],
   ['member-behind', { peers: { n2: { behind_entries: 900, behind_ms: 20_000 } } }, /n2 is 900 entries behind/],
   ['restarting-member', { peers: { n2: { restarts: 4 } } }, /n2 has restarted 4 times/],
   ['unstarted-member', { down: ['n3'], peers: { n3: { state: 'unstarted' } } }, /member remove 3/],

@@ -63,7 +63,7 @@ export function examined(changes: Changes): Examination {
       login_failure: '',
     },
     ...{ nats: { is_clustered: true, is_local: false, is_open: false }, denied: [], other_clusters: [] },
-    ...{ listed: members, answers, mute: [], has_read: true, is_limited: false },
+    ...{ listed: members, answers, mute: [], gone: [], has_read: true, is_limited: false },
     ...changes.top,
   } as unknown as Examination;
 }

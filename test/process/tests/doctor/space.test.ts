@@ -47,18 +47,18 @@ test('keys that fill the quota are named by their prefix, and the compaction is 
   await clears('quota');
 });
 
-test('backups that fail, and a certificate that ends, until their files are mended', async () => {
+test('backups that fail, and a certificate that has ended, until their files are mended', async () => {
   const [backups = '', cert = '', key = ''] = ['backups', 'cert.pem', 'key.pem'].map((name) => join(cluster.directory, name));
   const install = (years: number): void => {
     const made = newAuthority('old', undefined, years);
     writeFileSync(cert, made.certificate);
     writeFileSync(key, made.key);
   };
-  install(0.01);
+  install(0);
   const [port = 0] = await freePorts(1);
   const tls = { 'listen-client-urls': `https://127.0.0.1:${port}`, 'cert-file': cert, 'key-file': key };
   await restartWith({ ...tls, 'backup-dir': backups, 'backup-interval': '1s' });
-  await finds('certificate-ends', /ends in [34] days.*cert\.pem.*SIGHUP/);
+  await finds('certificate-ends', /of n1 ended .* ago.*cert\.pem.*SIGHUP/);
   install(1);
   process.kill(cluster.pid('n1'), 'SIGHUP');
   await clears('certificate-ends');
