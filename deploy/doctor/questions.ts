@@ -37,7 +37,7 @@ export class Questions {
   }
 
   /** Never rejects. */
-  async ask<Op extends Operation>(op: Op, body: RequestBody<Op>, to: Addressed): Promise<Reply<Op>> {
+  async request<Op extends Operation>(op: Op, body: RequestBody<Op>, to: Addressed): Promise<Reply<Op>> {
     const headers = new Map<string, string>();
     if (to.cluster_id) headers.set(headerNames.clusterId, to.cluster_id);
     if (to.token) headers.set(headerNames.token, to.token);

@@ -13,7 +13,7 @@ export async function runningMembers(link: ClientLink, cluster: string, root: st
   const names = new Set<string>();
   void questions.discover((info) => void (info.cluster === cluster && names.add(info.member ?? '')));
   void questions
-    .ask('maintenance.status', {}, { subject: leaderlessSubject(root) })
+    .request('maintenance.status', {}, { subject: leaderlessSubject(root) })
     .then(({ body }) => names.add(body?.name ?? ''));
   await pause(ANSWERS_WITHIN_MS);
   questions.end();
@@ -24,7 +24,7 @@ export async function runningMembers(link: ClientLink, cluster: string, root: st
 export async function isGone(link: ClientLink, root: string, member: string): Promise<boolean> {
   const questions = new Questions(link);
   const subject = memberSubject(root, member, 'maintenance.status');
-  const reply = await within(ANSWERS_WITHIN_MS, questions.ask('maintenance.status', {}, { subject }));
+  const reply = await within(ANSWERS_WITHIN_MS, questions.request('maintenance.status', {}, { subject }));
   questions.end();
   return failedFor(reply?.error, 'noResponders');
 }

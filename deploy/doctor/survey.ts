@@ -79,7 +79,8 @@ export class Survey {
     if (this.list.members.length === 0) await discovered;
     await read;
     await this.visited();
-    if (this.visits.size === 0 && !this.hasSubscribers && this.questions.denied.size === 0) await this.findWaitingNodes();
+    if (this.visits.size === 0 && !this.hasSubscribers && this.questions.denied.size === 0)
+      await this.findWaitingNodes();
   }
 
   end(): void {
@@ -120,7 +121,7 @@ export class Survey {
 
   private async isNatsAnswering(): Promise<boolean> {
     const subject = memberSubject(this.root, NOBODY, 'maintenance.status');
-    const { error } = await this.questions.ask('maintenance.status', {}, { subject });
+    const { error } = await this.questions.request('maintenance.status', {}, { subject });
     this.questions.denied.delete(subject);
     return !failedFor(error, 'timeout');
   }
@@ -156,13 +157,13 @@ export class Survey {
 
   private async enterAt(subject: string): Promise<void> {
     const sent_ms = realClock.now_ms();
-    const { header, body, error } = await this.questions.ask('maintenance.status', {}, { subject });
+    const { header, body, error } = await this.questions.request('maintenance.status', {}, { subject });
     if (error === undefined) this.visit(body.name, formatClusterId(header.cluster_id));
     else this.hasSubscribers ||= failedFor(error, 'timeout') && realClock.now_ms() - sent_ms >= AGAIN_MS;
   }
 
   private async read(to: Addressed): Promise<void> {
-    const { error } = await this.questions.ask('kv.range', HEADER_READ, to);
+    const { error } = await this.questions.request('kv.range', HEADER_READ, to);
     this.hasRead ||= error === undefined || isAboutRights(error);
   }
 
@@ -175,23 +176,23 @@ export class Survey {
     const key = `${name} ${cluster_id}`;
     if (this.visits.has(key) || !isMemberName(name)) return;
     const at: At = (op, token = '') => ({ subject: memberSubject(this.root, name, op), cluster_id, token });
-    this.visits.set(key, this.askMember(name, at));
+    this.visits.set(key, this.requestAll(name, at));
     this.firstFound.resolve();
   }
 
-  private async askMember(name: string, at: At): Promise<void> {
+  private async requestAll(name: string, at: At): Promise<void> {
     const {
       header,
       body: status,
       error,
-    } = await this.questions.ask('maintenance.status', {}, at('maintenance.status'));
+    } = await this.questions.request('maintenance.status', {}, at('maintenance.status'));
     if (error !== undefined) return void this.failures.set(name, error);
     const { member_id: id, cluster_id } = header;
     const asLeader = status.role === 'leader' ? Promise.all([this.readAgain(at), this.logIn(at)]) : undefined;
     const token = await this.token.promise;
     const [reported] = await Promise.all([
-      this.askReport(at('maintenance.report', token)),
-      this.askList(at('cluster.list', token), status),
+      this.requestReport(at('maintenance.report', token)),
+      this.requestList(at('cluster.list', token), status),
       asLeader,
     ]);
     this.answers.push({ id, cluster_id, status, ...reported });
@@ -206,22 +207,22 @@ export class Survey {
   private async logIn(atLeader: At): Promise<void> {
     const { login } = this.options;
     if (login === undefined) return;
-    const { body, error } = await this.questions.ask('auth.authenticate', login, atLeader('auth.authenticate'));
+    const { body, error } = await this.questions.request('auth.authenticate', login, atLeader('auth.authenticate'));
     if (error !== undefined && isError(error, 'AuthFailed')) this.loginFailure = error.message;
     this.token.resolve(body?.token ?? '');
   }
 
-  private async askReport(to: Addressed): Promise<Pick<MemberAnswer, 'report' | 'is_earlier' | 'clock_offset_ms'>> {
+  private async requestReport(to: Addressed): Promise<Pick<MemberAnswer, 'report' | 'is_earlier' | 'clock_offset_ms'>> {
     const sent_ms = realClock.wall_ms();
-    const { body: report, error } = await this.questions.ask('maintenance.report', {}, to);
+    const { body: report, error } = await this.questions.request('maintenance.report', {}, to);
     this.isLimited ||= isAboutRights(error) || failedFor(error, 'denied');
     if (report === undefined) return { report: null, is_earlier: failedFor(error, 'noResponders'), clock_offset_ms: 0 };
     const nearest_ms = Math.min(Math.max(report.wall_ms, sent_ms), realClock.wall_ms());
     return { report, is_earlier: false, clock_offset_ms: report.wall_ms - nearest_ms };
   }
 
-  private async askList(to: Addressed, { raft_index }: StatusResult): Promise<void> {
-    const { header, body, error } = await this.questions.ask('cluster.list', { linearizable: false }, to);
+  private async requestList(to: Addressed, { raft_index }: StatusResult): Promise<void> {
+    const { header, body, error } = await this.questions.request('cluster.list', { linearizable: false }, to);
     if (error !== undefined) return;
     const members = body.members.map(({ id, name, announced_name, state }) => ({
       id,

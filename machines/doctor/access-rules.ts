@@ -65,7 +65,11 @@ const noCluster: Rule = ({ has_waiting_nodes, cluster_name, servers, other_clust
       : `the clusters that answer there: ${other_clusters?.join(', ')}`;
   return [
     down('no-such-cluster', `no member of a cluster "${cluster_name}" answers at ${servers}`, {
-      evidence: [other_clusters === null ? 'other clusters cannot be seen: this client may not publish to $SRV.INFO.quorate' : seen],
+      evidence: [
+        other_clusters === null
+          ? 'other clusters cannot be seen: this client may not publish to $SRV.INFO.quorate'
+          : seen,
+      ],
       remedy: [
         ...(other === undefined ? [] : [`if one of those is meant: quoratectl doctor --cluster-name ${other}`]),
         'start the nodes; if they run, see that they use these NATS servers, this account and this --cluster-name',

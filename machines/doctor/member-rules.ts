@@ -64,9 +64,12 @@ const silent: Rule = (view) => {
   if (spare < 0) return [];
   const margin = spare === 0 ? 'one more loss stops writes' : `${spare} more may be lost before writes stop`;
   return view.absent.map(({ id, name, state, silent_ms = 0 }) => {
-    const since = silent_ms >= view.election_timeout_ms ? `has been silent for ${duration(silent_ms)}` : 'does not answer';
+    const since =
+      silent_ms >= view.election_timeout_ms ? `has been silent for ${duration(silent_ms)}` : 'does not answer';
     const isRunning = view.answers.some((answer) => answer.id === id);
-    const unanswered = view.gone.includes(name) ? 'it is not connected to NATS as a member' : 'it gives this client no status, and may be paused';
+    const unanswered = view.gone.includes(name)
+      ? 'it is not connected to NATS as a member'
+      : 'it gives this client no status, and may be paused';
     const check = `see that ${name} has the others' peer key, and that its NATS server reaches theirs`;
     return warning('silent-member', `${name} ${since}${state === 'voter' ? `; ${margin}` : ''}`, {
       members: [name],

@@ -3,8 +3,9 @@ import { accessOf } from '../../../client/convert/connect-options.js';
 import { authOf } from '../../../client/auth.js';
 import type { Auth } from '../../../client/auth-types.js';
 import { clientOn, connectionOver } from '../../../client/client.js';
+import { clusterOf } from '../../../client/cluster.js';
 import { observeLeader } from '../../../client/index.js';
-import type { Client, ConnectOptions, KeyValue } from '../../../client/types.js';
+import type { Client, Cluster, ConnectOptions, KeyValue } from '../../../client/types.js';
 import type { Clock } from '../../../machines/common/base/clock.js';
 import { wrongAccess } from '../../../transport/nats/credentials.js';
 import { connectLink } from '../../../transport/nats/link.js';
@@ -33,6 +34,7 @@ export interface Connection extends Client {
   runningMembers(): Promise<readonly string[]>;
   /** Whether NATS says that no member of this name is connected. */
   isGone(member: string): Promise<boolean>;
+  clusterWithoutLogin(): Cluster;
   /** The calls for users and roles, with this token in place of a login. */
   authWith(token: string): Auth;
   /** Resolves when the lock is held. */
@@ -67,6 +69,7 @@ export async function connectCluster(globals: Globals): Promise<Connection> {
     isOpenToAll: link?.isOpenToAll === true || !hasCredentials(accessOf(options)),
     runningMembers: () => runningMembers(connection.state.link, globals.clusterName, connection.state.cluster),
     isGone: (member) => isGone(connection.state.link, connection.state.cluster, member),
+    clusterWithoutLogin: () => clusterOf(withToken(connection, '')),
     authWith: (token) => authOf(withToken(connection, token)),
     lock: (name, options) => lock(client, name, options),
     campaign: (name, proposal, options) => campaign(client, name, proposal, options),

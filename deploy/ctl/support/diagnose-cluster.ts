@@ -30,7 +30,8 @@ export async function diagnoseCluster(globals: Globals, settings: Settings): Pro
     link = await dial(options, settings.has('dial-timeout') ? globals.dialTimeout : DIAL_MS, realClock);
   } catch (error) {
     const reason = reasonOf(error);
-    if (!failedFor(error, 'denied')) return diagnose(unconnected(target, { is_refused: failedFor(error, 'refused'), reason }));
+    if (!failedFor(error, 'denied'))
+      return diagnose(unconnected(target, { is_refused: failedFor(error, 'refused'), reason }));
     // NATS has let it in, but refuses its inbox.
     return diagnose({ ...unconnected(target, null), denied: [/subscribe to "[^"]*"/.exec(reason)?.[0] ?? reason] });
   }

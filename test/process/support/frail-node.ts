@@ -1,5 +1,6 @@
 /**
- * `quorate serve` on a disk that does as it is told through the process's channel: `stall`, `slow`, `resume`, or `fail`.
+ * `quorate ` +
+`serve` on a disk that does as it is told through the process's channel: `stall`, `slow`, `resume`, or `fail`.
  * `skew` sets its wall clock a minute ahead. Run as a program of its own.
  */
 import 'reflect-metadata';

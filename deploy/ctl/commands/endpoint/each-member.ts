@@ -1,9 +1,9 @@
 /** Selects the members that an `endpoint` command is about, and sends a request to each. */
 import { namesIn } from '../../globals.js';
-import { isAboutRights, isError } from '../../../../machines/common/api/errors.js';
+import { isAboutRights } from '../../../../machines/common/api/errors.js';
 import type { CommandContext } from '../../support/command-context.js';
 import { CommandFailure, exitCodes } from '../../support/command-error.js';
-import { localMemberList, statusOf } from './without-quorum.js';
+import { localMemberList, NoLogin } from './without-quorum.js';
 
 export interface MemberResponse<T> {
   readonly endpoint: string;
@@ -58,11 +58,16 @@ export async function endpoints(
 ): Promise<readonly string[]> {
   const chosen = namesIn(context.globals.members);
   if (chosen.length > 0 && !wantsAll) return chosen;
+  // A failure to connect keeps its own text and exit code.
   await context.client();
   const outcome = await settle(localMemberList(context));
   if ('error' in outcome) {
-    const running = await withoutLogin(context, outcome.error);
-    if (running.length > 0) return running;
+    if (outcome.error instanceof NoLogin) {
+      context.terminal.complain(
+        'Warning: without a leader no user can log in and list the members; asking those that run\n',
+      );
+      return outcome.error.running;
+    }
     const why = textOf(outcome.error);
     throw failureOf(`failed to fetch the members from the cluster's member list: ${why}`, outcome.error);
   }
@@ -73,16 +78,4 @@ export async function endpoints(
     } else if (name !== '') names.add(name);
   }
   return [...names];
-}
-
-/** The member list takes a login, and a login takes a quorum. Without a leader, those that run are the next best. */
-async function withoutLogin(context: CommandContext, error: unknown): Promise<readonly string[]> {
-  if (!isError(error, 'UserEmpty')) return [];
-  const names = await (await context.client()).runningMembers();
-  const found = await Promise.all(names.map((name) => settle(statusOf(context, name))));
-  if (names.length === 0 || found.some((each) => 'response' in each && each.response.leader !== 0n)) return [];
-  context.terminal.complain(
-    'Warning: without a leader no user can log in and list the members; asking those that run\n',
-  );
-  return names;
 }

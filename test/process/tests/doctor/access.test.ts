@@ -65,6 +65,7 @@ test('without a quorum nobody can log in, and those that run are still named', a
   const { stdout, stderr } = await root.ctl('endpoint', 'status');
   assert.match(stdout, /^n1, /);
   assert.match(stderr, /^Warning: without a leader no user can log in/);
+  assert.match((await root.ctl('member', 'list', '--consistency=s')).stderr, /no leader; .*quoratectl doctor/);
 });
 
 test('a node that waits for the other first members is told from no cluster at all', async () => {

@@ -59,7 +59,10 @@ test('a member with another peer key is named, and not those that it cannot hear
   cluster.launch('n3', 'n3', { 'peer-key-file': file });
   await finds('wrong-peer-key', /^n3 has another peer key/);
   const { findings } = diagnose(await examined());
-  assert.deepEqual(new Set(findings.filter(({ kind }) => kind === 'wrong-peer-key').flatMap(({ members }) => members)), new Set(['n3']));
+  assert.deepEqual(
+    new Set(findings.filter(({ kind }) => kind === 'wrong-peer-key').flatMap(({ members }) => members)),
+    new Set(['n3']),
+  );
   await cluster.kill('n3');
   await cluster.start('n3');
   await clears('wrong-peer-key', 'silent-member');

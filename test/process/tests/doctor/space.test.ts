@@ -39,16 +39,21 @@ test('history that grows and then fills the quota is dropped by the printed comm
   await client.kv.put('one', value);
 });
 
-test('keys that fill the quota are named by their prefix, and the compaction is advised once they are deleted', async () => {
-  await fill((number) => `logs/${number}`);
-  await finds('quota', /largest prefixes: "logs\/".*delete keys/);
-  await client.kv.delete('logs/', { prefix: true });
-  await follow(await finds('quota', /\| quoratectl compaction/));
-  await clears('quota');
-});
+test(
+  'keys that fill the quota are named by their prefix, and the compaction is advised once they are ' + 'deleted',
+  async () => {
+    await fill((number) => `logs/${number}`);
+    await finds('quota', /largest prefixes: "logs\/".*delete keys/);
+    await client.kv.delete('logs/', { prefix: true });
+    await follow(await finds('quota', /\| quoratectl compaction/));
+    await clears('quota');
+  },
+);
 
 test('backups that fail, and a certificate that has ended, until their files are mended', async () => {
-  const [backups = '', cert = '', key = ''] = ['backups', 'cert.pem', 'key.pem'].map((name) => join(cluster.directory, name));
+  const [backups = '', cert = '', key = ''] = ['backups', 'cert.pem', 'key.pem'].map((name) =>
+    join(cluster.directory, name),
+  );
   const install = (years: number): void => {
     const made = newAuthority('old', undefined, years);
     writeFileSync(cert, made.certificate);

@@ -76,8 +76,12 @@ test('a slow link', async () => {
   await finds('slow-link', /n3 .* is slow: a round trip takes \d+ ms/);
 });
 
-test('a released member gives its status alone, and counts as another version', { skip: releasedIsMissing }, async (t) => {
-  const released = await buildReleased();
-  const mixed = await withCluster({ nodes: 2, program: (name) => (name === 'n2' ? released.program : undefined) }, t);
-  await doctorOf(mixed).finds('versions-differ', /n2: \S+, an earlier build/);
-});
+test(
+  'a released member gives its status alone, and counts as another version',
+  { skip: releasedIsMissing },
+  async (t) => {
+    const released = await buildReleased();
+    const mixed = await withCluster({ nodes: 2, program: (name) => (name === 'n2' ? released.program : undefined) }, t);
+    await doctorOf(mixed).finds('versions-differ', /n2: \S+, an earlier build/);
+  },
+);
