@@ -8,6 +8,10 @@ import { createLogThrottle, type LogThrottleBounds } from '../stats/log-throttle
 /** A publisher can use any number of names, so only this many are tracked separately. */
 const KINDS_MAX = 64;
 const bounds: LogThrottleBounds = { quiet_ms: 60_000, kinds_max: KINDS_MAX };
+/** Names in frames with a wrong signature are tracked apart, so that they displace no verified sender. */
+const UNVERIFIED_KINDS_MAX = 8;
+
+const isUnverified = (reason: string): boolean => reason.startsWith('signature');
 
 interface Dropped {
   readonly reason: string;
@@ -19,11 +23,13 @@ export function logDroppedFrames({ logger, clock }: Pick<NodePorts, 'logger' | '
   const log = ({ reason, from }: Dropped, times: number, first: boolean): void => {
     const more = first ? {} : { since_then: times - 1 };
     const level = reason === 'answer to an earlier life' ? 'info' : 'warn';
-    const sender = from === undefined ? {} : { [reason.startsWith('signature') ? 'unverified_sender' : 'from']: from };
+    const sender = from === undefined ? {} : { [isUnverified(reason) ? 'unverified_sender' : 'from']: from };
     logger[level]('peer frame dropped', { reason, ...sender, ...more, ...meaning(reason, from, self) });
   };
   const throttle = createLogThrottle(clock, log, bounds);
-  return (reason: string, from?: string): void => throttle.note(`${reason} ${from ?? ''}`, { reason, from });
+  const unverified = createLogThrottle(clock, log, { ...bounds, kinds_max: UNVERIFIED_KINDS_MAX });
+  return (reason: string, from?: string): void =>
+    (isUnverified(reason) ? unverified : throttle).note(`${reason} ${from ?? ''}`, { reason, from });
 }
 
 function meaning(reason: string, from: string | undefined, self: string): Record<string, string> {

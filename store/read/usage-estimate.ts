@@ -31,7 +31,7 @@ interface Stratum {
   readonly isOld: boolean;
   readonly records: number;
   /** The engine's key of the record at this share of them, 0 ≤ share < 1. */
-  keyAt(share: number): Uint8Array;
+  readonly keyAt: (share: number) => Uint8Array;
   readonly read: { records: number; bytes: number };
 }
 

@@ -138,6 +138,7 @@ test('the log reports it, and is not flooded', () => {
     // Several reasons, each logged at once and then now and then: thousands of frames, tens of lines.
     assert.ok(reported.length < 100, `${name} tells ${reported.length} times`);
     assert.match(cluster.output(name), /"reason":"signature",.*"msg":"peer frame dropped"/);
+    assert.match(cluster.output(name), /"reason":"signature","unverified_sender":"n\d"/);
   }
 });
 

@@ -123,7 +123,7 @@ test('a leader whose disk stands still says so', async (t) => {
 
 test('all members know of a hand-over, and followers of a closed connection', async (t) => {
   const { cluster, leader, follower, ask, peer, departures } = await start(t);
-  await ask(leader.name, 'maintenance.moveleader', { target: (await peer(leader.name, follower.name)).id } as never);
+  await ask(leader.name, 'maintenance.moveleader', { target: (await peer(leader.name, follower.name)).id });
   await cluster.advance(3_000);
   for (const { name } of cluster.members) assert.deepEqual(await departures(name), [`${leader.name}: handed over`]);
   follower.kill();

@@ -218,7 +218,7 @@ test('over NATS: single requests, member subjects, batches, watches, inspections
       for (const body of bodies[op] ?? []) {
         const isAtAny = ['local', 'readIndex'].includes(declared.route(request.readRequest(body as never) as never));
         const replies = await Promise.all([
-          send(op, body, token),
+          ...(declared.servedBy === 'named' ? [] : [send(op, body, token)]),
           send(`member.${isAtAny ? follower : leader}.${op}`, body, token),
           inBatch('batch', op, body, token),
           ...(isAtAny && effect === 'read' ? [inBatch('batch.read', op, body, token)] : []),

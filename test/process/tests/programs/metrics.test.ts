@@ -169,6 +169,10 @@ test('without its NATS server no node is ready, and each says why; with it they 
   }
   await cluster.startNats();
   for (const name of names) while ((await of(name, '/readyz')).status !== 200) await pause(50);
+  for (const name of names) {
+    await cluster.logged(name, /NATS is reachable again/);
+    assert.deepEqual(cluster.output(name).match(/NATS (is unreachable|refuses)/g), ['NATS is unreachable']);
+  }
 });
 
 test('a node that waits for its cluster lives, and is not ready', async () => {
