@@ -19,7 +19,7 @@ export interface Greeting {
   /** It is the only member of its cluster. */
   readonly is_alone: boolean;
   /** It asks the others to greet at once. */
-  readonly asks: boolean;
+  readonly wants_reply: boolean;
   /** The peer key, and the name of the node that it is meant for. */
   readonly key?: { readonly to: string; readonly secret: string };
 }

@@ -8,7 +8,7 @@ import type { Greeting } from './greetings.js';
 import { type Routes, SILENT_MS } from './routes.js';
 import type { Secrets } from './secrets.js';
 
-const ASK_EVERY_MS = 50;
+const POLL_MS = 50;
 /** NATS gives up a dial after one second and a TLS handshake after two. */
 const ROUTE_MS_MAX = 3_000;
 const REMIND_EVERY_MS = 10_000;
@@ -32,7 +32,7 @@ export class Neighbours {
   greet(more: Partial<Greeting> = {}): void {
     const { settings, secrets, routes, send } = this.options;
     const own = { name: settings.name, urls: settings.peer_urls, is_alone: routes.isAlone };
-    send({ ...own, wants_key: secrets.key === null, key_id: secrets.drawnId, asks: false, ...more });
+    send({ ...own, wants_key: secrets.key === null, key_id: secrets.drawnId, wants_reply: false, ...more });
   }
 
   receive(greeting: Greeting): void {
@@ -57,7 +57,7 @@ export class Neighbours {
     this.#compareKeys(greeting, isNew || before?.key_id !== greeting.key_id);
     const isOwed = greeting.wants_key && routes.admits(name, urls, settings.initial_members);
     if (isOwed && secrets.drawn !== null) this.greet({ key: { to: name, secret: secrets.drawn } });
-    else if (greeting.asks) this.greet();
+    else if (greeting.wants_reply) this.greet();
   }
 
   /**
@@ -84,9 +84,9 @@ export class Neighbours {
     const until_ms = realClock.now_ms() + ROUTE_MS_MAX;
     const awaited = new Set(urls);
     for (const url of urls) void isListening(url).then((listens) => listens || awaited.delete(url));
-    for (let asked = 0; awaited.size > 0 && realClock.now_ms() < until_ms; asked++) {
-      if (asked % 5 === 0) this.greet({ asks: true });
-      await pause(ASK_EVERY_MS / 5);
+    for (let round = 0; awaited.size > 0 && realClock.now_ms() < until_ms; round++) {
+      if (round % 5 === 0) this.greet({ wants_reply: true });
+      await pause(POLL_MS / 5);
       for (const greeting of this.#heard.values()) for (const url of greeting.urls) awaited.delete(url);
     }
   }
@@ -97,15 +97,15 @@ export class Neighbours {
     const [founder, ...others] = settings.initial_members.toSorted();
     const nobodyHasOne = (): boolean =>
       [...others, ...this.#heard.keys()].every((name) => this.#heard.get(name)?.wants_key === true);
-    for (let waited_ms = 0; secrets.key === null; waited_ms += ASK_EVERY_MS) {
+    for (let waited_ms = 0; secrets.key === null; waited_ms += POLL_MS) {
       if (waited_ms % REMIND_EVERY_MS === ROUTE_MS_MAX) {
         const advice = founder === undefined ? 'announce this node with `member add`' : 'start all first members';
         logger.warn('waiting for the peer key', { heard: [...this.#heard.keys()], do: advice });
       }
       if (founder === settings.name && nobodyHasOne()) secrets.draw();
       else {
-        this.greet({ asks: true });
-        await pause(ASK_EVERY_MS);
+        this.greet({ wants_reply: true });
+        await pause(POLL_MS);
       }
     }
     return secrets.key;

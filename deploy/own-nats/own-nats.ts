@@ -60,7 +60,7 @@ export async function startOwnNats(setup: OwnNatsSetup): Promise<OwnNats> {
   const secrets = new Secrets(setup.peerKey, files.peerKey, setup.settings.cluster_name);
   const { config, settings } = await layOut(setup, files, secrets);
   const routes = new Routes(files.routes, { name: settings.name, urls: settings.peer_urls }, setup.initial);
-  const access = { servers: [localUrl(config)], user: 'node', password: config.node_password };
+  const access = { servers: [localUrl(config)], user: 'node', password: config.node_password, refusal_retries: 3 };
   const write = configWriter(files, config, secrets, routes);
   write();
   logger.info('starting a NATS server', { ...program, peers: hostAndPort(config.listen), clients: localUrl(config) });

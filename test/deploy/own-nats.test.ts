@@ -143,7 +143,7 @@ test('a node waits for the greeting of a peer whose port is open', async (t) => 
   t.after(() => peer.close());
   await once(peer, 'listening');
   const urls = [`https://127.0.0.1:${(peer.address() as AddressInfo).port}`];
-  const greeting = { name: 'n2', urls, wants_key: false, key_id: null, is_alone: false, asks: false };
+  const greeting = { name: 'n2', urls, wants_key: false, key_id: null, is_alone: false, wants_reply: false };
   let asked = 0;
   const neighbours: Neighbours = new Neighbours({
     settings: { name: 'n1', peer_urls: [], initial_members: [] } as unknown as NodeSettings,

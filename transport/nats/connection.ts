@@ -15,6 +15,16 @@ const DIAL_TIMEOUT_MS = 2_000;
  * that.
  */
 export async function connectNats(options: ConnectionOptions, name: string): Promise<NatsConnection> {
+  for (let retries = options.refusal_retries ?? 0; ; retries--) {
+    try {
+      return await connectOnce(options, name);
+    } catch (error) {
+      if (retries <= 0 || !(error instanceof LinkError) || error.reason !== 'refused') throw error;
+    }
+  }
+}
+
+async function connectOnce(options: ConnectionOptions, name: string): Promise<NatsConnection> {
   const wrong = wrongAccess(options, fieldNames);
   if (wrong.length > 0) throw new LinkError('refused', `quorate: ${wrong.join('; ')}`);
   const dialler = new Dialler(poolOf(options.servers));

@@ -23,6 +23,8 @@ export interface ConnectionOptions {
   /** Answers come to subjects below it; default `_INBOX`. */
   readonly inbox_prefix?: string | undefined;
   readonly dial_timeout_ms?: number | undefined;
+  /** A server that reloads its configuration refuses the connections that have not logged in yet. Default: 0. */
+  readonly refusal_retries?: number;
 }
 
 interface TlsFiles {
@@ -33,7 +35,7 @@ interface TlsFiles {
 
 /** What callers call these options: flags on a command line, fields in code. */
 export type AccessNames = Readonly<
-  Record<Exclude<keyof ConnectionOptions, 'tls' | 'dial_timeout_ms'> | keyof TlsFiles, string>
+  Record<Exclude<keyof ConnectionOptions, 'tls' | 'dial_timeout_ms' | 'refusal_retries'> | keyof TlsFiles, string>
 >;
 
 function wrongAddresses(servers: readonly string[], name: string): readonly string[] {
