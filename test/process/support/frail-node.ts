@@ -1,17 +1,16 @@
 /**
  * `quorate ` +
-`serve` on a disk that does as it is told through the process's channel: `stall`, `slow`, `resume`, or `fail`.
- * `skew` sets its wall clock a minute ahead. Run as a program of its own.
+`serve` on a disk that does as it is told through the process's channel: `stall`, `slow`, `resume`, or
+ * `fail`. `skew` sets its wall clock a minute ahead. Run as a program of its own.
  */
 import 'reflect-metadata';
 import { parseArgs } from 'node:util';
-import { pause, realClock } from '../../../deploy/clock.js';
+import { pause } from '../../../deploy/clock.js';
 import { composeNode } from '../../../deploy/container.js';
 import { exitCodeOf } from '../../../deploy/exit-codes.js';
 import { serveOptions } from '../../../deploy/options/node-options.js';
 import { errorText } from '../../../deploy/error-text.js';
 import { serve } from '../../../deploy/serve/serve.js';
-import { CLOCK } from '../../../machines/common/base/clock.js';
 import { FileDisk } from '../../../store/engine/file-disk.js';
 import { DATA_DIRECTORY, DISK, type Disk, type DiskFile } from '../../../store/engine/ports.js';
 
@@ -23,6 +22,8 @@ let goOn = (): void => undefined;
 let failing = false;
 let isSlow = false;
 let skew_ms = 0;
+const { now } = Date;
+Date.now = () => now() + skew_ms;
 
 process.on('message', (order: DiskOrder) => {
   if (order === 'stall') ready = new Promise((resolve) => (goOn = resolve));
@@ -61,7 +62,6 @@ try {
   const flags = values as Record<string, string | undefined>;
   process.exitCode = await serve({ flags, environment: {} }, (index) =>
     composeNode(index, (node) => {
-      node.register(CLOCK, { useValue: { ...realClock, wall_ms: () => realClock.wall_ms() + skew_ms } });
       node.register(DISK, { useFactory: (from) => obedientDisk(new FileDisk(from.resolve(DATA_DIRECTORY))) });
     }),
   );
