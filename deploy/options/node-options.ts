@@ -169,7 +169,7 @@ export function nodeSettings(values: ServeValues): NodeSettings {
     join: values.join,
     ...forcedCluster(values['force-new-cluster']),
     peer_urls: ownPeerUrls(name, values),
-    own_nats: values['listen-peer-urls'] !== undefined,
+    ...(values['listen-peer-urls'] && { own_nats: true }),
     learners_max: values['max-learners'],
     version,
     ...protocolTime(values['heartbeat-interval'], values['election-timeout']),

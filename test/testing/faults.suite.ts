@@ -110,7 +110,7 @@ test('bad arguments are refused, and change nothing', async () => {
 });
 
 test('members have the settings of quorate serve', () => {
-  const flags = { name: 'n1', 'initial-cluster': 'n1' };
+  const flags = { name: 'n1' };
   assert.deepEqual(
     defaultSettings('n1', ['n1']),
     nodeSettings(resolveOptions(serveOptions, { flags, environment: {} })),
