@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { decode } from '@msgpack/msgpack';
 import { httpStatus, type ErrorCode } from '../../machines/common/api/errors.js';
 import { pause } from '../../deploy/clock.js';
-import { clusterSubject } from '../../transport/subjects.js';
+import { clusterSubject, memberSubject } from '../../transport/subjects.js';
 import { encodingOf, headerNames } from '../../transport/wire/codec.js';
 import { createChance } from '../../deploy/testing/simulated/random.js';
 import type { RawAnswer, RawNats } from './raw-nats.js';
@@ -23,7 +23,9 @@ export async function fuzzService(raw: RawNats, cluster: string, seed: number, r
   const tally: Tally = { served: 0, refused: 0, revision: 0, background: 0 };
   const send = async (words: Words, attempt = 1): Promise<void> => {
     tally.background += backgroundOf(words);
-    const subject = clusterSubject(cluster, words.endpoint);
+    const { endpoint } = words;
+    const subject =
+      endpoint === 'maintenance.report' ? memberSubject(cluster, 'n1', endpoint) : clusterSubject(cluster, endpoint);
     const answer = await raw.ask(subject, words.body, words.headers ?? null, deadline_ms);
     const what = `${words.endpoint} ${Buffer.from(words.body).toString('base64').slice(0, 200)} ${words.headers ?? ''}`;
     assert.ok(answer !== undefined, `no answer within ${deadline_ms} ms to ${what}`);
