@@ -23,7 +23,7 @@ const leading: NodeStatus = { cluster: 0xc0ffeen as ClusterId, commit: index(40)
 async function apiOf(status: NodeStatus | null) {
   const [link, clock] = [scriptedLink(), manualClock()];
   const nats = { probes: 0, says: 'noResponders' as LinkError['reason'] };
-  const { request } = link;
+  const request = link.request.bind(link);
   link.request = (subject, body, headers, timeout_ms) => {
     if (!headers.has(headerNames.probe)) return request(subject, body, headers, timeout_ms);
     nats.probes++;
