@@ -62,8 +62,8 @@ function guardStreams(
   let misses = 0;
   let silences = 0;
   let polling = false;
-  const knowsLeader = (): Promise<boolean | null | QuorateError> =>
-    started.then(() => context.knowsLeader(POLL_MS)).catch(asQuorateError);
+  const knowsLeader = (waits: boolean): Promise<boolean | null | QuorateError> =>
+    started.then(() => context.knowsLeader(POLL_MS, waits)).catch(asQuorateError);
   const endAll = (error: QuorateError): void => {
     for (const streaming of [...open.keys()]) streaming.end(error);
   };
@@ -77,8 +77,9 @@ function guardStreams(
     else if (misses >= MISSES_MAX) endAll(errorOf('NoLeader'));
     else if (hasLeader instanceof QuorateError && silences >= SILENCES_MAX) endAll(hasLeader);
   };
-  const poll = async (): Promise<void> => {
-    judge(await knowsLeader());
+  // Only a new stream waits for an election. The wait is in real time, and a test server's polls are not.
+  const poll = async (isFirst = false): Promise<void> => {
+    judge(await knowsLeader(isFirst));
     polling = open.size > 0;
     if (polling) clock.setTimeout(() => void poll(), POLL_MS);
     else misses = silences = 0;
@@ -87,10 +88,10 @@ function guardStreams(
   return (streaming, listener) => {
     const later = startLater(streaming, listener);
     open.set(streaming, later.start);
-    if (polling) void knowsLeader().then((hasLeader) => hasLeader === true && later.start());
+    if (polling) void knowsLeader(true).then((hasLeader) => hasLeader === true && later.start());
     else {
       polling = true;
-      void poll();
+      void poll(true);
     }
     return whenClosed(later.listener, () => open.delete(streaming));
   };

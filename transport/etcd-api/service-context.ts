@@ -24,9 +24,9 @@ export interface ServiceContext {
   checkLeader(timeout_ms: number): Promise<void>;
   /**
    * Whether the member that answers knows a leader. Null: the cluster is away, starts or elects, as far as is known.
-   * Rejects where NATS does not answer either.
+   * Rejects where NATS does not answer either. `waits`: it sits out a quick election.
    */
-  knowsLeader(timeout_ms: number): Promise<boolean | null>;
+  knowsLeader(timeout_ms: number, waits?: boolean): Promise<boolean | null>;
   /** The newest answer's header, for responses that need no request to the cluster. */
   readonly latest: { readonly header: Header };
   /** The header of an answer; `revision` where it is another than the answer's. */
@@ -75,9 +75,9 @@ export function createServiceContext(options: ServiceContextOptions): ServiceCon
   const statusOf = async (timeout_ms: number) =>
     resultOf(await send({ op: 'maintenance.status', body: {} }, timeout_ms), 'maintenance.status');
   const hasLeaderSoon = leaderCheck(statusOf, clock);
-  const knowsLeader = async (timeout_ms: number): Promise<boolean | null> => {
+  const knowsLeader = async (timeout_ms: number, waits = true): Promise<boolean | null> => {
     try {
-      return await hasLeaderSoon(timeout_ms);
+      return waits ? await hasLeaderSoon(timeout_ms) : (await statusOf(timeout_ms)).leader !== 0n;
     } catch (error) {
       // A gateway's request reaches only members that have a leader.
       if (!(error instanceof QuorateError) || error.message !== errors.NoLeader.message) throw error;
