@@ -6,7 +6,7 @@ import { concatBytes, fromText } from '../../machines/common/base/bytes.js';
 import { errorOf } from '../../machines/common/api/errors.js';
 import type { QueuedKey } from '../../transport/etcd-api/cluster-port.js';
 import { clockOf } from '../clock.js';
-import { awaitTurn, confirmTurn, claim, type Claimed, type Contestant, takeBack } from '../recipes/lock-queue.js';
+import { awaitTurn, confirmTurn, claim, type Claimed, type Contestant, takeBack } from '../recipes/locks/lock-queue.js';
 import { canceledError, retryUntilDone } from '../recipes/wait.js';
 import type { Client, ResponseHeader } from '../types.js';
 

@@ -2,7 +2,7 @@
 import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
 import { clockOf } from '../clock.js';
 import type { KeyValue } from '../types.js';
-import { isThere, remove } from './lock-queue.js';
+import { isThere, remove } from './locks/lock-queue.js';
 import { getWithRetry } from './reads.js';
 import type { Session } from './session.js';
 import { putUniqueOf, type UniqueKey } from './unique-key.js';

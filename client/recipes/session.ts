@@ -3,6 +3,7 @@ import { createActor, fromCallback, fromPromise, type InspectionEvent, waitFor }
 import { type SessionEvent, type SessionLease, sessionMachine } from '../../machines/client/session.machine.js';
 import { errorOf, errors, QuorateError } from '../../machines/common/api/errors.js';
 import { onAbort } from '../connection/abort-signals.js';
+import { type Closing, disposable } from '../disposable.js';
 import type { KeepAlive } from '../lease-types.js';
 import type { Client } from '../types.js';
 import { canceledError } from './wait.js';
@@ -22,7 +23,8 @@ export interface SessionOptions {
   readonly inspect?: Inspect | undefined;
 }
 
-export interface Session {
+/** `await using` closes it. If the cluster cannot be reached then, the lease is left to expire. */
+export interface Session extends Closing {
   readonly client: Client;
   readonly lease: bigint;
   /** As granted. */
@@ -121,7 +123,7 @@ function sessionOver(
   send: (event: SessionEvent) => void,
   close: () => Promise<void>,
 ): Session {
-  return {
+  const session = {
     client,
     lease: lease.id,
     ttlMs: lease.ttl_ms,
@@ -133,4 +135,5 @@ function sessionOver(
     orphan: () => send({ type: 'orphan' }),
     close,
   };
+  return disposable(session, () => close().catch(() => undefined));
 }

@@ -7,7 +7,7 @@ import { onAbort } from '../connection/abort-signals.js';
 import { compare, op } from '../txn.js';
 import type { KeyValue } from '../types.js';
 import { mapLiveView, type View } from './live-view.js';
-import { OUTCOME_MS } from './lock-queue.js';
+import { OUTCOME_MS } from './locks/lock-queue.js';
 import { kvsOf, textOf } from './reads.js';
 import { actorOptions, type Inspect, type Session } from './session.js';
 import {

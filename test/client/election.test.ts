@@ -7,7 +7,7 @@ import {
   leaderOf,
   observeLeader,
   resumeElection,
-} from '../../client/recipes/election.js';
+} from '../../client/recipes/locks/election.js';
 import { openSession } from '../../client/recipes/session.js';
 import { op } from '../../client/txn.js';
 import { toText } from '../../machines/common/base/bytes.js';

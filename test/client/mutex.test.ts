@@ -1,8 +1,8 @@
 /** A mutex on the model of the store: what happens between two of its steps. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createMutex, type Lock } from '../../client/recipes/mutex.js';
-import { claim } from '../../client/recipes/lock-queue.js';
+import { createMutex, type Lock } from '../../client/recipes/locks/mutex.js';
+import { claim } from '../../client/recipes/locks/lock-queue.js';
 import { openSession } from '../../client/recipes/session.js';
 import { op } from '../../client/txn.js';
 import { errorOf } from '../../machines/common/api/errors.js';

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { createBarrier } from '../../client/recipes/barrier.js';
 import { createDoubleBarrier } from '../../client/recipes/double-barrier.js';
 import { createPriorityQueue, createQueue } from '../../client/recipes/queue.js';
-import { createRwMutex } from '../../client/recipes/rw-mutex.js';
+import { createRwMutex } from '../../client/recipes/locks/rw-mutex.js';
 import { openSession } from '../../client/recipes/session.js';
 import { toText } from '../../machines/common/base/bytes.js';
 import { errorOfCall, follow } from './client-of.js';

@@ -2,13 +2,13 @@
  * A lock in etcd's key scheme. A paused holder may believe that it still has a lock that has passed to another. Only a
  * transaction guarded by `isOwner()`, or a resource that refuses older fencing tokens, is safe from that.
  */
-import type { QueuePosition } from '../../machines/client/contender-types.js';
-import { errorOf } from '../../machines/common/api/errors.js';
-import type { Comparison } from '../types.js';
+import type { QueuePosition } from '../../../machines/client/contender-types.js';
+import { errorOf } from '../../../machines/common/api/errors.js';
+import type { Comparison } from '../../types.js';
 import { type Contender, createContender } from './contender.js';
 import { claim, isStill, keyUnder } from './lock-queue.js';
-import type { Inspect, Session } from './session.js';
-import type { WaitOptions } from './wait.js';
+import type { Inspect, Session } from '../session.js';
+import type { WaitOptions } from '../wait.js';
 
 export interface RecipeOptions {
   readonly inspect?: Inspect | undefined;

@@ -1,10 +1,10 @@
 /** A reader-writer lock in etcd's key scheme: readers wait for earlier writers only. */
-import { errorOf } from '../../machines/common/api/errors.js';
+import { errorOf } from '../../../machines/common/api/errors.js';
 import { createContender } from './contender.js';
 import { isThere, lastBefore } from './lock-queue.js';
 import { type Lock, lockBy, type RecipeOptions } from './mutex.js';
-import type { Session } from './session.js';
-import { putUniqueOf, type UniqueKey } from './unique-key.js';
+import type { Session } from '../session.js';
+import { putUniqueOf, type UniqueKey } from '../unique-key.js';
 
 /** The two locks are separate: a reader that wants to write unlocks first. */
 export interface RwMutex {

@@ -1,13 +1,13 @@
 /** Runs the contender's chart with the steps of lock-queue.ts, for mutexes and elections. */
 import { createActor, fromPromise, waitFor } from 'xstate';
-import type { Claim, ContenderEvent, OwnKey, QueuePosition } from '../../machines/client/contender-types.js';
-import { contenderMachine } from '../../machines/client/contender.machine.js';
-import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
-import { clockOf } from '../clock.js';
-import { onAbort } from '../connection/abort-signals.js';
+import type { Claim, ContenderEvent, OwnKey, QueuePosition } from '../../../machines/client/contender-types.js';
+import { contenderMachine } from '../../../machines/client/contender.machine.js';
+import { errorOf, QuorateError } from '../../../machines/common/api/errors.js';
+import { clockOf } from '../../clock.js';
+import { onAbort } from '../../connection/abort-signals.js';
 import { awaitTurn, confirmTurn, remove, type ClaimValue, takeBack } from './lock-queue.js';
-import { actorOptions, type Inspect, type Session } from './session.js';
-import { retryUntilDone, type WaitOptions, onTimeoutOrAbort } from './wait.js';
+import { actorOptions, type Inspect, type Session } from '../session.js';
+import { retryUntilDone, type WaitOptions, onTimeoutOrAbort } from '../wait.js';
 
 export interface ContenderParts {
   readonly session: Session;

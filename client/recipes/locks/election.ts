@@ -1,14 +1,14 @@
 /** An election in etcd's key scheme: candidates queue under a prefix, and the first leads and publishes a value. */
-import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
-import { op } from '../txn.js';
-import type { Bytes, CallOptions, Client, Comparison, KeyValue, ResponseHeader } from '../types.js';
+import { errorOf, QuorateError } from '../../../machines/common/api/errors.js';
+import { op } from '../../txn.js';
+import type { Bytes, CallOptions, Client, Comparison, KeyValue, ResponseHeader } from '../../types.js';
 import { type Contender, createContender } from './contender.js';
 import { claim, firstCreated, isStill, keyUnder } from './lock-queue.js';
 import type { RecipeOptions } from './mutex.js';
-import { getWithRetry } from './reads.js';
-import type { Session } from './session.js';
-import { awaitPut, isCompacted } from './wait-for-event.js';
-import type { WaitOptions } from './wait.js';
+import { getWithRetry } from '../reads.js';
+import type { Session } from '../session.js';
+import { awaitPut, isCompacted } from '../wait-for-event.js';
+import type { WaitOptions } from '../wait.js';
 
 export interface Election {
   /** This candidate's key while campaigning, leading or deposed; undefined otherwise. */

@@ -3,15 +3,15 @@
  * contender.ts and etcd-api/lock-by-lease.ts share them. The server's queue (machines/lock-queue.ts) has other
  * transactions: it cannot see a NATS caller go away, so its keys wait on a short lease that the leader renews.
  */
-import type { QueuePosition } from '../../machines/client/contender-types.js';
-import { compareBytes } from '../../machines/common/base/bytes.js';
-import { clockOf } from '../clock.js';
-import { compare, op } from '../txn.js';
-import type { Bytes, CallOptions, Client, Comparison, GetOptions, KeyValue, ResponseHeader } from '../types.js';
-import { bytesOf, kvsOf, getWithRetry } from './reads.js';
-import type { Session } from './session.js';
-import { awaitDeletion } from './wait-for-event.js';
-import { retryUntilDone } from './wait.js';
+import type { QueuePosition } from '../../../machines/client/contender-types.js';
+import { compareBytes } from '../../../machines/common/base/bytes.js';
+import { clockOf } from '../../clock.js';
+import { compare, op } from '../../txn.js';
+import type { Bytes, CallOptions, Client, Comparison, GetOptions, KeyValue, ResponseHeader } from '../../types.js';
+import { bytesOf, kvsOf, getWithRetry } from '../reads.js';
+import type { Session } from '../session.js';
+import { awaitDeletion } from '../wait-for-event.js';
+import { retryUntilDone } from '../wait.js';
 
 /** A session's key in the queue. etcd's own clients use the same scheme, and contend with ours. */
 export const keyUnder = (prefix: string, session: Session): string => `${prefix}/${session.lease.toString(16)}`;
