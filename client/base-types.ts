@@ -3,6 +3,7 @@
 /** Text stands for its UTF-8 bytes. */
 export type Bytes = string | Uint8Array;
 
+/** Options that every call takes. */
 export interface CallOptions {
   /** The time budget of this call over all its attempts. */
   readonly timeoutMs?: number | undefined;
@@ -12,6 +13,7 @@ export interface CallOptions {
   readonly member?: string | undefined;
 }
 
+/** The member that answered, and the store's revision at that moment. */
 export interface ResponseHeader {
   readonly clusterId: bigint;
   readonly memberId: bigint;
@@ -20,6 +22,7 @@ export interface ResponseHeader {
   readonly raftIndex: number;
 }
 
+/** A key with its value. `version` counts the puts since the key was created. */
 export interface KeyValue {
   readonly key: Uint8Array;
   readonly value: Uint8Array;

@@ -1,11 +1,13 @@
 /** Leases as the client's callers see them. Times are milliseconds; ids are bigint. */
 import type { CallOptions, ResponseHeader } from './base-types.js';
 
+/** Options of `lease.grant`. */
 export interface GrantOptions {
   /** The lease's id, signed 64 bits; the cluster draws one by default. */
   readonly id?: bigint | undefined;
 }
 
+/** The result of `lease.grant`. */
 export interface GrantResponse {
   readonly header: ResponseHeader;
   readonly id: bigint;
@@ -13,10 +15,12 @@ export interface GrantResponse {
   readonly ttlMs: number;
 }
 
+/** The result of `lease.revoke`. */
 export interface RevokeResponse {
   readonly header: ResponseHeader;
 }
 
+/** The result of one renewal. */
 export interface KeepAliveResponse {
   readonly header: ResponseHeader;
   readonly id: bigint;
@@ -24,6 +28,7 @@ export interface KeepAliveResponse {
   readonly ttlMs: number;
 }
 
+/** The result of `lease.timeToLive`. */
 export interface TimeToLiveResponse {
   readonly header: ResponseHeader;
   readonly id: bigint;
@@ -34,6 +39,7 @@ export interface TimeToLiveResponse {
   readonly keys: readonly Uint8Array[];
 }
 
+/** The result of `lease.list`. */
 export interface LeasesResponse {
   readonly header: ResponseHeader;
   readonly leases: readonly bigint[];
@@ -55,6 +61,7 @@ export interface KeepAlive {
   stop(): void;
 }
 
+/** Options of `lease.keepAlive`. */
 export interface KeepAliveOptions {
   /**
    * The TTL of a lease that was just granted: `alive` counts it from this call until the first renewal, which is sent
@@ -64,6 +71,7 @@ export interface KeepAliveOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+/** `client.lease`. A lease deletes the keys attached to it when it expires or is revoked. */
 export interface Leases {
   /** A lease of `ttlMs` milliseconds. */
   grant(ttlMs: number, options?: GrantOptions & CallOptions): Promise<GrantResponse>;
@@ -73,6 +81,8 @@ export interface Leases {
   keepAliveOnce(id: bigint, options?: CallOptions): Promise<KeepAliveResponse>;
   /** Renews it now and at every third of its TTL, many leases in one message. Ends with the client. */
   keepAlive(id: bigint, options?: KeepAliveOptions): KeepAlive;
+  /** The time that the lease has left, and with `keys` its keys. */
   timeToLive(id: bigint, options?: { readonly keys?: boolean | undefined } & CallOptions): Promise<TimeToLiveResponse>;
+  /** The ids of all leases. */
   list(options?: CallOptions): Promise<LeasesResponse>;
 }

@@ -11,6 +11,7 @@ export interface SnapshotOptions extends CallOptions {
   readonly onProgress?: ((progress: SnapshotProgress) => void) | undefined;
 }
 
+/** How far a member is with a snapshot file. */
 export interface SnapshotProgress {
   readonly member: string;
   readonly phase: 'waiting' | 'counting' | 'writing' | 'hashing' | 'ready';

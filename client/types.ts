@@ -9,7 +9,7 @@ import type { Snapshot, SnapshotOptions } from './snapshot-types.js';
 import type { Watches } from './watch-types.js';
 import type { Bytes, CallOptions, KeyValue, ResponseHeader } from './base-types.js';
 
-export type { SortOrder, SortTarget };
+export type { Clock, Random, SortOrder, SortTarget };
 
 export type { Bytes, CallOptions, KeyValue, ResponseHeader };
 
@@ -52,6 +52,7 @@ export interface ConnectOptions {
   readonly random?: Random | undefined;
 }
 
+/** Paths of PEM files: the authority to trust, and the client's certificate and key. */
 export interface TlsOptions {
   readonly ca?: string | undefined;
   readonly cert?: string | undefined;
@@ -60,6 +61,7 @@ export interface TlsOptions {
 
 /* ---- requests -------------------------------------------------------------------------------------------------- */
 
+/** Which keys a get reads, at which revision, and in which order. */
 export interface GetOptions {
   /** The end of the range, exclusive. */
   readonly rangeEnd?: Bytes | undefined;
@@ -83,6 +85,7 @@ export interface GetOptions {
   readonly maxCreateRevision?: number | undefined;
 }
 
+/** Options of a put. */
 export interface PutOptions {
   /** Attach the key to this lease; 0n is none. */
   readonly lease?: bigint | undefined;
@@ -96,6 +99,7 @@ export interface PutOptions {
   readonly ignoreLease?: boolean | undefined;
 }
 
+/** Which keys a delete removes; by default the key alone. */
 export interface DeleteOptions {
   readonly rangeEnd?: Bytes | undefined;
   readonly prefix?: boolean | undefined;
@@ -104,11 +108,13 @@ export interface DeleteOptions {
   readonly prevKv?: boolean | undefined;
 }
 
+/** Options of `kv.compact`. */
 export interface CompactOptions {
   /** Wait until the old data is gone from the answering member's store. */
   readonly physical?: boolean | undefined;
 }
 
+/** Options of `cluster.memberList`. */
 export interface MemberListOptions {
   /** Default true: as known after a quorum round. */
   readonly linearizable?: boolean | undefined;
@@ -116,6 +122,7 @@ export interface MemberListOptions {
 
 /* ---- answers --------------------------------------------------------------------------------------------------- */
 
+/** The result of a get. `count` is that of the whole range, and `more` says that `limit` left keys out. */
 export interface GetResponse {
   readonly header: ResponseHeader;
   readonly kvs: readonly KeyValue[];
@@ -123,6 +130,7 @@ export interface GetResponse {
   readonly count: number;
 }
 
+/** The result of a put. The revision of its header is that of the write. */
 export interface PutResponse {
   readonly header: ResponseHeader;
   /** The lease that `ttlMs` made. */
@@ -130,12 +138,14 @@ export interface PutResponse {
   readonly prevKv?: KeyValue;
 }
 
+/** The result of a delete. `deleted` counts the keys. */
 export interface DeleteResponse {
   readonly header: ResponseHeader;
   readonly deleted: number;
   readonly prevKvs: readonly KeyValue[];
 }
 
+/** The result of a transaction. `succeeded` is true if all comparisons held. */
 export interface TxnResponse {
   readonly header: ResponseHeader;
   readonly succeeded: boolean;
@@ -150,10 +160,12 @@ export type OpResponse =
   | ({ readonly type: 'delete' } & DeleteResponse)
   | ({ readonly type: 'txn' } & TxnResponse);
 
+/** The result of `kv.compact`. */
 export interface CompactResponse {
   readonly header: ResponseHeader;
 }
 
+/** A member of the cluster. */
 export interface Member {
   readonly id: bigint;
   readonly name: string;
@@ -170,6 +182,7 @@ export interface Member {
   readonly progress?: MemberProgress | null;
 }
 
+/** How far a learner has caught up. */
 export interface MemberProgress {
   /** It does not answer the leader, fetches a snapshot, or receives the log. */
   readonly phase: 'silent' | 'snapshot' | 'log';
@@ -187,15 +200,18 @@ export interface NewMember {
   readonly isLearner?: boolean | undefined;
 }
 
+/** The announced member, and the list with it. */
 export interface MemberAddResponse extends MemberListResponse {
   readonly member: Member;
 }
 
+/** The cluster's members. */
 export interface MemberListResponse {
   readonly header: ResponseHeader;
   readonly members: readonly Member[];
 }
 
+/** One member's state, as it reports it. */
 export interface StatusResponse {
   readonly header: ResponseHeader;
   readonly name: string;
@@ -224,7 +240,7 @@ export interface StatusResponse {
 }
 
 /** Over the last 30 to 60 seconds; `…UnderWayMs` is the age of a write that has not ended, 0 when there is none. */
-interface Vitals {
+export interface Vitals {
   readonly eventLoopDelayP50Ms: number;
   readonly eventLoopDelayP99Ms: number;
   readonly eventLoopDelayMaxMs: number;
@@ -240,6 +256,7 @@ interface Vitals {
   readonly residentMemoryBytes: number;
 }
 
+/** The result of `maintenance.hashKv`. */
 export interface HashKvResponse {
   readonly header: ResponseHeader;
   readonly hash: number;
@@ -248,6 +265,7 @@ export interface HashKvResponse {
   readonly hashRevision: number;
 }
 
+/** The result of `maintenance.moveLeader`. */
 export interface MoveLeaderResponse {
   /** From the previous leader. */
   readonly header: ResponseHeader;
@@ -273,21 +291,33 @@ export interface Comparison {
 
 /** `if`, `then` and `else` each at most once and in this order; `commit` sends it. */
 export interface TxnBuilder {
+  /** The comparisons, all of which must hold. */
   if(...comparisons: readonly Comparison[]): TxnBuilder;
+  /** The operations to run if they hold. */
   then(...operations: readonly Op[]): TxnBuilder;
+  /** The operations to run otherwise. */
   else(...operations: readonly Op[]): TxnBuilder;
+  /** Runs it atomically. A comparison that fails is no error: see `succeeded`. */
   commit(options?: CallOptions): Promise<TxnResponse>;
 }
 
+/** `client.kv`: keys and values as bytes, and transactions. */
 export interface Kv extends KvHistory {
+  /** Reads a key or a range. Linearizable by default. */
   get(key: Bytes, options?: GetOptions & CallOptions): Promise<GetResponse>;
+  /** Creates the key or replaces its value. */
   put(key: Bytes, value: Bytes, options?: PutOptions & CallOptions): Promise<PutResponse>;
+  /** Deletes a key or a range. A missing key is no error. */
   delete(key: Bytes, options?: DeleteOptions & CallOptions): Promise<DeleteResponse>;
+  /** Begins a transaction. */
   txn(): TxnBuilder;
+  /** Discards the history before `revision`, for all keys. */
   compact(revision: number, options?: CompactOptions & CallOptions): Promise<CompactResponse>;
 }
 
+/** `client.cluster`: the members. */
 export interface Cluster {
+  /** Lists the members. */
   memberList(options?: MemberListOptions & CallOptions): Promise<MemberListResponse>;
   /** Announces a member, which a node with an empty data directory then claims. A string is its name. */
   memberAdd(member: string | NewMember, options?: CallOptions): Promise<MemberAddResponse>;
@@ -305,6 +335,7 @@ export interface Cluster {
   memberReplace(member: string | bigint, options?: CallOptions): Promise<MemberAddResponse>;
 }
 
+/** `client.maintenance`: calls for operators. */
 export interface Maintenance {
   /** The status of a member by name; of any member without one. */
   status(member?: string, options?: CallOptions): Promise<StatusResponse>;

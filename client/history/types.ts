@@ -2,6 +2,9 @@
 import type { DeleteCause } from '../../machines/common/api/store-types.js';
 import type { Bytes, CallOptions, KeyValue, ResponseHeader } from '../base-types.js';
 
+export type { DeleteCause };
+
+/** The methods of `client.kv` for a key's earlier values. They reach back to the last compaction. */
 export interface KvHistory {
   /** One page of the key's changes, newest first, across deletions. Linearizable. */
   history(key: Bytes, options?: HistoryOptions & CallOptions): Promise<HistoryResponse>;
@@ -11,6 +14,7 @@ export interface KvHistory {
   undo(key: Bytes, options: UndoOptions & CallOptions): Promise<UndoResponse>;
 }
 
+/** Options of `kv.history`. */
 export interface HistoryOptions {
   /** Only changes up to this revision; 0 is the latest. */
   readonly revision?: number | undefined;
@@ -18,6 +22,7 @@ export interface HistoryOptions {
   readonly limit?: number | undefined;
 }
 
+/** One put or deletion in a key's history. */
 export interface KeyChange {
   readonly type: 'put' | 'delete';
   /** `modRevision` is the revision of the change. A deletion has only that and the key. */
@@ -26,6 +31,7 @@ export interface KeyChange {
   readonly cause: DeleteCause;
 }
 
+/** The result of `kv.history`. */
 export interface HistoryResponse {
   readonly header: ResponseHeader;
   readonly events: readonly KeyChange[];
@@ -36,12 +42,14 @@ export interface HistoryResponse {
   readonly compactRevision: number;
 }
 
+/** The two revisions that `kv.diff` compares. */
 export interface DiffOptions {
   readonly from: number;
   /** 0 is the latest. */
   readonly to?: number | undefined;
 }
 
+/** The result of `kv.diff`. */
 export interface DiffResponse {
   readonly header: ResponseHeader;
   /** Null: the key did not exist at that revision. */
@@ -50,6 +58,7 @@ export interface DiffResponse {
   readonly difference: Difference;
 }
 
+/** Options of `kv.undo`. */
 export interface UndoOptions {
   /** The revision to go back to. If the key did not exist then, it is deleted. */
   readonly to: number;
@@ -59,6 +68,7 @@ export interface UndoOptions {
   readonly lease?: bigint | undefined;
 }
 
+/** The result of `kv.undo`. */
 export interface UndoResponse {
   /** Its revision is that of the write. */
   readonly header: ResponseHeader;
@@ -76,6 +86,7 @@ export type Difference =
   | { readonly kind: 'text'; readonly hunks: readonly Hunk[] }
   | { readonly kind: 'binary'; readonly changes: readonly ByteChange[] };
 
+/** A field that differs between two JSON values. */
 export interface FieldChange {
   /** As in jq: `.limits.cpu`, `.hosts[2]`, `.["a b"]`. An index is the new one, except that of a removed item. */
   readonly path: string;
@@ -93,12 +104,14 @@ export interface Hunk {
   readonly lines: readonly HunkLine[];
 }
 
+/** One line of a hunk. */
 export interface HunkLine {
   readonly type: 'same' | 'removed' | 'added';
   /** With its line feed, which only the last line of a value may lack. */
   readonly text: string;
 }
 
+/** A run of bytes that differs between two binary values. */
 export interface ByteChange {
   /** The same in both values. */
   readonly offset: number;

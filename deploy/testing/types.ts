@@ -8,10 +8,13 @@ export type Duration = number | string;
 /** A member's name (`n1`, `n2`, …), the current leader, or the first follower without a fault. */
 export type MemberTarget = 'leader' | 'follower' | (string & {});
 
+/** What a fault hits: a member, or a client of the cluster. */
 export type Target = MemberTarget | Client;
 
+/** A fault that a member has now. */
 export type Fault = 'killed' | 'cut off' | 'paused' | 'slow disk';
 
+/** A member as it is now. */
 export interface MemberStatus {
   readonly name: string;
   /** As the member itself sees it. A candidate counts as a follower. */
@@ -22,6 +25,7 @@ export interface MemberStatus {
   readonly faults: readonly Fault[];
 }
 
+/** Options of `testCluster`. */
 export interface TestClusterOptions {
   /** 1 to 9; default 3. */
   readonly members?: number | undefined;
@@ -33,6 +37,7 @@ export interface TestClusterOptions {
   readonly log?: ((line: string) => void) | undefined;
 }
 
+/** Options of `cluster.client`. */
 export interface TestClientOptions extends Pick<
   ConnectOptions,
   'timeoutMs' | 'watchBufferBytes' | 'username' | 'userPassword'
@@ -41,11 +46,13 @@ export interface TestClientOptions extends Pick<
   readonly name?: string | undefined;
 }
 
+/** Options of `cluster.until`. */
 export interface UntilOptions {
   /** The most of the cluster's time that may pass; default 2 minutes. */
   readonly within?: Duration | undefined;
 }
 
+/** What is left of a type without its falsy values. */
 type Truthy<T> = Exclude<T, false | 0 | '' | null | undefined>;
 
 /** Faults begin at once, and return the name of the member or client that they hit. */
@@ -73,6 +80,7 @@ export interface TestCluster extends AsyncDisposable {
   cutOff(target: Target): string;
   /** Holds its timers and messages while its clock runs on, as in a long garbage collection. */
   pause(target: Target): string;
+  /** Ends a pause. */
   resume(target: Target): string;
   /** A member loses power, and with it all unsynced writes. A client stops for good, and releases nothing. */
   kill(target: Target): string;

@@ -6,7 +6,9 @@ import type { ClusterId, Configuration, MemberId, Revision } from '../raft-types
 
 /* ---- requests ---------------------------------------------------------------------------------------------------- */
 
+/** The direction in which a range is sorted. */
 export type SortOrder = 'none' | 'ascend' | 'descend';
+/** What a range is sorted by; `create` and `mod` are the revisions. */
 export type SortTarget = 'key' | 'version' | 'create' | 'mod' | 'value';
 
 export interface RangeRequest {
