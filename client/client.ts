@@ -9,11 +9,13 @@ import { clusterOf } from './cluster.js';
 import { type Connection, openConnection } from './connection/connection.js';
 import { credentialsOf, subjectRootOf } from './convert/connect-options.js';
 import { toBytes } from './convert/requests.js';
+import { type Closing, disposable } from './disposable.js';
 import { kvOf } from './kv.js';
 import { leasesOf, timeToLiveOf } from './lease.js';
 import { maintenanceOf } from './maintenance.js';
 import { connectionWithin, namespaceOf } from './namespace.js';
 import type { Client, ConnectOptions } from './types.js';
+import { withValues } from './values/values.js';
 import { watchesOf } from './watch.js';
 
 const DEFAULT_TIMEOUT_MS = 5_000;
@@ -49,10 +51,9 @@ export function connectionOver(
 /** `background` carries the calls that no caller waits for. A test cluster observes the others, and the watches. */
 export function clientOn(connection: Connection, background = connection, watches = watchesOf(connection)): Client {
   const { leases, close } = leasesOf(connection, background);
-  const client: Client = {
-    kv: kvOf(connection),
+  const calls: Omit<Client, keyof Closing> = {
+    ...withValues({ kv: kvOf(connection), watch: (key, options) => watches.watch(key, options) }),
     lease: leases,
-    watch: (key, options) => watches.watch(key, options),
     cluster: clusterOf(connection),
     maintenance: maintenanceOf(connection),
     auth: authOf(connection),
@@ -63,17 +64,18 @@ export function clientOn(connection: Connection, background = connection, watche
       return connection.close();
     },
   };
+  const client: Client = disposable(calls, () => client.close());
   const within = (prefix: Uint8Array): Client => {
     const namespace = namespaceOf(prefix);
     const inside = connectionWithin(connection, namespace);
-    return {
+    const confined: Client = {
       ...client,
-      kv: kvOf(inside),
+      ...withValues({ kv: kvOf(inside), watch: (key, options) => watches.watch(key, options, namespace) }),
       lease: { ...leases, timeToLive: timeToLiveOf(inside) },
-      watch: (key, options) => watches.watch(key, options, namespace),
       namespace: (more) => within(concatBytes([prefix, toBytes('the prefix', more)])),
       close: () => Promise.resolve(),
     };
+    return disposable(confined, () => confined.close());
   };
   keepClockOf(client, connection.state.clock);
   return client;

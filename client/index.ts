@@ -47,4 +47,7 @@ export type * from './history/types.js';
 export type * from './lease-types.js';
 export type * from './snapshot-types.js';
 export type * from './types.js';
+export { InvalidValueError } from './values/errors.js';
+export type { Schema, SchemaIssue, SchemaResult } from './values/schema.js';
+export type * from './values/types.js';
 export type * from './watch-types.js';

@@ -4,14 +4,20 @@ import type { Clock, Random } from '../machines/common/base/clock.js';
 import type { ClientLink } from '../transport/ports/link.js';
 import type { Auth } from './auth-types.js';
 import type { KvHistory } from './history/types.js';
+import type { Closing } from './disposable.js';
+import type { DeleteOptions, DeleteResponse, GetOptions, GetResponse, PutOptions, PutResponse } from './kv-types.js';
 import type { Leases } from './lease-types.js';
 import type { Snapshot, SnapshotOptions } from './snapshot-types.js';
+import type { Schema } from './values/schema.js';
+import type { Values } from './values/types.js';
 import type { Watches } from './watch-types.js';
 import type { Bytes, CallOptions, KeyValue, ResponseHeader } from './base-types.js';
 
 export type { Clock, Random, SortOrder, SortTarget };
 
 export type { Bytes, CallOptions, KeyValue, ResponseHeader };
+
+export type { DeleteOptions, DeleteResponse, GetOptions, GetResponse, PutOptions, PutResponse };
 
 export interface ConnectOptions {
   /** NATS servers, also as `nats://user:password@host` or `tls://host`; default `nats://127.0.0.1:4222`. */
@@ -62,53 +68,6 @@ export interface TlsOptions {
 /* ---- requests -------------------------------------------------------------------------------------------------- */
 
 /** Which keys a get reads, at which revision, and in which order. */
-export interface GetOptions {
-  /** The end of the range, exclusive. */
-  readonly rangeEnd?: Bytes | undefined;
-  /** All keys that begin with the key. */
-  readonly prefix?: boolean | undefined;
-  /** All keys from the key on. */
-  readonly fromKey?: boolean | undefined;
-  /** At most so many keys; 0 is no limit. */
-  readonly limit?: number | undefined;
-  /** The state at this revision; 0 is the latest. */
-  readonly revision?: number | undefined;
-  readonly sortOrder?: SortOrder | undefined;
-  readonly sortTarget?: SortTarget | undefined;
-  /** Answered by one member from its own state, which may be behind. */
-  readonly serializable?: boolean | undefined;
-  readonly keysOnly?: boolean | undefined;
-  readonly countOnly?: boolean | undefined;
-  readonly minModRevision?: number | undefined;
-  readonly maxModRevision?: number | undefined;
-  readonly minCreateRevision?: number | undefined;
-  readonly maxCreateRevision?: number | undefined;
-}
-
-/** Options of a put. */
-export interface PutOptions {
-  /** Attach the key to this lease; 0n is none. */
-  readonly lease?: bigint | undefined;
-  /** Make a lease of so many milliseconds and attach the key to it, in the same transaction. */
-  readonly ttlMs?: number | undefined;
-  /** Answer with the pair as it was before. */
-  readonly prevKv?: boolean | undefined;
-  /** Keep the value, change the lease; the key must exist. */
-  readonly ignoreValue?: boolean | undefined;
-  /** Keep the lease, change the value; the key must exist. */
-  readonly ignoreLease?: boolean | undefined;
-}
-
-/** Which keys a delete removes; by default the key alone. */
-export interface DeleteOptions {
-  readonly rangeEnd?: Bytes | undefined;
-  readonly prefix?: boolean | undefined;
-  readonly fromKey?: boolean | undefined;
-  /** Answer with the pairs that were deleted. */
-  readonly prevKv?: boolean | undefined;
-}
-
-/** Options of `kv.compact`. */
 export interface CompactOptions {
   /** Wait until the old data is gone from the answering member's store. */
   readonly physical?: boolean | undefined;
@@ -123,29 +82,6 @@ export interface MemberListOptions {
 /* ---- answers --------------------------------------------------------------------------------------------------- */
 
 /** The result of a get. `count` is that of the whole range, and `more` says that `limit` left keys out. */
-export interface GetResponse {
-  readonly header: ResponseHeader;
-  readonly kvs: readonly KeyValue[];
-  readonly more: boolean;
-  readonly count: number;
-}
-
-/** The result of a put. The revision of its header is that of the write. */
-export interface PutResponse {
-  readonly header: ResponseHeader;
-  /** The lease that `ttlMs` made. */
-  readonly lease?: bigint;
-  readonly prevKv?: KeyValue;
-}
-
-/** The result of a delete. `deleted` counts the keys. */
-export interface DeleteResponse {
-  readonly header: ResponseHeader;
-  readonly deleted: number;
-  readonly prevKvs: readonly KeyValue[];
-}
-
-/** The result of a transaction. `succeeded` is true if all comparisons held. */
 export interface TxnResponse {
   readonly header: ResponseHeader;
   readonly succeeded: boolean;
@@ -356,8 +292,20 @@ export interface Maintenance {
   snapshot(options?: SnapshotOptions): Promise<Snapshot>;
 }
 
-export interface Client {
+/** `await using` closes it. */
+export interface Client extends Closing {
+  /** Keys and values as bytes, and transactions. */
   readonly kv: Kv;
+  /** Values as UTF-8 text, exactly as stored. */
+  readonly text: Values<string>;
+  /**
+   * Values as JSON that a Standard Schema (Zod, Valibot) checks on every read and write. Reads accept a byte order
+   * mark. `put` refuses what JSON would drop or change, such as a Map, a promise, a bigint or NaN. It leaves out
+   * properties that are undefined and calls `toJSON`, so a Date reads back as a string unless the schema converts it.
+   */
+  json<Input, Output>(schema: Schema<Input, Output>): Values<Output, Input>;
+  /** Values as JSON. Nothing checks that they are of type `T`. */
+  json<T = unknown>(schema?: Schema<unknown, T>): Values<T>;
   readonly lease: Leases;
   readonly watch: Watches['watch'];
   readonly cluster: Cluster;

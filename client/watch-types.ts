@@ -1,5 +1,6 @@
 /** Watches as the client's callers see them: an async iterator and an event emitter in one. */
 import type { Bytes, KeyValue, ResponseHeader } from './base-types.js';
+import type { Closing } from './disposable.js';
 
 export interface WatchRange {
   readonly key: Bytes;
@@ -69,8 +70,11 @@ export interface WatcherEvents {
   end: () => void;
 }
 
-/** Resumes by itself, without a gap or a repeat, after losing its member or NATS, and after a stall. */
-export interface Watcher extends AsyncIterable<WatchResponse> {
+/**
+ * Resumes by itself, without a gap or a repeat, after losing its member or NATS, and after a stall. `await using`
+ * cancels it.
+ */
+export interface Watcher extends AsyncIterable<WatchResponse>, Closing {
   /** Resolves when the first member has taken it: the watch begins after this header's revision. */
   readonly created: Promise<ResponseHeader>;
   /** Everything up to this revision was delivered; 0 before the first response. */

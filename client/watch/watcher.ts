@@ -7,6 +7,7 @@ import { onAbort } from '../connection/abort-signals.js';
 import { closedClient } from '../connection/retry-policy.js';
 import type { ConnectionState } from '../connection/state.js';
 import { toHeader } from '../convert/responses.js';
+import { type Closing, disposable } from '../disposable.js';
 import type { ResponseHeader } from '../types.js';
 import type { CompactedError, Watcher, WatcherEvents, WatchResponse } from '../watch-types.js';
 import { type BufferOwner, WatchBuffer } from './buffer.js';
@@ -151,7 +152,8 @@ export function makeWatcher(
 
 function watcherOf(state: WatcherState): Watcher {
   const { buffer, emitter, subscription } = state;
-  const watcher: Watcher = {
+  const cancel = async (): Promise<void> => subscription.end(null);
+  const methods: Omit<Watcher, keyof Closing> = {
     created: state.begun,
     get revision() {
       const { initial, upTo } = subscription.position;
@@ -171,12 +173,13 @@ function watcherOf(state: WatcherState): Watcher {
       if (state.over) throw errorOf('WatchCanceled');
       subscription.requestProgress();
     },
-    cancel: async () => subscription.end(null),
+    cancel,
     [Symbol.asyncIterator]: () => {
       state.iterated = true;
       return buffer;
     },
   };
+  const watcher = disposable(methods, cancel);
   return watcher;
 }
 

@@ -244,6 +244,7 @@ function watcherOn(parts: WatchParts, key: string | Uint8Array, options: WatchOp
     }
   }
   const watcher: Watcher = {
+    [Symbol.asyncDispose]: () => watcher.cancel(),
     created: Promise.resolve(header()),
     get revision() {
       return delivered;

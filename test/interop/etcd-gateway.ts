@@ -253,6 +253,9 @@ function watchOver(address: string, key: Bytes, options: WatchOptions): Watcher 
     throw new Error('the commands do not use this');
   };
   return {
+    [Symbol.asyncDispose]() {
+      return this.cancel();
+    },
     created,
     revision: 0,
     on: notHere,

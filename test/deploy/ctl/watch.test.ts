@@ -20,6 +20,7 @@ const response = (events: readonly WatchEvent[], initial = false): WatchResponse
 /** Yields `responses` and then fails, or ends when it is no longer read. */
 function watcherOf(responses: readonly WatchResponse[], error?: Error): Watcher {
   const watcher: Watcher = {
+    [Symbol.asyncDispose]: () => watcher.cancel(),
     created: error === undefined || 'compactRevision' in error ? Promise.resolve(header) : Promise.reject(error),
     revision: 0,
     on: () => watcher,

@@ -1,0 +1,74 @@
+/** The options and responses of get, put and delete. */
+import type { SortOrder, SortTarget } from '../machines/common/api/store-types.js';
+import type { Bytes, KeyValue, ResponseHeader } from './base-types.js';
+
+export interface GetOptions {
+  /** The end of the range, exclusive. */
+  readonly rangeEnd?: Bytes | undefined;
+  /** All keys that begin with the key. */
+  readonly prefix?: boolean | undefined;
+  /** All keys from the key on. */
+  readonly fromKey?: boolean | undefined;
+  /** At most so many keys; 0 is no limit. */
+  readonly limit?: number | undefined;
+  /** The state at this revision; 0 is the latest. */
+  readonly revision?: number | undefined;
+  readonly sortOrder?: SortOrder | undefined;
+  readonly sortTarget?: SortTarget | undefined;
+  /** Answered by one member from its own state, which may be behind. */
+  readonly serializable?: boolean | undefined;
+  readonly keysOnly?: boolean | undefined;
+  readonly countOnly?: boolean | undefined;
+  readonly minModRevision?: number | undefined;
+  readonly maxModRevision?: number | undefined;
+  readonly minCreateRevision?: number | undefined;
+  readonly maxCreateRevision?: number | undefined;
+}
+
+/** Options of a put. */
+export interface PutOptions {
+  /** Attach the key to this lease; 0n is none. */
+  readonly lease?: bigint | undefined;
+  /** Make a lease of so many milliseconds and attach the key to it, in the same transaction. */
+  readonly ttlMs?: number | undefined;
+  /** Answer with the pair as it was before. */
+  readonly prevKv?: boolean | undefined;
+  /** Keep the value, change the lease; the key must exist. */
+  readonly ignoreValue?: boolean | undefined;
+  /** Keep the lease, change the value; the key must exist. */
+  readonly ignoreLease?: boolean | undefined;
+}
+
+/** Which keys a delete removes; by default the key alone. */
+export interface DeleteOptions {
+  readonly rangeEnd?: Bytes | undefined;
+  readonly prefix?: boolean | undefined;
+  readonly fromKey?: boolean | undefined;
+  /** Answer with the pairs that were deleted. */
+  readonly prevKv?: boolean | undefined;
+}
+
+/** Options of `kv.compact`. */
+export interface GetResponse {
+  readonly header: ResponseHeader;
+  readonly kvs: readonly KeyValue[];
+  readonly more: boolean;
+  readonly count: number;
+}
+
+/** The result of a put. The revision of its header is that of the write. */
+export interface PutResponse {
+  readonly header: ResponseHeader;
+  /** The lease that `ttlMs` made. */
+  readonly lease?: bigint;
+  readonly prevKv?: KeyValue;
+}
+
+/** The result of a delete. `deleted` counts the keys. */
+export interface DeleteResponse {
+  readonly header: ResponseHeader;
+  readonly deleted: number;
+  readonly prevKvs: readonly KeyValue[];
+}
+
+/** The result of a transaction. `succeeded` is true if all comparisons held. */

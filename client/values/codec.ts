@@ -1,0 +1,101 @@
+/** Converts between stored bytes and typed values. Nothing here throws or rejects: a failure is a `Problem`. */
+import { toText } from '../../machines/common/base/bytes.js';
+import type { KeyValue } from '../base-types.js';
+import { InvalidValueError, type Problem } from './errors.js';
+import { messageOf, parseJson, stringifyJson } from './json.js';
+import { checkSchema, describeIssues, type Schema, type SchemaResult } from './schema.js';
+import type { Entry } from './types.js';
+
+export type Outcome<T> = { readonly value: T } | Problem;
+
+/** A promise only if the validator is asynchronous. */
+export type Eventually<T> = T | Promise<T>;
+
+const after = <A, B>(first: Eventually<A>, next: (value: A) => B): Eventually<B> =>
+  first instanceof Promise ? first.then(next) : next(first);
+
+export type Decode<T> = (bytes: Uint8Array) => Eventually<Outcome<T>>;
+
+export interface Codec<T> {
+  readonly decode: Decode<T>;
+  readonly encode: (value: unknown) => Eventually<Outcome<string>>;
+}
+
+function decodeText(bytes: Uint8Array): Outcome<string> {
+  const value = toText(bytes);
+  if (value !== undefined) return { value };
+  const isUtf16 = (bytes[0] === 0xff && bytes[1] === 0xfe) || (bytes[0] === 0xfe && bytes[1] === 0xff);
+  return { reason: isUtf16 ? 'it is UTF-16; it must be UTF-8' : 'it is not valid UTF-8' };
+}
+
+function encodeText(value: unknown): Outcome<string> {
+  if (typeof value !== 'string')
+    return { reason: `it is ${value === null ? 'null' : typeof value}; it must be a string` };
+  return /\p{Surrogate}/u.test(value)
+    ? { reason: 'it has half a surrogate pair, which UTF-8 cannot carry' }
+    : { value };
+}
+
+export const textCodec: Codec<string> = { decode: decodeText, encode: encodeText };
+
+export function jsonCodec<T>(schema?: Schema<unknown, T>): Codec<T> {
+  checkSchema(schema);
+  return {
+    decode: validating((bytes) => {
+      const text = decodeText(bytes);
+      return 'value' in text ? parseJson(text.value) : text;
+    }, schema),
+    encode: (value) => {
+      const text = stringifyJson(value);
+      if (schema === undefined || !('value' in text)) return text;
+      // The schema judges what readers will get, which differs from `value` where that has a `toJSON`.
+      return after(validate(schema, JSON.parse(text.value)), (outcome) => ('value' in outcome ? text : outcome));
+    },
+  };
+}
+
+/** Passes what `decode` gives through the schema, if there is one. */
+function validating<T>(decode: Decode<unknown>, schema: Schema<unknown, T> | undefined): Decode<T> {
+  if (schema === undefined) return decode as Decode<T>;
+  return (bytes) =>
+    after(decode(bytes), (outcome) => ('value' in outcome ? validate(schema, outcome.value) : outcome)) as ReturnType<
+      Decode<T>
+    >;
+}
+
+function validate<T>(schema: Schema<unknown, T>, value: unknown): Eventually<Outcome<T>> {
+  try {
+    const result = schema['~standard'].validate(value);
+    return 'then' in result ? Promise.resolve(result).then(outcomeOf).catch(thrown) : outcomeOf(result);
+  } catch (error) {
+    return thrown(error);
+  }
+}
+
+const outcomeOf = <T>(result: SchemaResult<T>): Outcome<T> =>
+  result.issues ? { reason: describeIssues(result.issues), issues: result.issues } : { value: result.value };
+
+const thrown = (cause: unknown): Problem => ({ reason: messageOf(cause), cause });
+
+/** In a key that is not UTF-8, bytes above 127 become lone surrogates, so that it equals no other key's text. */
+export const keyText = (key: Uint8Array): string =>
+  toText(key) ?? Array.from(key, (byte) => String.fromCharCode(byte < 0x80 ? byte : 0xdc00 + byte)).join('');
+
+export type Decoded<T> = Entry<T> | InvalidValueError;
+
+export const isInvalid = <T>(decoded: Decoded<T>): decoded is InvalidValueError => decoded instanceof Error;
+
+export function decodeEntry<T>(decode: Decode<T>, kv: KeyValue): Eventually<Decoded<T>> {
+  const { createRevision, modRevision, version, lease } = kv;
+  const key = toText(kv.key);
+  if (key === undefined) return new InvalidValueError(keyText(kv.key), modRevision, { reason: 'its key is not UTF-8' });
+  return after(decode(kv.value), (outcome) =>
+    'value' in outcome
+      ? { key, value: outcome.value, createRevision, modRevision, version, lease }
+      : new InvalidValueError(key, modRevision, outcome),
+  );
+}
+
+/** Keeps the order. Asynchronous validations run at the same time. */
+export const all = <T>(each: readonly Eventually<T>[]): Eventually<readonly T[]> =>
+  each.some((one) => one instanceof Promise) ? Promise.all(each) : (each as readonly T[]);

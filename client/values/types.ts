@@ -1,0 +1,99 @@
+/** The public types of `client.text` and `client.json()`. */
+import type { Bytes, CallOptions, ResponseHeader } from '../base-types.js';
+import type { Closing } from '../disposable.js';
+import type { GetOptions, PutOptions, PutResponse } from '../kv-types.js';
+import type { EventCause, WatchOptions } from '../watch-types.js';
+import type { InvalidValueError } from './errors.js';
+
+/** A key with its decoded value. */
+export interface Entry<T> {
+  readonly key: string;
+  readonly value: T;
+  readonly createRevision: number;
+  readonly modRevision: number;
+  readonly version: number;
+  /** 0n: none. */
+  readonly lease: bigint;
+}
+
+export type ValueGetOptions = Pick<GetOptions, 'revision' | 'serializable'> & CallOptions;
+
+export type ValuePutOptions = Omit<PutOptions, 'ignoreValue'> & CallOptions;
+
+export interface ListOptions
+  extends Omit<GetOptions, 'rangeEnd' | 'prefix' | 'fromKey' | 'keysOnly' | 'countOnly'>, CallOptions {
+  /** Only keys after this one. For the next page, pass the last page's `next`, and the first page's revision. */
+  readonly after?: Bytes | undefined;
+}
+
+export interface Listing<T> {
+  readonly header: ResponseHeader;
+  /** The keys whose values are valid. */
+  readonly entries: readonly Entry<T>[];
+  /** An error for each of the other keys. */
+  readonly invalid: readonly InvalidValueError[];
+  /** `limit` has left keys out. */
+  readonly more: boolean;
+  /** With `more`: the last key of this page, valid or not. */
+  readonly next?: Bytes;
+  /** The number of keys in the range, valid or not, whatever the `limit`. */
+  readonly count: number;
+}
+
+export interface ValuePut<T> extends Entry<T> {
+  readonly type: 'put';
+  /** The revision of the change: `modRevision`. */
+  readonly revision: number;
+  /** Part of the state that a watch with `initialState` begins with. */
+  readonly initial: boolean;
+  /** With `prevKv`: the value before, if there was a valid one. */
+  readonly previous?: T;
+}
+
+export interface ValueDelete<T> {
+  readonly type: 'delete';
+  readonly key: string;
+  readonly revision: number;
+  readonly cause: EventCause;
+  /** With `prevKv`: the value before, if it was valid. */
+  readonly previous?: T;
+}
+
+/** A put of a value that cannot be decoded, or that the schema refuses. It has replaced the value before. */
+export interface ValueInvalid<T> {
+  readonly type: 'invalid';
+  readonly key: string;
+  readonly revision: number;
+  readonly error: InvalidValueError;
+  /** With `prevKv`: the value before, if there was a valid one. */
+  readonly previous?: T;
+}
+
+export type ValueEvent<T> = ValuePut<T> | ValueDelete<T> | ValueInvalid<T>;
+
+export type ValueWatchOptions = Omit<WatchOptions, 'progressNotify'>;
+
+/** Yields single events, in order. It resumes and ends as a `Watcher` does; leaving the loop cancels it. */
+export interface ValueWatcher<T> extends AsyncIterable<ValueEvent<T>>, Closing {
+  /** Resolves when a member has taken it: the watch begins after this header's revision. */
+  readonly created: Promise<ResponseHeader>;
+  /** Ends it; the iteration ends without an error. */
+  cancel(): Promise<void>;
+}
+
+/** Keys whose values are read as `T` and written as `Input`. The two differ where a schema transforms. */
+export interface Values<T, Input = T> {
+  /** Undefined if there is no such key. Rejects with `InvalidValueError` if its value is not valid. */
+  get(key: Bytes, options?: ValueGetOptions): Promise<T | undefined>;
+  /** Like `get`, with the key's revisions and lease. */
+  entry(key: Bytes, options?: ValueGetOptions): Promise<Entry<T> | undefined>;
+  /** The keys that begin with `prefix`, at one revision. An invalid value does not fail it. */
+  list(prefix: Bytes, options?: ListOptions): Promise<Listing<T>>;
+  /**
+   * Validates the value, and stores it as given: not the schema's output, so that transforms and defaults apply once,
+   * on reading. Rejects with `InvalidValueError`, without writing, if the value is not valid.
+   */
+  put(key: Bytes, value: Input, options?: ValuePutOptions): Promise<PutResponse>;
+  /** Watches a key, or with `prefix: true` all that begin with it. An invalid value is an event, not the end. */
+  watch(key: Bytes, options?: ValueWatchOptions): ValueWatcher<T>;
+}

@@ -1,0 +1,96 @@
+/** Gets, lists, puts and watches with typed values, over a client's calls with bytes. */
+import { badRequest } from '../../machines/common/api/errors.js';
+import { compareBytes, concatBytes, NUL, prefixEnd } from '../../machines/common/base/bytes.js';
+import { toBytes } from '../convert/requests.js';
+import { disposable } from '../disposable.js';
+import type { Bytes, Client, GetOptions, Kv } from '../types.js';
+import type { Watcher, WatchEvent } from '../watch-types.js';
+import { all, type Codec, type Decode, decodeEntry, isInvalid, jsonCodec, keyText, textCodec } from './codec.js';
+import { InvalidValueError } from './errors.js';
+import type { Schema } from './schema.js';
+import type { Entry, ValueEvent, ValueGetOptions, Values } from './types.js';
+
+type Untyped = Pick<Client, 'kv' | 'watch'>;
+
+/** Adds `text` and `json` to a client's or a namespace's calls. */
+export const withValues = (untyped: Untyped): Pick<Client, 'kv' | 'watch' | 'text' | 'json'> => ({
+  ...untyped,
+  text: valuesOf(untyped, textCodec),
+  json: <T>(schema?: Schema<unknown, T>) => valuesOf(untyped, jsonCodec(schema)),
+});
+
+const NOT_FOR_READS = ['prefix', 'rangeEnd', 'fromKey', 'keysOnly', 'countOnly'];
+
+function valuesOf<T>({ kv, watch }: Untyped, { decode, encode }: Codec<T>): Values<T, unknown> {
+  const entry = async (key: Bytes, options?: ValueGetOptions): Promise<Entry<T> | undefined> => {
+    refuse(options, NOT_FOR_READS, 'get reads one value: use list(prefix) or kv.get');
+    const [found] = (await kv.get(key, options)).kvs;
+    const decoded = found && (await decodeEntry(decode, found));
+    if (decoded !== undefined && isInvalid(decoded)) throw decoded;
+    return decoded;
+  };
+  return {
+    entry,
+    get: async (key, options) => (await entry(key, options))?.value,
+    list: async (prefix, { after, ...options } = {}) => {
+      refuse(options, NOT_FOR_READS.slice(1), 'list reads the values below a prefix: use kv.get');
+      const { header, kvs, more, count } = await getAfter(kv, prefix, after, options);
+      const entries: Entry<T>[] = [];
+      const invalid: InvalidValueError[] = [];
+      for (const decoded of await all(kvs.map((found) => decodeEntry(decode, found)))) {
+        if (isInvalid(decoded)) invalid.push(decoded);
+        else entries.push(decoded);
+      }
+      const next = more ? kvs.at(-1)?.key : undefined;
+      return { header, entries, invalid, more, count, ...(next && { next }) };
+    },
+    put: async (key, value, options) => {
+      const encoding = encode(value);
+      // Without an await, the put keeps its place among the calls of this turn.
+      const encoded = encoding instanceof Promise ? await encoding : encoding;
+      if ('value' in encoded) return kv.put(key, encoded.value, options);
+      throw new InvalidValueError(keyText(toBytes('the key', key)), 0, encoded);
+    },
+    watch: (key, options) => {
+      const watcher = watch(key, options);
+      const events = eventsOf(watcher, decode);
+      const cancel = () => watcher.cancel();
+      return disposable({ created: watcher.created, cancel, [Symbol.asyncIterator]: () => events }, cancel);
+    },
+  };
+}
+
+/** The types exclude these options. Passed on from JavaScript, they would give a wrong answer without an error. */
+function refuse(options: object | undefined, names: readonly string[], advice: string): void {
+  const name = options && names.find((each) => (options as Record<string, unknown>)[each]);
+  if (name !== undefined) throw badRequest(`client: ${name} is given, but ${advice}`);
+}
+
+/** Reads the keys that begin with `prefix`, and that follow `after` if it is given. */
+function getAfter(
+  kv: Kv,
+  prefix: Bytes,
+  after: Bytes | undefined,
+  options: GetOptions & ValueGetOptions,
+): ReturnType<Kv['get']> {
+  const first = toBytes('the prefix', prefix);
+  const from = after === undefined ? first : concatBytes([toBytes('after', after), NUL]);
+  if (compareBytes(from, first) <= 0) return kv.get(first, { ...options, prefix: true });
+  return kv.get(from, { ...options, prefix: false, rangeEnd: prefixEnd(first) });
+}
+
+async function* eventsOf<T>(watcher: Watcher, decode: Decode<T>): AsyncGenerator<ValueEvent<T>> {
+  for await (const { events, initial } of watcher) {
+    for (const event of events) yield eventOf(event, initial, decode);
+  }
+}
+
+async function eventOf<T>(event: WatchEvent, initial: boolean, decode: Decode<T>): Promise<ValueEvent<T>> {
+  const { kv, prevKv, cause } = event;
+  const before = prevKv && (await decode(prevKv.value));
+  const common = { revision: kv.modRevision, ...(before && 'value' in before && { previous: before.value }) };
+  if (event.type === 'delete') return { type: 'delete', key: keyText(kv.key), cause, ...common };
+  const decoded = await decodeEntry(decode, kv);
+  if (isInvalid(decoded)) return { type: 'invalid', key: decoded.key, error: decoded, ...common };
+  return { type: 'put', ...decoded, initial, ...common };
+}
