@@ -1,5 +1,5 @@
 /** The public types of the client's methods for users and roles. */
-import type { Bytes, CallOptions, ResponseHeader } from './base-types.js';
+import type { Bytes, CallOptions, RangeOptions, ResponseHeader } from './base-types.js';
 
 /** What a permission allows. */
 export type PermissionType = 'read' | 'write' | 'readwrite';
@@ -12,17 +12,9 @@ export interface Permission {
   readonly rangeEnd: Uint8Array;
 }
 
-/** At most one of these. Without any, a permission is for the key alone. */
-export interface PermissionRange {
-  /** The end of the range, exclusive. */
-  readonly rangeEnd?: Bytes | undefined;
-  /** All keys that begin with the key. */
-  readonly prefix?: boolean | undefined;
-  /** All keys from the key on. */
-  readonly fromKey?: boolean | undefined;
-}
+/** The keys that a permission is for. */
+export type PermissionRange = RangeOptions;
 
-/** Options of `auth.userAdd`. */
 export interface UserAddOptions {
   /** The user cannot log in, and is known by a certificate or a NATS subject. The password is ignored. */
   readonly noPassword?: boolean | undefined;

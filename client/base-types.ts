@@ -14,6 +14,16 @@ export interface CallOptions {
 }
 
 /** The member that answered, and the store's revision at that moment. */
+/** Widens a key to a range of keys. At most one of these may be given; without any, the key alone is meant. */
+export interface RangeOptions {
+  /** The end of the range, exclusive. */
+  readonly rangeEnd?: Bytes | undefined;
+  /** All keys that begin with the key. */
+  readonly prefix?: boolean | undefined;
+  /** All keys from the key on. */
+  readonly fromKey?: boolean | undefined;
+}
+
 export interface ResponseHeader {
   readonly clusterId: bigint;
   readonly memberId: bigint;

@@ -59,7 +59,7 @@ interface KeeperState {
 export function openKeeper(clock: Clock, renew: Renew): Keeper {
   const state: KeeperState = { clock, renew, kept: new Set(), timer: null, armedFor_ms: Infinity };
   return {
-    keep: (id, options = {}) => keep(state, id, options),
+    keep: (id, options) => keep(state, id, options ?? {}),
     loseAll(reason) {
       for (const lease of [...state.kept]) lose(state, lease, reason);
     },
@@ -182,8 +182,7 @@ function notifyListeners(lease: KeptLease, header: ResponseHeader): void {
 /** Retries until the TTL has passed, unless the error is final, as for a closed client or a missing permission. */
 function fail(state: KeeperState, lease: KeptLease, error: unknown): void {
   if (lease.over) return;
-  const reason = error instanceof Error ? error : new Error(String(error));
-  if (error instanceof QuorateError && FINAL.has(error.code)) return lose(state, lease, reason);
+  if (error instanceof QuorateError && FINAL.has(error.code)) return lose(state, lease, error);
   const ninth_ms = lease.ttl_ms === 0 ? RETRY_MS : Math.max(1, lease.ttl_ms / SHARE / SHARE);
   lease.due_ms = state.clock.now_ms() + Math.min(RETRY_MS, ninth_ms);
 }

@@ -1,11 +1,13 @@
 /** The client's lease API. */
 import { badRequest, errorOf } from '../machines/common/api/errors.js';
+import { checkCallOptions } from './arguments/option-names.js';
+import { checkOptions, type OptionNames } from './arguments/options.js';
 import type { Connection } from './connection/connection.js';
 import { closedClient } from './connection/retry-policy.js';
 import { leaseId, ttlMs } from './convert/requests.js';
 import { toGrant, toKept, toLeases, toTimeToLive } from './convert/responses.js';
 import { openKeeper } from './lease-keepalive.js';
-import type { KeepAliveResponse, Leases } from './lease-types.js';
+import type { KeepAliveOptions, KeepAliveResponse, Leases } from './lease-types.js';
 import type { CallOptions } from './types.js';
 import { checkName } from '../transport/subjects.js';
 import type { Destination } from './connection/destination.js';
@@ -15,6 +17,8 @@ const readGrant = reading('lease.grant', toGrant);
 const readKept = reading('lease.keepalive', toKept);
 const readTimeToLive = reading('lease.timetolive', toTimeToLive);
 const readLeases = reading('lease.list', toLeases);
+
+const KEEP_ALIVE_OPTIONS: OptionNames<KeepAliveOptions> = { ttlMs: true, signal: true };
 
 function idOf(id: bigint): bigint {
   if (id === 0n) throw badRequest('client: lease is 0; it must be the id of a lease');
@@ -56,10 +60,14 @@ export function leasesOf(
         if (lease === undefined || lease.ttlMs === 0) throw errorOf('LeaseNotFound');
         return { header, ...lease };
       }),
-    keepAlive: (id, options) => keeper.keep(idOf(id), options),
+    keepAlive: (id, options) => {
+      checkOptions('lease.keepAlive', options, KEEP_ALIVE_OPTIONS);
+      return keeper.keep(idOf(id), options);
+    },
     timeToLive: timeToLiveOf(connection),
     list: (options) =>
       rejecting(() => {
+        checkCallOptions('lease.list', options);
         // A named member gets it in a batch, in order with the other calls to that member.
         const destination: Destination =
           options?.member === undefined

@@ -1,8 +1,15 @@
 /** Calls a declared operation: the step that all methods of the client's API share. */
-import { badRequest, detailedError, QuorateError, truncatedError } from '../machines/common/api/errors.js';
+import {
+  asQuorateError,
+  badRequest,
+  detailedError,
+  QuorateError,
+  truncatedError,
+} from '../machines/common/api/errors.js';
 import type { RequestBody, ResultBody } from '../machines/common/api/operations/registry.js';
 import type { Operation, Request } from '../transport/ports/client-api.js';
 import { checkName } from '../transport/subjects.js';
+import { checkCallOptions } from './arguments/option-names.js';
 import type { Succeeded } from './connection/call.js';
 import type { Connection } from './connection/connection.js';
 import { routeTo } from './connection/routing.js';
@@ -33,6 +40,7 @@ export function send<T>(
   options: CallOptions | undefined,
   read: (answer: Succeeded) => T,
 ): Promise<T> {
+  checkCallOptions(request.op, options);
   const member = options?.member === undefined ? undefined : checkName('member name', options.member);
   const { write, destination } = routeTo(request, member);
   return connection.request(request, write, destination, options, read);
@@ -63,6 +71,6 @@ export function rejecting<T>(start: () => Promise<T>): Promise<T> {
   try {
     return start();
   } catch (error) {
-    return Promise.reject(error instanceof Error ? error : new Error(String(error)));
+    return Promise.reject(asQuorateError(error, 'InvalidArgument'));
   }
 }

@@ -1,5 +1,5 @@
 /** Transactions as callers write them: operations, comparisons, and the builder that puts them together. */
-import { EMPTY, fromText, NUL, prefixEnd } from '../machines/common/base/bytes.js';
+import { EMPTY, NUL, prefixEnd } from '../machines/common/base/bytes.js';
 import type {
   Compare,
   CompareResult,
@@ -8,6 +8,9 @@ import type {
   TxnRequest,
 } from '../machines/common/api/store-types.js';
 import { badRequest } from '../machines/common/api/errors.js';
+import { sharedByCopies } from '../machines/common/base/copies.js';
+import { DELETE_OPTIONS, GET_OPTIONS, PUT_OPTIONS } from './arguments/option-names.js';
+import { checkOptions } from './arguments/options.js';
 import { deleteRequest, leaseId, putRequest, rangeRequest, toBytes } from './convert/requests.js';
 import type {
   Bytes,
@@ -24,7 +27,7 @@ import type {
 /* ---- operations ------------------------------------------------------------------------------------------------ */
 
 /** The request behind each `Op`, which is opaque to callers. */
-const operations = new WeakMap<Op, TxnOperation>();
+const operations = sharedByCopies('operations', () => new WeakMap<Op, TxnOperation>());
 
 function opOf(operation: TxnOperation): Op {
   const made = Object.freeze({}) as Op;
@@ -40,9 +43,18 @@ function operationOf(made: Op): TxnOperation {
 
 /** Makes the operations of a transaction; they take the options that the same calls of `kv` take. */
 export const op = {
-  get: (key: Bytes, options?: GetOptions): Op => opOf({ range: rangeRequest(key, options) }),
-  put: (key: Bytes, value: Bytes, options?: PutOptions): Op => opOf({ put: putRequest(key, value, options) }),
-  delete: (key: Bytes, options?: DeleteOptions): Op => opOf({ delete: deleteRequest(key, options) }),
+  get: (key: Bytes, options?: GetOptions): Op => {
+    checkOptions('op.get', options, GET_OPTIONS);
+    return opOf({ range: rangeRequest(key, options) });
+  },
+  put: (key: Bytes, value: Bytes, options?: PutOptions): Op => {
+    checkOptions('op.put', options, PUT_OPTIONS);
+    return opOf({ put: putRequest(key, value, options) });
+  },
+  delete: (key: Bytes, options?: DeleteOptions): Op => {
+    checkOptions('op.delete', options, DELETE_OPTIONS);
+    return opOf({ delete: deleteRequest(key, options) });
+  },
   /** A transaction within the transaction: if all of `comparisons` hold then `success`, else `failure`. */
   txn: (comparisons: readonly Comparison[], success: readonly Op[], failure: readonly Op[] = []): Op =>
     opOf({ txn: txnOf(comparisons, success, failure) }),
@@ -50,7 +62,7 @@ export const op = {
 
 /* ---- comparisons ----------------------------------------------------------------------------------------------- */
 
-const comparisons = new WeakMap<Comparison, Compare>();
+const comparisons = sharedByCopies('comparisons', () => new WeakMap<Comparison, Compare>());
 
 function comparisonOf(compare: Compare): Comparison {
   const withEnd = (range_end: Uint8Array): Comparison => comparisonOf({ ...compare, range_end });
@@ -98,7 +110,7 @@ export const compare = {
     comparable(key, 'create', (create_revision) => ({ create_revision })),
   modRevision: (key: Bytes): Comparable<number> => comparable(key, 'mod', (mod_revision) => ({ mod_revision })),
   value: (key: Bytes): Comparable<Bytes> =>
-    comparable(key, 'value', (value) => ({ value: typeof value === 'string' ? fromText(value) : value })),
+    comparable(key, 'value', (value) => ({ value: toBytes('the value to compare', value) })),
   lease: (key: Bytes): Comparable<bigint> => comparable(key, 'lease', (lease) => ({ lease: leaseId(lease) })),
 } as const;
 

@@ -1,18 +1,12 @@
 /** Watches as the client's callers see them: an async iterator and an event emitter in one. */
-import type { Bytes, KeyValue, ResponseHeader } from './base-types.js';
+import type { Bytes, KeyValue, RangeOptions, ResponseHeader } from './base-types.js';
 import type { Closing } from './disposable.js';
 
-export interface WatchRange {
+export interface WatchRange extends RangeOptions {
   readonly key: Bytes;
-  /** The end of the range, exclusive. */
-  readonly rangeEnd?: Bytes | undefined;
-  /** All keys that begin with the key. */
-  readonly prefix?: boolean | undefined;
-  /** All keys from the key on. */
-  readonly fromKey?: boolean | undefined;
 }
 
-export interface WatchOptions extends Omit<WatchRange, 'key'> {
+export interface WatchOptions extends RangeOptions {
   /** Further ranges, watched by the same watcher: one order for all of them. */
   readonly ranges?: readonly WatchRange[] | undefined;
   /** The first revision wanted, also one of the past or the future; none: from now on. */

@@ -2,18 +2,18 @@
 import { EMPTY, fromText, NUL, prefixEnd } from '../../machines/common/base/bytes.js';
 import type { DeleteRequest, PutRequest, RangeRequest } from '../../machines/common/api/store-types.js';
 import { badRequest } from '../../machines/common/api/errors.js';
+import { warnOnce } from '../arguments/options.js';
+import type { RangeOptions } from '../base-types.js';
 import type { Bytes, DeleteOptions, GetOptions, PutOptions } from '../types.js';
 
 export function toBytes(what: string, value: Bytes): Uint8Array {
   if (typeof value === 'string') return fromText(value);
   if (value instanceof Uint8Array) return value;
-  throw badRequest(`client: ${what} is ${value === null ? 'null' : typeof value}; it must be a string or a Uint8Array`);
-}
-
-interface Span {
-  readonly rangeEnd?: Bytes | undefined;
-  readonly prefix?: boolean | undefined;
-  readonly fromKey?: boolean | undefined;
+  const given: unknown = value;
+  const wrong = `client: ${what} is ${given === null ? 'null' : typeof given}; it must be a string or a Uint8Array`;
+  if (given instanceof Promise) throw badRequest(`${wrong}; await the promise first`);
+  const isJson = what === 'the value' && given !== undefined;
+  throw badRequest(isJson ? `${wrong}; client.json().put(key, value) stores other values as JSON` : wrong);
 }
 
 interface Range {
@@ -22,7 +22,7 @@ interface Range {
 }
 
 /** Key and range end. An empty key with prefix or fromKey means all keys, as in etcd's own client. */
-export function rangeOf(key: Bytes, span: Span): Range {
+export function rangeOf(key: Bytes, span: RangeOptions): Range {
   const from = toBytes('the key', key);
   const given = [span.rangeEnd !== undefined && 'rangeEnd', span.prefix && 'prefix', span.fromKey && 'fromKey'];
   const names = given.filter((name) => typeof name === 'string');
@@ -43,7 +43,8 @@ const NO_GET: GetOptions = {};
 const NO_PUT: PutOptions = {};
 const NO_DELETE: DeleteOptions = {};
 
-export function rangeRequest(key: Bytes, options: GetOptions = NO_GET): RangeRequest {
+export function rangeRequest(key: Bytes, given?: GetOptions): RangeRequest {
+  const options = given ?? NO_GET;
   const range = rangeOf(key, options);
   return {
     key: range.key,
@@ -62,7 +63,8 @@ export function rangeRequest(key: Bytes, options: GetOptions = NO_GET): RangeReq
   };
 }
 
-export function putRequest(key: Bytes, value: Bytes, options: PutOptions = NO_PUT): PutRequest {
+export function putRequest(key: Bytes, value: Bytes, given?: PutOptions): PutRequest {
+  const options = given ?? NO_PUT;
   return {
     key: toBytes('the key', key),
     value: toBytes('the value', value),
@@ -74,18 +76,28 @@ export function putRequest(key: Bytes, value: Bytes, options: PutOptions = NO_PU
   };
 }
 
+/** A shorter lease could hardly be renewed in time, so its TTL was probably meant in seconds. */
+const PLAUSIBLE_TTL_MS = 100;
+
 export function ttlMs(given: number): number {
-  if (Number.isSafeInteger(given) && given > 0) return given;
-  throw badRequest(`client: the TTL is ${String(given)}; it must be a whole number of milliseconds above 0`);
+  if (!Number.isSafeInteger(given) || given <= 0) {
+    throw badRequest(`client: the TTL is ${String(given)}; it must be a whole number of milliseconds above 0`);
+  }
+  if (given < PLAUSIBLE_TTL_MS) {
+    warnOnce('a TTL in seconds', `a TTL of ${given} is in milliseconds; for ${given} seconds, pass ${given * 1000}`);
+  }
+  return given;
 }
 
 export function leaseId(lease: bigint | undefined): bigint {
   if (lease === undefined) return 0n;
   if (typeof lease === 'bigint' && BigInt.asIntN(64, lease) === lease) return lease;
-  throw badRequest(`client: lease is ${String(lease)} (${typeof lease}); it must be a bigint of signed 64 bits`);
+  const wrong = `client: lease is ${String(lease)} (${typeof lease}); it must be a bigint of signed 64 bits`;
+  throw badRequest(typeof lease === 'bigint' ? wrong : `${wrong}: the id that lease.grant() gave, or session.lease`);
 }
 
-export function deleteRequest(key: Bytes, options: DeleteOptions = NO_DELETE): DeleteRequest {
+export function deleteRequest(key: Bytes, given?: DeleteOptions): DeleteRequest {
+  const options = given ?? NO_DELETE;
   const range = rangeOf(key, options);
   return { key: range.key, range_end: range.range_end, prev_kv: options.prevKv === true };
 }

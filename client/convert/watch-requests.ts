@@ -3,11 +3,16 @@ import { badRequest } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
 import { defaultWatch } from '../../machines/common/api/default-requests.js';
 import { WATCH_FILTERS, type WatchCreate } from '../../machines/common/api/watch-types.js';
+import { RANGE_OPTIONS, WATCH_OPTIONS } from '../arguments/option-names.js';
+import { checkOptions, type OptionNames } from '../arguments/options.js';
 import { rangeOf, whole } from './requests.js';
 import type { Bytes } from '../types.js';
-import type { WatchOptions } from '../watch-types.js';
+import type { WatchOptions, WatchRange } from '../watch-types.js';
+
+const WATCH_RANGE: OptionNames<WatchRange> = { key: true, ...RANGE_OPTIONS };
 
 export function toCreate(key: Bytes, options: WatchOptions): WatchCreate {
+  checkOptions('watch', options, WATCH_OPTIONS);
   const filters = options.filters ?? [];
   for (const filter of filters) {
     if (!WATCH_FILTERS.includes(filter)) {
@@ -18,6 +23,7 @@ export function toCreate(key: Bytes, options: WatchOptions): WatchCreate {
   if (others.length >= limits.watch_ranges_max) {
     throw badRequest(`client: ${others.length} ranges given; at most ${limits.watch_ranges_max} go in one watcher`);
   }
+  for (const range of others) checkOptions('a range of watch', range, WATCH_RANGE);
   const first = rangeOf(key, options);
   return {
     ...defaultWatch(first),

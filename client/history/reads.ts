@@ -1,5 +1,7 @@
 /** Reads a key's past: a page of its changes, its pair at a revision, and the difference between two revisions. */
 import { badRequest, detailedError, futureRevision, isError, QuorateError } from '../../machines/common/api/errors.js';
+import { CALL_OPTIONS } from '../arguments/option-names.js';
+import { checkOptions, type OptionNames } from '../arguments/options.js';
 import type { Connection } from '../connection/connection.js';
 import { toBytes } from '../convert/requests.js';
 import { call } from '../operation-call.js';
@@ -56,7 +58,10 @@ export async function pairAt(
   }
 }
 
+const DIFF_OPTIONS: OptionNames<DiffOptions & CallOptions> = { from: true, to: true, ...CALL_OPTIONS };
+
 export async function readDiff(kv: Kv, key: Bytes, given: DiffOptions & CallOptions): Promise<DiffResponse> {
+  checkOptions('kv.diff', given, DIFF_OPTIONS);
   const { from, to = 0, ...options } = { ...given };
   atLeast(1, 'from', from);
   atLeast(0, 'to', to);

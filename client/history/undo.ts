@@ -1,11 +1,16 @@
 /** Makes a key what it was at an earlier revision, by a transaction that fails if the key has changed meanwhile. */
 import { detailedError, futureRevision, isError, QuorateError } from '../../machines/common/api/errors.js';
+import { CALL_OPTIONS } from '../arguments/option-names.js';
+import { checkOptions, type OptionNames } from '../arguments/options.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, CallOptions, GetResponse, Kv } from '../types.js';
 import { atLeast, pairAt } from './reads.js';
 import type { UndoOptions, UndoResponse } from './types.js';
 
+const OPTIONS: OptionNames<UndoOptions & CallOptions> = { to: true, seen: true, lease: true, ...CALL_OPTIONS };
+
 export async function undo(kv: Kv, key: Bytes, given: UndoOptions & CallOptions): Promise<UndoResponse> {
+  checkOptions('kv.undo', given, OPTIONS);
   const { to, seen, lease: chosenLease, ...options } = { ...given };
   atLeast(1, 'to', to);
   if (seen !== undefined) atLeast(1, 'seen', seen);

@@ -1,4 +1,5 @@
 /** Creates unique keys with a timestamp in their name, as etcd's recipes do. */
+import { sharedByCopies } from '../../machines/common/base/copies.js';
 import { clockOf } from '../clock.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, CallOptions, Client } from '../types.js';
@@ -13,7 +14,7 @@ export interface UniqueKey {
 }
 
 const NANOSECONDS = 1_000_000n;
-const lastByClock = new WeakMap<object, bigint>();
+const lastByClock = sharedByCopies('timestamps', () => new WeakMap<object, bigint>());
 
 /** Nanoseconds since 1970, never the same twice on one clock. A process has one real clock. */
 function nextTimestamp(client: Client): bigint {

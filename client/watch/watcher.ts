@@ -3,6 +3,7 @@ import type { Header } from '../../machines/common/api/store-types.js';
 import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
 import type { WatchCreate } from '../../machines/common/api/watch-types.js';
 import type { Principal } from '../../machines/common/api/principal.js';
+import { brandClass } from '../../machines/common/base/copies.js';
 import { onAbort } from '../connection/abort-signals.js';
 import { closedClient } from '../connection/retry-policy.js';
 import type { ConnectionState } from '../connection/state.js';
@@ -13,7 +14,12 @@ import type { CompactedError, Watcher, WatcherEvents, WatchResponse } from '../w
 import { type BufferOwner, WatchBuffer } from './buffer.js';
 import { type WatchStream, type SharedResponse, type Subscriber, Subscription } from './subscription.js';
 
+/** Ends a watch whose next revision was compacted. Read the state anew, and watch from `compactRevision` or later. */
 export class CompactedWatchError extends QuorateError implements CompactedError {
+  static {
+    brandClass(this, 'CompactedWatchError');
+  }
+
   constructor(readonly compactRevision: number) {
     const { code, message } = errorOf('Compacted');
     super(code, message);

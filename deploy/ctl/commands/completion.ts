@@ -4,7 +4,7 @@ import { CommandFailure, exitCodes } from '../support/command-error.js';
 import { shellNames } from '../completion/candidates.js';
 import { defineCommand } from '../support/command-context.js';
 import type { Run } from '../support/command-context.js';
-import { takes } from '../support/suggestions.js';
+import { takes } from '../../../machines/common/base/suggestions.js';
 
 const description = `Completes commands, flags, their values, keys, leases, members and contexts.
 Put the line of your shell into its start-up file:

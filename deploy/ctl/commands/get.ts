@@ -19,7 +19,7 @@ import { defineCommand } from '../support/command-context.js';
 import type { Run, ToBytes } from '../support/command-context.js';
 import { badArguments, CommandFailure, exitCodes, wrongWords } from '../support/command-error.js';
 import { boolFlag, choiceFlag, countFlag } from '../support/flags.js';
-import { takes } from '../support/suggestions.js';
+import { takes } from '../../../machines/common/base/suggestions.js';
 
 export interface GetFlags {
   readonly consistency: string;

@@ -4,7 +4,7 @@ import { goJson } from '../go-format/json.js';
 import type { Json, JsonObject } from '../go-format/json.js';
 import { quoteText } from '../go-format/quote.js';
 import { CommandFailure, exitCodes } from '../support/command-error.js';
-import { didYouMean } from '../support/suggestions.js';
+import { didYouMean } from '../../../machines/common/base/suggestions.js';
 import type { Terminal } from '../support/terminal.js';
 import type { Rows } from './table.js';
 

@@ -1,6 +1,6 @@
 /** Finds a command by its name, an alias or a unique prefix. */
 import type { Command } from 'commander';
-import { didYouMean, listed } from './suggestions.js';
+import { didYouMean, listed } from '../../../machines/common/base/suggestions.js';
 
 /** etcdctl's commands that come in later versions. A prefix that also fits one of these is not unique. */
 const laterCommands = ['alarm', 'downgrade'];

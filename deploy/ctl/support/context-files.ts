@@ -11,7 +11,7 @@ import { badArguments } from './command-error.js';
 import type { CommandFailure } from './command-error.js';
 import { contextFlags, namesIn } from '../globals.js';
 import type { Environment, Settings } from '../globals.js';
-import { didYouMean, listed } from './suggestions.js';
+import { didYouMean, listed } from '../../../machines/common/base/suggestions.js';
 
 export interface Contexts {
   names(): readonly string[];

@@ -2,7 +2,7 @@
 import { InvalidArgumentError, Option } from 'commander';
 import { bare, readDuration_ms, readPath, readTruth, readWhole, withoutLineEnd } from '../../options/spellings.js';
 import { parseBool, parseDuration, parseInt64, ParseError, toCount } from '../go-format/numbers.js';
-import { listed } from './suggestions.js';
+import { listed } from '../../../machines/common/base/suggestions.js';
 
 export const textFlag = (flag: string, preset: string, help: string): Option =>
   new Option(`${flag} <string>`, help).default(preset);

@@ -2,7 +2,7 @@
 import type { Command, Option } from 'commander';
 import { lineOf, pathOf, programOf } from './command-names.js';
 import { refusedFlags } from '../globals.js';
-import { listed, nearest } from './suggestions.js';
+import { listed, nearest } from '../../../machines/common/base/suggestions.js';
 
 /** The flags of a command and of its parents. */
 export const optionsOf = (command: Command | null): readonly Option[] =>

@@ -2,6 +2,7 @@
  * Every error that a client can get, with its gRPC code and its exact text, on which clients match. Texts that etcd
  * does not have begin with `quorate: `.
  */
+import { brandClass } from '../base/copies.js';
 
 /** gRPC's codes that are in use, each with the HTTP number grpc-gateway gives it. */
 export const httpStatus = {
@@ -128,9 +129,16 @@ export const errors = {
 
 export type ErrorName = keyof typeof errors;
 
-/** An error for a client: code and text of the table, or `quorate: …` of our own making. */
+/**
+ * The class of every error that the client and its recipes make. `code` is gRPC's name for the kind of failure. The
+ * message is etcd's where etcd has one, and begins with `quorate: ` otherwise.
+ */
 export class QuorateError extends Error {
-  override readonly name = 'QuorateError';
+  static {
+    brandClass(this, 'QuorateError');
+  }
+
+  override readonly name: string = 'QuorateError';
   constructor(
     readonly code: ErrorCode,
     message: string,
@@ -141,6 +149,12 @@ export class QuorateError extends Error {
     super(message, options);
   }
 }
+
+/** What was caught, as a QuorateError. Any other error becomes the cause of one with the same message. */
+export const asQuorateError = (error: unknown, code: ErrorCode): QuorateError =>
+  error instanceof QuorateError
+    ? error
+    : new QuorateError(code, error instanceof Error ? error.message : String(error), false, { cause: error });
 
 /** The table's error of that name. */
 export function errorOf(name: ErrorName, maybe_applied = false): QuorateError {

@@ -4,7 +4,7 @@ import { fromText } from '../../../../machines/common/base/bytes.js';
 import { quoteText } from '../../go-format/quote.js';
 import { CommandFailure, exitCodes } from '../../support/command-error.js';
 import type { LoadReport } from '../../support/load-generator.js';
-import { takes } from '../../support/suggestions.js';
+import { takes } from '../../../../machines/common/base/suggestions.js';
 import type { Terminal } from '../../support/terminal.js';
 
 export interface CheckFlags {

@@ -1,0 +1,65 @@
+/** Warns of options that a call does not know. They are not refused, because programs that pass one must keep running. */
+import { badRequest } from '../../machines/common/api/errors.js';
+import { sharedByCopies } from '../../machines/common/base/copies.js';
+import { listed, nearest } from '../../machines/common/base/suggestions.js';
+
+/** Every name of an options type. The type checker refuses a list that lacks one. */
+export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
+
+/** Data that is passed as options by mistake may have any number of names. */
+const WARNINGS_MAX = 100;
+
+const warned = sharedByCopies('warnings', () => new Set<string>());
+
+/** Names that other clients use for an option, where the spelling does not lead to ours. */
+const SYNONYMS: ReadonlyMap<string, string> = new Map([
+  ['url', 'servers'],
+  ['urls', 'servers'],
+  ['host', 'servers'],
+  ['hosts', 'servers'],
+  ['endpoints', 'servers'],
+  ['connection', 'nats'],
+  ['nc', 'nats'],
+  ['pass', 'password'],
+  ['leaseid', 'lease'],
+  ['abortsignal', 'signal'],
+  ['withprefix', 'prefix'],
+  ['revision', 'startRevision'],
+  ['fromrevision', 'startRevision'],
+  ['ttlseconds', 'ttlMs'],
+]);
+
+export function warnOnce(topic: string, text: string): void {
+  if (warned.has(topic) || warned.size >= WARNINGS_MAX) return;
+  warned.add(topic);
+  const { process } = globalThis as { process?: { emitWarning?(text: string, type: string): void } };
+  if (process?.emitWarning === undefined) console.warn(`quorate: ${text}`);
+  else process.emitWarning(`quorate: ${text}`, 'QuorateWarning');
+}
+
+/** `of` names the call. Throws only for a `signal` that is none. Values are never shown: they may be secret. */
+export function checkOptions(of: string, options: unknown, known: Readonly<Record<string, true>>): void {
+  if (options === undefined || options === null) return;
+  if (typeof options !== 'object' || isSignal(options)) {
+    const given = typeof options === 'object' ? 'an AbortSignal' : `a ${typeof options}`;
+    return warnOnce(`options of ${of}`, `${of} ignores ${given} in place of its options; ${allOf(known)}`);
+  }
+  for (const name in options) if (known[name] !== true) warnOfUnknown(of, name, known);
+  const { signal } = options as { readonly signal?: unknown };
+  if (signal !== undefined && known['signal'] === true && !isSignal(signal)) {
+    throw badRequest(`client: the signal of ${of} is no AbortSignal; of an AbortController, pass its signal`);
+  }
+}
+
+const isSignal = (value: unknown): boolean => typeof (value as AbortSignal | null)?.addEventListener === 'function';
+
+const allOf = (known: object): string => `it takes an object with ${listed(Object.keys(known))}`;
+
+function warnOfUnknown(of: string, name: string, known: Readonly<Record<string, true>>): void {
+  if (warned.has(name)) return;
+  const word = name.toLowerCase().replace(/[_-]/g, '');
+  const synonym = SYNONYMS.get(word) ?? '';
+  const meant = known[synonym] === true ? [synonym] : nearest(word, Object.keys(known));
+  const advice = meant.length === 0 ? allOf(known) : `did you mean ${listed(meant)}?`;
+  warnOnce(name, `${of} ignores the unknown option "${name}"; ${advice}`);
+}

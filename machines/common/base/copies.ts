@@ -1,0 +1,22 @@
+/**
+ * Lets several copies of the client work together in one program, as `quorate-client` and `quorate/testing` do. Copies
+ * of different versions meet under the names given here, so a name and the shape of its value must never change.
+ */
+
+/** The program's one value of that name. The first copy that asks makes it. */
+export function sharedByCopies<T>(name: string, make: () => T): T {
+  const program = globalThis as Record<symbol, unknown>;
+  return (program[Symbol.for(`quorate.${name}`)] ??= make()) as T;
+}
+
+/** Makes `instanceof` accept the instances of this class in every copy. Subclasses keep the ordinary test. */
+export function brandClass(branded: { readonly prototype: object }, name: string): void {
+  const brand = Symbol.for(`quorate.${name}`);
+  Object.defineProperty(branded.prototype, brand, { value: true });
+  Object.defineProperty(branded, Symbol.hasInstance, {
+    value(this: unknown, value: unknown): boolean {
+      if (this !== branded) return Function.prototype[Symbol.hasInstance].call(this, value);
+      return typeof value === 'object' && value !== null && brand in value;
+    },
+  });
+}
