@@ -1,14 +1,8 @@
 /** The options and responses of get, put and delete. */
 import type { SortOrder, SortTarget } from '../machines/common/api/store-types.js';
-import type { Bytes, KeyValue, ResponseHeader } from './base-types.js';
+import type { KeyValue, RangeOptions, ResponseHeader } from './base-types.js';
 
-export interface GetOptions {
-  /** The end of the range, exclusive. */
-  readonly rangeEnd?: Bytes | undefined;
-  /** All keys that begin with the key. */
-  readonly prefix?: boolean | undefined;
-  /** All keys from the key on. */
-  readonly fromKey?: boolean | undefined;
+export interface GetOptions extends RangeOptions {
   /** At most so many keys; 0 is no limit. */
   readonly limit?: number | undefined;
   /** The state at this revision; 0 is the latest. */
@@ -40,10 +34,7 @@ export interface PutOptions {
 }
 
 /** Which keys a delete removes; by default the key alone. */
-export interface DeleteOptions {
-  readonly rangeEnd?: Bytes | undefined;
-  readonly prefix?: boolean | undefined;
-  readonly fromKey?: boolean | undefined;
+export interface DeleteOptions extends RangeOptions {
   /** Answer with the pairs that were deleted. */
   readonly prevKv?: boolean | undefined;
 }

@@ -1,4 +1,4 @@
-/** Warns of options that a call does not know. They are not refused, because programs that pass one must keep running. */
+/** Warns of options that a call does not know. Refusing them would stop programs that run today. */
 import { badRequest } from '../../machines/common/api/errors.js';
 import { sharedByCopies } from '../../machines/common/base/copies.js';
 import { listed, nearest } from '../../machines/common/base/suggestions.js';

@@ -1,5 +1,6 @@
 /** The errors of typed values and views. */
 import { QuorateError } from '../../machines/common/api/errors.js';
+import { brandClass } from '../../machines/common/base/copies.js';
 import type { SchemaIssue } from './schema.js';
 
 /** Why a value cannot be used. */
@@ -14,6 +15,10 @@ export interface Problem {
  * message names the key and the reason. It does not quote the value, which may be secret, unless a validator does.
  */
 export class InvalidValueError extends QuorateError {
+  static {
+    brandClass(this, 'InvalidValueError');
+  }
+
   /** The message without the key. */
   readonly reason: string;
   /** What the schema objects to; empty if the value did not get that far. */
