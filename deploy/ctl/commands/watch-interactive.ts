@@ -60,9 +60,9 @@ async function followLine(
   const named = watchArguments(read.words, read.dashAt, targetInLatin1(target));
   const flags = read.flags as WatchFlags;
   if (named.rangeEnd !== undefined && flags.prefix) return refuse('`range_end` and `--prefix` are mutually exclusive');
-  const options = optionsOf(named, flags, fromLatin1);
+  const { key, ...options } = optionsOf(named, flags, fromLatin1);
   const program = named.program.map((each) => Buffer.from(each, 'latin1').toString());
-  return { watcher: (await context.client()).watch(options.key, options), program };
+  return { watcher: (await context.client()).watch(key, options), program };
 }
 
 const targetInLatin1 = ({ key, rangeEnd }: WatchTarget): WatchTarget => ({

@@ -18,8 +18,8 @@ const watch: Run<WatchFlags & { readonly interactive: boolean }> = async (contex
   const target = targetOf(context.environment);
   if (flags.interactive) return (await import('./watch-interactive.js')).watchInteractively(context, target);
   const named = watchArguments(words, context.dashAt, target);
-  const options = optionsOf(named, flags, fromText);
+  const { key, ...options } = optionsOf(named, flags, fromText);
   const client = await context.client();
-  await showWatch(context, client.watch(options.key, options), named.program);
+  await showWatch(context, client.watch(key, options), named.program);
   throw new CommandFailure(exitCodes.interrupted, 'watch is canceled by the server');
 };
