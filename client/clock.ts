@@ -9,14 +9,48 @@ export interface ClientClock extends Clock {
 export const setAwaitedTimeout = (clock: ClientClock, run: () => void, delay_ms: number): unknown =>
   clock.setAwaitedTimeout?.(run, delay_ms) ?? clock.setTimeout(run, delay_ms);
 
+/** A smaller step back is taken for the rounding of a browser's clocks. */
+const SET_BACK_MS = 1_000;
+
+/**
+ * [safety] In most browsers `performance.now()` stands still while the device sleeps, and a lease runs out meanwhile.
+ * So this adds whatever the wall clock gains. A wall clock that is set forward only makes a lease count as lost early.
+ */
+export function countingSleep(monotonic_ms: () => number, wall_ms: () => number): () => number {
+  let origin_ms = wall_ms() - monotonic_ms();
+  let slept_ms = 0;
+  return () => {
+    const now_ms = monotonic_ms();
+    const gained_ms = wall_ms() - now_ms - origin_ms - slept_ms;
+    if (gained_ms > 0) slept_ms += gained_ms;
+    else if (gained_ms < -SET_BACK_MS) origin_ms += gained_ms;
+    return now_ms + slept_ms;
+  };
+}
+
+/** A browser delays timers in a background tab by up to a minute, but not messages. */
+function soonByMessage(run: () => void): void {
+  const { port1, port2 } = new MessageChannel();
+  const receiver = port1 as unknown as { onmessage: () => void };
+  receiver.onmessage = () => {
+    port1.close();
+    run();
+  };
+  port2.postMessage(null);
+}
+
+/** In a page or one of its workers. */
+const isInBrowser = 'isSecureContext' in globalThis;
+const monotonic_ms = (): number => performance.now();
+
 export const clientClock: Clock = {
-  now_ms: () => performance.now(),
+  now_ms: isInBrowser ? countingSleep(monotonic_ms, () => Date.now()) : monotonic_ms,
   wall_ms: () => Date.now(),
   ...withAnyDelay({
     setTimeout: (run, delay_ms) => setTimeout(run, delay_ms),
     clearTimeout: (id) => clearTimeout(id as NodeJS.Timeout),
   }),
-  soon: (run) => void setImmediate(run),
+  soon: typeof setImmediate === 'function' ? (run) => void setImmediate(run) : soonByMessage,
 };
 
 export const clientRandom: Random = {

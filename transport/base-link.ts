@@ -115,9 +115,14 @@ export abstract class BaseLink implements ClientLink {
     return waiting;
   }
 
-  protected rejectAll(error: LinkError, subject?: string): void {
+  /** False: there was nothing to reject. */
+  protected rejectAll(error: LinkError, subject?: string): boolean {
+    let isFound = false;
     for (const [token, waiting] of this.waiting) {
-      if (subject === undefined || waiting.subject === subject) this.end(token)?.reject(error);
+      if (subject !== undefined && waiting.subject !== subject) continue;
+      isFound = true;
+      this.end(token)?.reject(error);
     }
+    return isFound;
   }
 }

@@ -14,6 +14,9 @@ const here = dirname(fileURLToPath(import.meta.url));
 const root = dirname(dirname(here));
 const built = join(root, 'dist');
 const entry = 'client/index';
+const project = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+/** For each file that needs Node.js, the one that bundlers for browsers take. */
+const browser = JSON.parse(JSON.stringify(project.browser).replaceAll('./dist/', './'));
 
 function main() {
   if (!existsSync(join(built, `${entry}.js`))) {
@@ -23,7 +26,8 @@ function main() {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-client-'));
   try {
     const packages = new Set();
-    for (const ending of ['.js', '.d.ts']) gather(folder, ending, packages);
+    gather(folder, [`${entry}.js`, ...Object.values(browser)], '.js', packages);
+    gather(folder, [`${entry}.d.ts`], '.d.ts', packages);
     writeFileSync(join(folder, 'package.json'), `${JSON.stringify(manifest(packages), null, 2)}\n`);
     copyFileSync(join(here, 'README.md'), join(folder, 'README.md'));
     copyFileSync(join(root, 'LICENSE'), join(folder, 'LICENSE'));
@@ -34,9 +38,9 @@ function main() {
   }
 }
 
-/** Copies the entry's file of that ending and all that it imports; adds the packages that they name. */
-function gather(folder, ending, packages) {
-  const files = new Set([`${entry}${ending}`]);
+/** Copies the entries and all files of that ending that they import; adds the packages that they name. */
+function gather(folder, entries, ending, packages) {
+  const files = new Set(entries);
   for (const file of files) {
     const text = readFileSync(join(built, file), 'utf8');
     for (const { fileName } of ts.preProcessFile(text).importedFiles) {
@@ -50,9 +54,7 @@ function gather(folder, ending, packages) {
 }
 
 function manifest(packages) {
-  const { version, license, type, engines, dependencies } = JSON.parse(
-    readFileSync(join(root, 'package.json'), 'utf8'),
-  );
+  const { version, license, type, engines, dependencies } = project;
   return {
     name: 'quorate-client',
     version,
@@ -62,6 +64,7 @@ function manifest(packages) {
     engines,
     sideEffects: false,
     exports: { '.': { types: `./${entry}.d.ts`, default: `./${entry}.js` } },
+    browser,
     dependencies: Object.fromEntries([...packages].sort().map((name) => [name, dependencies[name]])),
   };
 }

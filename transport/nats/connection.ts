@@ -1,5 +1,5 @@
-/** Connects to NATS, for nodes and clients alike, and guards subscription callbacks. */
-import { connect, type ConnectionOptions as NatsOptions, Events, type Msg, type NatsConnection } from 'nats';
+/** Connects to NATS, for nodes and clients alike. */
+import { connect, type ConnectionOptions as NatsOptions, Events, type NatsConnection } from 'nats';
 import { Dialler } from './dialler.js';
 import { poolOf, type ServerPool } from './server-pool.js';
 import { isAddress, withoutSecrets } from './server-urls.js';
@@ -96,23 +96,3 @@ function natsOptions(options: ConnectionOptions, name: string): NatsOptions {
     ignoreAuthErrorAbort: true,
   };
 }
-
-/** nats.js sometimes returns a Buffer, whose slice() and prototype differ. The other layers expect Uint8Array. */
-export const plainBytes = (data: Uint8Array): Uint8Array =>
-  data.constructor === Uint8Array ? data : new Uint8Array(data.buffer, data.byteOffset, data.length);
-
-/**
- * A subscription's callback whose exceptions end the process: nats.js would log one and read nothing more from the
- * connection, and what is thrown here is a broken invariant.
- */
-export const guarded =
-  (callback: (error: Error | null, message: Msg) => void) =>
-  (error: Error | null, message: Msg): void => {
-    try {
-      callback(error, message);
-    } catch (thrown) {
-      queueMicrotask(() => {
-        throw thrown;
-      });
-    }
-  };

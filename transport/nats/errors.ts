@@ -1,6 +1,7 @@
 /** Turns NATS connection and permission errors into readable messages. */
-import { Events, type NatsConnection, type NatsError, type Status } from 'nats';
+import type { NatsError } from 'nats';
 import { LinkError } from '../ports/link.js';
+import type { NatsConnectionLike } from '../ports/nats-connection.js';
 import type { Refused } from '../ports/peers.js';
 import { secretsIn } from './server-urls.js';
 import type { ConnectionOptions } from './credentials.js';
@@ -80,10 +81,23 @@ export interface Refusal {
   readonly subscription?: string;
 }
 
+interface Violation {
+  readonly operation?: string;
+  readonly subject?: string;
+}
+
+/** `nats` 2 sets `data` and `permissionContext`; `@nats-io/*` 3 sets `error`. */
+interface Status {
+  readonly type: string;
+  readonly data?: unknown;
+  readonly permissionContext?: Violation;
+  readonly error?: Error & Violation;
+}
+
 /** Undefined for a status that is no refusal. */
-export function refusalIn(status: Status, connection: NatsConnection): Refusal | undefined {
-  if (status.type !== Events.Error) return undefined;
-  const { operation, subject } = status.permissionContext ?? {};
+export function refusalIn(status: Status, connection: NatsConnectionLike): Refusal | undefined {
+  if (status.type !== 'error') return undefined;
+  const { operation, subject } = status.permissionContext ?? status.error ?? {};
   if (operation === 'publish' && subject !== undefined) {
     // Every request has its own inbox subject, so only the prefix goes into the key.
     return {
@@ -95,7 +109,8 @@ export function refusalIn(status: Status, connection: NatsConnection): Refusal |
   if (operation === 'subscription' && subject !== undefined) {
     return { key: `subscribe ${subject}`, text: notAllowed('subscribe', subject), subscription: subject };
   }
-  const text = serverErrorText(connection, typeof status.data === 'string' ? status.data : 'an error');
+  const code = typeof status.data === 'string' ? status.data : 'an error';
+  const text = status.error?.message ?? serverErrorText(connection, code);
   if (!/maximum subscriptions/i.test(text)) return { key: text, text };
   const advice = `a node needs ${SUBSCRIPTIONS_MAX} on one connection: raise max_subscriptions, or subs in its JWT`;
   // The server does not name the subject.
@@ -103,7 +118,7 @@ export function refusalIn(status: Status, connection: NatsConnection): Refusal |
 }
 
 /** nats.js reports a code and keeps the server's text in a private field. Without that field, returns the code. */
-function serverErrorText(connection: NatsConnection, code: string): string {
+function serverErrorText(connection: NatsConnectionLike, code: string): string {
   const { protocol } = connection as { readonly protocol?: { readonly lastError?: Partial<NatsError> } };
   const { message = '', code: lastCode } = protocol?.lastError ?? {};
   return lastCode === code && message !== '' ? message.replace(/^'|'$/g, '') : code;

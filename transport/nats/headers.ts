@@ -2,8 +2,9 @@
  * Writes NATS headers and reads untrusted ones. nats.js parses them on first access, throws on an invalid name, and
  * takes quadratic time over many.
  */
-import { headers as natsHeaders, type Msg, type MsgHdrs } from 'nats';
+import type { Msg, MsgHdrs } from 'nats';
 import { badRequest } from '../../machines/common/api/errors.js';
+import { fromText } from '../../machines/common/base/bytes.js';
 
 /** A token, a trace and a request id are a fraction of it. */
 const HEADERS_BYTES_MAX = 8 * 1024;
@@ -34,8 +35,18 @@ export function headerIn(headers: MsgHdrs | undefined, name: string): string {
   return values[0] ?? '';
 }
 
-export function toNatsHeaders(given: ReadonlyMap<string, string>): MsgHdrs {
-  const headers = natsHeaders();
-  for (const [name, value] of given) headers.set(name, value);
-  return headers;
+/** Every NATS package sends what `encode` returns, so this serves whichever of them made the connection. */
+class OutgoingHeaders extends Map<string, string> {
+  encode(): Uint8Array {
+    let text = 'NATS/1.0\r\n';
+    for (const [name, value] of this) {
+      if (/[\r\n]/.test(value)) throw new Error(`the value of header ${name} has a line break; it must be one line`);
+      text += `${name}: ${value.trim()}\r\n`;
+    }
+    return fromText(`${text}\r\n`);
+  }
 }
+
+/** For `publish` only. */
+export const toNatsHeaders = (given: ReadonlyMap<string, string>): MsgHdrs =>
+  new OutgoingHeaders(given) as unknown as MsgHdrs;

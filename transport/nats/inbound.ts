@@ -27,11 +27,10 @@ import {
   withoutCluster,
 } from '../subjects.js';
 import { encodingOf, headerNames, messageBytes } from '../wire/codec.js';
-import { plainBytes } from './connection.js';
 import type { ControlLine } from './control-line.js';
 import type { CredentialsCheck } from './credentials-check.js';
 import { headerIn, headersOf, toNatsHeaders } from './headers.js';
-import { NO_RESPONDERS } from './messages.js';
+import { NO_RESPONDERS, plainBytes } from './messages.js';
 import type { ProbedConnection } from './probed-connection.js';
 
 export interface Receiver {

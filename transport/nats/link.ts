@@ -1,10 +1,11 @@
-/** Opens a client's link to NATS. */
+/** Dials NATS for a client's link. Bundlers for browsers take link/no-dialler.ts instead. */
 import { createInbox } from 'nats';
 import type { Clock } from '../../machines/common/base/clock.js';
 import type { ClientLink } from '../ports/link.js';
 import { connectNats } from './connection.js';
 import type { ConnectionOptions } from './credentials.js';
-import { NatsLink } from './nats-link.js';
+import { NatsLink } from './link/nats-link.js';
+import { ServerCheck } from './server-check.js';
 
 /**
  * Connects, or rejects with a LinkError that names the servers, also if the inbox subscription is refused. Every wait
@@ -16,7 +17,9 @@ export async function connectLink(
   name = 'quorate client',
 ): Promise<ClientLink> {
   const nats = await connectNats(options, name);
-  const link = new NatsLink(nats, createInbox(options.inbox_prefix), clock);
+  const check = new ServerCheck(nats, clock);
+  const dialled = { suspect: () => check.start(), close: () => nats.close() };
+  const link = new NatsLink(nats, createInbox(options.inbox_prefix), clock, dialled);
   try {
     await link.admitted();
     return link;

@@ -1,6 +1,5 @@
-/** Converts NATS messages and publish errors to the types of ClientLink. */
+/** Converts NATS messages and publish errors to the types of the ports, and guards subscription callbacks. */
 import type { Msg, MsgHdrs } from 'nats';
-import { plainBytes } from './connection.js';
 import { headersOf, toNatsHeaders } from './headers.js';
 import { LinkError, type LinkMessage } from '../ports/link.js';
 import { headerNames, MESSAGE_BYTES_MAX } from '../wire/codec.js';
@@ -9,6 +8,26 @@ export const NO_RESPONDERS = 503;
 const NO_HEADERS: ReadonlyMap<string, string> = new Map();
 /** What headers can add to a body, at most. */
 const HEADER_BYTES = 2048;
+
+/** nats.js sometimes returns a Buffer, whose slice() and prototype differ. The other layers expect Uint8Array. */
+export const plainBytes = (data: Uint8Array): Uint8Array =>
+  data.constructor === Uint8Array ? data : new Uint8Array(data.buffer, data.byteOffset, data.length);
+
+/**
+ * A subscription's callback whose exceptions end the process: nats.js would log one and read nothing more from the
+ * connection, and what is thrown here is a broken invariant.
+ */
+export const guarded =
+  (callback: (error: Error | null, message: Msg) => void) =>
+  (error: Error | null, message: Msg): void => {
+    try {
+      callback(error, message);
+    } catch (thrown) {
+      queueMicrotask(() => {
+        throw thrown;
+      });
+    }
+  };
 
 /** Whether this is NATS's reply for a subject without subscribers. */
 export const isNoResponders = (message: Msg): boolean =>

@@ -18,9 +18,8 @@ import {
   probeSubject,
 } from '../subjects.js';
 import { messageBytes } from '../wire/codec.js';
-import { guarded, plainBytes } from './connection.js';
 import type { ConnectionOptions } from './credentials.js';
-import { isNoResponders } from './messages.js';
+import { guarded, isNoResponders, plainBytes } from './messages.js';
 import { ProbedConnection } from './probed-connection.js';
 
 /** What a node's NATS adapters are given. */

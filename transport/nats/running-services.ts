@@ -4,7 +4,7 @@ import { newTally } from '../client-api/metrics.js';
 import { ALL_SERVICES, discoverySubjects, type Service } from '../client-api/service-discovery.js';
 import { type Plan, planKey } from '../client-api/services.js';
 import { probeSubject, userRoot, watchSubject } from '../subjects.js';
-import { guarded } from './connection.js';
+import { guarded } from './messages.js';
 import { SUBSCRIPTIONS_MAX } from './errors.js';
 import { type Receiver, receiveAtService, receiveDiscovery } from './inbound.js';
 

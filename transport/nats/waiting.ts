@@ -1,10 +1,10 @@
 /** Waits for a NATS server that may be gone. */
-import type { NatsConnection } from 'nats';
 import type { Clock } from '../../machines/common/base/clock.js';
 import { LinkError } from '../ports/link.js';
+import type { NatsConnectionLike } from '../ports/nats-connection.js';
 
 /** Resolves when the server has handled what was sent. Rejects with a LinkError if the connection is lost first. */
-export const flushed = (connection: NatsConnection): Promise<void> =>
+export const flushed = (connection: NatsConnectionLike): Promise<void> =>
   connection.flush().catch((cause: unknown) => {
     throw new LinkError('disconnected', 'the connection to the NATS server was lost', { cause });
   });
@@ -15,9 +15,11 @@ export async function atMost(clock: Clock, delay_ms: number, work: Promise<unkno
   const late = new Promise<boolean>((resolve) => {
     timer = clock.setTimeout(() => resolve(false), delay_ms);
   });
-  const isDone = await Promise.race([work.then(() => true), late]);
-  clock.clearTimeout(timer);
-  return isDone;
+  try {
+    return await Promise.race([work.then(() => true), late]);
+  } finally {
+    clock.clearTimeout(timer);
+  }
 }
 
 /** `firstOf` starts the next attempt beside the running ones after this time, or at once when one fails. */

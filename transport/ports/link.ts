@@ -26,6 +26,8 @@ export interface ClientLink {
   readonly connected: boolean;
   /** Set while the server refuses the connection. */
   readonly trouble?: LinkError | undefined;
+  /** Resolves if the connection ends for good before `close`, as when the program that owns it closes it. */
+  readonly ended?: Promise<LinkError>;
   /** The server asks for neither credentials nor a certificate. */
   readonly isOpenToAll?: boolean;
   /** The server is one of several, as far as it tells. */

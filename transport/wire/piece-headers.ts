@@ -1,6 +1,6 @@
 /** The NATS headers that mark a message as one piece of a large answer or request. */
-import { crc32 } from 'node:zlib';
 import { limits } from '../../machines/common/limits.js';
+import { crc32 } from './crc32.js';
 import { addPiece, type Assembly, type Piece } from './pieces.js';
 import type { LinkMessage } from '../ports/link.js';
 import { encodeWatchRequest } from './watch-requests.js';

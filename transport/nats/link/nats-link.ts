@@ -1,35 +1,54 @@
-/** A client's connection to NATS: requests with one answer or several, on one inbox. */
-import { Events, type Msg, nuid, type NatsConnection, type Status, type Subscription } from 'nats';
-import type { Clock } from '../../machines/common/base/clock.js';
-import { guarded } from './connection.js';
-import { toNatsHeaders } from './headers.js';
-import { isNoResponders, requestHeaders, toLinkMessage, unsent } from './messages.js';
-import { notAllowed, refusalIn } from './errors.js';
-import { ServerCheck } from './server-check.js';
-import { flushed } from './waiting.js';
-import { BaseLink } from '../base-link.js';
-import { acknowledgement } from '../wire/piece-headers.js';
-import { LinkError, type LinkMessage } from '../ports/link.js';
-import { EMPTY } from '../../machines/common/base/bytes.js';
+/** A client's link over a NATS connection, its own or the program's: requests and their answers, on one inbox. */
+import type { Msg } from 'nats';
+import { EMPTY, toHex } from '../../../machines/common/base/bytes.js';
+import type { Clock } from '../../../machines/common/base/clock.js';
+import { BaseLink } from '../../base-link.js';
+import { LinkError, type LinkMessage } from '../../ports/link.js';
+import type { NatsConnectionLike } from '../../ports/nats-connection.js';
+import { acknowledgement } from '../../wire/piece-headers.js';
+import { notAllowed, type Refusal, refusalIn } from '../errors.js';
+import { toNatsHeaders } from '../headers.js';
+import { guarded, isNoResponders, requestHeaders, toLinkMessage, unsent } from '../messages.js';
+import { flushed } from '../waiting.js';
+
+/** What a link may do only with a connection that was dialled for it. */
+interface Dialled {
+  suspect(): void;
+  close(): Promise<void>;
+}
+
+/** Without `stop`, which the NATS packages have but do not declare, a reader can leave only at the next status. */
+type Statuses = ReturnType<NatsConnectionLike['status']> & { stop?(): void };
+
+export const uniqueToken = (): string => toHex(crypto.getRandomValues(new Uint8Array(11)));
+
+/** A member limits what is under way to one connection, so the links that share one give the same name. */
+const names = new WeakMap<NatsConnectionLike, string>();
 
 export class NatsLink extends BaseLink {
-  private readonly name = nuid.next();
-  private readonly check: ServerCheck;
+  private readonly name: string;
+  private readonly statuses: Statuses;
   private online = true;
-  private answers: Subscription | null = null;
+  private isClosed = false;
+  private answers: ReturnType<NatsConnectionLike['subscribe']> | null = null;
   /** Where a large answer was last acknowledged; null: the server refuses that. */
   private acknowledged: string | null = '';
+  private reportEnd: (error: LinkError) => void = () => undefined;
+  readonly ended = new Promise<LinkError>((resolve) => (this.reportEnd = resolve));
   /** The server's latest refusal, until the next reconnect. */
   trouble: LinkError | undefined;
 
   constructor(
-    private readonly nats: NatsConnection,
+    private readonly nats: NatsConnectionLike,
     private readonly inbox: string,
     clock: Clock,
+    private readonly dialled?: Dialled,
   ) {
     super(clock);
-    this.check = new ServerCheck(nats, clock);
+    this.name = names.get(nats) ?? uniqueToken();
+    names.set(nats, this.name);
     this.listen();
+    this.statuses = nats.status();
     void this.followStatus();
   }
 
@@ -42,7 +61,15 @@ export class NatsLink extends BaseLink {
   /** After a refusal this is retried with each request, because permissions can change. */
   private listen(): void {
     const callback = guarded((error, message) => this.onMessage(error, message));
-    this.answers = this.nats.subscribe(`${this.inbox}.*`, { callback });
+    const answers = (this.answers = this.nats.subscribe(`${this.inbox}.*`, { callback }));
+    // A handler on the connection's own `closed()` could never be removed.
+    void answers.closed.then(() => this.answers === answers && this.noteEnd());
+  }
+
+  private noteEnd(): void {
+    if (this.isClosed) return;
+    const how = this.nats.isDraining() ? 'drained' : 'closed';
+    this.reportEnd(new LinkError('closed', `quorate: the client's NATS connection was ${how}; connect anew`));
   }
 
   get max_payload(): number {
@@ -60,7 +87,11 @@ export class NatsLink extends BaseLink {
   }
 
   get connected(): boolean {
-    return this.online && this.nats.info !== undefined;
+    const { nats } = this;
+    if (!nats.isClosed() && !nats.isDraining()) return this.online && !this.isClosed && nats.info !== undefined;
+    // The subscription reports a drain only a round trip later, and nothing while it is refused.
+    this.noteEnd();
+    return false;
   }
 
   publish(subject: string, body: Uint8Array, headers?: ReadonlyMap<string, string>): boolean {
@@ -75,7 +106,7 @@ export class NatsLink extends BaseLink {
   }
 
   suspect(): void {
-    if (this.connected) this.check.start();
+    if (this.connected) this.dialled?.suspect();
   }
 
   /** If acknowledging is not permitted, the member falls back to a fixed rate. */
@@ -98,9 +129,11 @@ export class NatsLink extends BaseLink {
   }
 
   async close(): Promise<void> {
-    this.online = false;
+    this.isClosed = true;
     this.rejectAll(new LinkError('closed', 'the connection was closed'));
-    await this.nats.close();
+    this.statuses.stop?.();
+    if (this.dialled === undefined) this.answers?.unsubscribe();
+    else await this.dialled.close();
   }
 
   private onMessage(error: Error | null, message: Msg): void {
@@ -109,7 +142,7 @@ export class NatsLink extends BaseLink {
       this.answers = null;
       const reason = `${notAllowed('subscribe', `${this.inbox}.*`)}: choose an inbox prefix that it may have`;
       this.trouble = new LinkError('denied', `quorate: ${reason}`, { cause: error });
-      return this.rejectAll(this.trouble);
+      return void this.rejectAll(this.trouble);
     }
     const token = message.subject.slice(this.inbox.length + 1);
     try {
@@ -123,33 +156,33 @@ export class NatsLink extends BaseLink {
   }
 
   /** [safety] NATS does not report which message on a subject it refused, so any of them may have arrived. */
-  private handleRefusal(status: Status): void {
-    const refusal = refusalIn(status, this.nats);
+  private handleRefusal(refusal: Refusal | undefined): void {
     if (refusal === undefined || refusal.subscription !== undefined) return;
     const denied = refusal.publish !== undefined;
     if (denied && refusal.publish === this.acknowledged) return void (this.acknowledged = null);
-    this.trouble = new LinkError(denied ? 'denied' : 'refused', `quorate: ${refusal.text}`);
-    if (denied) this.rejectAll(this.trouble, refusal.publish);
+    const error = new LinkError(denied ? 'denied' : 'refused', `quorate: ${refusal.text}`);
+    // On the program's connection, a refused message may be the program's own.
+    if (!denied || this.rejectAll(error, refusal.publish) || this.dialled !== undefined) this.trouble = error;
   }
 
   protected offlineError(): LinkError {
-    return this.nats.isClosed()
+    return this.isClosed || this.nats.isClosed()
       ? new LinkError('closed', 'the connection was closed')
       : new LinkError('disconnected', 'not connected to a NATS server', { cause: this.trouble });
   }
 
   private async followStatus(): Promise<void> {
-    for await (const status of this.nats.status()) {
-      if (status.type === Events.Disconnect) {
+    for await (const status of this.statuses) {
+      if (this.isClosed) return;
+      if (status.type === 'disconnect') {
         this.online = false;
         this.rejectAll(new LinkError('disconnected', 'the connection to the NATS server was lost'));
       }
-      if (status.type === Events.Reconnect) {
+      if (status.type === 'reconnect') {
         this.online = true;
         this.trouble = undefined;
       }
-      this.handleRefusal(status);
+      this.handleRefusal(refusalIn(status, this.nats));
     }
-    this.online = false;
   }
 }

@@ -1,0 +1,20 @@
+/** What the client needs of a NATS connection, in types that depend on no NATS package. */
+
+/** A connection of `nats` 2, `nats.ws` or `@nats-io/*` 3: what their `connect` or `wsconnect` resolves with. */
+export interface NatsConnectionLike {
+  readonly info?:
+    | {
+        readonly max_payload: number;
+        readonly auth_required?: boolean | undefined;
+        readonly tls_verify?: boolean | undefined;
+        readonly cluster?: string | undefined;
+        readonly connect_urls?: readonly string[] | undefined;
+      }
+    | undefined;
+  publish(subject: string, payload: Uint8Array, options: object): void;
+  subscribe(subject: string, options: object): { readonly closed: Promise<unknown>; unsubscribe(): void };
+  status(): AsyncIterable<{ readonly type: string }>;
+  flush(): Promise<void>;
+  isClosed(): boolean;
+  isDraining(): boolean;
+}
