@@ -41,7 +41,7 @@ export function leasesOf(
   const renew = (ids: readonly bigint[], options?: CallOptions, over = background) =>
     send(over, { op: 'lease.keepalive', body: { ids } }, options, readKept);
   const keeper = openKeeper(connection.state.clock, renew);
-  connection.state.onReplaced.add(() => keeper.loseAll(errorOf('ClusterIDMismatch')));
+  connection.state.onCutOff.add(keeper.loseAll);
   const leases: Leases = {
     grant: (ttl, options) =>
       rejecting(() => {

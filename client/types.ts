@@ -2,6 +2,7 @@
 import type { SortOrder, SortTarget } from '../machines/common/api/store-types.js';
 import type { Clock, Random } from '../machines/common/base/clock.js';
 import type { ClientLink } from '../transport/ports/link.js';
+import type { NatsConnectionLike } from '../transport/ports/nats-connection.js';
 import type { Auth } from './auth-types.js';
 import type { KvHistory } from './history/types.js';
 import type { Closing } from './disposable.js';
@@ -22,6 +23,11 @@ export type { DeleteOptions, DeleteResponse, GetOptions, GetResponse, PutOptions
 export interface ConnectOptions {
   /** NATS servers, also as `nats://user:password@host` or `tls://host`; default `nats://127.0.0.1:4222`. */
   readonly servers?: string | readonly string[] | undefined;
+  /**
+   * The program's own connection of `nats` 2, `nats.ws` or `@nats-io/*` 3, in place of `servers` and NATS credentials.
+   * A browser needs one. `close()` leaves it open. Once its owner closes or drains it, calls fail with `Canceled`.
+   */
+  readonly nats?: NatsConnectionLike | undefined;
   /** The cluster's name, the first token of its subjects; default `quorate`. */
   readonly clusterName?: string | undefined;
   /** The time budget of a call over all its attempts, up to Infinity; default 5000. */
@@ -48,7 +54,7 @@ export interface ConnectOptions {
   readonly creds?: string | undefined;
   /** Paths of PEM files. */
   readonly tls?: TlsOptions | undefined;
-  /** Answers come to subjects below it; default `_INBOX`, or `_INBOX.<natsUser>`. */
+  /** Answers come to subjects below it; default `_INBOX.<natsUser>`, or that of `nats`, or `_INBOX`. */
   readonly inboxPrefix?: string | undefined;
   /** A connection made elsewhere (tests, one process); the client closes it when it is closed. */
   readonly link?: ClientLink | undefined;

@@ -1,5 +1,4 @@
 /** The client's watch API, and the pool of streams that its watchers share. */
-import { errorOf } from '../machines/common/api/errors.js';
 import { rangeBytes } from '../machines/common/api/sizes.js';
 import type { WatchCreate } from '../machines/common/api/watch-types.js';
 import type { Connection } from './connection/connection.js';
@@ -27,8 +26,8 @@ export interface StreamPool {
 
 export function streamPool({ state }: Connection): StreamPool {
   const streams = new Set<WatchStream>();
-  state.onReplaced.add(() => {
-    for (const stream of streams) stream.endAll(errorOf('ClusterIDMismatch'));
+  state.onCutOff.add((error) => {
+    for (const stream of streams) stream.endAll(error);
   });
   return {
     /** Watchers that require a leader get their own streams, which end without one while the others wait. */

@@ -1,4 +1,5 @@
 /** Detects that the cluster was replaced by a new one of the same name, and resets the connection. */
+import { errorOf } from '../../machines/common/api/errors.js';
 import { forgetMembers } from './members.js';
 import { replacedError } from './retry-policy.js';
 import { type ConnectionState, fail } from './state.js';
@@ -38,5 +39,5 @@ function resetConnection(state: ConnectionState): void {
   state.indexSeen_ms = -Infinity;
   for (const call of state.calls.values()) fail(state, call, replacedError(call));
   forgetMembers(state.members);
-  for (const listener of state.onReplaced) listener();
+  for (const listener of state.onCutOff) listener(errorOf('ClusterIDMismatch'));
 }

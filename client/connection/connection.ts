@@ -2,7 +2,7 @@
 import { createActor } from 'xstate';
 import { connectionMachine } from '../../machines/client/connection.machine.js';
 import { type Clock, type Random, stallMeter } from '../../machines/common/base/clock.js';
-import type { QuorateError } from '../../machines/common/api/errors.js';
+import { QuorateError } from '../../machines/common/api/errors.js';
 import type { ClientLink } from '../../transport/ports/link.js';
 import type { Request } from '../../transport/ports/client-api.js';
 import type { RequestOptions, Succeeded } from './call.js';
@@ -16,6 +16,7 @@ import { closedError, deadlineError } from './retry-policy.js';
 import { sendWaiting } from './send.js';
 import { type ConnectionState, type Credentials, fail, newConnectionState } from './state.js';
 import { type Submission, submit } from './submit.js';
+import { clearTimers, setTimer } from './timers.js';
 
 const SWEEP_MS = 10;
 /** After a longer wait for a sweep, the answers that have arrived are read before their calls count as overdue. */
@@ -73,7 +74,7 @@ async function dialled(parts: ConnectionParts): Promise<Connection> {
     if (sweepScheduled || state.closed || state.calls.size === 0) return;
     sweepScheduled = true;
     const stalled_ms = stallMeter(state.clock, STALL_MS);
-    state.clock.setTimeout(() => (stalled_ms() > 0 ? state.clock.soon(sweepNow) : sweepNow()), SWEEP_MS);
+    setTimer(state, () => (stalled_ms() > 0 ? state.clock.soon(sweepNow) : sweepNow()), SWEEP_MS);
   };
   const sweepNow = (): void => {
     sweepScheduled = false;
@@ -107,30 +108,42 @@ async function dialled(parts: ConnectionParts): Promise<Connection> {
     throw error;
   }
   actor.send({ type: 'opened' });
-  return {
-    state,
-    request: (request, write, requested, options, read, attempted) =>
-      new Promise((resolve, reject: (error: QuorateError) => void) => {
-        const destination = state.unbatchedReads ? unbatchedDestination(request.op, requested) : requested;
-        const succeed = (answer: Succeeded): void => {
-          try {
-            resolve(read(answer));
-          } catch (error) {
-            reject(error as QuorateError);
-          }
-        };
-        submit(state, { request, write, destination, options, attempted, succeed, fail: reject });
-      }),
-    close: async () => {
-      if (!state.closed) actor.send({ type: 'closed' });
-      await state.link.close();
-    },
+  const close = async (): Promise<void> => {
+    if (!state.closed) actor.send({ type: 'closed' });
+    await state.link.close();
   };
+  closeWithLink(state, close);
+  return { state, request: requestsOf(state), close };
+}
+
+const requestsOf =
+  (state: ConnectionState): Connection['request'] =>
+  (request, write, requested, options, read, attempted) =>
+    new Promise((resolve, reject: (error: QuorateError) => void) => {
+      const destination = state.unbatchedReads ? unbatchedDestination(request.op, requested) : requested;
+      const succeed = (answer: Succeeded): void => {
+        try {
+          resolve(read(answer));
+        } catch (error) {
+          reject(error as QuorateError);
+        }
+      };
+      submit(state, { request, write, destination, options, attempted, succeed, fail: reject });
+    });
+
+function closeWithLink(state: ConnectionState, close: () => Promise<void>): void {
+  void state.link.ended?.then((cause) => {
+    if (state.closed) return;
+    state.closedBy = new QuorateError('Canceled', cause.message, false, { cause });
+    void close();
+    for (const listener of state.onCutOff) listener(state.closedBy);
+  });
 }
 
 function endCalls(state: ConnectionState): void {
   state.closed = true;
-  for (const call of state.calls.values()) fail(state, call, closedError(call));
+  clearTimers(state);
+  for (const call of state.calls.values()) fail(state, call, closedError(call, state.closedBy));
 }
 
 /** Checks deadlines, unanswered attempts, and queues whose backoff is over. */

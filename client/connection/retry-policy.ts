@@ -97,4 +97,5 @@ export const abortError = (call: Call, reason: unknown): QuorateError =>
 
 export const closedClient = (): QuorateError => new QuorateError('Canceled', 'quorate: the client is closed');
 
-export const closedError = (call: Call): QuorateError => withDoubt(call, closedClient(), call.possibleDeliveries > 0);
+export const closedError = (call: Call, reason = closedClient()): QuorateError =>
+  withDoubt(call, reason, call.possibleDeliveries > 0);

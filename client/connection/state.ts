@@ -67,6 +67,9 @@ export interface ConnectionState {
   own?: OwnMember;
   publishing: boolean;
   closed: boolean;
+  /** Why it is closed, if not by `close`: the link has ended. */
+  closedBy: QuorateError | undefined;
+  readonly timers: Set<unknown>;
   /** NATS permissions forbid batches, so reads are sent one by one. */
   unbatchedReads: boolean;
   lastNumber: number;
@@ -80,8 +83,8 @@ export interface ConnectionState {
   staysWithCluster: boolean;
   /** How often the cluster was replaced. Work begun with an earlier cluster must end. */
   replacements: number;
-  /** Called when the cluster was replaced. */
-  readonly onReplaced: Set<() => void>;
+  /** Called when watchers and leases cannot go on: the cluster was replaced, or the link has ended. */
+  readonly onCutOff: Set<(error: QuorateError) => void>;
   /** The highest log index any answer showed, and when the leader last showed one. */
   highestIndex: number;
   indexSeen_ms: number;
@@ -136,6 +139,8 @@ export const newConnectionState = ({ credentials, ...parts }: ConnectionParts): 
   members: newKnownMembers(parts.random.below(0, 1024)),
   publishing: false,
   closed: false,
+  closedBy: undefined,
+  timers: new Set(),
   unbatchedReads: false,
   lastNumber: 0,
   clusterId: null,
@@ -143,7 +148,7 @@ export const newConnectionState = ({ credentials, ...parts }: ConnectionParts): 
   refused: null,
   staysWithCluster: false,
   replacements: 0,
-  onReplaced: new Set(),
+  onCutOff: new Set(),
   highestIndex: 0,
   indexSeen_ms: -Infinity,
   term: 0,
@@ -183,7 +188,7 @@ export function sendQueueTo(state: ConnectionState, destination: Destination): S
 
 /** Registers and queues a call. Throws if the client already holds too many bytes, or is closed. */
 export function admit(state: ConnectionState, call: Call): void {
-  if (state.closed) throw closedError(call);
+  if (state.closed) throw closedError(call, state.closedBy);
   if (state.held_bytes + call.bytes > bounds.held_bytes_max && state.calls.size > 0) {
     const [held, most] = [state.calls.size, bounds.held_bytes_max / MiB];
     const text = `quorate: client: ${held} calls of ${most} MiB in all wait for answers; await some before making more`;

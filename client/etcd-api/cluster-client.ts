@@ -93,7 +93,7 @@ export function clusterClientOn(connection: Connection, client: Client, options:
     watch: (create, principal, listener) =>
       listen(create, () => streams.take(create, false), state, principal, listener, observe),
     contend: (name, lease, value, { principal, signal }) => contend(clientOf(principal), name, lease, value, signal),
-    onReplaced: (listener) => void state.onReplaced.add(listener),
+    onReplaced: (listener) => void state.onCutOff.add(() => state.closed || listener()),
     close: () => {
       streams.close();
       return client.close();

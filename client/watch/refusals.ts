@@ -3,6 +3,7 @@ import { errorOf, errors, QuorateError } from '../../machines/common/api/errors.
 import type { WatchResponse } from '../../machines/common/api/watch-types.js';
 import { logIn, mayLogInAgain } from '../connection/login.js';
 import type { ConnectionState } from '../connection/state.js';
+import { setTimer } from '../connection/timers.js';
 import { errorFor, needsLogin } from '../connection/tokens.js';
 import type { Subscription } from './subscription.js';
 import { CompactedWatchError } from './watcher.js';
@@ -19,7 +20,7 @@ export function handleCancel(
 ): void {
   const { principal } = subscription;
   const error = errorFor(principal, errorIn(response));
-  const { login, clock } = connection;
+  const { login } = connection;
   if (login?.principal !== principal || !needsLogin(error) || !mayLogInAgain(login, subscription))
     return subscription.end(error);
   if (!response.created) subscription.disconnected(error.message);
@@ -27,7 +28,7 @@ export function handleCancel(
   void logIn(connection, login).then((refusal) => {
     if (refusal !== null) subscription.end(refusal);
     else if (login.completed > completed) createAgain();
-    else clock.setTimeout(createAgain, RETRY_MS);
+    else setTimer(connection, createAgain, RETRY_MS);
   });
 }
 

@@ -18,6 +18,7 @@ import { refreshMembers } from '../connection/member-discovery.js';
 import { nextMember } from '../connection/members.js';
 import type { OwnMember } from '../connection/own-member.js';
 import type { ConnectionState } from '../connection/state.js';
+import { setTimer } from '../connection/timers.js';
 import { tokenToSend } from '../connection/tokens.js';
 import { checkMember } from './member-check.js';
 import { receive, receiveEncoded, refused, sendCreate, endAll, detach, loseMember, sendRequest } from './protocol.js';
@@ -148,7 +149,7 @@ function scheduleCheck(stream: StreamState): void {
   stream.checkScheduled = true;
   const { clock } = stream.connection;
   const stalled_ms = stallMeter(clock, 2 * CHECK_MS);
-  clock.setTimeout(() => {
+  const check = (): void => {
     stream.checkScheduled = false;
     if (stream.link === null) return;
     discountStall(stream, stalled_ms());
@@ -157,7 +158,8 @@ function scheduleCheck(stream: StreamState): void {
     if (timeoutReason(stream) !== null) clock.soon(() => checkTimeout(stream));
     else checkMember(stream, clock.now_ms(), untilLate(stream) <= 0);
     scheduleCheck(stream);
-  }, checkDelay(stream));
+  };
+  setTimer(stream.connection, check, checkDelay(stream));
 }
 
 /** The time for which this process stood still does not count against the member, which may run in it too. */
@@ -213,7 +215,7 @@ function wait(stream: StreamState): void {
   const most = Math.min(WAIT_LAST_MS, WAIT_FIRST_MS * 2 ** Math.min(stream.failures, 10));
   stream.failures++;
   const delay_ms = most / 2 + stream.connection.random.below(0, Math.ceil(most / 2) + 1);
-  stream.connection.clock.setTimeout(() => stream.send({ type: 'due' }), delay_ms);
+  setTimer(stream.connection, () => stream.send({ type: 'due' }), delay_ms);
 }
 
 /** Creates all watchers but the first, which was part of the opening request. */
