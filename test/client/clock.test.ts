@@ -1,7 +1,7 @@
 /** Timers take every delay: Node.js's own run at once where it is longer than 2^31 - 1 ms. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { clientClock } from '../../client/clock.js';
+import { clientClock, countingSleep } from '../../client/clock.js';
 import { realClock } from '../../deploy/clock.js';
 import { withAnyDelay } from '../../machines/common/base/clock.js';
 import { manualClock, turn } from './manual-clock.js';
@@ -50,4 +50,23 @@ test('no clock hands Node.js a delay that it does not take', async () => {
   await turn();
   process.off('warning', onWarning);
   assert.deepEqual(warnings, []);
+});
+
+test("a browser's time counts the sleep of the device, and never runs backward with the wall clock", () => {
+  let [monotonic_ms, wall_ms] = [5, 1_000_000];
+  const now_ms = countingSleep(
+    () => monotonic_ms,
+    () => wall_ms,
+  );
+  const after = (awake_ms: number, on_wall_ms: number): number => {
+    const before_ms = now_ms();
+    monotonic_ms += awake_ms;
+    wall_ms += on_wall_ms;
+    return now_ms() - before_ms;
+  };
+  assert.equal(after(10, 10), 10);
+  assert.equal(after(10, 60_010), 60_010, 'asleep');
+  assert.equal(after(10, -day_ms), 10, 'set back');
+  assert.equal(after(10, 30_010), 30_010, 'asleep after that');
+  assert.equal(after(10, 0) + after(10, 20), 20, 'rounding does not add up');
 });
