@@ -13,7 +13,7 @@ import { type Closing, disposable } from './disposable.js';
 import { kvOf } from './kv.js';
 import { leasesOf, timeToLiveOf } from './lease.js';
 import { maintenanceOf } from './maintenance.js';
-import { connectionWithin, namespaceOf } from './namespace.js';
+import { connectionWithin, keepNamespacePrefixOf, namespaceOf } from './namespace.js';
 import type { Client, ConnectOptions } from './types.js';
 import { withValues } from './values/values.js';
 import { watchesOf } from './watch.js';
@@ -75,6 +75,7 @@ export function clientOn(connection: Connection, background = connection, watche
       namespace: (more) => within(concatBytes([prefix, toBytes('the prefix', more)])),
       close: () => Promise.resolve(),
     };
+    keepNamespacePrefixOf(confined, prefix);
     return disposable(confined, () => confined.close());
   };
   keepClockOf(client, connection.state.clock);

@@ -21,6 +21,11 @@ export interface Keeper {
   readonly loseAll: (reason: Error) => void;
 }
 
+export interface TimedKeepAlive extends KeepAlive {
+  /** How long `alive` stays true without a further renewal. */
+  readonly remaining_ms: number;
+}
+
 /** One `keepAlive` call. There may be several for the same lease. */
 interface KeptLease {
   readonly id: bigint;
@@ -67,7 +72,7 @@ export function openKeeper(clock: Clock, renew: Renew): Keeper {
 }
 
 /** The first renewal is sent at once, because the lease's age is unknown. */
-function keep(state: KeeperState, id: bigint, options: KeepAliveOptions): KeepAlive {
+function keep(state: KeeperState, id: bigint, options: KeepAliveOptions): TimedKeepAlive {
   const { clock, kept } = state;
   const now_ms = clock.now_ms();
   const ttl_ms = options.ttlMs === undefined ? 0 : ttlMs(options.ttlMs);
@@ -92,6 +97,9 @@ function keep(state: KeeperState, id: bigint, options: KeepAliveOptions): KeepAl
     id,
     get alive() {
       return !lease.over && clock.now_ms() < endOf(lease);
+    },
+    get remaining_ms() {
+      return lease.over ? 0 : Math.max(0, endOf(lease) - clock.now_ms());
     },
     lost,
     onRenewed(listener) {

@@ -22,6 +22,15 @@ export interface Namespace {
 
 export const namespaceOf = (prefix: Uint8Array): Namespace => ({ ...addingPrefix(prefix), ...removingPrefix(prefix) });
 
+/** On a namespace's client, where both packages find it. */
+const PREFIX = Symbol.for('quorate.namespace');
+
+export const keepNamespacePrefixOf = (client: object, prefix: Uint8Array): void =>
+  void Object.assign(client, { [PREFIX]: prefix });
+
+/** Empty for a client that is no namespace. */
+export const namespacePrefixOf = (client: object): Uint8Array => (client as { [PREFIX]?: Uint8Array })[PREFIX] ?? EMPTY;
+
 /** Wraps a connection so that its requests stay inside the namespace. */
 export const connectionWithin = (connection: Connection, { request, result }: Namespace): Connection => ({
   state: connection.state,

@@ -1,7 +1,7 @@
 /** A lease: its key exists while the lease is renewed, and expires afterwards. */
-import { connectToCluster, print, text } from './connecting.js';
+import { connectToCluster, print } from './connecting.js';
 
-const client = await connectToCluster();
+await using client = await connectToCluster();
 const lease = await client.lease.grant(2_000);
 print(`granted: ${lease.ttlMs} ms`);
 
@@ -14,8 +14,7 @@ await new Promise<void>((resolve) => {
   let renewals = 0;
   keepAlive.onRenewed(() => ++renewals === 3 && resolve());
 });
-const { kvs } = await client.kv.get(key);
-print(`renewed three times: the key says ${text(kvs[0]?.value)}`);
+print(`renewed three times: the key says ${await client.text.get(key)}`);
 
 keepAlive.stop();
 print('no longer renewed');
@@ -25,4 +24,3 @@ for await (const { events } of watcher) {
 }
 const gone = await client.kv.get(key);
 print(`keys left: ${gone.count}`);
-await client.close();

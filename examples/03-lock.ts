@@ -6,34 +6,32 @@ import { createMutex, op, openSession } from '../client/index.js';
 import { connectToCluster, print } from './connecting.js';
 
 const prefix = 'examples/lock';
-const [clientA, clientB] = await Promise.all([connectToCluster(), connectToCluster()]);
+await using clientA = await connectToCluster();
+await using clientB = await connectToCluster();
 await clientA.kv.delete(`${prefix}/`, { prefix: true });
 const watcher = clientA.watch(`${prefix}/`, { prefix: true });
 await watcher.created;
 
-const [a, b] = await Promise.all([openSession(clientA), openSession(clientB)]);
-const [lockOfA, lockOfB] = [createMutex(a, prefix), createMutex(b, prefix)];
+await using a = await openSession(clientA);
+await using b = await openSession(clientB);
 
-const tokenOfA = await lockOfA.lock();
+await using ofA = await createMutex(a, prefix).acquire();
 print('A has the lock');
-const waiting = lockOfB.lock();
+const waiting = createMutex(b, prefix).acquire();
 
 const seen: string[] = [];
 for await (const { events } of watcher) {
   seen.push(...events.map(({ type }) => type.toUpperCase()));
   if (seen.length === 2) {
     print('B is in the queue');
-    await lockOfA.unlock();
+    await ofA.release();
     print('A lets go');
-    const tokenOfB = await waiting;
-    print(`B has the lock, and its fencing token is greater: ${tokenOfB > tokenOfA}`);
+    await using ofB = await waiting;
+    print(`B has the lock, and its fencing token is greater: ${ofB.fencingToken > ofA.fencingToken}`);
     const write = op.put('examples/guarded', 'by B');
-    const { succeeded } = await clientB.kv.txn().if(lockOfB.isOwner()).then(write).commit();
+    const { succeeded } = await clientB.kv.txn().if(ofB.isOwner()).then(write).commit();
     print(`B's guarded write: ${succeeded}`);
-    await lockOfB.unlock();
   }
   if (seen.length === 4) break;
 }
 print(`the watcher saw ${seen.join(', ')}`);
-await Promise.all([a.close(), b.close()]);
-await Promise.all([clientA.close(), clientB.close()]);

@@ -7,8 +7,7 @@ import { connectToCluster, print, untilStopped } from './connecting.js';
 
 const [name = `campaigner-${process.pid}`] = process.argv.slice(2);
 const stopped = untilStopped();
-const client = await connectToCluster();
+await using client = await connectToCluster();
 
 await startCampaigner(client, name, stopped, print).done;
 print(`${name} stops`);
-await client.close();

@@ -5,7 +5,7 @@ import { connectToCluster, print } from './connecting.js';
 
 const service = 'examples/services/web';
 const every_ms = Number(process.argv[2] ?? 2_000);
-const client = await connectToCluster();
+await using client = await connectToCluster();
 await client.kv.delete(`${service}/`, { prefix: true });
 
 const watching = new AbortController();
@@ -18,7 +18,9 @@ const printing = (async () => {
 })();
 
 // In production each endpoint is a process. Here each has its own connection.
-const [forA, forB, forC] = await Promise.all([connectToCluster(), connectToCluster(), connectToCluster()]);
+await using forA = await connectToCluster();
+await using forB = await connectToCluster();
+await using forC = await connectToCluster();
 const options = { ttlMs: 2_000 };
 const a = await createServiceRegistry(forA, service).register({ id: 'a', address: '10.0.0.1:80' }, options);
 await pause(every_ms);
@@ -32,4 +34,3 @@ await pause(every_ms);
 print('b crashes');
 await forB.close();
 await printing;
-await Promise.all([forA.close(), forC.close(), client.close()]);

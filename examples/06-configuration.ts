@@ -3,7 +3,7 @@ import type { Config } from '../client/index.js';
 import { connectToCluster, print, whenAborted } from './connecting.js';
 import { followSettings, type Settings, settingsKey as key } from './settings.js';
 
-const client = await connectToCluster();
+await using client = await connectToCluster();
 await client.kv.put(key, '{"workers":2}');
 
 const done = new AbortController();
@@ -21,4 +21,3 @@ for (const written of ['{"workers":3}', '{"workers":-1}', '{"workers":4}']) awai
 // The event may have come before the put's answer, so the signal may have aborted already.
 await whenAborted(done.signal);
 config.close();
-await client.close();

@@ -3,10 +3,11 @@ import { createLivenessProbe } from '../client/index.js';
 import { connectToCluster, print } from './connecting.js';
 
 const prefix = 'examples/alive';
-const client = await connectToCluster();
+await using client = await connectToCluster();
 await client.kv.delete(`${prefix}/`, { prefix: true });
 
-const [forA, forB] = await Promise.all([connectToCluster(), connectToCluster()]);
+await using forA = await connectToCluster();
+await using forB = await connectToCluster();
 const a = await createLivenessProbe(forA, prefix).join('a', { ttlMs: 2_000 });
 await createLivenessProbe(forB, prefix).join('b', { ttlMs: 2_000 });
 
@@ -19,4 +20,3 @@ for await (const { name, what } of probe.watch()) {
   if (what === 'died') await a.leave();
   if (what === 'left') break;
 }
-await Promise.all([forA.close(), client.close()]);

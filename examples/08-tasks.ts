@@ -3,7 +3,7 @@ import { createTaskScheduler, openSession } from '../client/index.js';
 import { connectToCluster, print } from './connecting.js';
 
 const prefix = 'examples/tasks';
-const client = await connectToCluster();
+await using client = await connectToCluster();
 await client.kv.delete(`${prefix}/`, { prefix: true });
 const scheduler = createTaskScheduler(client, prefix);
 
@@ -33,4 +33,3 @@ for (const work of ['mix', 'bake', 'eat']) {
 stop.abort();
 await Promise.all(working);
 await Promise.all(sessions.map((session) => session.close()));
-await client.close();

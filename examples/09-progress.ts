@@ -3,7 +3,8 @@ import { followWork, startWork } from '../client/index.js';
 import { connectToCluster, print } from './connecting.js';
 
 const key = 'examples/progress';
-const [worker, watcher] = await Promise.all([connectToCluster(), connectToCluster()]);
+await using worker = await connectToCluster();
+await using watcher = await connectToCluster();
 await watcher.kv.delete(key);
 
 const work = await startWork(worker, key, { ttlMs: 5_000 });
@@ -18,4 +19,3 @@ for (const [percent, note] of [
   await work.report(percent, note);
 }
 await following;
-await Promise.all([worker.close(), watcher.close()]);

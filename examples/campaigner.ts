@@ -20,8 +20,7 @@ export function startCampaigner(
 
   /** From the grant of a lease to its loss, or to the end of the program. */
   async function campaignOnce(): Promise<void> {
-    const session = await openSession(client, { ttlMs: 3_000 });
-    try {
+    await using session = await openSession(client, { ttlMs: 3_000 });
       const election = createElection(session, 'examples/election');
       print?.(`${name} campaigns`);
       await election.campaign(name, { signal: stopped });
@@ -31,9 +30,6 @@ export function startCampaigner(
       elected = undefined;
       if (stopped.aborted) await election.resign();
       else print?.(`${name} lost its lease, and leads no longer`);
-    } finally {
-      await session.close();
-    }
   }
 
   async function campaign(): Promise<void> {

@@ -1,11 +1,12 @@
 /** A barrier in etcd's key scheme: waiters are blocked while its key exists. */
 import { QuorateError } from '../../machines/common/api/errors.js';
+import { checkOptions } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { compare, op } from '../txn.js';
 import type { CallOptions, Client } from '../types.js';
 import { getWithRetry } from './reads.js';
 import { awaitDeletion } from './wait-for-event.js';
-import { withTimeout, type WaitOptions } from './wait.js';
+import { WAIT_OPTIONS, withTimeout, type WaitOptions } from './wait.js';
 
 export interface Barrier {
   /** Raises the barrier. Rejects if it is already held. */
@@ -24,13 +25,15 @@ export function createBarrier(client: Client, key: string): Barrier {
       if (!succeeded) throw new QuorateError('FailedPrecondition', `quorate: the barrier ${key} stands already`);
     },
     release: async (options) => void (await client.kv.delete(key, options)),
-    wait: (options = {}) =>
-      withTimeout(clockOf(client), `the barrier ${key} was not taken away`, options, async (signal) => {
+    wait: async (options = {}) => {
+      checkOptions('barrier.wait', options, WAIT_OPTIONS);
+      await withTimeout(clockOf(client), `the barrier ${key} was not taken away`, options, async (signal) => {
         for (;;) {
           const { kvs, header } = await getWithRetry(client, key, {}, signal);
           if (kvs.length === 0) return;
           await awaitDeletion(client, key, header.revision + 1, signal);
         }
-      }),
+      });
+    },
   };
 }

@@ -1,14 +1,15 @@
 /** A double barrier: a number of processes begin together and end together. etcd's key scheme. */
 import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
+import { checkOptions } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
-import type { KeyValue } from '../types.js';
 import { isThere, remove } from './locks/lock-queue.js';
 import { getWithRetry } from './reads.js';
 import type { Session } from './session.js';
 import { putUniqueOf, type UniqueKey } from './unique-key.js';
 import { awaitDeletion, awaitPut } from './wait-for-event.js';
-import { withTimeout, retryUntilDone, unlessAborted, type WaitOptions } from './wait.js';
+import { withTimeout, retryUntilDone, unlessAborted, WAIT_OPTIONS, type WaitOptions } from './wait.js';
 
+/** One participant. Several may share a session, each with its own `DoubleBarrier`. */
 export interface DoubleBarrier {
   /** Resolves when all have entered. Rejects with `too many clients` if more than `count` enter. */
   enter(options?: WaitOptions): Promise<void>;
@@ -21,11 +22,15 @@ export function createDoubleBarrier(session: Session, key: string, count: number
   const waiters = `${key}/waiters`;
   const ready = `${key}/ready`;
   let own: UniqueKey | undefined;
-  const entered = async (signal: AbortSignal): Promise<readonly KeyValue[]> =>
-    (await getWithRetry(client, waiters, { prefix: true, sortTarget: 'create', sortOrder: 'ascend' }, signal)).kvs;
+  const entered = async (signal: AbortSignal) => {
+    const inOrder = { prefix: true, sortTarget: 'create', sortOrder: 'ascend' } as const;
+    const { kvs, header } = await getWithRetry(client, `${waiters}/`, inOrder, signal);
+    // A key without a lease is no participant's, and would never leave.
+    return { there: kvs.filter(({ lease }) => lease !== 0n), revision: header.revision };
+  };
 
   const enter = async (signal: AbortSignal): Promise<void> => {
-    if ((await entered(signal)).length >= count) throw tooMany();
+    if ((await entered(signal)).there.length >= count) throw tooMany();
     // The caller's signal does not abort the put: a key left behind unnoticed would be counted.
     const putting = putUniqueOf(session, waiters, '', session.signal);
     try {
@@ -41,7 +46,7 @@ export function createDoubleBarrier(session: Session, key: string, count: number
     }
   };
   const begin = async (mine: UniqueKey, signal: AbortSignal): Promise<void> => {
-    const last = (await entered(signal))[count - 1];
+    const last = (await entered(signal)).there[count - 1];
     if (last !== undefined && mine.revision > last.createRevision) throw tooMany();
     if (last?.createRevision === mine.revision) {
       await retryUntilDone(clockOf(client), signal, () => client.kv.put(ready, '', { signal }));
@@ -51,7 +56,7 @@ export function createDoubleBarrier(session: Session, key: string, count: number
   };
   const leave = async (signal: AbortSignal): Promise<void> => {
     for (;;) {
-      const there = await entered(signal);
+      const { there, revision } = await entered(signal);
       const [lowest] = there;
       const highest = there.at(-1);
       if (lowest === undefined || highest === undefined) return;
@@ -64,7 +69,7 @@ export function createDoubleBarrier(session: Session, key: string, count: number
       // The lowest key waits for the highest, and all others for the lowest. A dead process's key expires.
       const other = isLowest ? highest : lowest;
       if (!isLowest) await withdraw(session, own, signal);
-      await awaitDeletion(client, other.key, other.modRevision + 1, signal);
+      await awaitDeletion(client, other.key, revision + 1, signal);
     }
   };
   return {
@@ -75,10 +80,11 @@ export function createDoubleBarrier(session: Session, key: string, count: number
 }
 
 /** Also aborts the wait when the session ends. */
-const bounded = (session: Session, { signal, timeoutMs }: WaitOptions): WaitOptions => ({
-  timeoutMs,
-  signal: signal === undefined ? session.signal : AbortSignal.any([session.signal, signal]),
-});
+function bounded(session: Session, options: WaitOptions): WaitOptions {
+  checkOptions('a double barrier', options, WAIT_OPTIONS);
+  const { signal, timeoutMs } = options;
+  return { timeoutMs, signal: signal === undefined ? session.signal : AbortSignal.any([session.signal, signal]) };
+}
 
 async function awaitReady(session: Session, ready: string, own: UniqueKey, signal: AbortSignal): Promise<void> {
   for (let since = own.revision + 1; ;) {

@@ -1,16 +1,18 @@
 /** Queues in etcd's key schemes: each item is taken once, by one of many consumers. */
-import { badRequest, QuorateError } from '../../machines/common/api/errors.js';
+import { badRequest } from '../../machines/common/api/errors.js';
+import { checkOptions } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, CallOptions, Client, GetOptions, KeyValue } from '../types.js';
-import { getWithRetry, textOf } from './reads.js';
+import { firstMatch, getWithRetry, kvsOf, textOf } from './reads.js';
 import { putUnique } from './unique-key.js';
 import { awaitPut } from './wait-for-event.js';
-import { withTimeout, type WaitOptions } from './wait.js';
+import { WAIT_OPTIONS, withTimeout, type WaitOptions } from './wait.js';
 
 interface Dequeuing {
   /**
-   * Removes and returns the first item, and waits if there is none. After an error with `maybe_applied`, an item may
+   * Removes and returns the first item, and waits if there is none. Every key below `prefix/` is an item.
+   * After an error with `maybe_applied`, an item may
    * have been removed: work that must not be lost needs a key of its own beside the queue.
    */
   dequeue(options?: WaitOptions): Promise<Uint8Array>;
@@ -28,6 +30,8 @@ export interface PriorityQueue extends Dequeuing {
 }
 
 const PRIORITY_MAX = 65_535;
+/** No queue counts this far, so a key with a higher number is another program's. */
+const NUMBER_MAX = 1e15;
 
 export const createQueue = (client: Client, prefix: string): Queue => ({
   enqueue: async (value, options) => void (await putUnique(client, prefix, value, options)),
@@ -44,7 +48,8 @@ export const createPriorityQueue = (client: Client, prefix: string): PriorityQue
   dequeue: (options = {}) => dequeue(client, prefix, { sortTarget: 'key', sortOrder: 'ascend' }, options),
 });
 
-function dequeue(client: Client, prefix: string, order: GetOptions, options: WaitOptions): Promise<Uint8Array> {
+async function dequeue(client: Client, prefix: string, order: GetOptions, options: WaitOptions): Promise<Uint8Array> {
+  checkOptions('dequeue', options, WAIT_OPTIONS);
   const keys = `${prefix}/`;
   return withTimeout(clockOf(client), `nothing came into the queue ${prefix}`, options, async (signal) => {
     for (;;) {
@@ -65,25 +70,24 @@ async function take(client: Client, { key, modRevision }: KeyValue): Promise<boo
 
 /**
  * Puts `value` under the next number after the last key of the prefix. Each put also writes the base key, or a
- * number could be reused after its item was dequeued.
+ * number could be reused after its item was dequeued. Keys without a number are passed over.
  */
 async function putNext(client: Client, prefix: string, value: Bytes, options?: CallOptions): Promise<void> {
   const base = `__${prefix}`;
-  for (;;) {
-    const last: GetOptions = { prefix: true, sortTarget: 'key', sortOrder: 'descend', limit: 1 };
-    const { kvs, header } = await client.kv.get(prefix, { ...last, ...options });
-    const number = kvs[0] === undefined ? 0 : numberOf(kvs[0]) + 1;
-    const { succeeded } = await client.kv
+  const last: GetOptions = { prefix: true, sortTarget: 'key', sortOrder: 'descend', keysOnly: true };
+  const read = (range: GetOptions) => client.kv.get(`${prefix}/`, { ...range, ...options });
+  const numberOf = ({ key }: KeyValue): number => Number(/^\d{16}$/.exec(textOf(key).slice(prefix.length + 1))?.[0]);
+  for (let lowest = 0; ; ) {
+    const { kv, revision } = await firstMatch(read, last, (each) => numberOf(each) < NUMBER_MAX);
+    const number = Math.max(lowest, kv === undefined ? 0 : numberOf(kv) + 1);
+    const key = `${prefix}/${String(number).padStart(16, '0')}`;
+    const { succeeded, responses } = await client.kv
       .txn()
-      .if(compare.modRevision(base).less(header.revision + 1))
-      .then(op.put(base, ''), op.put(`${prefix}/${String(number).padStart(16, '0')}`, value))
+      .if(compare.modRevision(base).less(revision + 1), compare.createRevision(key).equals(0))
+      .then(op.put(base, ''), op.put(key, value))
+      .else(op.get(key, { keysOnly: true }))
       .commit(options);
     if (succeeded) return;
+    if (kvsOf(responses[0]).length > 0) lowest = number + 1;
   }
-}
-
-function numberOf({ key }: KeyValue): number {
-  const number = Number(/\/(\d+)$/.exec(textOf(key))?.[1]);
-  if (Number.isSafeInteger(number)) return number;
-  throw new QuorateError('FailedPrecondition', `quorate: ${textOf(key)} is no key of a priority queue`);
 }

@@ -13,6 +13,17 @@ export const getWithRetry = (
   signal: AbortSignal,
 ): Promise<GetResponse> => retryUntilDone(clockOf(client), signal, () => client.kv.get(key, { ...options, signal }));
 
+/** The first key of a sorted range that matches. The whole range is read only if its first key does not. */
+export async function firstMatch(
+  read: (range: GetOptions) => Promise<GetResponse>,
+  range: GetOptions,
+  matches: (kv: KeyValue) => boolean = () => true,
+): Promise<{ readonly kv: KeyValue | undefined; readonly revision: number }> {
+  const first = await read({ ...range, limit: 1 });
+  const { kvs, header } = first.kvs.every(matches) ? first : await read({ ...range, limit: 0 });
+  return { kv: kvs.find(matches), revision: header.revision };
+}
+
 /** The pairs that a get inside a transaction returned. */
 export function kvsOf(response: OpResponse | undefined): readonly KeyValue[] {
   if (response?.type !== 'get') throw badRequest(`client: ${String(response?.type)} was answered where get was asked`);

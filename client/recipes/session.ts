@@ -2,10 +2,14 @@
 import { createActor, fromCallback, fromPromise, type InspectionEvent, waitFor } from 'xstate';
 import { type SessionEvent, type SessionLease, sessionMachine } from '../../machines/client/session.machine.js';
 import { errorOf, errors, QuorateError } from '../../machines/common/api/errors.js';
+import { checkOptions, type OptionNames } from '../arguments/options.js';
+import { clockOf } from '../clock.js';
 import { onAbort } from '../connection/abort-signals.js';
 import { type Closing, disposable } from '../disposable.js';
+import type { TimedKeepAlive } from '../lease-keepalive.js';
 import type { KeepAlive } from '../lease-types.js';
 import type { Client } from '../types.js';
+import { withTurns } from './locks/turns.js';
 import { canceledError } from './wait.js';
 
 const DEFAULT_TTL_MS = 60_000;
@@ -16,12 +20,17 @@ export type Inspect = (event: InspectionEvent) => void;
 export interface SessionOptions {
   /** How long the lease outlives its last renewal; default 60,000. */
   readonly ttlMs?: number | undefined;
-  /** A lease that exists already, in place of a new one. */
+  /**
+   * A lease that exists already, in place of a new one, as after a restart. Two sessions of one lease are one owner: each
+   * gets the locks that the other holds.
+   */
   readonly lease?: bigint | undefined;
   /** Closes the session when it aborts. */
   readonly signal?: AbortSignal | undefined;
   readonly inspect?: Inspect | undefined;
 }
+
+const OPTIONS: OptionNames<SessionOptions> = { ttlMs: true, lease: true, signal: true, inspect: true };
 
 /** `await using` closes it. If the cluster cannot be reached then, the lease is left to expire. */
 export interface Session extends Closing {
@@ -49,7 +58,27 @@ export const actorOptions = (id: string, inspect: Inspect | undefined) =>
   inspect === undefined ? { id } : { id, inspect };
 
 /** Grants a lease and keeps it alive. Rejects when it cannot be granted. */
-export function openSession(client: Client, options: SessionOptions = {}): Promise<Session> {
+export async function openSession(client: Client, options: SessionOptions = {}): Promise<Session> {
+  checkOptions('openSession', options, OPTIONS);
+  return startSession(client, options, () => undefined);
+}
+
+export interface TimedSession {
+  readonly session: Session;
+  /** The least time for which the cluster keeps the lease without a further renewal. */
+  readonly remaining_ms: () => number;
+}
+
+/** Like `openSession`, on a new lease. Until a renewal is answered, the TTL counts from when the grant was sent. */
+export async function openTimedSession(client: Client, options: Omit<SessionOptions, 'lease'>): Promise<TimedSession> {
+  const clock = clockOf(client);
+  const sent_ms = clock.now_ms();
+  let renewed: Partial<TimedKeepAlive> | undefined;
+  const session = await startSession(client, options, (renewals) => renewals.onRenewed(() => (renewed = renewals)));
+  return { session, remaining_ms: () => renewed?.remaining_ms ?? sent_ms + session.ttlMs - clock.now_ms() };
+}
+
+function startSession(client: Client, options: SessionOptions, onKept: (renewals: KeepAlive) => void): Promise<Session> {
   const { signal } = options;
   if (signal?.aborted === true) return Promise.reject(canceledError(signal.reason));
   const over = new AbortController();
@@ -60,6 +89,7 @@ export function openSession(client: Client, options: SessionOptions = {}): Promi
         open: fromPromise(() => open(client, options)),
         keepAlive: fromCallback<SessionEvent, SessionLease>(({ input, sendBack }) => {
           renewals = client.lease.keepAlive(input.id, { ttlMs: input.ttl_ms });
+          onKept(renewals);
           void renewals.lost.then((error) => sendBack({ type: 'lost', error }));
           return () => renewals?.stop();
         }),
@@ -135,5 +165,5 @@ function sessionOver(
     orphan: () => send({ type: 'orphan' }),
     close,
   };
-  return disposable(session, () => close().catch(() => undefined));
+  return disposable(withTurns(session), () => close().catch(() => undefined));
 }

@@ -4,11 +4,12 @@
  */
 import { toHex } from '../../machines/common/base/bytes.js';
 import { errors } from '../../machines/common/api/errors.js';
+import { checkOptions, type OptionNames } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, Client, Comparison, GetResponse, KeyValue, Op, PutOptions, TxnResponse } from '../types.js';
 import { bytesOf, kvsOf } from './reads.js';
-import { withTimeout, type WaitOptions } from './wait.js';
+import { WAIT_OPTIONS, withTimeout, type WaitOptions } from './wait.js';
 
 /**
  * The guarantees of a commit, strongest first:
@@ -27,6 +28,8 @@ export interface StmOptions extends WaitOptions {
   readonly prefetch?: readonly Bytes[] | undefined;
 }
 
+const OPTIONS: OptionNames<StmOptions> = { ...WAIT_OPTIONS, isolation: true, prefetch: true };
+
 export interface Stm {
   /** The value, as the transaction sees it, its own writes included; undefined where there is none. */
   get(key: Bytes): Promise<Uint8Array | undefined>;
@@ -43,11 +46,12 @@ export interface Transacted<T> {
 }
 
 /** Runs `apply` until it commits. It may run many times, so it must have no other side effects. */
-export function transact<T>(
+export async function transact<T>(
   client: Client,
   apply: (stm: Stm) => T | Promise<T>,
   options: StmOptions = {},
 ): Promise<Transacted<T>> {
+  checkOptions('transact', options, OPTIONS);
   const isolation = options.isolation ?? 'serializableSnapshot';
   return withTimeout(clockOf(client), 'the transaction did not commit', options, async (signal) => {
     let known = await readAll(client, options.prefetch ?? [], signal);

@@ -4,16 +4,16 @@ import type { WatchOptions } from '../watch-types.js';
 import { canceledError } from './wait.js';
 
 /**
- * Resolves when the key is deleted at `startRevision` or later, or when the watch ends without an event, as after a
- * compaction. The caller must read again, which fails if the client was closed.
+ * True when the key is deleted at `startRevision` or later. False when the watch ends without an event, as after a
+ * compaction: the caller must then read again, which fails if the client was closed.
  */
-export async function awaitDeletion(
+export function awaitDeletion(
   client: Client,
   key: Bytes,
   startRevision: number,
   signal: AbortSignal,
-): Promise<void> {
-  await firstEvent(client, key, { startRevision, filters: ['noput'], signal });
+): Promise<boolean> {
+  return firstEvent(client, key, { startRevision, filters: ['noput'], signal });
 }
 
 /** The same for a put, to the key or to any that begins with it. */
@@ -31,16 +31,17 @@ async function firstEvent(
   client: Client,
   key: Bytes,
   options: WatchOptions & { readonly signal: AbortSignal },
-): Promise<void> {
+): Promise<boolean> {
   const watcher = client.watch(key, options);
   try {
-    for await (const { events } of watcher) if (events.length > 0) return;
+    for await (const { events } of watcher) if (events.length > 0) return true;
   } catch (error) {
     if (!isCompacted(error)) throw error;
   } finally {
     void watcher.cancel();
   }
   if (options.signal.aborted) throw canceledError(options.signal.reason);
+  return false;
 }
 
 /** The watcher's revision was compacted, so the state must be read again. */

@@ -1,6 +1,7 @@
 /** Timeouts, aborts and retries for recipes, on the client's clock. */
 import type { Clock } from '../../machines/common/base/clock.js';
 import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
+import type { OptionNames } from '../arguments/options.js';
 import { setAwaitedTimeout } from '../clock.js';
 import { onAbort } from '../connection/abort-signals.js';
 
@@ -10,6 +11,8 @@ export interface WaitOptions {
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
 }
+
+export const WAIT_OPTIONS: OptionNames<WaitOptions> = { timeoutMs: true, signal: true };
 
 const PAUSE_MS = 100;
 
@@ -36,8 +39,8 @@ export function onTimeoutOrAbort(
   };
 }
 
-/** Resolves after `delay_ms`; rejects when the signal aborts. */
-export function pause(clock: Clock, delay_ms: number, signal?: AbortSignal): Promise<void> {
+/** Resolves after `delay_ms`; rejects when the signal aborts. One in the background does not move a test cluster's time. */
+export function pause(clock: Clock, delay_ms: number, signal?: AbortSignal, kind?: 'background'): Promise<void> {
   return new Promise((resolve, reject) => {
     if (signal?.aborted === true) return reject(canceledError(signal.reason));
     const unhook = signal === undefined ? undefined : onAbort(signal, () => stop());
@@ -45,7 +48,7 @@ export function pause(clock: Clock, delay_ms: number, signal?: AbortSignal): Pro
       unhook?.();
       resolve();
     };
-    const timer = setAwaitedTimeout(clock, end, delay_ms);
+    const timer = kind === 'background' ? clock.setTimeout(end, delay_ms) : setAwaitedTimeout(clock, end, delay_ms);
     const stop = (): void => {
       clock.clearTimeout(timer);
       reject(canceledError(signal?.reason));

@@ -72,6 +72,11 @@ export function modelCluster(): ModelCluster {
         throw new Error(`the model decides no ${decision.type}`);
     }
   };
+  const withLeases = (result: Result): Result => {
+    if (result.op !== 'kv.range') return result;
+    const kvs = result.body.kvs.map((kv) => ({ ...kv, lease: leaseOfKey.get(toHex(kv.key)) ?? 0n }));
+    return { op: result.op, body: { ...result.body, kvs } };
+  };
   const headerAt = (revision: number) => ({
     cluster_id: 1n as ClusterId,
     member_id: memberId(1n),
@@ -88,7 +93,7 @@ export function modelCluster(): ModelCluster {
       await Promise.resolve();
       await cluster.before?.(request);
       if (options?.signal?.aborted === true) throw errorOf('Canceled');
-      const result = execute(request, run);
+      const result = withLeases(execute(request, run));
       cluster.after?.(request);
       return read({ ok: true, header: headerAt(revisionOf(result)), result });
     },

@@ -165,17 +165,17 @@ test('one call at a time, and a session that is closed locks nothing', async () 
   assert.equal((await errorOfCall(mutexes[1]?.lock() ?? assert.fail())).message, 'mutex: session is expired');
 });
 
-/* ---- several mutexes of one session ----------------------------------------------------------------------------- */
+/* ---- several sessions of one lease ------------------------------------------------------------------------------ */
 
-async function ofOneSession() {
+async function ofOneLease() {
   const { cluster, sessions, mutexes } = await contenders(2);
-  const session = sessions[0] ?? assert.fail();
+  const session = await openSession(cluster.client, { lease: sessions[0]?.lease });
   const [rival, held] = [mutexes[1] ?? assert.fail(), mutexes[0] ?? assert.fail()];
   return { cluster, session, rival, held, other: createMutex(session, '/lock') };
 }
 
-test('[safety] a lock that is held stays when its session asks for it again and gives up', async () => {
-  const { cluster, held, other } = await ofOneSession();
+test('[safety] a lock that is held stays when its lease asks for it again and gives up', async () => {
+  const { cluster, held, other } = await ofOneLease();
   const token = await held.lock();
   const giveUp = async (mutex: Lock, during?: 'claim'): Promise<void> => {
     const controller = new AbortController();
@@ -191,14 +191,14 @@ test('[safety] a lock that is held stays when its session asks for it again and 
     await giveUp(mutex, 'claim');
   }
   assert.ok(held.held && !other.held);
-  assert.equal(await other.tryLock(), token, 'the same session again is the same acquisition');
+  assert.equal(await other.tryLock(), token, 'the same lease again is the same acquisition');
   assert.equal(cluster.keys().length, 1);
   const { succeeded } = await cluster.client.kv.txn().if(held.isOwner()).then(op.put('x', '1')).commit();
   assert.ok(succeeded);
 });
 
 test('[safety] a mutex that put the key and gives up leaves it to another that has won by it meanwhile', async () => {
-  const { cluster, held: first, other } = await ofOneSession();
+  const { cluster, held: first, other } = await ofOneLease();
   const controller = new AbortController();
   cluster.after = () => {
     cluster.after = undefined;
@@ -216,7 +216,7 @@ test('[safety] a mutex that put the key and gives up leaves it to another that h
 });
 
 test('a mutex that waits by the key of another mutex keeps waiting when that gives up, and gets the lock', async () => {
-  const { cluster, rival, held: first, other } = await ofOneSession();
+  const { cluster, rival, held: first, other } = await ofOneLease();
   await rival.lock();
   const waiting = follow(first.lock({ timeoutMs: 500 }));
   await turn();
@@ -233,8 +233,8 @@ test('a mutex that waits by the key of another mutex keeps waiting when that giv
   assert.deepEqual(cluster.keys(), []);
 });
 
-test('a waiting mutex keeps its place when another of its session tries and leaves', async () => {
-  const { cluster, rival, held: first, other } = await ofOneSession();
+test('a waiting mutex keeps its place when another of its lease tries and leaves', async () => {
+  const { cluster, rival, held: first, other } = await ofOneLease();
   await rival.lock();
   const waiting = follow(first.lock());
   await turn();

@@ -128,11 +128,31 @@ test('04-election: one after the other, and after the loss of all nodes exactly 
   await Promise.all(all.map(({ ended }) => ended));
 });
 
+test('10-schedule: no tick runs twice when the holder is killed or paused', async () => {
+  const programs = ['a', 'b', 'c'].map((name) => startProgram(cluster, '10-schedule', name, '200'));
+  const nextOf = (among: readonly Program[]) =>
+    Promise.any(among.map((program) => program.prints(/ runs tick /).then(() => program)));
+  await keysUnder(client, 'examples/schedule/lock/', 3);
+  const first = await nextOf(programs);
+  first.child.kill('SIGKILL');
+  const others = programs.filter((program) => program !== first);
+  const second = await nextOf(others);
+  second.child.kill('SIGSTOP');
+  const third = await nextOf(others.filter((program) => program !== second));
+  second.child.kill('SIGCONT');
+  await keysUnder(client, 'examples/schedule/lock/', 2);
+  await third.prints(/ runs tick /, third.lines.length);
+  for (const { child } of others) child.kill('SIGTERM');
+  assert.deepEqual(await Promise.all(others.map(({ ended }) => ended)), [0, 0]);
+  const ticks = programs.flatMap(({ lines }) => lines.flatMap((line) => /tick (\d+)$/.exec(line)?.[1] ?? []));
+  assert.deepEqual(ticks, [...new Set(ticks)]);
+});
+
 test('every example is run here', () => {
   const folder = fileURLToPath(new URL('../../../examples/', import.meta.url));
   const programs = readdirSync(folder).filter((file) => /^\d\d-.*\.ts$/.test(file));
-  assert.equal(programs.length, 9);
-  const others = ['04-election', '05-discovery', '06-configuration', '08-tasks', '09-progress'];
+  assert.equal(programs.length, 10);
+  const others = ['04-election', '05-discovery', '06-configuration', '08-tasks', '09-progress', '10-schedule'];
   const known = [...Object.keys(printed), ...others];
   assert.deepEqual(programs.map((file) => file.replace(/\.ts$/, '')).sort(), known.sort());
 });

@@ -1,19 +1,24 @@
 /** Runs the contender's chart with the steps of lock-queue.ts, for mutexes and elections. */
 import { createActor, fromPromise, waitFor } from 'xstate';
-import type { Claim, ContenderEvent, OwnKey, QueuePosition } from '../../../machines/client/contender-types.js';
+import type { Claim, OwnKey, QueuePosition } from '../../../machines/client/contender-types.js';
 import { contenderMachine } from '../../../machines/client/contender.machine.js';
 import { errorOf, QuorateError } from '../../../machines/common/api/errors.js';
+import { checkOptions } from '../../arguments/options.js';
 import { clockOf } from '../../clock.js';
 import { onAbort } from '../../connection/abort-signals.js';
-import { awaitTurn, confirmTurn, remove, type ClaimValue, takeBack } from './lock-queue.js';
+import { awaitTurn, confirmTurn, type Counts, remove, type ClaimValue, takeBack } from './lock-queue.js';
+import { turnsAt, type TurnTaker } from './turns.js';
 import { actorOptions, type Inspect, type Session } from '../session.js';
-import { retryUntilDone, type WaitOptions, onTimeoutOrAbort } from '../wait.js';
+import { canceledError, retryUntilDone, WAIT_OPTIONS, type WaitOptions, onTimeoutOrAbort } from '../wait.js';
 
 export interface ContenderParts {
   readonly session: Session;
   /** The name that the inspector shows. */
   readonly id: string;
   readonly inspect: Inspect | undefined;
+  /** The key that the session's contenders for this name take turns at. None if each puts a key of its own. */
+  readonly sharedKey?: string;
+  readonly counts?: Counts;
   /** Puts or finds the contender's key, retrying until the outcome is certain or the signal aborts. */
   readonly claim: (signal: AbortSignal) => Promise<Claim>;
   /** The value of the contender's key. */
@@ -34,6 +39,8 @@ export interface Contender {
   contend(patient: boolean, options: WaitOptions): Promise<QueuePosition>;
   /** Deletes its key; resolves to false if there was none. */
   leave(): Promise<boolean>;
+  /** Gives up a call under way, and deletes its key. Retries while the session lasts. */
+  release(): Promise<void>;
   /** Resumes a position that an earlier run of the process won. */
   resume(position: QueuePosition): void;
   /** Reports that its key no longer exists. */
@@ -60,7 +67,7 @@ function startChart(parts: ContenderParts, pending: PendingCalls) {
   const provided = contenderMachine.provide({
     actors: {
       claim: fromPromise(() => parts.claim(session.signal)),
-      awaitTurn: fromPromise(({ input, signal }) => awaitTurn(client, parts.rivals(), waiterOf(input), signal)),
+      awaitTurn: fromPromise(({ input, signal }) => awaitTurn(client, parts.rivals(), waiterOf(input), signal, parts.counts)),
       confirm: fromPromise(({ input, signal }) => confirmTurn(session, waiterOf(input), parts.value(), signal)),
       remove: fromPromise(({ input }) => remove(client, input)),
       withdraw: fromPromise(async ({ input }) => {
@@ -75,7 +82,7 @@ function startChart(parts: ContenderParts, pending: PendingCalls) {
       },
       reportRefused: (_, error) => refuse(error),
       reportOccupied: () => refuse(errorOf('LockHeld')),
-      reportExpired: () => refuse(becauseOf(parts.expired(), session.signal.reason)),
+      reportExpired: () => refuse(expiredError(parts)),
       reportLeft: () => pending.leaving?.resolve(true),
       reportNothingHeld: () => pending.leaving?.resolve(false),
       reportStays: (_, error) => pending.leaving?.reject(error),
@@ -84,61 +91,130 @@ function startChart(parts: ContenderParts, pending: PendingCalls) {
   return createActor(provided, actorOptions(parts.id, parts.inspect)).start();
 }
 
+type Chart = ReturnType<typeof startChart>;
+
+/**
+ * Ties a contender to its session while it has a key or a call under way. An idle one is not referenced by the session,
+ * so a program may make a mutex for each request.
+ */
+function membershipOf(parts: ContenderParts, actor: Chart, pending: PendingCalls) {
+  const { session, sharedKey } = parts;
+  const turns = sharedKey === undefined ? undefined : turnsAt(session, sharedKey);
+  let begin: (() => void) | undefined;
+  let unhook: (() => void) | undefined;
+  const taker: TurnTaker = {
+    isWanted: () => pending.contending !== undefined || isHolding(actor) || actor.getSnapshot().matches('leaving'),
+    begin: () => begin?.(),
+    handOver: ({ revision }) => {
+      if (actor.getSnapshot().context.position?.revision === revision) actor.send({ type: 'deposed' });
+    },
+  };
+  const ended = (): void => {
+    actor.send({ type: 'sessionEnded' });
+    pending.contending?.reject(expiredError(parts));
+  };
+  const followSession = (): void => {
+    if (session.signal.aborted) ended();
+    else unhook ??= onAbort(session.signal, ended);
+  };
+  const leaveIfIdle = (): void => {
+    const snapshot = actor.getSnapshot();
+    if (!snapshot.matches('out') && !snapshot.matches('lost')) return;
+    if (pending.contending !== undefined) return;
+    unhook?.();
+    unhook = undefined;
+    turns?.leave(taker);
+  };
+  actor.subscribe(leaveIfIdle);
+  return {
+    leaveIfIdle,
+    /** Undefined if it need not wait for another contender of its session. */
+    awaitOwnTurn(patient: boolean): Promise<void> | undefined {
+      followSession();
+      if (turns === undefined || session.signal.aborted || turns.join(taker)) return undefined;
+      if (!patient && turns.isContested(taker)) pending.contending?.reject(errorOf('LockHeld'));
+      return new Promise((resolve) => (begin = resolve));
+    },
+    resume(position: QueuePosition): void {
+      actor.send({ type: 'resume', position });
+      turns?.takeOver(taker, position);
+      followSession();
+    },
+  };
+}
+
+function isHolding(actor: Chart): boolean {
+  const snapshot = actor.getSnapshot();
+  return snapshot.matches('held') || (snapshot.matches('claiming') && snapshot.context.holding);
+}
+
 export function createContender(parts: ContenderParts): Contender {
   const { session } = parts;
+  const clock = clockOf(session.client);
   const pending: PendingCalls = { contending: undefined, leaving: undefined };
   const actor = startChart(parts, pending);
-  const send = (event: ContenderEvent): void => actor.send(event);
-  if (session.signal.aborted) send({ type: 'sessionEnded' });
-  else onAbort(session.signal, () => send({ type: 'sessionEnded' }));
-
-  const settled = (signal: AbortSignal | undefined) =>
+  const membership = membershipOf(parts, actor, pending);
+  const settled = (signal?: AbortSignal) =>
     waitFor(actor, (snapshot) => snapshot.hasTag('settled'), signal === undefined ? {} : { signal });
-
+  let giveUp: ((error: Error) => void) | undefined;
+  const leave = async (): Promise<boolean> => {
+    await settled();
+    if (pending.leaving !== undefined) return false;
+    const promise = new Promise<boolean>((resolve, reject) => (pending.leaving = { resolve, reject }));
+    actor.send({ type: 'leave' });
+    return promise.finally(() => (pending.leaving = undefined));
+  };
   return {
     get position() {
       return actor.getSnapshot().context.position ?? undefined;
     },
     get held() {
-      const snapshot = actor.getSnapshot();
-      const isHolding = snapshot.matches('held') || (snapshot.matches('claiming') && snapshot.context.holding);
-      return isHolding && session.alive;
+      return isHolding(actor) && session.alive;
     },
     contend: async (patient, options) => {
+      checkOptions('a wait for a lock or an election', options, WAIT_OPTIONS);
       if (pending.contending !== undefined) throw busy(parts.id);
       const promise = new Promise<QueuePosition>((resolve, reject) => (pending.contending = { resolve, reject }));
       let isOver = false;
-      const giveUp = (error: Error): void => {
+      giveUp = (error) => {
         isOver = true;
         pending.contending?.reject(error);
-        send({ type: 'giveUp', error });
+        actor.send({ type: 'giveUp', error });
       };
-      const unhook = onTimeoutOrAbort(clockOf(session.client), parts.timeoutText, options, giveUp);
+      const unhook = onTimeoutOrAbort(clock, parts.timeoutText, options, giveUp);
       try {
         // An earlier attempt's key is withdrawn first, so that its late deletion cannot hit a new key.
-        await Promise.race([promise, settled(options.signal)]);
-        if (!isOver) send({ type: 'contend', patient });
+        const ready = membership.awaitOwnTurn(patient)?.then(() => settled()) ?? settled(options.signal);
+        await Promise.race([promise, ready]);
+        if (!isOver) actor.send({ type: 'contend', patient });
         return await promise;
       } finally {
-        pending.contending = undefined;
+        pending.contending = giveUp = undefined;
         unhook();
+        membership.leaveIfIdle();
       }
     },
-    leave: async () => {
-      if (pending.leaving !== undefined || pending.contending !== undefined) throw busy(parts.id);
-      await settled(undefined);
-      const promise = new Promise<boolean>((resolve, reject) => (pending.leaving = { resolve, reject }));
-      send({ type: 'leave' });
-      return promise.finally(() => (pending.leaving = undefined));
+    leave: () => {
+      const isBusy = pending.leaving !== undefined || pending.contending !== undefined;
+      return isBusy ? Promise.reject(busy(parts.id)) : leave();
     },
-    resume: (position) => send({ type: 'resume', position }),
-    depose: () => send({ type: 'deposed' }),
+    release: async () => {
+      giveUp?.(canceledError(undefined));
+      await retryUntilDone(clock, session.signal, leave).catch((error: unknown) => {
+        if (!session.signal.aborted) throw error;
+      });
+    },
+    resume: (position) => membership.resume(position),
+    depose: () => actor.send({ type: 'deposed' }),
   };
 }
 
 /** The text is etcd's; how the session ended is its cause. */
-const becauseOf = ({ code, message }: QuorateError, cause: unknown): QuorateError =>
-  new QuorateError(code, message, false, cause === undefined ? undefined : { cause });
+function expiredError({ expired, session }: ContenderParts): QuorateError {
+  const { code, message } = expired();
+  const cause: unknown = session.signal.reason;
+  return new QuorateError(code, message, false, cause === undefined ? undefined : { cause });
+}
 
 const busy = (id: string): QuorateError =>
   new QuorateError('FailedPrecondition', `quorate: ${id}: another call is under way; await it first`);

@@ -1,16 +1,19 @@
 /** An election in etcd's key scheme: candidates queue under a prefix, and the first leads and publishes a value. */
 import { errorOf, QuorateError } from '../../../machines/common/api/errors.js';
+import { checkOptions } from '../../arguments/options.js';
+import { type Closing, disposable } from '../../disposable.js';
 import { op } from '../../txn.js';
-import type { Bytes, CallOptions, Client, Comparison, KeyValue, ResponseHeader } from '../../types.js';
+import type { Bytes, CallOptions, Client, Comparison, GetOptions, KeyValue, ResponseHeader } from '../../types.js';
 import { type Contender, createContender } from './contender.js';
 import { claim, firstCreated, isStill, keyUnder } from './lock-queue.js';
-import type { RecipeOptions } from './mutex.js';
-import { getWithRetry } from '../reads.js';
+import { RECIPE_OPTIONS, type RecipeOptions } from './mutex.js';
+import { firstMatch, getWithRetry, textOf } from '../reads.js';
 import type { Session } from '../session.js';
 import { awaitPut, isCompacted } from '../wait-for-event.js';
 import type { WaitOptions } from '../wait.js';
 
-export interface Election {
+/** `await using` resigns, or ends a campaign. */
+export interface Election extends Closing {
   /** This candidate's key while campaigning, leading or deposed; undefined otherwise. */
   readonly key: string | undefined;
   /** The create revision of `key`: greater for each later leader. */
@@ -31,6 +34,16 @@ export interface Election {
   isLeader(): Comparison;
 }
 
+/**
+ * A key without a lease would block the election for ever. [safety] One that is named after a lease still counts: an
+ * editor may have rewritten a leader's key without its lease.
+ */
+const isCandidate = ({ key, lease }: KeyValue): boolean => lease !== 0n || /\/-?[0-9a-f]{1,16}$/.test(textOf(key));
+
+/**
+ * An election on the keys below `prefix/`. Elections of one session take turns in the order of their campaigns. Keys
+ * there that have no lease and are not named after one are ignored; etcd's clients and the server's API wait for them.
+ */
 export function createElection(session: Session, prefix: string, options: RecipeOptions = {}): Election {
   return electionOf(session, prefix, options).election;
 }
@@ -48,13 +61,17 @@ export function resumeElection(
 }
 
 function electionOf(session: Session, prefix: string, options: RecipeOptions) {
+  checkOptions('an election', options, RECIPE_OPTIONS);
   const key = keyUnder(prefix, session);
+  const candidate = { client: session.client, lease: session.lease, counts: isCandidate };
   let value: Bytes = '';
   const contender = createContender({
     session,
     id: `election ${prefix}`,
     inspect: options.inspect,
-    claim: async (signal) => (await claim(session, `${prefix}/`, key, value, signal)).position,
+    sharedKey: key,
+    counts: isCandidate,
+    claim: async (signal) => (await claim(candidate, `${prefix}/`, key, value, signal)).position,
     value: () => value,
     rivals: () => `${prefix}/`,
     timeoutText: `the election ${prefix} was not won`,
@@ -69,7 +86,7 @@ function electionOf(session: Session, prefix: string, options: RecipeOptions) {
 
 function electionBy(session: Session, prefix: string, contender: Contender, campaign: Election['campaign']): Election {
   const { client } = session;
-  return {
+  const election: Omit<Election, keyof Closing> = {
     get key() {
       return contender.position?.key;
     },
@@ -97,23 +114,25 @@ function electionBy(session: Session, prefix: string, contender: Contender, camp
       return isStill(contender.position);
     },
   };
+  return disposable(election, () => contender.release());
 }
 
 /** The current leader's key and value. Rejects with `election: no leader`. */
 export async function leaderOf(client: Client, prefix: string, options: CallOptions = {}): Promise<KeyValue> {
-  const { kvs } = await client.kv.get(`${prefix}/`, { ...firstCreated, ...options });
-  if (kvs[0] === undefined) throw errorOf('ElectionNoLeader');
-  return kvs[0];
+  const read = (range: GetOptions) => client.kv.get(`${prefix}/`, { ...range, ...options });
+  const { kv } = await firstMatch(read, firstCreated, isCandidate);
+  if (kv === undefined) throw errorOf('ElectionNoLeader');
+  return kv;
 }
 
 /** Yields the leader's key whenever its value or the leader changes, until the signal aborts. */
 export async function* observeLeader(client: Client, prefix: string, signal?: AbortSignal): AsyncGenerator<KeyValue> {
   const until = signal ?? new AbortController().signal;
   while (!until.aborted) {
-    const { kvs, header } = await getWithRetry(client, `${prefix}/`, firstCreated, until);
-    const [leader] = kvs;
-    if (leader === undefined) await awaitPut(client, `${prefix}/`, true, header.revision + 1, until);
-    else yield* leaderValues(client, leader, header.revision + 1, until);
+    const read = (range: GetOptions) => getWithRetry(client, `${prefix}/`, range, until);
+    const { kv: leader, revision } = await firstMatch(read, firstCreated, isCandidate);
+    if (leader === undefined) await awaitPut(client, `${prefix}/`, true, revision + 1, until);
+    else yield* leaderValues(client, leader, revision + 1, until);
   }
 }
 

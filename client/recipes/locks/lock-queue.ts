@@ -8,7 +8,7 @@ import { compareBytes } from '../../../machines/common/base/bytes.js';
 import { clockOf } from '../../clock.js';
 import { compare, op } from '../../txn.js';
 import type { Bytes, CallOptions, Client, Comparison, GetOptions, KeyValue, ResponseHeader } from '../../types.js';
-import { bytesOf, kvsOf, getWithRetry } from '../reads.js';
+import { bytesOf, firstMatch, kvsOf, getWithRetry } from '../reads.js';
 import type { Session } from '../session.js';
 import { awaitDeletion } from '../wait-for-event.js';
 import { retryUntilDone } from '../wait.js';
@@ -28,10 +28,14 @@ export interface AnyPosition {
 /** True while the key has not been deleted since `revision` created it. */
 export const isStill = ({ key, revision }: AnyPosition): Comparison => compare.createRevision(key).equals(revision);
 
+/** Whether a key under the prefix is a contender's. By default all are, as in etcd. */
+export type Counts = (kv: KeyValue) => boolean;
+
 /** The lease that a queued key is attached to, and the client that sends the requests. A session is one. */
 export interface Contestant {
   readonly client: Client;
   readonly lease: bigint;
+  readonly counts?: Counts;
 }
 
 export interface Claimed<Key extends Bytes> {
@@ -69,7 +73,7 @@ export async function claim<Key extends Bytes>(
 export const OUTCOME_MS = 60_000;
 
 function putOrFind<Key extends Bytes>(
-  { client, lease }: Contestant,
+  { client, lease, counts }: Contestant,
   queue: Bytes,
   key: Key,
   value: ClaimValue,
@@ -88,7 +92,11 @@ function putOrFind<Key extends Bytes>(
     const found = succeeded ? undefined : kvsOf(responses[0])[0];
     const revision = found?.createRevision ?? header.revision;
     const [oldest] = kvsOf(responses[1]);
-    const first = oldest === undefined || oldest.createRevision === revision;
+    let first = oldest === undefined || oldest.createRevision === revision;
+    if (oldest !== undefined && counts?.(oldest) === false) {
+      const read = (range: GetOptions) => getWithRetry(client, queue, range, signal);
+      first = (await firstMatch(read, { ...firstCreated, keysOnly: true }, counts)).kv?.createRevision === revision;
+    }
     return { position: { key, revision, first, found: found !== undefined }, found, header };
   });
 }
@@ -123,10 +131,23 @@ export async function takeBack(client: Client, { key, revision }: AnyPosition): 
 type Waiter = AnyPosition & { readonly found: boolean };
 
 /** Waits until the waiter may be first. Only `confirmTurn` decides whether it has won. */
-export const awaitTurn = (client: Client, prefix: Bytes, waiter: Waiter, signal: AbortSignal): Promise<void> =>
-  waiter.found
-    ? awaitOldestOrGone(client, prefix, waiter, signal)
-    : awaitOldest(client, prefix, waiter.revision, signal);
+export async function awaitTurn(
+  client: Client,
+  prefix: Bytes,
+  waiter: Waiter,
+  signal: AbortSignal,
+  counts?: Counts,
+): Promise<void> {
+  const oldest = (until: AbortSignal) => awaitOldest(client, prefix, waiter.revision, until, counts);
+  if (!waiter.found) return oldest(signal);
+  const over = new AbortController();
+  const until = AbortSignal.any([signal, over.signal]);
+  try {
+    await Promise.race([oldest(until), awaitGone(client, waiter, until)]);
+  } finally {
+    over.abort();
+  }
+}
 
 /** Follows `awaitTurn`. True if the waiter has won, false if its key is gone. */
 export const confirmTurn = (
@@ -141,42 +162,27 @@ export const confirmTurn = (
  * Waits until no key under `prefix` is older. Each waiter watches only the key before its own, so a release
  * wakes one waiter.
  */
-async function awaitOldest(client: Client, prefix: Bytes, revision: number, signal: AbortSignal): Promise<void> {
+async function awaitOldest(client: Client, prefix: Bytes, revision: number, signal: AbortSignal, counts?: Counts) {
   for (;;) {
-    const { last, revision: asOf } = await lastBefore(client, prefix, revision, signal);
-    if (last === undefined) return;
-    await awaitDeletion(client, last.key, asOf + 1, signal);
+    const { kv, revision: asOf } = await lastBefore(client, prefix, revision, signal, counts);
+    if (kv === undefined) return;
+    await awaitDeletion(client, kv.key, asOf + 1, signal);
   }
 }
 
-/** Like `awaitOldest`, but also ends when the key itself is deleted. */
-async function awaitOldestOrGone(
-  client: Client,
-  prefix: Bytes,
-  position: AnyPosition,
-  signal: AbortSignal,
-): Promise<void> {
-  const over = new AbortController();
-  const until = AbortSignal.any([signal, over.signal]);
-  const gone = async (): Promise<void> => {
-    for (;;) {
-      const { kvs, header } = await getWithRetry(client, position.key, {}, until);
-      if (kvs[0]?.createRevision !== position.revision) return;
-      await awaitDeletion(client, position.key, header.revision + 1, until);
-    }
-  };
-  try {
-    await Promise.race([awaitOldest(client, prefix, position.revision, until), gone()]);
-  } finally {
-    over.abort();
+/** Resolves when the key has been deleted. */
+export async function awaitGone(client: Client, position: AnyPosition, signal: AbortSignal): Promise<void> {
+  for (;;) {
+    const { kvs, header } = await getWithRetry(client, position.key, {}, signal);
+    if (kvs[0]?.createRevision !== position.revision) return;
+    if (await awaitDeletion(client, position.key, header.revision + 1, signal)) return;
   }
 }
 
 /** The newest key under `prefix` that was created before `revision`, and the revision of the read. */
-export async function lastBefore(client: Client, prefix: Bytes, revision: number, signal: AbortSignal) {
-  const youngest: GetOptions = { prefix: true, sortTarget: 'create', sortOrder: 'descend', limit: 1 };
-  const { kvs, header } = await getWithRetry(client, prefix, { ...youngest, maxCreateRevision: revision - 1 }, signal);
-  return { last: kvs[0], revision: header.revision };
+export function lastBefore(client: Client, prefix: Bytes, revision: number, signal: AbortSignal, counts?: Counts) {
+  const newest: GetOptions = { ...firstCreated, sortOrder: 'descend', maxCreateRevision: revision - 1 };
+  return firstMatch((range) => getWithRetry(client, prefix, range, signal), newest, counts);
 }
 
 /** Must be checked after every wait, as Jepsen showed: the key may have expired with its lease meanwhile. */

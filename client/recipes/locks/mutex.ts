@@ -4,17 +4,40 @@
  */
 import type { QueuePosition } from '../../../machines/client/contender-types.js';
 import { errorOf } from '../../../machines/common/api/errors.js';
+import { checkOptions, type OptionNames } from '../../arguments/options.js';
+import { onAbort } from '../../connection/abort-signals.js';
+import { type Closing, disposable } from '../../disposable.js';
 import type { Comparison } from '../../types.js';
 import { type Contender, createContender } from './contender.js';
-import { claim, isStill, keyUnder } from './lock-queue.js';
+import { LockLostError } from './lock-lost.js';
+import { awaitGone, claim, isStill, keyUnder } from './lock-queue.js';
 import type { Inspect, Session } from '../session.js';
-import type { WaitOptions } from '../wait.js';
+import { canceledError, type WaitOptions } from '../wait.js';
 
 export interface RecipeOptions {
   readonly inspect?: Inspect | undefined;
 }
 
-export interface Lock {
+export const RECIPE_OPTIONS: OptionNames<RecipeOptions> = { inspect: true };
+
+/** One hold of a lock. `await using` releases it. */
+export interface HeldLock extends Closing {
+  readonly key: string;
+  /** Greater for each later holder. */
+  readonly fencingToken: number;
+  /**
+   * Aborts on `release`, and with a `LockLostError` when the session ends or the key is deleted. By then another may
+   * hold the lock: `exclusively` has a signal that aborts earlier.
+   */
+  readonly signal: AbortSignal;
+  /** A comparison that is true while this hold lasts. Guard the holder's transactions with it. */
+  readonly isOwner: () => Comparison;
+  /** Releases the lock, and retries for as long as the session lasts. Further calls do nothing. */
+  readonly release: () => Promise<void>;
+}
+
+/** `await using` unlocks it if it is held. */
+export interface Lock extends Closing {
   /** This holder's key, while the lock is held or after it was lost; undefined otherwise. */
   readonly key: string | undefined;
   /** The create revision of `key`: greater for each later holder. */
@@ -24,9 +47,14 @@ export interface Lock {
    * guarded by `isOwner()`.
    */
   readonly held: boolean;
-  /** Waits in the queue for the lock, and resolves to the fencing token. */
+  /**
+   * Waits for the lock, and resolves to a hold of its own. Each call takes its turn, so concurrent requests can share
+   * one `Lock`; a holder that calls it again waits for itself. The other members describe only `lock` and `tryLock`.
+   */
+  acquire(options?: WaitOptions): Promise<HeldLock>;
+  /** Waits in the queue for the lock, and resolves to the fencing token. If this object holds it, it resolves at once. */
   lock(options?: WaitOptions): Promise<number>;
-  /** Rejects with `mutex: Locked by another session` if another session holds it. */
+  /** Rejects with `mutex: Locked by another session` if another `Lock` holds it or waits, also one of this session. */
   tryLock(options?: WaitOptions): Promise<number>;
   /** Rejects with `mutex: lock has already been released` when there is nothing to release. */
   unlock(): Promise<void>;
@@ -34,13 +62,19 @@ export interface Lock {
   isOwner(): Comparison;
 }
 
+/**
+ * A mutex on the keys below `prefix/`. Mutexes of one session take turns in the order of their calls. As in etcd, the
+ * prefix is taken as written: `a` and `a/` are different locks, and `a` also waits for older keys of `a/b`.
+ */
 export function createMutex(session: Session, prefix: string, options: RecipeOptions = {}): Lock {
+  checkOptions('createMutex', options, RECIPE_OPTIONS);
   const key = keyUnder(prefix, session);
-  return lockBy(
+  return lockBy(session, () =>
     createContender({
       session,
       id: `mutex ${prefix}`,
       inspect: options.inspect,
+      sharedKey: key,
       claim: async (signal) => (await claim(session, `${prefix}/`, key, null, signal)).position,
       value: () => null,
       rivals: () => `${prefix}/`,
@@ -50,10 +84,11 @@ export function createMutex(session: Session, prefix: string, options: RecipeOpt
   );
 }
 
-export function lockBy(contender: Contender): Lock {
-  const acquire = async (patient: boolean, options: WaitOptions): Promise<number> =>
+export function lockBy(session: Session, newContender: () => Contender): Lock {
+  const contender = newContender();
+  const contend = async (patient: boolean, options: WaitOptions): Promise<number> =>
     (await contender.contend(patient, options)).revision;
-  return {
+  const lock: Omit<Lock, keyof Closing> = {
     get key() {
       return contender.position?.key;
     },
@@ -63,13 +98,50 @@ export function lockBy(contender: Contender): Lock {
     get held() {
       return contender.held;
     },
-    lock: (options = {}) => acquire(true, options),
-    tryLock: (options = {}) => acquire(false, options),
+    acquire: async (options = {}) => {
+      const own = newContender();
+      return heldLock(session, own, await own.contend(true, options));
+    },
+    lock: (options = {}) => contend(true, options),
+    tryLock: (options = {}) => contend(false, options),
     unlock: async () => {
       if (!(await contender.leave())) throw errorOf('LockReleased');
     },
     isOwner: () => isStill(positionOf(contender)),
   };
+  return disposable(lock, () => contender.release());
+}
+
+function heldLock(session: Session, contender: Contender, position: QueuePosition): HeldLock {
+  const over = new AbortController();
+  const lose = (why: string, cause?: unknown): void => over.abort(new LockLostError(position.key, why, cause));
+  const sessionEnded = (): void => lose('its session has ended', session.signal.reason);
+  let isWatched = false;
+  // Only a holder that reads the signal pays for a watch.
+  const watch = (): void => {
+    isWatched = true;
+    if (session.signal.aborted) return sessionEnded();
+    onAbort(over.signal, onAbort(session.signal, sessionEnded));
+    awaitGone(session.client, position, over.signal).then(
+      () => lose('its key was deleted'),
+      (error: unknown) => lose('its key can no longer be watched', error),
+    );
+  };
+  const release = (): Promise<void> => {
+    over.abort(canceledError(errorOf('LockReleased')));
+    return contender.release();
+  };
+  const held = {
+    key: position.key,
+    fencingToken: position.revision,
+    get signal() {
+      if (!isWatched && !over.signal.aborted) watch();
+      return over.signal;
+    },
+    isOwner: () => isStill(position),
+    release,
+  };
+  return disposable(held, release);
 }
 
 function positionOf({ position }: Contender): QueuePosition {

@@ -1,18 +1,23 @@
 /** A reader-writer lock in etcd's key scheme: readers wait for earlier writers only. */
 import { errorOf } from '../../../machines/common/api/errors.js';
+import { checkOptions } from '../../arguments/options.js';
 import { createContender } from './contender.js';
 import { isThere, lastBefore } from './lock-queue.js';
-import { type Lock, lockBy, type RecipeOptions } from './mutex.js';
+import { type Lock, lockBy, RECIPE_OPTIONS, type RecipeOptions } from './mutex.js';
 import type { Session } from '../session.js';
 import { putUniqueOf, type UniqueKey } from '../unique-key.js';
 
-/** The two locks are separate: a reader that wants to write unlocks first. */
+/**
+ * The two locks are separate: a reader that wants to write unlocks first. Readers that share one `RwMutex` each call
+ * `read.acquire()`, since `lock()` gives the object a single hold.
+ */
 export interface RwMutex {
   readonly read: Lock;
   readonly write: Lock;
 }
 
 export function createRwMutex(session: Session, prefix: string, options: RecipeOptions = {}): RwMutex {
+  checkOptions('createRwMutex', options, RECIPE_OPTIONS);
   return {
     read: side(session, prefix, 'read', `${prefix}/write`, options),
     write: side(session, prefix, 'write', `${prefix}/`, options),
@@ -20,22 +25,22 @@ export function createRwMutex(session: Session, prefix: string, options: RecipeO
 }
 
 function side(session: Session, prefix: string, mode: string, rivals: string, options: RecipeOptions): Lock {
-  let own: UniqueKey | undefined;
-  return lockBy(
-    createContender({
+  return lockBy(session, () => {
+    let own: UniqueKey | undefined;
+    return createContender({
       session,
       id: `${mode} mutex ${prefix}`,
       inspect: options.inspect,
       claim: async (signal) => {
         const held = own !== undefined && (await isThere(session.client, own, signal)) ? own : undefined;
         own = held ?? (await putUniqueOf(session, `${prefix}/${mode}`, '', signal));
-        const { last } = await lastBefore(session.client, rivals, own.revision, signal);
+        const { kv: last } = await lastBefore(session.client, rivals, own.revision, signal);
         return { ...own, first: last === undefined };
       },
       value: () => null,
       rivals: () => rivals,
       timeoutText: `the lock ${prefix} was not to be had for ${mode === 'read' ? 'reading' : 'writing'}`,
       expired: () => errorOf('SessionExpired'),
-    }),
-  );
+    });
+  });
 }

@@ -136,7 +136,7 @@ test('what is held stays when the same lease asks again and gives up', async () 
 
 /** Another has it, and the first call waits by a key of its own. */
 async function behindRival({ kind, first }: Pair, name: string, lease: bigint, patience_ms: number) {
-  await client.kv.put(`${name}/rival`, '');
+  await client.kv.put(`${name}/rival`, '', { lease: (await client.lease.grant(LONG_MS)).id });
   const waiting = ask(kind, first, name, lease, patience_ms);
   waiting.catch(() => undefined);
   await Promise.race([keysUnder(client, `${name}/`, 2), waiting]);

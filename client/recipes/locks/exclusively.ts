@@ -1,0 +1,179 @@
+/** Runs a function in one process at a time, and tells it to stop before its lock can pass to another. */
+import { badRequest, isError, QuorateError } from '../../../machines/common/api/errors.js';
+import { checkOptions, type OptionNames } from '../../arguments/options.js';
+import { clockOf } from '../../clock.js';
+import { onAbort } from '../../connection/abort-signals.js';
+import type { Client, Comparison } from '../../types.js';
+import { openTimedSession, type TimedSession } from '../session.js';
+import { pause, retryUntilDone, withTimeout } from '../wait.js';
+import { LockLostError } from './lock-lost.js';
+import { createMutex, type HeldLock } from './mutex.js';
+
+/** What the work of `exclusively` is given. */
+export interface Exclusive {
+  /**
+   * Aborts with a `LockLostError` a third of the TTL before the lease can expire, counted from when the last answered
+   * renewal was sent: the work has that long to stop. It also aborts when the client closes, when the caller's signal
+   * aborts, and as soon as the deletion of the key or the revocation of the lease is seen. A paused process sees it
+   * late, so guard writes with `isOwner()` or `fencingToken`.
+   */
+  readonly signal: AbortSignal;
+  /** Greater for each later holder. */
+  readonly fencingToken: number;
+  /** A comparison that is true while the lock is held. Guard the work's transactions with it. */
+  readonly isOwner: () => Comparison;
+}
+
+export interface ExclusivelyOptions {
+  /** How long the lock outlives a process that died; default 15,000. Work survives an outage of a third of it. */
+  readonly ttlMs?: number | undefined;
+  /** Limits each wait for the lock, not the work. By default the wait has no limit, and outlasts outages. */
+  readonly timeoutMs?: number | undefined;
+  /** Ends the wait, and aborts the work's signal. The lock stays held until the work has settled. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * Queues again one second after the work has returned or lost the lock. The call resolves when `signal` aborts. It
+   * rejects when the work fails while it has the lock, or when the client closes.
+   */
+  readonly repeat?: boolean | undefined;
+}
+
+const OPTIONS: OptionNames<ExclusivelyOptions> = { ttlMs: true, timeoutMs: true, signal: true, repeat: true };
+
+type Work<T> = (exclusive: Exclusive) => T | PromiseLike<T>;
+
+interface Hold extends TimedSession {
+  readonly held: HeldLock;
+}
+
+const DEFAULT_TTL_MS = 15_000;
+/** Renewals are sent at each third of the TTL, so one may take another third before the work is told to stop. */
+const MARGIN = 1 / 3;
+const REPEAT_PAUSE_MS = 1_000;
+
+/**
+ * Waits for the lock `name`, runs `work`, and releases the lock when that has settled. Resolves or rejects like the
+ * work, but rejects with `LockLostError` if the lock was lost or in doubt meanwhile. It contends with `createMutex` and
+ * etcd's clients, on a lease of its own: work that calls it again for the same name waits for itself.
+ */
+export function exclusively<T>(
+  client: Client,
+  name: string,
+  work: (exclusive: Exclusive) => T | PromiseLike<T>,
+  options?: ExclusivelyOptions & { readonly repeat?: false | undefined },
+): Promise<T>;
+/** With `repeat`, runs `work` whenever this process gets the lock, until `signal` aborts. */
+export function exclusively(
+  client: Client,
+  name: string,
+  work: (exclusive: Exclusive) => unknown,
+  options: ExclusivelyOptions,
+): Promise<unknown>;
+export async function exclusively<T>(client: Client, name: string, work: Work<T>, options: ExclusivelyOptions = {}) {
+  checkOptions('exclusively', options, OPTIONS);
+  if (typeof work !== 'function') throw badRequest(`client: the work of exclusively is ${typeof work}; it must be a function`);
+  const { signal, repeat } = options;
+  const once = async (): Promise<T> => run(await awaitHold(client, name, options), work, signal);
+  if (repeat !== true) return once();
+  while (signal?.aborted !== true) {
+    try {
+      await once();
+    } catch (error) {
+      if (!(error instanceof LockLostError) && !isAbortOf(signal, error)) throw error;
+    }
+    await pause(clockOf(client), REPEAT_PAUSE_MS, signal, 'background').catch(() => undefined);
+  }
+  return undefined;
+}
+
+/** The client's calls and Node's give the signal's reason as their cause; `fetch` throws it. */
+const isAbortOf = (signal: AbortSignal | undefined, error: unknown): boolean =>
+  signal?.aborted === true && (error === signal.reason || (error instanceof Error && error.cause === signal.reason));
+
+/** How long the work may go on without a further renewal. */
+const safeFor_ms = ({ session, remaining_ms }: TimedSession): number => remaining_ms() - session.ttlMs * MARGIN;
+
+/** Queues again on a new lease whenever one is lost, or is in doubt when its turn comes. */
+function awaitHold(client: Client, name: string, options: ExclusivelyOptions): Promise<Hold> {
+  const clock = clockOf(client);
+  const { ttlMs = DEFAULT_TTL_MS } = options;
+  return withTimeout(clock, `the lock ${name} was not to be had`, options, (signal) =>
+    retryUntilDone(clock, signal, async () => {
+      const timed = await openTimedSession(client, { ttlMs, signal });
+      const { session } = timed;
+      try {
+        const held = await createMutex(session, name).acquire({ signal });
+        if (safeFor_ms(timed) > 0) return { ...timed, held };
+      } catch (error) {
+        if (!isError(error, 'SessionExpired') && !isError(error, 'LeaseNotFound')) {
+          session.close().catch(() => undefined);
+          throw error;
+        }
+      }
+      session.close().catch(() => undefined);
+      throw new QuorateError('Unavailable', `quorate: the lease for the lock ${name} was not renewed`);
+    }),
+  );
+}
+
+async function run<T>(hold: Hold, work: Work<T>, caller: AbortSignal | undefined): Promise<T> {
+  const { session, held } = hold;
+  const guard = guardOf(hold, caller);
+  try {
+    guard.signal.throwIfAborted();
+    const result = await work({ signal: guard.signal, fencingToken: held.fencingToken, isOwner: held.isOwner });
+    await guard.confirm();
+    return result;
+  } catch (error) {
+    throw guard.lossBehind(error) ?? error;
+  } finally {
+    guard.stop();
+    await session[Symbol.asyncDispose]();
+  }
+}
+
+/** Watches over a hold while its work runs. */
+function guardOf(hold: Hold, caller: AbortSignal | undefined) {
+  const { session, held } = hold;
+  const clock = clockOf(session.client);
+  const over = new AbortController();
+  let lost: LockLostError | undefined;
+  let timer: unknown;
+  const lose = (error: LockLostError): void => over.abort((lost ??= error));
+  const checkTime = (): void => {
+    if (timer !== undefined) clock.clearTimeout(timer);
+    const left_ms = safeFor_ms(hold);
+    if (left_ms > 0) timer = clock.setTimeout(checkTime, Math.ceil(left_ms));
+    else lose(new LockLostError(held.key, `its lease of ${session.ttlMs} ms was not renewed in time`));
+  };
+  const follow = (signal: AbortSignal, aborted: () => void): (() => void) => {
+    if (signal.aborted) aborted();
+    return onAbort(signal, aborted);
+  };
+  const unhookCaller = caller && follow(caller, () => over.abort(caller.reason));
+  const unhookHeld = follow(held.signal, () => lose(held.signal.reason as LockLostError));
+  checkTime();
+  const stop = (): void => {
+    if (timer !== undefined) clock.clearTimeout(timer);
+    unhookCaller?.();
+    unhookHeld();
+  };
+  return {
+    signal: over.signal,
+    stop,
+    /** Throws if the lock was lost. Work that blocks the event loop ends before timers and watches can report it. */
+    async confirm(): Promise<void> {
+      checkTime();
+      stop();
+      if (lost !== undefined) throw lost;
+      // Without an answer the result stands: the work has ended within the lease.
+      const answer = await session.client.kv.txn().if(held.isOwner()).commit().catch(() => undefined);
+      if (answer?.succeeded === false) throw new LockLostError(held.key, 'its key was deleted');
+    },
+    /** The loss, if there was one, with the work's error as its cause unless it has one. */
+    lossBehind(error: unknown): LockLostError | undefined {
+      if (lost !== undefined && !isAbortOf(over.signal, error)) lost.cause ??= error === lost ? undefined : error;
+      return lost;
+    },
+  };
+}

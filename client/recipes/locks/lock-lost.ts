@@ -1,0 +1,20 @@
+/** The error of a lock that ended before its holder released it. */
+import { QuorateError } from '../../../machines/common/api/errors.js';
+import { brandClass } from '../../../machines/common/base/copies.js';
+
+/** Another process may have held the lock before the work under it had ended. Its `code` is `Aborted`. */
+export class LockLostError extends QuorateError {
+  static {
+    brandClass(this, 'LockLostError');
+  }
+
+  override readonly name: string = 'LockLostError';
+  constructor(
+    /** The holder's key: the lock's name, a slash, and its lease. */
+    readonly key: string,
+    why: string,
+    cause?: unknown,
+  ) {
+    super('Aborted', `quorate: the lock ${key} is lost: ${why}`, false, cause === undefined ? undefined : { cause });
+  }
+}

@@ -1,0 +1,68 @@
+/**
+ * A session has one key in the queue of a lock or an election, as in etcd. Its contenders for one name take turns at
+ * that key, in the order of their calls.
+ */
+import type { QueuePosition } from '../../../machines/client/contender-types.js';
+import { toHex } from '../../../machines/common/base/bytes.js';
+import { namespacePrefixOf } from '../../namespace.js';
+import { bytesOf } from '../reads.js';
+import type { Client } from '../../types.js';
+
+/** Both packages read this from the same session, so its members keep their names. */
+export interface TurnTaker {
+  /** False while it only withdraws its key. */
+  isWanted(): boolean;
+  /** It is now first of its session. */
+  begin(): void;
+  /** Another contender has resumed this position. */
+  handOver(position: QueuePosition): void;
+}
+
+export interface Turns {
+  /** Whether another contender of the session holds the key or waits for it. */
+  isContested(taker: TurnTaker): boolean;
+  /** Joins the end, unless it has joined already. True if it is first. */
+  join(taker: TurnTaker): boolean;
+  /** Goes to the front, with a position that is already won. */
+  takeOver(taker: TurnTaker, position: QueuePosition): void;
+  leave(taker: TurnTaker): void;
+}
+
+/** On the session, where another copy of this package finds it too. */
+const TURNS = Symbol.for('quorate.turns');
+
+/** By full key. A key without contenders has no entry. */
+type Queues = Map<string, Set<TurnTaker>>;
+
+/** Gives a new session its queues, so that copies of the session share them. */
+export const withTurns = <T extends object>(session: T): T => Object.assign(session, { [TURNS]: new Map() });
+
+const firstOf = (queue: ReadonlySet<TurnTaker> | undefined): TurnTaker | undefined => queue?.values().next().value;
+
+export function turnsAt(session: { readonly client: Client }, key: string): Turns {
+  const queues = ((session as { [TURNS]?: Queues })[TURNS] ??= new Map<string, Set<TurnTaker>>());
+  const name = toHex(namespacePrefixOf(session.client)) + toHex(bytesOf(key));
+  return {
+    isContested(taker) {
+      for (const other of queues.get(name) ?? []) if (other !== taker && other.isWanted()) return true;
+      return false;
+    },
+    join(taker) {
+      const queue = queues.get(name) ?? new Set();
+      queues.set(name, queue.add(taker));
+      return firstOf(queue) === taker;
+    },
+    takeOver(taker, position) {
+      const others = queues.get(name);
+      queues.set(name, new Set([taker, ...(others ?? [])]));
+      firstOf(others)?.handOver(position);
+    },
+    leave(taker) {
+      const queue = queues.get(name);
+      const wasFirst = firstOf(queue) === taker;
+      queue?.delete(taker);
+      if (queue?.size === 0) queues.delete(name);
+      else if (wasFirst) firstOf(queue)?.begin();
+    },
+  };
+}
