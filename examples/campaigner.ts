@@ -21,15 +21,15 @@ export function startCampaigner(
   /** From the grant of a lease to its loss, or to the end of the program. */
   async function campaignOnce(): Promise<void> {
     await using session = await openSession(client, { ttlMs: 3_000 });
-      const election = createElection(session, 'examples/election');
-      print?.(`${name} campaigns`);
-      await election.campaign(name, { signal: stopped });
-      elected = session;
-      print?.(`${name} leads`);
-      await whenAborted(AbortSignal.any([session.signal, stopped]));
-      elected = undefined;
-      if (stopped.aborted) await election.resign();
-      else print?.(`${name} lost its lease, and leads no longer`);
+    const election = createElection(session, 'examples/election');
+    print?.(`${name} campaigns`);
+    await election.campaign(name, { signal: stopped });
+    elected = session;
+    print?.(`${name} leads`);
+    await whenAborted(AbortSignal.any([session.signal, stopped]));
+    elected = undefined;
+    if (stopped.aborted) await election.resign();
+    else print?.(`${name} lost its lease, and leads no longer`);
   }
 
   async function campaign(): Promise<void> {

@@ -77,7 +77,7 @@ async function putNext(client: Client, prefix: string, value: Bytes, options?: C
   const last: GetOptions = { prefix: true, sortTarget: 'key', sortOrder: 'descend', keysOnly: true };
   const read = (range: GetOptions) => client.kv.get(`${prefix}/`, { ...range, ...options });
   const numberOf = ({ key }: KeyValue): number => Number(/^\d{16}$/.exec(textOf(key).slice(prefix.length + 1))?.[0]);
-  for (let lowest = 0; ; ) {
+  for (let lowest = 0; ;) {
     const { kv, revision } = await firstMatch(read, last, (each) => numberOf(each) < NUMBER_MAX);
     const number = Math.max(lowest, kv === undefined ? 0 : numberOf(kv) + 1);
     const key = `${prefix}/${String(number).padStart(16, '0')}`;

@@ -21,8 +21,8 @@ export interface SessionOptions {
   /** How long the lease outlives its last renewal; default 60,000. */
   readonly ttlMs?: number | undefined;
   /**
-   * A lease that exists already, in place of a new one, as after a restart. Two sessions of one lease are one owner: each
-   * gets the locks that the other holds.
+   * A lease that exists already, in place of a new one, as after a restart. Two sessions of one lease are one owner:
+   * each gets the locks that the other holds.
    */
   readonly lease?: bigint | undefined;
   /** Closes the session when it aborts. */
@@ -78,7 +78,11 @@ export async function openTimedSession(client: Client, options: Omit<SessionOpti
   return { session, remaining_ms: () => renewed?.remaining_ms ?? sent_ms + session.ttlMs - clock.now_ms() };
 }
 
-function startSession(client: Client, options: SessionOptions, onKept: (renewals: KeepAlive) => void): Promise<Session> {
+function startSession(
+  client: Client,
+  options: SessionOptions,
+  onKept: (renewals: KeepAlive) => void,
+): Promise<Session> {
   const { signal } = options;
   if (signal?.aborted === true) return Promise.reject(canceledError(signal.reason));
   const over = new AbortController();

@@ -39,7 +39,9 @@ export function onTimeoutOrAbort(
   };
 }
 
-/** Resolves after `delay_ms`; rejects when the signal aborts. One in the background does not move a test cluster's time. */
+/**
+ * Resolves after `delay_ms`; rejects when the signal aborts. One in the background does not move a test cluster's time.
+ */
 export function pause(clock: Clock, delay_ms: number, signal?: AbortSignal, kind?: 'background'): Promise<void> {
   return new Promise((resolve, reject) => {
     if (signal?.aborted === true) return reject(canceledError(signal.reason));

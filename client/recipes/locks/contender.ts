@@ -67,7 +67,9 @@ function startChart(parts: ContenderParts, pending: PendingCalls) {
   const provided = contenderMachine.provide({
     actors: {
       claim: fromPromise(() => parts.claim(session.signal)),
-      awaitTurn: fromPromise(({ input, signal }) => awaitTurn(client, parts.rivals(), waiterOf(input), signal, parts.counts)),
+      awaitTurn: fromPromise(({ input, signal }) =>
+        awaitTurn(client, parts.rivals(), waiterOf(input), signal, parts.counts),
+      ),
       confirm: fromPromise(({ input, signal }) => confirmTurn(session, waiterOf(input), parts.value(), signal)),
       remove: fromPromise(({ input }) => remove(client, input)),
       withdraw: fromPromise(async ({ input }) => {

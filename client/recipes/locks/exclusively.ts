@@ -71,7 +71,8 @@ export function exclusively(
 ): Promise<unknown>;
 export async function exclusively<T>(client: Client, name: string, work: Work<T>, options: ExclusivelyOptions = {}) {
   checkOptions('exclusively', options, OPTIONS);
-  if (typeof work !== 'function') throw badRequest(`client: the work of exclusively is ${typeof work}; it must be a function`);
+  if (typeof work !== 'function')
+    throw badRequest(`client: the work of exclusively is ${typeof work}; it must be a function`);
   const { signal, repeat } = options;
   const once = async (): Promise<T> => run(await awaitHold(client, name, options), work, signal);
   if (repeat !== true) return once();
@@ -167,7 +168,11 @@ function guardOf(hold: Hold, caller: AbortSignal | undefined) {
       stop();
       if (lost !== undefined) throw lost;
       // Without an answer the result stands: the work has ended within the lease.
-      const answer = await session.client.kv.txn().if(held.isOwner()).commit().catch(() => undefined);
+      const answer = await session.client.kv
+        .txn()
+        .if(held.isOwner())
+        .commit()
+        .catch(() => undefined);
       if (answer?.succeeded === false) throw new LockLostError(held.key, 'its key was deleted');
     },
     /** The loss, if there was one, with the work's error as its cause unless it has one. */

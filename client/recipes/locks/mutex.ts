@@ -52,7 +52,9 @@ export interface Lock extends Closing {
    * one `Lock`; a holder that calls it again waits for itself. The other members describe only `lock` and `tryLock`.
    */
   acquire(options?: WaitOptions): Promise<HeldLock>;
-  /** Waits in the queue for the lock, and resolves to the fencing token. If this object holds it, it resolves at once. */
+  /**
+   * Waits in the queue for the lock, and resolves to the fencing token. If this object holds it, it resolves at once.
+   */
   lock(options?: WaitOptions): Promise<number>;
   /** Rejects with `mutex: Locked by another session` if another `Lock` holds it or waits, also one of this session. */
   tryLock(options?: WaitOptions): Promise<number>;

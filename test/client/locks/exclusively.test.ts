@@ -21,7 +21,10 @@ test('it settles like the work, and leaves no key or lease', async () => {
   const guarded = async ({ isOwner }: Exclusive) => (await client.kv.txn().if(isOwner()).commit()).succeeded;
   assert.equal(await exclusively(client, 'job', guarded), true);
   for (const repeat of [false, true])
-    await assert.rejects(exclusively(client, 'job', () => Promise.reject(new Error('no')), { repeat }), /^Error: no$/);
+    await assert.rejects(
+      exclusively(client, 'job', () => Promise.reject(new Error('no')), { repeat }),
+      /^Error: no$/,
+    );
   const holder = start(client);
   await cluster.until(() => holder.given);
   await assert.rejects(exclusively(client, 'job', guarded, { timeoutMs: 50 }), { code: 'DeadlineExceeded' });
@@ -124,7 +127,10 @@ for (const seed of [1, 2, 3, 4]) {
     await cluster.until(() => running()[0]);
     stop.abort();
     await cluster.until(() => calls.every(({ state }) => state !== 'open'));
-    assert.deepEqual(calls.map(({ error }) => error), [undefined, undefined, undefined]);
+    assert.deepEqual(
+      calls.map(({ error }) => error),
+      [undefined, undefined, undefined],
+    );
     assert.ok(runs.length >= 4);
   });
 }

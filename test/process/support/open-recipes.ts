@@ -83,6 +83,13 @@ export const recipes: Readonly<Record<string, (stage: Stage) => Promise<Pending>
     await quorate.createMutex(rival, key).lock();
     return { lock: quorate.createMutex(session, key).lock({ timeoutMs: 600_000 }) };
   },
+  exclusively: async ({ client, key, closed }) => {
+    let begin: () => void = () => undefined;
+    const begun = new Promise<void>((resolve) => (begin = resolve));
+    const repeating = quorate.exclusively(client, key, () => (begin(), closed), { repeat: true });
+    await begun;
+    return { repeating };
+  },
   createPriorityQueue: async ({ client, key }) => ({ dequeue: quorate.createPriorityQueue(client, key).dequeue() }),
   createQueue: async ({ client, key }) => ({
     dequeue: quorate.createQueue(client, key).dequeue({ timeoutMs: 600_000 }),

@@ -34,9 +34,9 @@ async function play(closes: OpenRecipesTask['closes'], meanwhile: () => Promise<
 }
 
 test('every recipe of the package is opened here', () => {
-  const others = ['QuorateError', 'compare', 'connect', 'diffValues', 'keyExists', 'keyMissing', 'op'];
+  const others = ['compare', 'connect', 'diffValues', 'keyExists', 'keyMissing', 'op'];
   const functions = Object.entries(quorate).filter(
-    ([name, value]) => typeof value === 'function' && !others.includes(name),
+    ([name, value]) => typeof value === 'function' && !others.includes(name) && !name.endsWith('Error'),
   );
   assert.deepEqual(Object.keys(recipes).sort(), functions.map(([name]) => name).sort());
 });
@@ -57,6 +57,7 @@ const outcomesWhere = (sessionEnd: string): Outcomes => ({
   'resumeElection proclaim': 'election: not leader',
   'createLivenessProbe watch': closedClient,
   'createMutex lock': `mutex: session is expired (${sessionEnd})`,
+  'exclusively repeating': closedClient,
   'createPriorityQueue dequeue': closedClient,
   'createQueue dequeue': closedClient,
   'createRwMutex read': `mutex: session is expired (${sessionEnd})`,
