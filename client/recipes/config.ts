@@ -1,8 +1,13 @@
 /** Configuration as JSON under one key: validated at the start, then watched. An invalid value never takes effect. */
-import { QuorateError } from '../../machines/common/api/errors.js';
-import type { CallOptions, Client, KeyValue, ResponseHeader } from '../types.js';
-import { mapLiveView, type View } from './live-view.js';
-import { textOf } from './reads.js';
+import { badRequest, QuorateError } from '../../machines/common/api/errors.js';
+import { fromText } from '../../machines/common/base/bytes.js';
+import { checkOptions, type OptionNames } from '../arguments/options.js';
+import { type Closing, disposable } from '../disposable.js';
+import type { CallOptions, Client, ResponseHeader } from '../types.js';
+import { type Codec, isInvalid, jsonCodec } from '../values/codec.js';
+import { InvalidValueError } from '../values/errors.js';
+import { mirror } from '../values/mirror.js';
+import { isSchema, type Schema } from '../values/schema.js';
 
 /** Returns `value` as a configuration, or throws an error that says why it is invalid. */
 export type Validate<T> = (value: unknown) => T;
@@ -21,94 +26,115 @@ export interface ConfigOptions<T> {
   readonly signal?: AbortSignal | undefined;
 }
 
-export interface Config<T> {
+const OPTIONS: OptionNames<ConfigOptions<unknown>> = { initial: true, onChange: true, onRejected: true, signal: true };
+
+/** `await using` closes it. */
+export interface Config<T, Input = T> extends Closing {
   /** The last valid configuration. */
   readonly current: T;
   /** The mod revision of `current`; 0 for `initial`. */
   readonly revision: number;
-  /** Validates the configuration, and writes it. */
-  save(config: T, options?: CallOptions): Promise<ResponseHeader>;
+  /**
+   * Validates the configuration and writes it; `current` is then this one, or a later one. What is stored is a
+   * function's result, but a schema's input.
+   */
+  save(config: Input, options?: CallOptions): Promise<ResponseHeader>;
+  /** Stops watching. */
   close(): void;
 }
 
 /** Reads the configuration under `key` and watches it. Rejects if there is no valid one at the start. */
+export function openConfig<Input, T>(
+  client: Client,
+  key: string,
+  schema: Schema<Input, T>,
+  options?: ConfigOptions<NoInfer<T>>,
+): Promise<Config<T, Input>>;
+/** The same with a function that validates, which may be async. */
+export function openConfig<T>(
+  client: Client,
+  key: string,
+  validate: Validate<T | Promise<T>>,
+  options?: ConfigOptions<T>,
+): Promise<Config<T>>;
 export async function openConfig<T>(
   client: Client,
   key: string,
-  validate: Validate<T>,
+  validator: Schema<unknown, T> | Validate<T | Promise<T>>,
   options: ConfigOptions<T> = {},
-): Promise<Config<T>> {
+): Promise<Config<T, unknown>> {
+  checkOptions('openConfig', options, OPTIONS);
+  const { decode, encode } = isSchema(validator) ? jsonCodec(validator as Schema<unknown, T>) : codecOf(validator);
   const ended = new AbortController();
   const signal = options.signal === undefined ? ended.signal : AbortSignal.any([options.signal, ended.signal]);
   const reject = options.onRejected ?? (() => undefined);
-  let good: { readonly config: T; readonly revision: number } | undefined;
-  let seen = 0;
-  const views = mapLiveView(client, { key, prefix: false }, signal, (view) => statesOf(key, view));
-  const [first] = ((await views.next()).value ?? []) as readonly State[];
-  const accept = (kv: State): void => {
-    if (kv === undefined || kv.modRevision === seen) return;
-    seen = kv.modRevision;
-    good = { config: parse(key, textOf(kv.value), validate), revision: kv.modRevision };
-  };
-  try {
-    accept(first);
-    if (good === undefined && options.initial === undefined) throw missing(key);
-  } catch (error) {
-    if (options.initial === undefined) {
-      ended.abort();
-      throw error;
+  const steps = mirror(client, { key, prefix: false, decode, signal });
+  const first = (await steps.next()).value?.changes[0]?.now;
+  let good = { value: options.initial as T, modRevision: 0 };
+  if (first !== undefined && !isInvalid(first)) good = first;
+  else if (options.initial === undefined) throw refusalOf(key, first);
+  else if (first !== undefined) reject(refusalOf(key, first));
+  /** A saved configuration arrives twice, from `save` and from the watch, in either order. */
+  const accept = (next: typeof good): void => {
+    if (next.modRevision <= good.modRevision) return;
+    good = next;
+    try {
+      if (!signal.aborted) options.onChange?.(next.value);
+    } catch (error) {
+      reject(error as Error);
     }
-    reject(error as Error);
-  }
-  good ??= { config: options.initial as T, revision: 0 };
+  };
+  const follow = async (): Promise<void> => {
+    for await (const { changes } of steps) {
+      if (signal.aborted) return;
+      // Each change counts: a good value may arrive together with the bad one that replaces it.
+      for (const { now } of changes) {
+        if (now === undefined || isInvalid(now)) reject(refusalOf(key, now));
+        else accept(now);
+      }
+    }
+  };
   follow().catch((error: unknown) => {
     // Closing the client is not an error to report.
     if (!(error instanceof QuorateError) || error.code !== 'Canceled') reject(error as Error);
   });
-
-  async function follow(): Promise<void> {
-    for await (const states of views) states.forEach(change);
-  }
-  function change(kv: State): void {
-    try {
-      const before = good?.revision;
-      if (kv === undefined) throw missing(key);
-      accept(kv);
-      if (good !== undefined && good.revision !== before) options.onChange?.(good.config);
-    } catch (error) {
-      reject(error as Error);
-    }
-  }
-  const last = () => good as { readonly config: T; readonly revision: number };
-  return {
+  const config: Omit<Config<T, unknown>, keyof Closing> = {
     get current() {
-      return last().config;
+      return good.value;
     },
     get revision() {
-      return last().revision;
+      return good.modRevision;
     },
-    save: async (config, call) => (await client.kv.put(key, JSON.stringify(validate(config)), call)).header,
+    save: async (given, call) => {
+      const text = await encode(given);
+      if (!('value' in text)) throw new InvalidValueError(key, 0, text);
+      const read = await decode(fromText(text.value), key);
+      if (!('value' in read)) throw new InvalidValueError(key, 0, read);
+      const { header } = await client.kv.put(key, text.value, call);
+      accept({ value: read.value, modRevision: header.revision });
+      return header;
+    },
     close: () => ended.abort(),
+  };
+  return disposable(config, async () => config.close());
+}
+
+/** Unlike a schema's, its `encode` rejects with the error that `validate` throws. */
+function codecOf<T>(validate: Validate<T | Promise<T>>): Codec<T> {
+  if (typeof validate !== 'function') {
+    throw badRequest(`client: the validator is ${typeof validate}; it must be a function or a Standard Schema`);
+  }
+  return {
+    decode: jsonCodec<T>({ '~standard': { validate: async (value) => ({ value: await validate(value) }) } }).decode,
+    encode: async (config) => {
+      const value = JSON.stringify(await validate(config)) as string | undefined;
+      return value === undefined ? { reason: 'the validator returned nothing; it must return the value' } : { value };
+    },
   };
 }
 
-/** The key's pair; undefined while there is none. */
-type State = KeyValue | undefined;
-
-/** Each change of a view counts: a good value may arrive together with the bad one that replaces it. */
-const statesOf = (key: string, { kvs, events }: View): readonly State[] =>
-  events.length === 0 ? [kvs.get(key)] : events.map(({ type, kv }) => (type === 'put' ? kv : undefined));
-
-function parse<T>(key: string, text: string, validate: Validate<T>): T {
-  try {
-    return validate(JSON.parse(text));
-  } catch (error) {
-    const what = error instanceof Error ? error.message : String(error);
-    throw new QuorateError('InvalidArgument', `quorate: the configuration ${key} is not usable: ${what}`, false, {
-      cause: error,
-    });
-  }
+function refusalOf(key: string, found: InvalidValueError | undefined): QuorateError {
+  if (found === undefined) return new QuorateError('NotFound', `quorate: there is no configuration under ${key}`);
+  const message = `quorate: the configuration ${key} is not usable: ${found.reason}`;
+  return new QuorateError('InvalidArgument', message, false, { cause: found.cause ?? found });
 }
-
-const missing = (key: string): QuorateError =>
-  new QuorateError('NotFound', `quorate: there is no configuration under ${key}`);

@@ -1,8 +1,9 @@
 /** Tracks which processes are alive, by a leased key for each. */
+import type { Closing } from '../disposable.js';
 import type { CallOptions, Client } from '../types.js';
-import { mapLiveView } from './live-view.js';
+import { keyText } from '../values/codec.js';
+import { mirror } from '../values/mirror.js';
 import { openPresence, type Presence, type PresenceOptions } from './presence.js';
-import { textOf } from './reads.js';
 
 export interface LivenessChange {
   readonly name: string;
@@ -12,8 +13,8 @@ export interface LivenessChange {
 
 export interface LivenessProbe {
   /** Marks `name` as alive, until it leaves or this process dies. */
-  join(name: string, options?: PresenceOptions): Promise<Pick<Presence, 'here' | 'leave'>>;
-  /** The names that are alive now. */
+  join(name: string, options?: PresenceOptions): Promise<Pick<Presence, 'here' | 'leave'> & Closing>;
+  /** The names that are alive now. Every key below the prefix is one, whatever its value. */
   alive(options?: CallOptions): Promise<readonly string[]>;
   /** Yields `appeared` for each live name, then the changes. */
   watch(options?: { readonly signal?: AbortSignal | undefined }): AsyncIterable<LivenessChange>;
@@ -25,24 +26,19 @@ export function createLivenessProbe(client: Client, prefix: string): LivenessPro
     join: (name, options) => openPresence(client, `${keys}${name}`, '', options),
     alive: async (options) => {
       const { kvs } = await client.kv.get(keys, { prefix: true, keysOnly: true, ...options });
-      return kvs.map((kv) => textOf(kv.key).slice(keys.length));
+      return kvs.map((kv) => keyText(kv.key).slice(keys.length));
     },
-    watch: ({ signal } = {}) => changes(client, keys, signal),
+    watch: ({ signal } = {}) => changesOf(client, keys, signal),
   };
 }
 
-async function* changes(client: Client, keys: string, signal: AbortSignal | undefined): AsyncGenerator<LivenessChange> {
-  let known: ReadonlySet<string> = new Set();
-  for await (const view of mapLiveView(client, { key: keys, prefix: true }, signal, (shown) => shown)) {
-    const now = new Set([...view.kvs.keys()].map((key) => key.slice(keys.length)));
-    const deletes = view.events.filter(({ type }) => type === 'delete');
-    const causes = new Map(deletes.map(({ kv, cause }) => [textOf(kv.key).slice(keys.length), cause]));
-    for (const name of known) {
-      // After a full read the cause is unknown, and a missing name counts as dead.
-      const byItself = causes.get(name) === 'user' || causes.get(name) === 'lease revoked';
-      if (!now.has(name)) yield { name, what: byItself ? 'left' : 'died' };
+async function* changesOf(client: Client, keys: string, signal: AbortSignal | undefined): AsyncGenerator<LivenessChange> {
+  for await (const { changes } of mirror(client, { key: keys, prefix: true, decode: () => ({ value: null }), signal })) {
+    for (const { key, before, now, cause } of changes) {
+      const name = key.slice(keys.length);
+      if (before === undefined) yield { name, what: 'appeared' };
+      // After a compaction the cause is unknown, and a missing name counts as dead.
+      else if (now === undefined) yield { name, what: cause === 'user' || cause === 'lease revoked' ? 'left' : 'died' };
     }
-    for (const name of now) if (!known.has(name)) yield { name, what: 'appeared' };
-    known = now;
   }
 }

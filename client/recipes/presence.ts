@@ -1,8 +1,12 @@
-/** A key that exists as long as its process runs: it is on a lease, and is put again if the lease is lost. */
-import { QuorateError } from '../../machines/common/api/errors.js';
+/** A key that exists as long as its process runs: it is on a lease, and is put again if that or the key is lost. */
+import { isAboutRights, isError, QuorateError } from '../../machines/common/api/errors.js';
+import { checkOptions, type OptionNames } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
+import { type Closing, disposable } from '../disposable.js';
+import { keyMissing, op } from '../txn.js';
 import type { Bytes, Client } from '../types.js';
 import { type Inspect, openSession, type Session } from './session.js';
+import { awaitDeletion } from './wait-for-event.js';
 import { pause } from './wait.js';
 
 export interface PresenceOptions {
@@ -11,8 +15,12 @@ export interface PresenceOptions {
   readonly inspect?: Inspect | undefined;
 }
 
-export interface Presence {
-  /** Whether the key exists, as far as this process knows. */
+/** `await using` leaves. */
+export interface Presence extends Closing {
+  /**
+   * Whether the key exists, as far as this process knows; its value may be that of another process with the same key.
+   * A deletion is seen, and repaired, only by a user who may read the key.
+   */
   readonly here: boolean;
   /** Puts another value. */
   update(value: Bytes): Promise<void>;
@@ -20,6 +28,7 @@ export interface Presence {
   leave(): Promise<void>;
 }
 
+const OPTIONS: OptionNames<PresenceOptions> = { ttlMs: true, inspect: true };
 const DEFAULT_TTL_MS = 10_000;
 const PAUSE_MS = 500;
 
@@ -30,46 +39,90 @@ export async function openPresence(
   value: Bytes,
   options: PresenceOptions = {},
 ): Promise<Presence> {
+  checkOptions('register, join or startWork', options, OPTIONS);
   const { ttlMs = DEFAULT_TTL_MS, inspect } = options;
   const gone = new AbortController();
   let now = value;
-  let session: Session;
-  const put = async (): Promise<void> => void (await client.kv.put(key, now, { lease: session.lease }));
+  let tenure: Tenure;
   const arrive = async (): Promise<void> => {
-    const opened = await openSession(client, { ttlMs, inspect });
-    session = opened;
+    const session = await openSession(client, { ttlMs, inspect });
+    const own = (tenure = { session, exists: false });
     try {
-      await put();
+      // `leave` may have been called while the session opened.
+      if (gone.signal.aborted) return await session.close();
+      const { header } = await client.kv.put(key, now, { lease: session.lease });
+      void keepKey(own, key, () => now, header.revision);
     } catch (error) {
-      opened.orphan();
+      session.orphan();
       throw error;
     }
-    void opened.lost.then(() => void comeBack());
+    void session.lost.then(comeBack);
   };
   const comeBack = async (): Promise<void> => {
     while (!gone.signal.aborted) {
       try {
-        await arrive();
-        if (gone.signal.aborted) await session.close();
-        return;
+        return await arrive();
       } catch (error) {
-        if (error instanceof QuorateError && error.code === 'Canceled') return; // the client is closed
+        if (isCanceled(error)) return;
         await pause(clockOf(client), PAUSE_MS, gone.signal).catch(() => undefined);
       }
     }
   };
   await arrive();
-  return {
+  const presence: Omit<Presence, keyof Closing> = {
     get here() {
-      return session.alive;
+      return tenure.exists && tenure.session.alive;
     },
     update: async (next) => {
       now = next;
-      await put();
+      await client.kv.put(key, now, { lease: tenure.session.lease });
     },
     leave: async () => {
       gone.abort();
-      await session.close();
+      await tenure.session.close();
     },
   };
+  return disposable(presence, async () => {
+    gone.abort();
+    await tenure.session[Symbol.asyncDispose]();
+  });
+}
+
+/** The time of one lease. */
+interface Tenure {
+  readonly session: Session;
+  exists: boolean;
+}
+
+/** The client is closed, or the session has ended. */
+const isCanceled = (error: unknown): boolean => error instanceof QuorateError && error.code === 'Canceled';
+
+/**
+ * Puts the key again whenever it is deleted after `revision`, until the session ends. It never replaces a value, so two
+ * processes with one key do not take turns. Attempts are PAUSE_MS apart, in case another program keeps deleting it.
+ */
+async function keepKey(tenure: Tenure, key: string, value: () => Bytes, revision: number): Promise<void> {
+  const { client, lease, signal } = tenure.session;
+  const clock = clockOf(client);
+  let due_ms = 0;
+  tenure.exists = true;
+  while (!signal.aborted) {
+    try {
+      if (tenure.exists) await awaitDeletion(client, key, revision + 1, signal);
+    } catch (error) {
+      if (isAboutRights(error)) return;
+    }
+    tenure.exists = false;
+    try {
+      if (clock.now_ms() < due_ms) await pause(clock, due_ms - clock.now_ms(), signal);
+      if (signal.aborted) return;
+      due_ms = clock.now_ms() + PAUSE_MS;
+      const put = op.put(key, value(), { lease });
+      ({ revision } = (await client.kv.txn().if(keyMissing(key)).then(put).commit({ signal })).header);
+      tenure.exists = true;
+    } catch (error) {
+      // Without the lease, the session reports its loss at the next renewal.
+      if (isCanceled(error) || isError(error, 'LeaseNotFound')) return;
+    }
+  }
 }

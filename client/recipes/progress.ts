@@ -1,9 +1,9 @@
 /** The progress of a piece of work, 0 to 100 %, for everyone to follow. */
 import { badRequest, QuorateError } from '../../machines/common/api/errors.js';
 import type { Client } from '../types.js';
-import { mapLiveView } from './live-view.js';
+import { mirror } from '../values/mirror.js';
 import { openPresence, type PresenceOptions } from './presence.js';
-import { textOf } from './reads.js';
+import { recordDecoder, type RecordOptions, validOnly } from './records.js';
 
 export interface Progress {
   /** A whole number from 0 to 100. */
@@ -37,16 +37,29 @@ export async function startWork(client: Client, key: string, options: PresenceOp
 }
 
 /** Yields the progress until 100 %. Intermediate values may be skipped. Throws if the work ends unfinished. */
-export async function* followWork(client: Client, key: string, signal?: AbortSignal): AsyncGenerator<Progress> {
+export async function* followWork(
+  client: Client,
+  key: string,
+  signal?: AbortSignal,
+  options: RecordOptions = {},
+): AsyncGenerator<Progress> {
   let begun = false;
-  for await (const kv of mapLiveView(client, { key, prefix: false }, signal, ({ kvs }) => kvs.get(key))) {
-    if (kv === undefined && begun) throw new QuorateError('Aborted', `quorate: the work ${key} ended before its end`);
-    if (kv === undefined) continue;
-    begun = true;
-    const progress = JSON.parse(textOf(kv.value)) as Progress;
-    yield progress;
-    if (progress.percent === 100) return;
+  for await (const { changes } of mirror(client, { key, prefix: false, decode, signal })) {
+    for (const { now } of changes) {
+      if (now === undefined && begun) throw new QuorateError('Aborted', `quorate: the work ${key} ended before its end`);
+      const progress = validOnly(now, options)?.value;
+      if (progress === undefined) continue;
+      begun = true;
+      yield progress;
+      if (progress.percent === 100) return;
+    }
   }
 }
+
+const decode = recordDecoder<Progress>((fields) => {
+  const { percent, note = '' } = fields;
+  if (typeof percent !== 'number' || percent < 0 || percent > 100) return '"percent" must be a number from 0 to 100';
+  return typeof note === 'string' || note === null ? { ...fields, percent, note: note ?? '' } : '"note" must be a string';
+});
 
 const encode = (progress: Progress): string => JSON.stringify(progress);

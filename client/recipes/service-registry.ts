@@ -1,9 +1,11 @@
 /** Service discovery: endpoints register on a lease, clients see the live list. Keys and records as in etcd. */
-import { QuorateError } from '../../machines/common/api/errors.js';
-import type { CallOptions, Client, KeyValue } from '../types.js';
-import { mapLiveView } from './live-view.js';
+import { badRequest } from '../../machines/common/api/errors.js';
+import { type Closing, disposable } from '../disposable.js';
+import type { CallOptions, Client } from '../types.js';
+import { all, decodeEntry } from '../values/codec.js';
+import { mirror } from '../values/mirror.js';
 import { openPresence, type Presence, type PresenceOptions } from './presence.js';
-import { textOf } from './reads.js';
+import { recordDecoder, type RecordOptions, validOnly } from './records.js';
 
 export interface Endpoint {
   /** Unique in its service. */
@@ -13,52 +15,66 @@ export interface Endpoint {
   readonly metadata?: unknown;
 }
 
-export interface Registration extends Pick<Presence, 'here'> {
+/** `await using` deregisters it. */
+export interface Registration extends Pick<Presence, 'here'>, Closing {
   /** Changes the address and metadata. */
   update(change: Omit<Endpoint, 'id'>): Promise<void>;
   deregister(): Promise<void>;
 }
 
 export interface ServiceRegistry {
-  /** Registered for as long as this process lives, and again after a loss of its lease. */
+  /**
+   * Registered for as long as this process lives, and again after its lease is lost or its key deleted. Of two
+   * processes with one id the later one is listed, and the other again when that one has gone.
+   */
   register(endpoint: Endpoint, options?: PresenceOptions): Promise<Registration>;
+  /** The endpoints, by id. Values that are no endpoint records are left out, here and in `watch`. */
   list(options?: CallOptions): Promise<readonly Endpoint[]>;
   /** The list now, and the whole list again after each change. */
   watch(options?: { readonly signal?: AbortSignal | undefined }): AsyncIterable<readonly Endpoint[]>;
 }
 
-export function createServiceRegistry(client: Client, service: string): ServiceRegistry {
+/** The endpoints of `service`, which are stored below `<service>/`. */
+export function createServiceRegistry(client: Client, service: string, options: RecordOptions = {}): ServiceRegistry {
   const prefix = `${service}/`;
-  const endpointsOf = (kvs: Iterable<KeyValue>): readonly Endpoint[] =>
-    [...kvs].map((kv) => decode(textOf(kv.key).slice(prefix.length), textOf(kv.value)));
+  const decode = recordDecoder<Endpoint>(({ Addr: address, Metadata: metadata }, key) => {
+    if (typeof address !== 'string') return 'it has no address; "Addr" must be a string';
+    return { id: key.slice(prefix.length), address, ...(metadata != null && { metadata }) };
+  });
   return {
-    register: async (endpoint, options) => {
-      const presence = await openPresence(client, `${prefix}${endpoint.id}`, encode(endpoint), options);
-      return {
+    register: async (endpoint, presenceOptions) => {
+      const presence = await openPresence(client, `${prefix}${endpoint.id}`, encode(endpoint), presenceOptions);
+      const registration: Omit<Registration, keyof Closing> = {
         get here() {
           return presence.here;
         },
-        update: (change) => presence.update(encode(change)),
+        update: async (change) => presence.update(encode(change)),
         deregister: () => presence.leave(),
       };
+      return disposable(registration, () => presence[Symbol.asyncDispose]());
     },
-    list: async (options) => endpointsOf((await client.kv.get(prefix, { prefix: true, ...options })).kvs),
-    watch: ({ signal } = {}) =>
-      mapLiveView(client, { key: prefix, prefix: true }, signal, ({ kvs }) => inOrder(endpointsOf(kvs.values()))),
+    list: async (call) => {
+      const { kvs } = await client.kv.get(prefix, { prefix: true, ...call });
+      const records = await all(kvs.map((kv) => decodeEntry(decode, kv)));
+      return records.flatMap((record) => validOnly(record, options)?.value ?? []);
+    },
+    async *watch({ signal } = {}) {
+      const endpoints = new Map<string, Endpoint>();
+      let isDue = true;
+      for await (const { changes } of mirror(client, { key: prefix, prefix: true, decode, signal })) {
+        for (const { key, now } of changes) {
+          const endpoint = validOnly(now, options)?.value;
+          if (endpoints.delete(key) || endpoint !== undefined) isDue = true;
+          if (endpoint !== undefined) endpoints.set(key, endpoint);
+        }
+        if (isDue) yield [...endpoints.values()].sort((a, b) => (a.id < b.id ? -1 : 1));
+        isDue = false;
+      }
+    },
   };
 }
 
-const inOrder = (endpoints: readonly Endpoint[]): readonly Endpoint[] =>
-  [...endpoints].sort((a, b) => (a.id < b.id ? -1 : 1));
-
-const encode = ({ address, metadata }: Omit<Endpoint, 'id'>): string =>
-  JSON.stringify({ Op: 0, Addr: address, Metadata: metadata ?? null });
-
-function decode(id: string, text: string): Endpoint {
-  const record = JSON.parse(text) as { readonly Addr?: unknown; readonly Metadata?: unknown };
-  if (typeof record.Addr !== 'string') {
-    throw new QuorateError('FailedPrecondition', `quorate: the record of endpoint ${id} has no address: ${text}`);
-  }
-  const endpoint = { id, address: record.Addr };
-  return record.Metadata == null ? endpoint : { ...endpoint, metadata: record.Metadata };
+function encode({ address, metadata }: Omit<Endpoint, 'id'>): string {
+  if (typeof address !== 'string') throw badRequest(`client: the address is ${typeof address}; it must be a string`);
+  return JSON.stringify({ Op: 0, Addr: address, Metadata: metadata ?? null });
 }

@@ -1,9 +1,9 @@
 /** How tasks are stored: a record for each, and a claim key of the worker that runs it. */
 import type { TaskClaim, TaskOutcome, TaskState } from '../../machines/client/task.machine.js';
-import { badRequest } from '../../machines/common/api/errors.js';
 import { compare, op } from '../txn.js';
-import type { Client, KeyValue, Op } from '../types.js';
-import { textOf } from './reads.js';
+import type { Client, Op } from '../types.js';
+import type { Decode } from '../values/codec.js';
+import { recordDecoder } from './records.js';
 
 export interface FailedAttempt {
   readonly attempt: number;
@@ -45,13 +45,19 @@ export const isOpen = ({ state }: Task): boolean => state !== 'Finished' && stat
 
 export const encodeTask = (task: Task): string => JSON.stringify(task);
 
-export function decodeTask(kv: KeyValue): Task {
-  try {
-    return JSON.parse(textOf(kv.value)) as Task;
-  } catch (error) {
-    throw badRequest(`client: ${textOf(kv.key)} is no task: ${String(error)}`);
-  }
-}
+const STATES: readonly unknown[] = ['Scheduled', 'Starting', 'Running', 'Finished', 'Failed'] satisfies TaskState[];
+
+export const taskDecoder = (prefix: string): Decode<Task> =>
+  recordDecoder<Task>((fields, key) => {
+    const { name, state, attempt, attemptsMax, worker = null, result = null } = fields;
+    const failures = fields['failures'] ?? [];
+    // A worker would claim a copy under its original's name, fail, and never get to the tasks behind it.
+    if (typeof name !== 'string' || recordKey(prefix, name) !== key) return '"name" must be the end of the key';
+    if (!STATES.includes(state)) return `"state" must be one of ${STATES.join(', ')}`;
+    if (![attempt, attemptsMax].every(Number.isInteger)) return '"attempt" and "attemptsMax" must be whole numbers';
+    if (worker !== null && typeof worker !== 'string') return '"worker" must be a string or null';
+    return Array.isArray(failures) ? ({ ...fields, worker, failures, result } as unknown as Task) : '"failures" must be an array';
+  });
 
 /** The record after `worker` has claimed the task. An attempt whose worker is gone counts as failed. */
 export function claimedBy(task: Task, worker: string): Task {

@@ -2,9 +2,11 @@
 import { badRequest, QuorateError } from '../../machines/common/api/errors.js';
 import { keyMissing, op } from '../txn.js';
 import type { CallOptions, Client } from '../types.js';
-import { mapLiveView } from './live-view.js';
+import { decodeEntry, isInvalid } from '../values/codec.js';
+import { mirror } from '../values/mirror.js';
+import { type RecordOptions, validOnly } from './records.js';
 import type { Session } from './session.js';
-import { decodeTask, encodeTask, newTask, recordKey, type Task } from './task-records.js';
+import { encodeTask, isOpen, newTask, recordKey, type Task, taskDecoder } from './task-records.js';
 import { type WorkerOptions, workOn } from './task-worker.js';
 
 export interface ScheduleOptions extends CallOptions {
@@ -15,7 +17,7 @@ export interface ScheduleOptions extends CallOptions {
 export interface TaskScheduler {
   /** Rejects when there is a task of that name. */
   schedule(name: string, work: unknown, options?: ScheduleOptions): Promise<void>;
-  /** The task's current record; undefined if there is none. */
+  /** The task's current record; undefined if there is none. Rejects if the value is no task. */
   task(name: string, options?: CallOptions): Promise<Task | undefined>;
   /** The task now and after each change, until it is finished or has failed. Intermediate states may be skipped. */
   follow(name: string, options?: { readonly signal?: AbortSignal | undefined }): AsyncIterable<Task>;
@@ -25,7 +27,8 @@ export interface TaskScheduler {
 
 const DEFAULT_ATTEMPTS = 3;
 
-export const createTaskScheduler = (client: Client, prefix: string): TaskScheduler => ({
+/** The tasks below `<prefix>/`. Workers and `follow` skip values that are no task records. */
+export const createTaskScheduler = (client: Client, prefix: string, records: RecordOptions = {}): TaskScheduler => ({
   schedule: async (name, work, { attemptsMax = DEFAULT_ATTEMPTS, ...call } = {}) => {
     if (!Number.isInteger(attemptsMax) || attemptsMax < 1) {
       throw badRequest(`client: attemptsMax is ${attemptsMax}; it must be a whole number from 1`);
@@ -37,17 +40,20 @@ export const createTaskScheduler = (client: Client, prefix: string): TaskSchedul
   },
   task: async (name, call) => {
     const { kvs } = await client.kv.get(recordKey(prefix, name), call);
-    return kvs[0] === undefined ? undefined : decodeTask(kvs[0]);
+    const record = kvs[0] && (await decodeEntry(taskDecoder(prefix), kvs[0]));
+    if (record === undefined || !isInvalid(record)) return record?.value;
+    throw badRequest(`client: ${record.key} is no task: ${record.reason}`);
   },
-  follow: (name, { signal } = {}) => follow(client, recordKey(prefix, name), signal),
-  work: (session, options) => workOn(session, prefix, options),
+  async *follow(name, { signal } = {}) {
+    const key = recordKey(prefix, name);
+    for await (const { changes } of mirror(client, { key, prefix: false, decode: taskDecoder(prefix), signal })) {
+      for (const { now } of changes) {
+        const task = validOnly(now, records)?.value;
+        if (task === undefined) continue;
+        yield task;
+        if (!isOpen(task)) return;
+      }
+    }
+  },
+  work: (session, options) => workOn(session, prefix, options, records),
 });
-
-async function* follow(client: Client, key: string, signal: AbortSignal | undefined): AsyncGenerator<Task> {
-  for await (const kv of mapLiveView(client, { key, prefix: false }, signal, ({ kvs }) => kvs.get(key))) {
-    if (kv === undefined) continue;
-    const task = decodeTask(kv);
-    yield task;
-    if (task.state === 'Finished' || task.state === 'Failed') return;
-  }
-}

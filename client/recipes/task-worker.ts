@@ -5,19 +5,21 @@ import { QuorateError } from '../../machines/common/api/errors.js';
 import { clockOf } from '../clock.js';
 import { onAbort } from '../connection/abort-signals.js';
 import { compare, op } from '../txn.js';
-import type { KeyValue } from '../types.js';
-import { mapLiveView, type View } from './live-view.js';
+import type { Decode } from '../values/codec.js';
+import { mirror } from '../values/mirror.js';
+import type { Entry } from '../values/types.js';
 import { OUTCOME_MS } from './locks/lock-queue.js';
 import { kvsOf, textOf } from './reads.js';
+import { type RecordOptions, validOnly } from './records.js';
 import { actorOptions, type Inspect, type Session } from './session.js';
 import {
   claimKey,
-  decodeTask,
   encodeTask,
   ended,
   isOpen,
   recordKey,
   type Task,
+  taskDecoder,
   claimedBy,
   writeAs,
 } from './task-records.js';
@@ -41,31 +43,45 @@ export interface TaskHold {
 }
 
 /** Resolves when `options.signal` has aborted or the session has ended. */
-export async function workOn(session: Session, prefix: string, options: WorkerOptions): Promise<void> {
-  const { client } = session;
-  const until = options.signal === undefined ? session.signal : AbortSignal.any([session.signal, options.signal]);
-  const keys = { key: `${prefix}/`, prefix: true };
-  for await (const view of mapLiveView(client, keys, until, (shown) => shown)) {
-    // Whichever worker gets the task changes its record, which yields the next view.
-    const [first] = unclaimed(prefix, view);
-    if (first !== undefined) await attempt(session, prefix, first, options);
+export async function workOn(
+  session: Session,
+  prefix: string,
+  options: WorkerOptions,
+  records: RecordOptions,
+): Promise<void> {
+  const signal = options.signal === undefined ? session.signal : AbortSignal.any([session.signal, options.signal]);
+  const [recordKeys, claimKeys] = [recordKey(prefix, ''), claimKey(prefix, '')];
+  const decodeTask = taskDecoder(prefix);
+  const decode: Decode<Task | null> = (bytes, key) => (key.startsWith(recordKeys) ? decodeTask(bytes, key) : { value: null });
+  const open = new Map<string, Entry<Task>>();
+  const claimed = new Set<string>();
+  for await (const { changes } of mirror(session.client, { key: `${prefix}/`, prefix: true, decode, signal })) {
+    for (const { key, now } of changes) {
+      if (key.startsWith(recordKeys)) {
+        const record = validOnly(now, records) as Entry<Task> | undefined;
+        if (record !== undefined && isOpen(record.value)) open.set(key, record);
+        else open.delete(key);
+      } else if (key.startsWith(claimKeys)) claimed[now === undefined ? 'delete' : 'add'](key.slice(claimKeys.length));
+    }
+    // The worker that gets the task changes its record, which brings the next step.
+    const next = oldestUnclaimed(open.values(), claimed);
+    if (next !== undefined && !signal.aborted) await attempt(session, prefix, next, options);
   }
 }
 
-function unclaimed(prefix: string, { kvs }: View): readonly KeyValue[] {
-  const records = [...kvs.values()].filter((kv) => textOf(kv.key).startsWith(recordKey(prefix, '')));
-  const free = (kv: KeyValue): boolean => {
-    const task = decodeTask(kv);
-    return isOpen(task) && !kvs.has(claimKey(prefix, task.name));
-  };
-  return records.filter(free).sort((a, b) => a.createRevision - b.createRevision);
+function oldestUnclaimed(open: Iterable<Entry<Task>>, claimed: ReadonlySet<string>): Entry<Task> | undefined {
+  let oldest: Entry<Task> | undefined;
+  for (const record of open) {
+    if (record.createRevision < (oldest?.createRevision ?? Infinity) && !claimed.has(record.value.name)) oldest = record;
+  }
+  return oldest;
 }
 
 /** One attempt at one task, from the record as it was seen. */
-async function attempt(session: Session, prefix: string, seen: KeyValue, options: WorkerOptions): Promise<void> {
+async function attempt(session: Session, prefix: string, seen: Entry<Task>, options: WorkerOptions): Promise<void> {
   const { client } = session;
   const retry = <T>(call: () => Promise<T>): Promise<T> => retryUntilDone(clockOf(client), session.signal, call);
-  const task = claimedBy(decodeTask(seen), options.name);
+  const task = claimedBy(seen.value, options.name);
   /** The claim may have been made by a request whose answer was lost. */
   let isUnsure = false;
   const claimOnce = (): Promise<TaskClaim | null> =>
@@ -104,7 +120,7 @@ async function attempt(session: Session, prefix: string, seen: KeyValue, options
 async function claim(
   session: Session,
   prefix: string,
-  seen: KeyValue,
+  seen: Entry<Task>,
   task: Task,
   isUnsure: boolean,
 ): Promise<TaskClaim | null> {

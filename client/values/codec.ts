@@ -14,18 +14,25 @@ export type Eventually<T> = T | Promise<T>;
 const after = <A, B>(first: Eventually<A>, next: (value: A) => B): Eventually<B> =>
   first instanceof Promise ? first.then(next) : next(first);
 
-export type Decode<T> = (bytes: Uint8Array) => Eventually<Outcome<T>>;
+export type Decode<T> = (bytes: Uint8Array, key: string) => Eventually<Outcome<T>>;
 
 export interface Codec<T> {
   readonly decode: Decode<T>;
   readonly encode: (value: unknown) => Eventually<Outcome<string>>;
 }
 
+export const decodeBytes: Decode<Uint8Array> = (bytes) => ({ value: new Uint8Array(bytes) });
+
 function decodeText(bytes: Uint8Array): Outcome<string> {
   const value = toText(bytes);
   if (value !== undefined) return { value };
   const isUtf16 = (bytes[0] === 0xff && bytes[1] === 0xfe) || (bytes[0] === 0xfe && bytes[1] === 0xff);
   return { reason: isUtf16 ? 'it is UTF-16; it must be UTF-8' : 'it is not valid UTF-8' };
+}
+
+export function decodeJson(bytes: Uint8Array): Outcome<unknown> {
+  const text = decodeText(bytes);
+  return 'value' in text ? parseJson(text.value) : text;
 }
 
 function encodeText(value: unknown): Outcome<string> {
@@ -41,10 +48,7 @@ export const textCodec: Codec<string> = { decode: decodeText, encode: encodeText
 export function jsonCodec<T>(schema?: Schema<unknown, T>): Codec<T> {
   checkSchema(schema);
   return {
-    decode: validating((bytes) => {
-      const text = decodeText(bytes);
-      return 'value' in text ? parseJson(text.value) : text;
-    }, schema),
+    decode: validating(decodeJson, schema),
     encode: (value) => {
       const text = stringifyJson(value);
       if (schema === undefined || !('value' in text)) return text;
@@ -55,10 +59,10 @@ export function jsonCodec<T>(schema?: Schema<unknown, T>): Codec<T> {
 }
 
 /** Passes what `decode` gives through the schema, if there is one. */
-function validating<T>(decode: Decode<unknown>, schema: Schema<unknown, T> | undefined): Decode<T> {
+export function validating<T>(decode: Decode<unknown>, schema: Schema<unknown, T> | undefined): Decode<T> {
   if (schema === undefined) return decode as Decode<T>;
-  return (bytes) =>
-    after(decode(bytes), (outcome) => ('value' in outcome ? validate(schema, outcome.value) : outcome)) as ReturnType<
+  return (bytes, key) =>
+    after(decode(bytes, key), (outcome) => ('value' in outcome ? validate(schema, outcome.value) : outcome)) as ReturnType<
       Decode<T>
     >;
 }
@@ -89,7 +93,7 @@ export function decodeEntry<T>(decode: Decode<T>, kv: KeyValue): Eventually<Deco
   const { createRevision, modRevision, version, lease } = kv;
   const key = toText(kv.key);
   if (key === undefined) return new InvalidValueError(keyText(kv.key), modRevision, { reason: 'its key is not UTF-8' });
-  return after(decode(kv.value), (outcome) =>
+  return after(decode(kv.value, key), (outcome) =>
     'value' in outcome
       ? { key, value: outcome.value, createRevision, modRevision, version, lease }
       : new InvalidValueError(key, modRevision, outcome),

@@ -19,6 +19,7 @@ export class InvalidValueError extends QuorateError {
     brandClass(this, 'InvalidValueError');
   }
 
+  override readonly name = 'InvalidValueError';
   /** The message without the key. */
   readonly reason: string;
   /** What the schema objects to; empty if the value did not get that far. */
@@ -35,5 +36,26 @@ export class InvalidValueError extends QuorateError {
     super('InvalidArgument', message, false, cause === undefined ? undefined : { cause });
     this.reason = reason;
     this.issues = issues;
+  }
+}
+
+/** The keys below a view's prefix exceed its `maxKeys` or `maxBytes`. Its `code` is `ResourceExhausted`. */
+export class ViewTooLargeError extends QuorateError {
+  static {
+    brandClass(this, 'ViewTooLargeError');
+  }
+
+  override readonly name = 'ViewTooLargeError';
+
+  constructor(
+    prefix: string,
+    /** The bound that was exceeded. */
+    readonly option: 'maxKeys' | 'maxBytes',
+    bound: number,
+    found: number,
+  ) {
+    const size = option === 'maxKeys' ? `${found} keys` : `at least ${found} bytes`;
+    const advice = `${option} is ${bound}: raise it, or view a longer prefix`;
+    super('ResourceExhausted', `quorate: the view of ${JSON.stringify(prefix)} would hold ${size}, and ${advice}`);
   }
 }

@@ -20,7 +20,7 @@ export interface Schema<Input = unknown, Output = Input> {
 }
 
 /** A schema may itself be a function, as in ArkType. */
-const isSchema = (given: unknown): given is Schema =>
+export const isSchema = (given: unknown): given is Schema =>
   typeof (given as Partial<Schema> | null | undefined)?.['~standard']?.validate === 'function';
 
 export function checkSchema(given: unknown): void {

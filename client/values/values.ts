@@ -67,7 +67,7 @@ function refuse(options: object | undefined, names: readonly string[], advice: s
 }
 
 /** Reads the keys that begin with `prefix`, and that follow `after` if it is given. */
-function getAfter(
+export function getAfter(
   kv: Kv,
   prefix: Bytes,
   after: Bytes | undefined,
@@ -87,7 +87,7 @@ async function* eventsOf<T>(watcher: Watcher, decode: Decode<T>): AsyncGenerator
 
 async function eventOf<T>(event: WatchEvent, initial: boolean, decode: Decode<T>): Promise<ValueEvent<T>> {
   const { kv, prevKv, cause } = event;
-  const before = prevKv && (await decode(prevKv.value));
+  const before = prevKv && (await decode(prevKv.value, keyText(kv.key)));
   const common = { revision: kv.modRevision, ...(before && 'value' in before && { previous: before.value }) };
   if (event.type === 'delete') return { type: 'delete', key: keyText(kv.key), cause, ...common };
   const decoded = await decodeEntry(decode, kv);

@@ -132,6 +132,10 @@ export const recipes: Readonly<Record<string, (stage: Stage) => Promise<Pending>
     return { report: closed.then(() => work.report(50)), follow: endOf(quorate.followWork(client, key)) };
   },
   followWork: async ({ client, key }) => ({ begin: endOf(quorate.followWork(client, key)) }),
+  openView: async ({ client, key }) => {
+    const view = await quorate.openView(client, key);
+    return { failed: view.failed.then((reason) => Promise.reject(reason)), reached: view.reached(2 ** 40) };
+  },
   openSession: async ({ client }) => {
     const { lost } = await quorate.openSession(client);
     return { lost: lost.then((reason) => Promise.reject(reason)) };

@@ -71,6 +71,8 @@ const outcomesWhere = (sessionEnd: string): Outcomes => ({
   'startWork report': closedClient,
   'startWork follow': closedClient,
   'followWork begin': closedClient,
+  'openView failed': closedClient,
+  'openView reached': closedClient,
   'openSession lost': closedClient,
 });
 

@@ -1,0 +1,27 @@
+/** The JSON records of recipes. Other programs write below the same prefixes, so a value may be no record. */
+import { type Decode, type Decoded, decodeJson, isInvalid } from '../values/codec.js';
+import type { InvalidValueError } from '../values/errors.js';
+import type { Entry } from '../values/types.js';
+
+export interface RecordOptions {
+  /** Called for a value that is no record of this recipe, each time it is read. Such a value is skipped. */
+  readonly onInvalid?: ((error: InvalidValueError) => void) | undefined;
+}
+
+/** Decodes JSON objects. `read` returns the record, or a text that says why there is none. */
+export const recordDecoder =
+  <T extends object>(read: (fields: Readonly<Record<string, unknown>>, key: string) => T | string): Decode<T> =>
+  (bytes, key) => {
+    const json = decodeJson(bytes);
+    if (!('value' in json)) return json;
+    const isObject = typeof json.value === 'object' && json.value !== null && !Array.isArray(json.value);
+    const record = isObject ? read(json.value as Record<string, unknown>, key) : 'it must be a JSON object';
+    return typeof record === 'string' ? { reason: record } : { value: record };
+  };
+
+/** The entry if it is valid. An invalid one is reported. */
+export function validOnly<T>(decoded: Decoded<T> | undefined, { onInvalid }: RecordOptions): Entry<T> | undefined {
+  if (decoded === undefined || !isInvalid(decoded)) return decoded;
+  onInvalid?.(decoded);
+  return undefined;
+}

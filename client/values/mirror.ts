@@ -1,0 +1,156 @@
+/** Follows a key or a prefix: one read, then a watch, and another read after a compaction. Views and recipes use it. */
+import { isError } from '../../machines/common/api/errors.js';
+import { pairBytes } from '../../machines/common/api/sizes.js';
+import { clockOf } from '../clock.js';
+import { isCompacted } from '../recipes/wait-for-event.js';
+import { retryUntilDone } from '../recipes/wait.js';
+import type { Bytes, Client, GetResponse, KeyValue } from '../types.js';
+import type { EventCause, Watcher, WatchResponse } from '../watch-types.js';
+import { all, type Decode, type Decoded, decodeEntry, isInvalid, keyText } from './codec.js';
+import { getAfter } from './values.js';
+
+export interface Mirrored<T> {
+  readonly key: Bytes;
+  /** Include all keys that begin with `key`. */
+  readonly prefix: boolean;
+  readonly decode: Decode<T>;
+  /** Ends the iteration, without an error. */
+  readonly signal?: AbortSignal | undefined;
+  /** Throws if so many keys, or bytes of keys and values, are too many. */
+  readonly checkSize?: (keys: number, bytes: number) => void;
+  /** Fail if the first read does. Otherwise it is retried while the cluster is unavailable, as later ones are. */
+  readonly failsFast?: boolean;
+  /** Called with each new watcher, and with undefined when that has ended. */
+  readonly onWatcher?: (watcher: Watcher | undefined) => void;
+}
+
+export interface Change<T> {
+  readonly key: string;
+  /** For a deletion that a read has found, the revision of that read. */
+  readonly revision: number;
+  readonly before: Decoded<T> | undefined;
+  /** Undefined: deleted. */
+  readonly now: Decoded<T> | undefined;
+  /** Unknown for a change that a read has found. */
+  readonly cause?: EventCause;
+}
+
+/** The changes of whole revisions, in order, that lead to the state at `revision`. */
+export interface Step<T> {
+  readonly revision: number;
+  /** May be empty. The first step has one for each key. */
+  readonly changes: readonly Change<T>[];
+}
+
+interface Held<T> {
+  readonly decoded: Decoded<T>;
+  readonly bytes: number;
+}
+
+interface Copy<T> {
+  readonly held: Map<string, Held<T>>;
+  bytes: number;
+}
+
+const FIRST_PAGE_KEYS = 256;
+const PAGE_KEYS_MAX = 16_384;
+const PAGE_BYTES = 2 * 1024 * 1024;
+
+/** Nothing is read ahead but the watcher's buffer, so a slow consumer costs no memory. */
+export async function* mirror<T>(client: Client, mirrored: Mirrored<T>): AsyncGenerator<Step<T>, void> {
+  const { key, prefix, signal = new AbortController().signal, onWatcher } = mirrored;
+  let copy: Copy<T> = { held: new Map(), bytes: 0 };
+  try {
+    for (let isFirst = true; !signal.aborted; isFirst = false) {
+      const { found, revision } = await readAll(client, mirrored, copy, signal, isFirst && mirrored.failsFast === true);
+      const changes = differences(copy, found, revision);
+      copy = found;
+      yield { revision, changes };
+      const watcher = client.watch(key, { prefix, startRevision: revision + 1, signal });
+      onWatcher?.(watcher);
+      try {
+        for await (const response of watcher) yield await follow(copy, response, mirrored);
+      } catch (error) {
+        if (!isCompacted(error)) throw error;
+      } finally {
+        onWatcher?.(undefined);
+        void watcher.cancel();
+      }
+    }
+  } catch (error) {
+    if (!signal.aborted) throw error;
+  }
+}
+
+const revisionOf = <T>(decoded: Decoded<T>): number => (isInvalid(decoded) ? decoded.revision : decoded.modRevision);
+
+/** Reads in pages, all at the revision of the first. Values that `known` has are not decoded again. */
+async function readAll<T>(
+  client: Client,
+  { key, prefix, decode, checkSize }: Mirrored<T>,
+  known: Copy<T>,
+  signal: AbortSignal,
+  failsFast: boolean,
+): Promise<{ readonly found: Copy<T>; readonly revision: number }> {
+  let found: Copy<T> = { held: new Map(), bytes: 0 };
+  let [revision, limit] = [0, FIRST_PAGE_KEYS];
+  let after: Uint8Array | undefined;
+  const get = (): Promise<GetResponse> =>
+    prefix ? getAfter(client.kv, key, after, { revision, limit, signal }) : client.kv.get(key, { signal });
+  const decodeNew = (kv: KeyValue) => {
+    const same = known.held.get(keyText(kv.key))?.decoded;
+    return same !== undefined && revisionOf(same) === kv.modRevision ? same : decodeEntry(decode, kv);
+  };
+  for (;;) {
+    let page: GetResponse;
+    try {
+      page = await (failsFast ? get() : retryUntilDone(clockOf(client), signal, get));
+    } catch (error) {
+      if (isError(error, 'Compacted')) [found, revision, after] = [{ held: new Map(), bytes: 0 }, 0, undefined];
+      else if (isError(error, 'AnswerTooLarge') && limit > 1) limit = Math.ceil(limit / 8);
+      else throw error;
+      continue;
+    }
+    const { kvs, header, count, more } = page;
+    revision ||= header.revision;
+    const sizes = kvs.map(pairBytes);
+    const bytes = sizes.reduce((sum, size) => sum + size, 0);
+    found.bytes += bytes;
+    checkSize?.(found.held.size + count, found.bytes);
+    for (const [at, decoded] of (await all(kvs.map(decodeNew))).entries()) {
+      found.held.set(decoded.key, { decoded, bytes: sizes[at] ?? 0 });
+    }
+    if (!more) return { found, revision };
+    after = kvs.at(-1)?.key;
+    limit = Math.min(PAGE_KEYS_MAX, 4 * limit, Math.ceil((kvs.length * PAGE_BYTES) / bytes));
+  }
+}
+
+function differences<T>(old: Copy<T>, found: Copy<T>, revision: number): readonly Change<T>[] {
+  const changes: Change<T>[] = [];
+  for (const [key, { decoded: before }] of old.held) {
+    if (!found.held.has(key)) changes.push({ key, revision, before, now: undefined });
+  }
+  for (const [key, { decoded: now }] of found.held) {
+    const before = old.held.get(key)?.decoded;
+    if (before !== now) changes.push({ key, revision: revisionOf(now), before, now });
+  }
+  return changes;
+}
+
+async function follow<T>(copy: Copy<T>, { header, events }: WatchResponse, mirrored: Mirrored<T>): Promise<Step<T>> {
+  const { held } = copy;
+  const values = await all(events.map(({ type, kv }) => (type === 'put' ? decodeEntry(mirrored.decode, kv) : undefined)));
+  const changes = events.map(({ kv, cause }, at): Change<T> => {
+    const now = values[at];
+    const key = now?.key ?? keyText(kv.key);
+    const before = held.get(key);
+    const bytes = now === undefined ? 0 : pairBytes(kv);
+    if (now === undefined) held.delete(key);
+    else held.set(key, { decoded: now, bytes });
+    copy.bytes += bytes - (before?.bytes ?? 0);
+    return { key, revision: kv.modRevision, before: before?.decoded, now, cause };
+  });
+  mirrored.checkSize?.(held.size, copy.bytes);
+  return { revision: header.revision, changes };
+}

@@ -1,0 +1,105 @@
+/** Tracks how far a view has got: its revision, the calls that wait for one, and whether it is current. */
+import type { QuorateError } from '../../machines/common/api/errors.js';
+import type { Clock } from '../../machines/common/base/clock.js';
+import { setAwaitedTimeout } from '../clock.js';
+import { onTimeoutOrAbort, type WaitOptions } from '../recipes/wait.js';
+import type { Watcher } from '../watch-types.js';
+
+const POLL_FIRST_MS = 5;
+const POLL_LAST_MS = 250;
+const CONFIRM_AGAIN_MS = 250;
+
+interface Waiter {
+  readonly revision: number;
+  readonly end: (error?: QuorateError) => void;
+}
+
+export class ViewProgress {
+  revision = 0;
+  isCurrent = false;
+  /** Resolves when the view is current for the first time, or has ended. */
+  readonly opened: Promise<void>;
+  private open: () => void = () => undefined;
+  private readonly waiters = new Set<Waiter>();
+  private watcher: Watcher | undefined;
+  private confirming: AbortController | undefined;
+  private timer: unknown;
+  private over: QuorateError | undefined;
+
+  constructor(
+    private readonly clock: Clock,
+    /** A linearizable read of the cluster's revision. */
+    private readonly latest: (signal: AbortSignal) => Promise<number>,
+  ) {
+    this.opened = new Promise((resolve) => (this.open = resolve));
+  }
+
+  follow(watcher: Watcher | undefined): void {
+    this.watcher = watcher;
+    this.doubt();
+    watcher?.on('connected', () => void this.confirm()).on('disconnected', () => this.doubt());
+  }
+
+  advance(revision: number): void {
+    this.revision = Math.max(this.revision, revision);
+    for (const waiter of this.waiters) if (waiter.revision <= revision) waiter.end();
+  }
+
+  end(error: QuorateError): void {
+    this.over ??= error;
+    this.doubt();
+    for (const waiter of this.waiters) waiter.end(error);
+    this.open();
+  }
+
+  reached(revision: number, options: WaitOptions): Promise<void> {
+    if (revision <= this.revision) return Promise.resolve();
+    if (this.over !== undefined) return Promise.reject(this.over);
+    return new Promise((resolve, reject) => {
+      let unhook = (): void => undefined;
+      const end = (error?: QuorateError): void => {
+        unhook();
+        this.waiters.delete(waiter);
+        if (this.waiters.size === 0) this.stopPolling();
+        if (error === undefined) resolve();
+        else reject(error);
+      };
+      const waiter = { revision, end };
+      this.waiters.add(waiter);
+      this.poll(POLL_FIRST_MS);
+      unhook = onTimeoutOrAbort(this.clock, `the view did not reach revision ${revision}`, options, end);
+    });
+  }
+
+  /** A revision that changed other keys brings no event, and the member may not have it yet when it is first asked. */
+  private poll(delay_ms: number): void {
+    this.stopPolling();
+    this.watcher?.requestProgress().catch(() => undefined);
+    this.timer = setAwaitedTimeout(this.clock, () => this.poll(Math.min(2 * delay_ms, POLL_LAST_MS)), delay_ms);
+  }
+
+  private stopPolling(): void {
+    if (this.timer !== undefined) this.clock.clearTimeout(this.timer);
+    this.timer = undefined;
+  }
+
+  private doubt(): void {
+    this.isCurrent = false;
+    this.confirming?.abort();
+  }
+
+  /** A member that accepts the watcher may be behind, or have no leader. Only the cluster's revision shows that. */
+  private async confirm(): Promise<void> {
+    this.doubt();
+    const { signal } = (this.confirming = new AbortController());
+    try {
+      await this.reached(await this.latest(signal), { signal });
+      if (signal.aborted || this.over !== undefined) return;
+      this.isCurrent = true;
+      this.open();
+    } catch {
+      // An error that lasts ends the watcher too, and with it the view.
+      if (!signal.aborted) this.clock.setTimeout(() => void (signal.aborted || this.confirm()), CONFIRM_AGAIN_MS);
+    }
+  }
+}

@@ -1,0 +1,62 @@
+/** The public types of `openView`. */
+import type { QuorateError } from '../../machines/common/api/errors.js';
+import type { ResponseHeader } from '../base-types.js';
+import type { Closing } from '../disposable.js';
+import type { WaitOptions } from '../recipes/wait.js';
+import type { EventCause } from '../watch-types.js';
+import type { InvalidValueError } from './errors.js';
+
+export interface ViewOptions {
+  /** The most keys below the prefix, valid or not; default 100,000. May be Infinity. */
+  readonly maxKeys?: number | undefined;
+  /** The most bytes of keys and values, as stored; default 64 MiB. Decoded values take several times that. */
+  readonly maxBytes?: number | undefined;
+  /** Ends the opening, or closes the view. */
+  readonly signal?: AbortSignal | undefined;
+  /** Gets what a listener throws or rejects with; default `console.error`. */
+  readonly onListenerError?: ((error: unknown) => void) | undefined;
+}
+
+/** `previous` is the value that the view had for the key, if any. */
+export type ViewChange<T> = { readonly key: string; readonly revision: number; readonly previous?: T } & (
+  | { readonly type: 'put'; readonly value: T }
+  | { readonly type: 'delete'; readonly cause?: EventCause }
+  | { readonly type: 'invalid'; readonly error: InvalidValueError }
+);
+
+/**
+ * The keys below a prefix with their values, by full key and in no particular order. It always holds the whole state
+ * of one revision. The values are shared with all readers: do not change them. `await using` closes it.
+ */
+export interface View<T> extends ReadonlyMap<string, T>, Closing {
+  /** The revision whose state it holds. It never goes back. */
+  readonly revision: number;
+  /**
+   * True while it is not known to follow the cluster: from the loss of its connection, its member or that member's
+   * leader until it has caught up, while it reads anew after a compaction, and once it has closed or failed. A silent
+   * loss takes about 3 s to notice. When false, the view may still lag by the events that are on their way.
+   */
+  readonly stale: boolean;
+  /** The keys whose values are not valid. They are not in the map, even if they had a valid value before. */
+  readonly invalid: ReadonlyMap<string, InvalidValueError>;
+  /**
+   * Resolves with the reason when the view can no longer follow: `ViewTooLargeError`, a lost permission, or a closed
+   * client. It then keeps its last state, and is stale for good. Never rejects, and never resolves after `close`.
+   */
+  readonly failed: Promise<QuorateError>;
+  /**
+   * Resolves once the view includes that revision, whichever keys it changed. To read your own write, pass its
+   * response. Rejects if the view closes or fails first.
+   */
+  reached(
+    revision: number | ResponseHeader | { readonly header: ResponseHeader },
+    options?: WaitOptions,
+  ): Promise<void>;
+  /**
+   * Calls the listener after each update, with the changes of one or more whole revisions. After a compaction these are
+   * the differences from the state before, and deletions have no `cause`. Returns a function that removes the listener.
+   */
+  onChange(listener: (changes: readonly ViewChange<T>[]) => unknown): () => void;
+  /** Stops following. The last state can still be read. */
+  close(): void;
+}

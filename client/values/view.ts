@@ -1,0 +1,200 @@
+/** A live view: a map in memory of the keys below a prefix, which a watch keeps current. */
+import { asQuorateError, badRequest, QuorateError } from '../../machines/common/api/errors.js';
+import { NUL } from '../../machines/common/base/bytes.js';
+import { checkOptions, type OptionNames } from '../arguments/options.js';
+import { clockOf } from '../clock.js';
+import { onAbort } from '../connection/abort-signals.js';
+import { toBytes } from '../convert/requests.js';
+import { type Closing, disposable } from '../disposable.js';
+import { canceledError, type WaitOptions } from '../recipes/wait.js';
+import type { Bytes, Client } from '../types.js';
+import { type Decode, decodeBytes, isInvalid, jsonCodec, keyText, textCodec, validating } from './codec.js';
+import { type InvalidValueError, ViewTooLargeError } from './errors.js';
+import { type Change, mirror, type Step } from './mirror.js';
+import { checkSchema, isSchema, type Schema } from './schema.js';
+import { ViewProgress } from './view-progress.js';
+import type { View, ViewChange, ViewOptions } from './view-types.js';
+
+const DEFAULT_MAX_KEYS = 100_000;
+const DEFAULT_MAX_BYTES = 64 * 1024 * 1024;
+
+type Form = 'text' | 'json' | 'bytes';
+
+type AllOptions = ViewOptions & { readonly schema?: Schema; readonly as?: Form | undefined };
+
+const OPTIONS: OptionNames<AllOptions> = { schema: true, as: true, maxKeys: true, maxBytes: true, signal: true, onListenerError: true };
+
+/**
+ * Reads the keys that begin with `prefix` into a map, and keeps that current through compactions and changes of leader.
+ * Values are text, unless `as` says otherwise; with a `schema` the default is JSON. Rejects if the first read fails,
+ * and with `ViewTooLargeError` if the keys exceed `maxKeys` or `maxBytes`.
+ */
+export function openView<T>(
+  client: Client,
+  prefix: Bytes,
+  options: ViewOptions & { readonly schema: Schema<unknown, T>; readonly as?: Form | undefined },
+): Promise<View<T>>;
+/** A view of JSON values. Nothing checks that they are of type `T`. */
+export function openView<T = unknown>(
+  client: Client,
+  prefix: Bytes,
+  options: ViewOptions & { readonly as: 'json' },
+): Promise<View<T>>;
+/** A view of values as bytes. */
+export function openView(
+  client: Client,
+  prefix: Bytes,
+  options: ViewOptions & { readonly as: 'bytes' },
+): Promise<View<Uint8Array>>;
+/** A view of values as text. */
+export function openView(
+  client: Client,
+  prefix: Bytes,
+  options?: ViewOptions & { readonly as?: 'text' | undefined },
+): Promise<View<string>>;
+export async function openView(
+  client: Client,
+  prefix: Bytes,
+  options: AllOptions = {},
+): Promise<View<unknown>> {
+  if (isSchema(options)) throw badRequest('client: a schema is given in place of the options; pass { schema }');
+  checkOptions('openView', options, OPTIONS);
+  const { schema, as = schema === undefined ? 'text' : 'json', signal } = options;
+  const key = toBytes('the prefix', prefix);
+  const decode = decoderOf(as, schema);
+  const checkSize = sizeCheck(keyText(key), options);
+  if (signal?.aborted === true) throw canceledError(signal.reason);
+  const progress = new ViewProgress(clockOf(client), async (until) => {
+    const { header } = await client.kv.get(key.length === 0 ? NUL : key, { countOnly: true, signal: until });
+    return header.revision;
+  });
+  const ended = new AbortController();
+  const view = new LiveView(progress, ended, options.onListenerError ?? logListenerError);
+  if (signal !== undefined) onAbort(ended.signal, onAbort(signal, () => ended.abort(canceledError(signal.reason))));
+  const onWatcher = progress.follow.bind(progress);
+  void view.follow(mirror(client, { key, prefix: true, decode, signal: ended.signal, checkSize, failsFast: true, onWatcher }));
+  await progress.opened;
+  ended.signal.throwIfAborted();
+  return disposable(view, async () => view.close());
+}
+
+const logListenerError = (error: unknown): void => console.error('quorate: a listener of a view failed:', error);
+
+function decoderOf(as: Form, schema: Schema | undefined): Decode<unknown> {
+  checkSchema(schema);
+  if (as === 'json') return jsonCodec(schema).decode;
+  if (as === 'text') return validating(textCodec.decode, schema);
+  if (as === 'bytes') return validating(decodeBytes, schema);
+  throw badRequest(`client: as is ${String(as)}; it must be text, json or bytes`);
+}
+
+function sizeCheck(prefix: string, { maxKeys = DEFAULT_MAX_KEYS, maxBytes = DEFAULT_MAX_BYTES }: ViewOptions) {
+  for (const [name, bound] of Object.entries({ maxKeys, maxBytes })) {
+    if (!(bound > 0)) throw badRequest(`client: ${name} is ${String(bound)}; it must be above 0`);
+  }
+  return (keys: number, bytes: number): void => {
+    if (keys > maxKeys) throw new ViewTooLargeError(prefix, 'maxKeys', maxKeys, keys);
+    if (bytes > maxBytes) throw new ViewTooLargeError(prefix, 'maxBytes', maxBytes, bytes);
+  };
+}
+
+type Listener<T> = Parameters<View<T>['onChange']>[0];
+
+/** A real Map, so that it prints, copies and compares as one. */
+class LiveView<T> extends Map<string, T> implements Omit<View<T>, keyof Closing | 'forEach'> {
+  readonly #invalid = new Map<string, InvalidValueError>();
+  readonly #listeners = new Set<Listener<T>>();
+  readonly #progress: ViewProgress;
+  readonly #ended: AbortController;
+  readonly #onListenerError: (error: unknown) => void;
+  #fail: (error: QuorateError) => void = () => undefined;
+  readonly #failed = new Promise<QuorateError>((resolve) => (this.#fail = resolve));
+
+  constructor(progress: ViewProgress, ended: AbortController, onListenerError: (error: unknown) => void) {
+    super();
+    this.#progress = progress;
+    this.#ended = ended;
+    this.#onListenerError = onListenerError;
+    onAbort(ended.signal, () => progress.end(ended.signal.reason as QuorateError));
+  }
+
+  get revision(): number {
+    return this.#progress.revision;
+  }
+
+  get stale(): boolean {
+    return !this.#progress.isCurrent;
+  }
+
+  get invalid(): ReadonlyMap<string, InvalidValueError> {
+    return this.#invalid;
+  }
+
+  get failed(): Promise<QuorateError> {
+    return this.#failed;
+  }
+
+  async reached(target: Parameters<View<T>['reached']>[0], options: WaitOptions = {}): Promise<void> {
+    const revision = typeof target === 'object' && target ? ('header' in target ? target.header : target).revision : target;
+    if (Number.isSafeInteger(revision)) return this.#progress.reached(revision, options);
+    throw badRequest(`client: the revision is ${String(revision)}; it must be a whole number, or an awaited response`);
+  }
+
+  onChange(listener: Listener<T>): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  close(): void {
+    this.#ended.abort(new QuorateError('Canceled', 'quorate: the view is closed'));
+  }
+
+  override set(): never {
+    throw badRequest('client: a view is read-only; write with the client');
+  }
+
+  override delete(): never {
+    return this.set();
+  }
+
+  override clear(): never {
+    return this.set();
+  }
+
+  async follow(steps: AsyncIterable<Step<T>>): Promise<void> {
+    try {
+      for await (const { revision, changes } of steps) {
+        if (this.#ended.signal.aborted) return;
+        // No await from here to the listeners: readers see all of a step, or none of it.
+        const applied = changes.map((change) => this.#apply(change));
+        this.#progress.advance(revision);
+        if (applied.length > 0) for (const listener of [...this.#listeners]) void this.#notify(listener, applied);
+      }
+    } catch (error) {
+      const failure = asQuorateError(error, 'Internal');
+      this.#ended.abort(failure);
+      this.#fail(failure);
+    }
+  }
+
+  #apply({ key, revision, before, now, cause }: Change<T>): ViewChange<T> {
+    const common = { key, revision, ...(before !== undefined && !isInvalid(before) && { previous: before.value }) };
+    this.#invalid.delete(key);
+    if (now !== undefined && !isInvalid(now)) {
+      super.set(key, now.value);
+      return { type: 'put', value: now.value, ...common };
+    }
+    super.delete(key);
+    if (now === undefined) return { type: 'delete', ...common, ...(cause && { cause }) };
+    this.#invalid.set(key, now);
+    return { type: 'invalid', error: now, ...common };
+  }
+
+  async #notify(listener: Listener<T>, changes: readonly ViewChange<T>[]): Promise<void> {
+    try {
+      await listener(changes);
+    } catch (error) {
+      this.#onListenerError(error);
+    }
+  }
+}
