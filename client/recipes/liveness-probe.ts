@@ -32,8 +32,17 @@ export function createLivenessProbe(client: Client, prefix: string): LivenessPro
   };
 }
 
-async function* changesOf(client: Client, keys: string, signal: AbortSignal | undefined): AsyncGenerator<LivenessChange> {
-  for await (const { changes } of mirror(client, { key: keys, prefix: true, decode: () => ({ value: null }), signal })) {
+async function* changesOf(
+  client: Client,
+  keys: string,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<LivenessChange> {
+  for await (const { changes } of mirror(client, {
+    key: keys,
+    prefix: true,
+    decode: () => ({ value: null }),
+    signal,
+  })) {
     for (const { key, before, now, cause } of changes) {
       const name = key.slice(keys.length);
       if (before === undefined) yield { name, what: 'appeared' };

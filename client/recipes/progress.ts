@@ -46,7 +46,8 @@ export async function* followWork(
   let begun = false;
   for await (const { changes } of mirror(client, { key, prefix: false, decode, signal })) {
     for (const { now } of changes) {
-      if (now === undefined && begun) throw new QuorateError('Aborted', `quorate: the work ${key} ended before its end`);
+      if (now === undefined && begun)
+        throw new QuorateError('Aborted', `quorate: the work ${key} ended before its end`);
       const progress = validOnly(now, options)?.value;
       if (progress === undefined) continue;
       begun = true;
@@ -59,7 +60,9 @@ export async function* followWork(
 const decode = recordDecoder<Progress>((fields) => {
   const { percent, note = '' } = fields;
   if (typeof percent !== 'number' || percent < 0 || percent > 100) return '"percent" must be a number from 0 to 100';
-  return typeof note === 'string' || note === null ? { ...fields, percent, note: note ?? '' } : '"note" must be a string';
+  return typeof note === 'string' || note === null
+    ? { ...fields, percent, note: note ?? '' }
+    : '"note" must be a string';
 });
 
 const encode = (progress: Progress): string => JSON.stringify(progress);

@@ -33,4 +33,5 @@ export function kvsOf(response: OpResponse | undefined): readonly KeyValue[] {
 export const bytesOf = (value: Bytes): Uint8Array => (typeof value === 'string' ? fromText(value) : value);
 
 /** Decodes a recipe's key as UTF-8, or else as one character per byte. */
-export const textOf = (bytes: Uint8Array): string => toText(bytes) ?? Array.from(bytes, (byte) => String.fromCharCode(byte)).join('');
+export const textOf = (bytes: Uint8Array): string =>
+  toText(bytes) ?? Array.from(bytes, (byte) => String.fromCharCode(byte)).join('');

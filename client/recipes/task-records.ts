@@ -56,7 +56,9 @@ export const taskDecoder = (prefix: string): Decode<Task> =>
     if (!STATES.includes(state)) return `"state" must be one of ${STATES.join(', ')}`;
     if (![attempt, attemptsMax].every(Number.isInteger)) return '"attempt" and "attemptsMax" must be whole numbers';
     if (worker !== null && typeof worker !== 'string') return '"worker" must be a string or null';
-    return Array.isArray(failures) ? ({ ...fields, worker, failures, result } as unknown as Task) : '"failures" must be an array';
+    return Array.isArray(failures)
+      ? ({ ...fields, worker, failures, result } as unknown as Task)
+      : '"failures" must be an array';
   });
 
 /** The record after `worker` has claimed the task. An attempt whose worker is gone counts as failed. */

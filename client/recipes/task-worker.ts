@@ -52,7 +52,8 @@ export async function workOn(
   const signal = options.signal === undefined ? session.signal : AbortSignal.any([session.signal, options.signal]);
   const [recordKeys, claimKeys] = [recordKey(prefix, ''), claimKey(prefix, '')];
   const decodeTask = taskDecoder(prefix);
-  const decode: Decode<Task | null> = (bytes, key) => (key.startsWith(recordKeys) ? decodeTask(bytes, key) : { value: null });
+  const decode: Decode<Task | null> = (bytes, key) =>
+    key.startsWith(recordKeys) ? decodeTask(bytes, key) : { value: null };
   const open = new Map<string, Entry<Task>>();
   const claimed = new Set<string>();
   for await (const { changes } of mirror(session.client, { key: `${prefix}/`, prefix: true, decode, signal })) {
@@ -72,7 +73,8 @@ export async function workOn(
 function oldestUnclaimed(open: Iterable<Entry<Task>>, claimed: ReadonlySet<string>): Entry<Task> | undefined {
   let oldest: Entry<Task> | undefined;
   for (const record of open) {
-    if (record.createRevision < (oldest?.createRevision ?? Infinity) && !claimed.has(record.value.name)) oldest = record;
+    if (record.createRevision < (oldest?.createRevision ?? Infinity) && !claimed.has(record.value.name))
+      oldest = record;
   }
   return oldest;
 }

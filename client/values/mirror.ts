@@ -140,7 +140,9 @@ function differences<T>(old: Copy<T>, found: Copy<T>, revision: number): readonl
 
 async function follow<T>(copy: Copy<T>, { header, events }: WatchResponse, mirrored: Mirrored<T>): Promise<Step<T>> {
   const { held } = copy;
-  const values = await all(events.map(({ type, kv }) => (type === 'put' ? decodeEntry(mirrored.decode, kv) : undefined)));
+  const values = await all(
+    events.map(({ type, kv }) => (type === 'put' ? decodeEntry(mirrored.decode, kv) : undefined)),
+  );
   const changes = events.map(({ kv, cause }, at): Change<T> => {
     const now = values[at];
     const key = now?.key ?? keyText(kv.key);

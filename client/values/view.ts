@@ -22,7 +22,14 @@ type Form = 'text' | 'json' | 'bytes';
 
 type AllOptions = ViewOptions & { readonly schema?: Schema; readonly as?: Form | undefined };
 
-const OPTIONS: OptionNames<AllOptions> = { schema: true, as: true, maxKeys: true, maxBytes: true, signal: true, onListenerError: true };
+const OPTIONS: OptionNames<AllOptions> = {
+  schema: true,
+  as: true,
+  maxKeys: true,
+  maxBytes: true,
+  signal: true,
+  onListenerError: true,
+};
 
 /**
  * Reads the keys that begin with `prefix` into a map, and keeps that current through compactions and changes of leader.
@@ -52,11 +59,7 @@ export function openView(
   prefix: Bytes,
   options?: ViewOptions & { readonly as?: 'text' | undefined },
 ): Promise<View<string>>;
-export async function openView(
-  client: Client,
-  prefix: Bytes,
-  options: AllOptions = {},
-): Promise<View<unknown>> {
+export async function openView(client: Client, prefix: Bytes, options: AllOptions = {}): Promise<View<unknown>> {
   if (isSchema(options)) throw badRequest('client: a schema is given in place of the options; pass { schema }');
   checkOptions('openView', options, OPTIONS);
   const { schema, as = schema === undefined ? 'text' : 'json', signal } = options;
@@ -70,9 +73,15 @@ export async function openView(
   });
   const ended = new AbortController();
   const view = new LiveView(progress, ended, options.onListenerError ?? logListenerError);
-  if (signal !== undefined) onAbort(ended.signal, onAbort(signal, () => ended.abort(canceledError(signal.reason))));
+  if (signal !== undefined)
+    onAbort(
+      ended.signal,
+      onAbort(signal, () => ended.abort(canceledError(signal.reason))),
+    );
   const onWatcher = progress.follow.bind(progress);
-  void view.follow(mirror(client, { key, prefix: true, decode, signal: ended.signal, checkSize, failsFast: true, onWatcher }));
+  void view.follow(
+    mirror(client, { key, prefix: true, decode, signal: ended.signal, checkSize, failsFast: true, onWatcher }),
+  );
   await progress.opened;
   ended.signal.throwIfAborted();
   return disposable(view, async () => view.close());
@@ -135,7 +144,8 @@ class LiveView<T> extends Map<string, T> implements Omit<View<T>, keyof Closing 
   }
 
   async reached(target: Parameters<View<T>['reached']>[0], options: WaitOptions = {}): Promise<void> {
-    const revision = typeof target === 'object' && target ? ('header' in target ? target.header : target).revision : target;
+    const revision =
+      typeof target === 'object' && target ? ('header' in target ? target.header : target).revision : target;
     if (Number.isSafeInteger(revision)) return this.#progress.reached(revision, options);
     throw badRequest(`client: the revision is ${String(revision)}; it must be a whole number, or an awaited response`);
   }

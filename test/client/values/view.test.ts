@@ -1,0 +1,170 @@
+/** The live view: its bounds and its end, and its state under faults against the store's own history. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { z } from 'zod';
+import { type Client, op, openView, type ViewChange, ViewTooLargeError } from '../../../client/index.js';
+import { testCluster } from '../../../deploy/testing/index.js';
+
+const putAll = (client: Client, keys: readonly string[], value: string) =>
+  client.kv.txn().then(...keys.map((key) => op.put(key, value))).commit();
+
+test('a program reads its own writes, also of other keys, without time passing', async () => {
+  await using cluster = await testCluster();
+  const client = (await cluster.client()).namespace('n/');
+  await client.text.put('f/a', '1');
+  await using view = await openView(client, 'f/', { schema: z.number() });
+  const began = cluster.now;
+  assert.deepEqual([[...view], view.stale], [[['f/a', 1]], false]);
+  await view.reached(await client.text.put('f/b', '2'));
+  assert.equal(view.get('f/b') satisfies number | undefined, 2);
+  const { header } = await client.text.put('other', '');
+  await view.reached(header.revision);
+  assert.deepEqual([view.revision, cluster.now], [header.revision, began]);
+  await view.reached(await client.text.put('f/a', '"one"'));
+  assert.deepEqual([[...view.keys()], [...view.invalid.keys()]], [['f/b'], ['f/a']]);
+  await view.reached(await client.kv.delete('f/a'));
+  assert.equal(view.invalid.size, 0);
+  await assert.rejects(view.reached(1e9, { timeoutMs: 50 }), { code: 'DeadlineExceeded' });
+  await assert.rejects(view.reached(Promise.resolve() as never), /an awaited response/);
+  assert.throws(() => (view as unknown as Map<string, number>).set('f/c', 3), /read-only/);
+  const waiting = view.reached(1e9);
+  view.close();
+  await assert.rejects(waiting, /the view is closed/);
+  assert.deepEqual([view.stale, view.get('f/b')], [true, 2]);
+});
+
+test('the pages of the first read are of one revision, also if that is compacted meanwhile', async () => {
+  await using cluster = await testCluster({ members: 1 });
+  const client = await cluster.client();
+  await Promise.all(Array.from({ length: 600 }, (_, at) => client.text.put(`p/${1000 + at}`, 'old')));
+  for (const compacts of [false, true]) {
+    let reads = 0;
+    const get: Client['kv']['get'] = async (...given) => {
+      const page = await client.kv.get(...given);
+      if (++reads > 1) return page;
+      const { header } = await putAll(client, ['p/1000', 'p/1599'], String(compacts));
+      if (compacts) await client.kv.compact(header.revision);
+      return page;
+    };
+    const validated: string[] = [];
+    const schema = z.string().refine((value) => validated.push(value));
+    await using view = await openView({ ...client, kv: { ...client.kv, get } }, 'p/', { schema, as: 'text' });
+    assert.deepEqual([view.size, view.get('p/1000'), view.get('p/1599')], [600, `${compacts}`, `${compacts}`]);
+    if (!compacts) assert.deepEqual(validated.slice(599), ['old', 'false', 'false']);
+  }
+});
+
+test('past a bound a view does not open, or fails and keeps its last whole state', async () => {
+  await using cluster = await testCluster({ members: 1 });
+  const client = await cluster.client();
+  await putAll(client, ['a', 'b'], '1234');
+  await assert.rejects(openView(client, '', { maxKeys: 1 }), /would hold 2 keys, and maxKeys is 1/);
+  await assert.rejects(openView(client, '', { maxBytes: 9 }), ViewTooLargeError);
+  const views = [await openView(client, '', { maxKeys: 3 }), await openView(client, '', { maxBytes: 15 })];
+  for (let round = 0; round < 3; round++) {
+    await putAll(client, ['a', 'c'], '4321');
+    await client.kv.delete('c');
+  }
+  await cluster.settle();
+  const over = await putAll(client, ['a', 'c', 'd'], 'over');
+  for (const view of views) {
+    await assert.rejects(view.reached(over), ViewTooLargeError);
+    assert.equal((await view.failed).code, 'ResourceExhausted');
+    assert.deepEqual([view.stale, Object.fromEntries(view)], [true, { a: '4321', b: '1234' }]);
+  }
+});
+
+test('listeners that fail do not end the view, and a signal does', async () => {
+  await using cluster = await testCluster({ members: 1 });
+  const client = await cluster.client();
+  const [errors, stop] = [[] as unknown[], new AbortController()];
+  const view = await openView(client, 'k', { signal: stop.signal, onListenerError: (error) => errors.push(error) });
+  view.onChange(() => assert.fail());
+  const remove = view.onChange(() => Promise.reject(new Error('later')));
+  await client.text.put('k', '1');
+  await cluster.settle();
+  remove();
+  await client.text.put('k', '2');
+  await cluster.settle();
+  stop.abort();
+  await client.text.put('k', '3');
+  await cluster.settle();
+  assert.deepEqual([errors.length, view.get('k'), view.stale], [3, '2', true]);
+  await assert.rejects(openView(client, 'k', { signal: stop.signal }), { code: 'Canceled' });
+});
+
+test('it is stale without a connection or a leader, and reports a compaction as differences', async () => {
+  await using cluster = await testCluster();
+  const [reader, writer] = [await cluster.client(), await cluster.client()];
+  await putAll(writer, ['same', 'changed', 'gone'], 'old');
+  await using view = await openView(reader, '');
+  const seen: (readonly ViewChange<string>[])[] = [];
+  view.onChange((changes) => seen.push(changes));
+  cluster.cutOff(reader);
+  await cluster.until(() => view.stale, { within: '4s' });
+  await writer.kv.delete('gone');
+  await putAll(writer, ['changed', 'new'], 'between');
+  await writer.kv.compact((await putAll(writer, ['changed', 'new'], 'new')).header.revision);
+  cluster.heal();
+  await cluster.until(() => !view.stale);
+  assert.deepEqual(
+    seen.map((changes) => changes.map(({ type, key, previous }) => `${type} ${key} ${previous}`)),
+    [['delete gone old', 'put changed old', 'put new undefined']],
+  );
+  cluster.kill('leader');
+  cluster.kill('follower');
+  await cluster.advance('6s');
+  for (let step = 0; step < 100; step++, await cluster.advance(100)) assert(view.stale);
+  await assert.rejects(openView(reader, ''), { code: 'Unavailable' });
+  cluster.heal();
+  await cluster.until(() => !view.stale);
+});
+
+for (const seed of [1, 2, 3, 4, 5, 6]) {
+  test(`under faults it always holds the state of its revision, seed ${seed}`, async () => {
+    await using cluster = await testCluster({ seed });
+    const [reader, writer] = [await cluster.client({ watchBufferBytes: 600 }), await cluster.client({ timeoutMs: 60_000 })];
+    let state = seed;
+    const below = (count: number): number => (state = (state * 48_271) % 2_147_483_647) % count;
+    const model = new Map<string, number>();
+    /** The states by revision. Only the writer makes revisions. */
+    const states = [new Map(model), new Map(model)];
+    const faults: unknown[] = [];
+    const schema = z.number().refine(() => Promise.resolve(true));
+    await using view = await openView(reader, 'v/', { schema, onListenerError: (error) => faults.push(error) });
+    const told = new Map<string, number>();
+    view.onChange((changes) => {
+      for (const change of changes) {
+        assert.equal(change.previous, told.get(change.key));
+        if (change.type === 'put') told.set(change.key, change.value);
+        else told.delete(change.key);
+      }
+      assert.deepEqual([new Map(view), told], [states[view.revision], states[view.revision]]);
+    });
+    for (let step = 0; step < 120; step++) {
+      if (step % 12 === 0) {
+        cluster.heal();
+        await cluster.until(() => cluster.leader);
+        const wasStale = view.stale;
+        await cluster.until(() => !view.stale);
+        if (wasStale) assert.equal(view.revision, states.length - 1);
+        if (below(2) === 0) cluster.cutOff(reader);
+        cluster[(['kill', 'cutOff', 'pause'] as const)[below(3)] ?? 'kill'](below(2) === 0 ? 'leader' : 'follower');
+      }
+      const [put, deleted] = [`v/${below(4)}`, `v/${4 + below(4)}`];
+      const [key, other] = step % 2 === 0 ? [put, deleted] : [deleted, put];
+      const isValid = below(6) > 0;
+      model.delete(other);
+      if (isValid) model.set(key, step);
+      else model.delete(key);
+      states.push(new Map(model));
+      await writer.kv.txn().then(op.put(key, isValid ? String(step) : '{'), op.delete(other)).commit();
+      if (below(6) === 0) await writer.kv.compact(states.length - 1);
+      await cluster.advance(below(600));
+      assert.deepEqual(new Map(view), states[view.revision]);
+    }
+    cluster.heal();
+    await view.reached(states.length - 1);
+    assert.deepEqual([new Map(view), faults], [model, []]);
+  });
+}
