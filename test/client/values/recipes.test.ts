@@ -36,7 +36,10 @@ test('stray values are skipped and reported by a registry, and are names to a li
   await client.kv.put('s/a', 'spoilt');
   await cluster.settle();
   assert.deepEqual(lists, [[], [{ id: 'a', address: 'a:80' }], []]);
-  assert.deepEqual(changes.map(({ name }) => name), ['stray', 'a']);
+  assert.deepEqual(
+    changes.map(({ name }) => name),
+    ['stray', 'a'],
+  );
 });
 
 test('stray values and copied records hold up neither workers nor followers', async () => {

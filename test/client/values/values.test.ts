@@ -37,7 +37,14 @@ test('text is stored exactly, with put options, inside its namespace', async () 
 test('Zod and Valibot: the input is stored, and the output is read', async () => {
   const client = fresh();
   const zod = client.json(z.object({ n: z.string().transform((text) => text.length) }));
-  const valibot = client.json(v.object({ n: v.pipe(v.string(), v.transform((text) => text.length)) }));
+  const valibot = client.json(
+    v.object({
+      n: v.pipe(
+        v.string(),
+        v.transform((text) => text.length),
+      ),
+    }),
+  );
   sameType<Awaited<ReturnType<typeof zod.get>>, { n: number } | undefined>(true);
   sameType<Parameters<typeof zod.put>[1], { n: string }>(true);
   sameType<Awaited<ReturnType<typeof valibot.get>>, { n: number } | undefined>(true);
@@ -114,11 +121,14 @@ test('a list sets invalid values apart, and pages past them', async () => {
 
 test('a watch keeps its order under a slow validator, and outlasts invalid values', async () => {
   const client = fresh();
-  const slowForSmall = z.number().refine(async (n) => {
-    for (let turns = n; turns < 5; turns++) await new Promise(setImmediate);
-    if (n === 3) throw new Error('the validator broke');
-    return true;
-  });
+  const slowForSmall = v.pipeAsync(
+    v.number(),
+    v.checkAsync(async (n) => {
+      for (let turns = n; turns < 5; turns++) await new Promise(setImmediate);
+      if (n === 3) throw new Error('the validator broke');
+      return true;
+    }),
+  );
   await client.text.put('w/a', '1');
   await using watcher = client.json(slowForSmall).watch('w/', { prefix: true, initialState: true, prevKv: true });
   await watcher.created;
@@ -126,7 +136,12 @@ test('a watch keeps its order under a slow validator, and outlasts invalid value
   await client.kv.delete('w/a');
   const events = await take(watcher, 5);
   assert.deepEqual(
-    events.map((event) => [event.type, event.key, event.type === 'put' && [event.value, event.initial], event.previous]),
+    events.map((event) => [
+      event.type,
+      event.key,
+      event.type === 'put' && [event.value, event.initial],
+      event.previous,
+    ]),
     [
       ['put', 'w/a', [1, true], undefined],
       ['put', 'w/a', [2, false], 1],

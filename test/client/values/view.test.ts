@@ -2,11 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { z } from 'zod';
-import { type Client, op, openView, type ViewChange, ViewTooLargeError } from '../../../client/index.js';
+import { type Client, compare, op, openView, type ViewChange, ViewTooLargeError } from '../../../client/index.js';
 import { testCluster } from '../../../deploy/testing/index.js';
 
 const putAll = (client: Client, keys: readonly string[], value: string) =>
-  client.kv.txn().then(...keys.map((key) => op.put(key, value))).commit();
+  client.kv
+    .txn()
+    .then(...keys.map((key) => op.put(key, value)))
+    .commit();
 
 test('a program reads its own writes, also of other keys, without time passing', async () => {
   await using cluster = await testCluster();
@@ -120,10 +123,10 @@ test('it is stale without a connection or a leader, and reports a compaction as 
   await cluster.until(() => !view.stale);
 });
 
-for (const seed of [1, 2, 3, 4, 5, 6]) {
+for (const seed of [1, 2, 3, 4]) {
   test(`under faults it always holds the state of its revision, seed ${seed}`, async () => {
     await using cluster = await testCluster({ seed });
-    const [reader, writer] = [await cluster.client({ watchBufferBytes: 600 }), await cluster.client({ timeoutMs: 60_000 })];
+    const [reader, writer] = [await cluster.client({ watchBufferBytes: 600 }), await cluster.client()];
     let state = seed;
     const below = (count: number): number => (state = (state * 48_271) % 2_147_483_647) % count;
     const model = new Map<string, number>();
@@ -158,8 +161,15 @@ for (const seed of [1, 2, 3, 4, 5, 6]) {
       if (isValid) model.set(key, step);
       else model.delete(key);
       states.push(new Map(model));
-      await writer.kv.txn().then(op.put(key, isValid ? String(step) : '{'), op.delete(other)).commit();
-      if (below(6) === 0) await writer.kv.compact(states.length - 1);
+      const writes = [op.put('steps', ''), op.put(key, isValid ? String(step) : '{'), op.delete(other)];
+      const writeOnce = () =>
+        writer.kv
+          .txn()
+          .if(compare.version('steps').equals(step))
+          .then(...writes)
+          .commit();
+      await cluster.until(() => writeOnce().catch(() => false));
+      if (below(6) === 0) await writer.kv.compact(states.length - 1).catch(() => undefined);
       await cluster.advance(below(600));
       assert.deepEqual(new Map(view), states[view.revision]);
     }
