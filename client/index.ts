@@ -1,18 +1,5 @@
 /** The package's entry point: `connect`, the recipes and the public types. */
-import { connectLink } from '../transport/nats/link.js';
-import { accessOf } from './convert/connect-options.js';
-import { linkOver } from './convert/given-connection.js';
-import { clientOver } from './client.js';
-import type { Client, ConnectOptions } from './types.js';
-
-/** Connects to the NATS servers; rejects when none lets us in, or the login is refused. There may be no leader yet. */
-export const connect = (options: ConnectOptions = {}): Promise<Client> =>
-  clientOver(options, (clock) =>
-    options.nats === undefined
-      ? connectLink(accessOf(options), clock, options.name)
-      : linkOver(options.nats, options, clock),
-  );
-
+export { connect, ConnectError } from './connect.js';
 export { createBarrier } from './recipes/barrier.js';
 export type { Barrier } from './recipes/barrier.js';
 export { openConfig } from './recipes/config.js';
@@ -47,6 +34,8 @@ export type { Progress, WorkReporter } from './recipes/progress.js';
 export { openSession } from './recipes/session.js';
 export type { Inspect, Session, SessionOptions } from './recipes/session.js';
 export { QuorateError } from '../machines/common/api/errors.js';
+export type { ErrorCode } from '../machines/common/api/errors.js';
+export { CompactedWatchError } from './watch/watcher.js';
 export type { NatsConnectionLike } from '../transport/ports/nats-connection.js';
 export { diffValues } from './history/diff-values.js';
 export { compare, keyExists, keyMissing, op } from './txn.js';

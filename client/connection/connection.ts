@@ -2,11 +2,12 @@
 import { createActor } from 'xstate';
 import { connectionMachine } from '../../machines/client/connection.machine.js';
 import { type Clock, type Random, stallMeter } from '../../machines/common/base/clock.js';
-import { QuorateError } from '../../machines/common/api/errors.js';
+import { asQuorateError, QuorateError } from '../../machines/common/api/errors.js';
 import type { ClientLink } from '../../transport/ports/link.js';
 import type { Request } from '../../transport/ports/client-api.js';
 import type { RequestOptions, Succeeded } from './call.js';
 import { checkReplaced } from './cluster-replacement.js';
+import { clusterSearch, explainAbsence } from './cluster-search.js';
 import { type Destination, unbatchedDestination } from './destination.js';
 import { lateAnswerCheck } from './late-answers.js';
 import { leaderLossCheck } from './leaderless.js';
@@ -84,7 +85,7 @@ async function dialled(parts: ConnectionParts): Promise<Connection> {
     scheduleSweep();
   };
   const state = newConnectionState({ ...parts, wake, scheduleSweep });
-  const checks = [lateAnswerCheck(state), leaderLossCheck(state)];
+  const checks = [lateAnswerCheck(state), leaderLossCheck(state), clusterSearch(state)];
   const actor = createActor(
     connectionMachine.provide({
       actions: {
@@ -125,7 +126,7 @@ const requestsOf =
         try {
           resolve(read(answer));
         } catch (error) {
-          reject(error as QuorateError);
+          reject(asQuorateError(error, 'Internal'));
         }
       };
       submit(state, { request, write, destination, options, attempted, succeed, fail: reject });
@@ -161,7 +162,7 @@ function sweep(state: ConnectionState): void {
 function endOverdueCalls(state: ConnectionState, now_ms: number): void {
   state.earliest_ms = Infinity;
   for (const call of state.calls.values()) {
-    if (call.deadline_ms <= now_ms) fail(state, call, deadlineError(call, state.publishing, state.link.trouble));
-    else state.earliest_ms = Math.min(state.earliest_ms, call.deadline_ms);
+    if (call.deadline_ms > now_ms) state.earliest_ms = Math.min(state.earliest_ms, call.deadline_ms);
+    else fail(state, call, explainAbsence(state, deadlineError(call, state.publishing, state.link.trouble)));
   }
 }

@@ -1,5 +1,5 @@
 /** Handles answers: an outcome settles its call, and anything else has it resent until its deadline. */
-import { errorOf, type QuorateError } from '../../machines/common/api/errors.js';
+import { asQuorateError, errorOf, type QuorateError } from '../../machines/common/api/errors.js';
 import { LinkError, type LinkMessage } from '../../transport/ports/link.js';
 import type { Answer } from '../../transport/ports/client-api.js';
 import { clusterSubject } from '../../transport/subjects.js';
@@ -36,7 +36,7 @@ export function receive(state: ConnectionState, attempt: Attempt, message: LinkM
     return decoded.done || attempt.calls.every((call) => call.settled) ? 'done' : 'more';
   } catch (error) {
     // An undecodable answer settles nothing: the calls are resent, and report this error if they time out.
-    for (const call of attempt.calls) call.lastError = error instanceof Error ? error : new Error(String(error));
+    for (const call of attempt.calls) call.lastError = asQuorateError(error, 'Internal');
     return 'done';
   }
 }

@@ -65,6 +65,8 @@ export interface ConnectionState {
   readonly members: KnownMembers;
   /** Set for the etcd API of a node. */
   own?: OwnMember;
+  /** Set by `connect`: the cluster's name, and the clusters that service discovery has shown while it was silent. */
+  search?: { readonly name: string; found: ReadonlySet<string> };
   publishing: boolean;
   closed: boolean;
   /** Why it is closed, if not by `close`: the link has ended. */

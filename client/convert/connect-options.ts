@@ -4,7 +4,7 @@ import type { ConnectionOptions } from '../../transport/nats/link.js';
 import { checkName, isNatsUserName, userInbox, userRoot } from '../../transport/subjects.js';
 import type { ConnectOptions } from '../types.js';
 
-const DEFAULT_CLUSTER = 'quorate';
+export const DEFAULT_CLUSTER = 'quorate';
 const DEFAULT_SERVERS = 'nats://127.0.0.1:4222';
 
 export function accessOf(options: ConnectOptions): ConnectionOptions {

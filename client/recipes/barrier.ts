@@ -1,5 +1,6 @@
 /** A barrier in etcd's key scheme: waiters are blocked while its key exists. */
 import { QuorateError } from '../../machines/common/api/errors.js';
+import { checkClient } from '../arguments/kinds.js';
 import { checkOptions } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { compare, op } from '../txn.js';
@@ -18,6 +19,7 @@ export interface Barrier {
 }
 
 export function createBarrier(client: Client, key: string): Barrier {
+  checkClient('createBarrier', client, key);
   return {
     hold: async (options) => {
       const free = compare.createRevision(key).equals(0);

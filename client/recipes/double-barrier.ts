@@ -1,5 +1,6 @@
 /** A double barrier: a number of processes begin together and end together. etcd's key scheme. */
 import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
+import { checkSession } from '../arguments/kinds.js';
 import { checkOptions } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { isThere, remove } from './locks/lock-queue.js';
@@ -18,6 +19,7 @@ export interface DoubleBarrier {
 }
 
 export function createDoubleBarrier(session: Session, key: string, count: number): DoubleBarrier {
+  checkSession('createDoubleBarrier', session, key);
   const { client } = session;
   const waiters = `${key}/waiters`;
   const ready = `${key}/ready`;

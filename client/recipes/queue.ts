@@ -1,5 +1,6 @@
 /** Queues in etcd's key schemes: each item is taken once, by one of many consumers. */
 import { badRequest } from '../../machines/common/api/errors.js';
+import { checkClient } from '../arguments/kinds.js';
 import { checkOptions } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { compare, op } from '../txn.js';
@@ -33,20 +34,26 @@ const PRIORITY_MAX = 65_535;
 /** No queue counts this far, so a key with a higher number is another program's. */
 const NUMBER_MAX = 1e15;
 
-export const createQueue = (client: Client, prefix: string): Queue => ({
-  enqueue: async (value, options) => void (await putUnique(client, prefix, value, options)),
-  dequeue: (options = {}) => dequeue(client, prefix, { sortTarget: 'mod', sortOrder: 'ascend' }, options),
-});
+export function createQueue(client: Client, prefix: string): Queue {
+  checkClient('createQueue', client, prefix);
+  return {
+    enqueue: async (value, options) => void (await putUnique(client, prefix, value, options)),
+    dequeue: (options = {}) => dequeue(client, prefix, { sortTarget: 'mod', sortOrder: 'ascend' }, options),
+  };
+}
 
-export const createPriorityQueue = (client: Client, prefix: string): PriorityQueue => ({
-  enqueue: async (value, priority, options) => {
-    if (!Number.isInteger(priority) || priority < 0 || priority > PRIORITY_MAX) {
-      throw badRequest(`client: the priority is ${priority}; it must be a whole number from 0 to ${PRIORITY_MAX}`);
-    }
-    await putNext(client, `${prefix}/${String(priority).padStart(5, '0')}`, value, options);
-  },
-  dequeue: (options = {}) => dequeue(client, prefix, { sortTarget: 'key', sortOrder: 'ascend' }, options),
-});
+export function createPriorityQueue(client: Client, prefix: string): PriorityQueue {
+  checkClient('createPriorityQueue', client, prefix);
+  return {
+    enqueue: async (value, priority, options) => {
+      if (!Number.isInteger(priority) || priority < 0 || priority > PRIORITY_MAX) {
+        throw badRequest(`client: the priority is ${priority}; it must be a whole number from 0 to ${PRIORITY_MAX}`);
+      }
+      await putNext(client, `${prefix}/${String(priority).padStart(5, '0')}`, value, options);
+    },
+    dequeue: (options = {}) => dequeue(client, prefix, { sortTarget: 'key', sortOrder: 'ascend' }, options),
+  };
+}
 
 async function dequeue(client: Client, prefix: string, order: GetOptions, options: WaitOptions): Promise<Uint8Array> {
   checkOptions('dequeue', options, WAIT_OPTIONS);

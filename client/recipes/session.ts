@@ -2,6 +2,7 @@
 import { createActor, fromCallback, fromPromise, type InspectionEvent, waitFor } from 'xstate';
 import { type SessionEvent, type SessionLease, sessionMachine } from '../../machines/client/session.machine.js';
 import { errorOf, errors, QuorateError } from '../../machines/common/api/errors.js';
+import { checkClient } from '../arguments/kinds.js';
 import { checkOptions, type OptionNames } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { onAbort } from '../connection/abort-signals.js';
@@ -59,6 +60,7 @@ export const actorOptions = (id: string, inspect: Inspect | undefined) =>
 
 /** Grants a lease and keeps it alive. Rejects when it cannot be granted. */
 export async function openSession(client: Client, options: SessionOptions = {}): Promise<Session> {
+  checkClient('openSession', client);
   checkOptions('openSession', options, OPTIONS);
   return startSession(client, options, () => undefined);
 }

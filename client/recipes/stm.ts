@@ -4,6 +4,7 @@
  */
 import { toHex } from '../../machines/common/base/bytes.js';
 import { errors } from '../../machines/common/api/errors.js';
+import { checkClient } from '../arguments/kinds.js';
 import { checkOptions, type OptionNames } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { compare, op } from '../txn.js';
@@ -51,6 +52,7 @@ export async function transact<T>(
   apply: (stm: Stm) => T | Promise<T>,
   options: StmOptions = {},
 ): Promise<Transacted<T>> {
+  checkClient('transact', client);
   checkOptions('transact', options, OPTIONS);
   const isolation = options.isolation ?? 'serializableSnapshot';
   return withTimeout(clockOf(client), 'the transaction did not commit', options, async (signal) => {

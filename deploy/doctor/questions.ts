@@ -3,7 +3,7 @@ import { errorOf, isError } from '../../machines/common/api/errors.js';
 import type { RequestBody, ResultBody } from '../../machines/common/api/operations/registry.js';
 import type { Header } from '../../machines/common/api/store-types.js';
 import { EMPTY } from '../../machines/common/base/bytes.js';
-import { type MemberInfo, readMemberInfo } from '../../transport/nats/member-info.js';
+import { DISCOVERY_SUBJECT, type MemberInfo, readMemberInfo } from '../../transport/wire/member-info.js';
 import type { Operation, Request } from '../../transport/ports/client-api.js';
 import { type ClientLink, LinkError } from '../../transport/ports/link.js';
 import { decodeAnswer, encodeRequest, headerNames } from '../../transport/wire/codec.js';
@@ -18,8 +18,6 @@ export interface Addressed {
   readonly cluster_id?: string | undefined;
   readonly token?: string;
 }
-
-export const DISCOVERY_SUBJECT = '$SRV.INFO.quorate';
 
 export const failedFor = (error: unknown, reason: LinkError['reason']): boolean =>
   error instanceof LinkError && error.reason === reason;

@@ -9,7 +9,8 @@ import type { ClientLink } from '../../transport/ports/link.js';
 import { clusterSubject, joinSubject, leaderlessSubject, memberSubject } from '../../transport/subjects.js';
 import { formatClusterId } from '../../transport/wire/codec.js';
 import { pause, realClock, within } from '../clock.js';
-import { type Addressed, DISCOVERY_SUBJECT, failedFor, Questions } from './questions.js';
+import { DISCOVERY_SUBJECT } from '../../transport/wire/member-info.js';
+import { type Addressed, failedFor, Questions } from './questions.js';
 
 export interface SurveyOptions {
   readonly cluster: string;

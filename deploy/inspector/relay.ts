@@ -6,7 +6,7 @@ import type { ActorReport, Drill, InspectionFrame, MemberSummaryReport } from '.
 import { fromText, toText } from '../../machines/common/base/bytes.js';
 import type { Clock } from '../../machines/common/base/clock.js';
 import { LinkError } from '../../transport/ports/link.js';
-import { readMemberInfo } from '../../transport/nats/member-info.js';
+import { DISCOVERY_SUBJECT, readMemberInfo } from '../../transport/wire/member-info.js';
 import { memberSubject } from '../../transport/subjects.js';
 import { errorText } from '../error-text.js';
 import type { Examiner } from './examiner.js';
@@ -178,7 +178,7 @@ async function findMembers(watch: Watch): Promise<void> {
   };
   try {
     const question = new Uint8Array(0);
-    await link.requestMany('$SRV.INFO.quorate', question, NO_HEADERS, ANSWERS_WITHIN_MS, ({ body }) => {
+    await link.requestMany(DISCOVERY_SUBJECT, question, NO_HEADERS, ANSWERS_WITHIN_MS, ({ body }) => {
       receive(body);
       return 'more';
     });

@@ -56,6 +56,7 @@ export const layers: readonly Layer[] = [
       'transport/ports/',
       'transport/wire/codec.ts',
       'transport/wire/batch.ts',
+      'transport/wire/member-info.ts',
       'transport/wire/piece-headers.ts',
       'transport/wire/watch-responses.ts',
       'transport/wire/watch-requests.ts',
@@ -112,7 +113,7 @@ export const confined: readonly { readonly what: string; readonly allowedIn: Reg
   { what: 'setTimeout', allowedIn: /^((deploy|client)\/clock\.ts$|test\/)/ },
   { what: 'setInterval', allowedIn: /^test\// },
   { what: 'setImmediate', allowedIn: /^((deploy|client)\/clock\.ts$|test\/)/ },
-  { what: 'process', allowedIn: /^(deploy|test|examples)\// },
+  { what: 'process', allowedIn: /^((deploy|test|examples)\/|client\/arguments\/options\.ts$)/ },
   { what: 'Buffer', allowedIn: /^(store|transport|deploy|test|examples)\// },
 ];
 

@@ -3,7 +3,7 @@ import type { Msg, NatsConnection } from 'nats';
 import type { Clock } from '../../machines/common/base/clock.js';
 import type { ClusterId } from '../../machines/common/raft-types.js';
 import { headersOf } from './headers.js';
-import { readMemberInfo } from './member-info.js';
+import { DISCOVERY_SUBJECT, readMemberInfo } from '../wire/member-info.js';
 import type { ServingMember } from '../ports/client-api.js';
 
 const ANSWERS_WITHIN_MS = 300;
@@ -42,7 +42,7 @@ export function findForeignCluster(
         timer = clock.setTimeout(giveUp, OTHERS_WITHIN_MS);
       },
     });
-    nats.publish('$SRV.INFO.quorate', new Uint8Array(0), { reply: inbox });
+    nats.publish(DISCOVERY_SUBJECT, new Uint8Array(0), { reply: inbox });
   });
 }
 

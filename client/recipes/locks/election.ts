@@ -1,5 +1,6 @@
 /** An election in etcd's key scheme: candidates queue under a prefix, and the first leads and publishes a value. */
 import { errorOf, QuorateError } from '../../../machines/common/api/errors.js';
+import { checkClient, checkSession } from '../../arguments/kinds.js';
 import { checkOptions } from '../../arguments/options.js';
 import { type Closing, disposable } from '../../disposable.js';
 import { op } from '../../txn.js';
@@ -45,6 +46,7 @@ const isCandidate = ({ key, lease }: KeyValue): boolean => lease !== 0n || /\/-?
  * there that have no lease and are not named after one are ignored; etcd's clients and the server's API wait for them.
  */
 export function createElection(session: Session, prefix: string, options: RecipeOptions = {}): Election {
+  checkSession('createElection', session, prefix);
   return electionOf(session, prefix, options).election;
 }
 
@@ -55,6 +57,7 @@ export function resumeElection(
   resumed: { readonly key: string; readonly fencingToken: number },
   options: RecipeOptions = {},
 ): Election {
+  checkSession('resumeElection', session, prefix);
   const { election, contender } = electionOf(session, prefix, options);
   contender.resume({ key: resumed.key, revision: resumed.fencingToken });
   return election;
@@ -119,6 +122,7 @@ function electionBy(session: Session, prefix: string, contender: Contender, camp
 
 /** The current leader's key and value. Rejects with `election: no leader`. */
 export async function leaderOf(client: Client, prefix: string, options: CallOptions = {}): Promise<KeyValue> {
+  checkClient('leaderOf', client, prefix);
   const read = (range: GetOptions) => client.kv.get(`${prefix}/`, { ...range, ...options });
   const { kv } = await firstMatch(read, firstCreated, isCandidate);
   if (kv === undefined) throw errorOf('ElectionNoLeader');
@@ -127,6 +131,7 @@ export async function leaderOf(client: Client, prefix: string, options: CallOpti
 
 /** Yields the leader's key whenever its value or the leader changes, until the signal aborts. */
 export async function* observeLeader(client: Client, prefix: string, signal?: AbortSignal): AsyncGenerator<KeyValue> {
+  checkClient('observeLeader', client, prefix);
   const until = signal ?? new AbortController().signal;
   while (!until.aborted) {
     const read = (range: GetOptions) => getWithRetry(client, `${prefix}/`, range, until);

@@ -4,6 +4,7 @@
  */
 import type { QueuePosition } from '../../../machines/client/contender-types.js';
 import { errorOf } from '../../../machines/common/api/errors.js';
+import { checkSession } from '../../arguments/kinds.js';
 import { checkOptions, type OptionNames } from '../../arguments/options.js';
 import { onAbort } from '../../connection/abort-signals.js';
 import { type Closing, disposable } from '../../disposable.js';
@@ -69,6 +70,7 @@ export interface Lock extends Closing {
  * prefix is taken as written: `a` and `a/` are different locks, and `a` also waits for older keys of `a/b`.
  */
 export function createMutex(session: Session, prefix: string, options: RecipeOptions = {}): Lock {
+  checkSession('createMutex', session, prefix);
   checkOptions('createMutex', options, RECIPE_OPTIONS);
   const key = keyUnder(prefix, session);
   return lockBy(session, () =>

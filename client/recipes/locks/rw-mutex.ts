@@ -1,5 +1,6 @@
 /** A reader-writer lock in etcd's key scheme: readers wait for earlier writers only. */
 import { errorOf } from '../../../machines/common/api/errors.js';
+import { checkSession } from '../../arguments/kinds.js';
 import { checkOptions } from '../../arguments/options.js';
 import { createContender } from './contender.js';
 import { isThere, lastBefore } from './lock-queue.js';
@@ -17,6 +18,7 @@ export interface RwMutex {
 }
 
 export function createRwMutex(session: Session, prefix: string, options: RecipeOptions = {}): RwMutex {
+  checkSession('createRwMutex', session, prefix);
   checkOptions('createRwMutex', options, RECIPE_OPTIONS);
   return {
     read: side(session, prefix, 'read', `${prefix}/write`, options),

@@ -1,7 +1,7 @@
 /** While no member answers, finds out whether the named cluster exists or its name is mistyped. */
 import { fromText } from '../../../machines/common/base/bytes.js';
 import { type ClientLink, LinkError } from '../../../transport/ports/link.js';
-import { readMemberInfo } from '../../../transport/nats/member-info.js';
+import { DISCOVERY_SUBJECT, readMemberInfo } from '../../../transport/wire/member-info.js';
 import { clusterSubject } from '../../../transport/subjects.js';
 import { every, realClock } from '../../clock.js';
 import { isAboutRights } from '../../../machines/common/api/errors.js';
@@ -91,7 +91,7 @@ export function searchCluster({
 async function othersThan(cluster: string, link: ClientLink): Promise<readonly string[] | undefined> {
   const found = new Set<string>();
   const discovered = await outcomeOf(
-    link.requestMany('$SRV.INFO.quorate', new Uint8Array(0), NO_HEADERS, LOOK_EVERY_MS, ({ body }) => {
+    link.requestMany(DISCOVERY_SUBJECT, new Uint8Array(0), NO_HEADERS, LOOK_EVERY_MS, ({ body }) => {
       const { cluster: name } = readMemberInfo(body);
       if (name !== undefined) found.add(name);
       return found.has(cluster) ? 'done' : 'more';

@@ -1,6 +1,9 @@
 /** Reads a member's metadata from its `$SRV.INFO` response. */
 import { toText } from '../../machines/common/base/bytes.js';
 
+/** Every member of every cluster answers here. */
+export const DISCOVERY_SUBJECT = '$SRV.INFO.quorate';
+
 /** Any field may be missing from a response. */
 export interface MemberInfo {
   readonly cluster?: string;

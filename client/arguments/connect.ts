@@ -1,0 +1,64 @@
+/** Reads the arguments of `connect`: options, addresses, or a NATS connection. */
+import { badRequest } from '../../machines/common/api/errors.js';
+import type { ConnectOptions, TlsOptions } from '../types.js';
+import { describe, hasMethods, isClient } from './kinds.js';
+import { checkOptions, type OptionNames } from './options.js';
+
+const CONNECT_OPTIONS: OptionNames<ConnectOptions> = {
+  servers: true,
+  nats: true,
+  clusterName: true,
+  timeoutMs: true,
+  watchBufferBytes: true,
+  name: true,
+  username: true,
+  userPassword: true,
+  natsUser: true,
+  user: true,
+  password: true,
+  token: true,
+  nkey: true,
+  creds: true,
+  tls: true,
+  inboxPrefix: true,
+  link: true,
+  clock: true,
+  random: true,
+};
+
+const TLS_OPTIONS: OptionNames<TlsOptions> = { ca: true, cert: true, key: true };
+
+/** `more` goes with a `target` that is an address or a connection. */
+export function connectOptionsOf(target: unknown, more?: ConnectOptions): ConnectOptions {
+  const named = target === undefined ? {} : targetOf(target);
+  const options = named === undefined ? (target as ConnectOptions) : { ...more, ...named };
+  checkOptions('connect', named === undefined ? options : more, CONNECT_OPTIONS);
+  if (typeof options.tls === 'object') checkOptions("connect's tls", options.tls, TLS_OPTIONS);
+  const { servers } = options;
+  if (servers === undefined || typeof servers === 'string') return options;
+  const addresses = addressesOf(servers);
+  // Options may have inherited fields, which a copy would lose.
+  return Object.create(options, { servers: { value: addresses, enumerable: true } }) as ConnectOptions;
+}
+
+/** Undefined if `target` is the options. */
+function targetOf(target: unknown): ConnectOptions | undefined {
+  if (isAddress(target) || (Array.isArray(target) && target.length > 0)) return { servers: addressesOf(target) };
+  if (hasMethods(target, 'publish', 'subscribe')) return { nats: target as ConnectOptions['nats'] };
+  const isObject = typeof target === 'object' && target !== null && !Array.isArray(target);
+  if (isObject && !hasMethods(target, 'then') && !isClient(target)) return undefined;
+  throw badRequest(
+    `client: connect was given ${describe(target)}; ` +
+      'it takes an address such as nats://127.0.0.1:4222, a list of them, a NATS connection, or options',
+  );
+}
+
+const isAddress = (given: unknown): given is string | URL => typeof given === 'string' || given instanceof URL;
+
+function addressesOf(given: unknown): string | readonly string[] {
+  if (typeof given === 'string') return given;
+  return [given].flat().map((server) => {
+    if (isAddress(server)) return String(server);
+    throw badRequest(`client: a server is ${describe(server)}; it must be an address such as nats://127.0.0.1:4222`);
+  });
+}

@@ -1,0 +1,47 @@
+/** Tells clients, sessions and promises apart by their shape, so that those of another copy and test doubles pass. */
+import { badRequest } from '../../machines/common/api/errors.js';
+
+const fieldOf = (given: unknown, name: string): unknown =>
+  (given as Record<string, unknown> | null | undefined)?.[name];
+
+export const hasMethods = (given: unknown, ...names: readonly string[]): boolean =>
+  names.every((name) => typeof fieldOf(given, name) === 'function');
+
+export const isClient = (given: unknown): boolean =>
+  fieldOf(given, 'kv') !== undefined || hasMethods(given, 'watch') || hasMethods(fieldOf(given, 'lease'), 'grant');
+
+const isSession = (given: unknown): boolean => isClient(fieldOf(given, 'client'));
+
+/** Never shows the value, which may be secret. */
+export function describe(given: unknown): string {
+  if (given === undefined || given === null) return String(given);
+  if (Array.isArray(given)) return given.length === 0 ? 'an empty list' : 'a list';
+  if (hasMethods(given, 'then')) return 'a promise that was not awaited';
+  if (isSession(given)) return 'a session';
+  if (isClient(given)) return 'a client';
+  return typeof given === 'object' ? 'an object' : `a ${typeof given}`;
+}
+
+/** `name` is the key or prefix of a recipe that has one. */
+export function checkClient(of: string, client: unknown, ...name: [unknown?]): void {
+  if (!isClient(client)) {
+    const source = isSession(client) ? 'session.client' : 'await connect()';
+    throw badRequest(`client: ${of} was given ${describe(client)}; it takes a client, from ${source}`);
+  }
+  if (name.length > 0) checkName(of, name[0]);
+}
+
+export function checkSession(of: string, session: unknown, ...name: [unknown?]): void {
+  if (!isSession(session)) {
+    throw badRequest(
+      `client: ${of} was given ${describe(session)}; it takes a session, from await openSession(client)`,
+    );
+  }
+  if (name.length > 0) checkName(of, name[0]);
+}
+
+/** Keys would begin with `undefined` or `[object Object]`, and unrelated callers would share them. */
+function checkName(of: string, name: unknown): void {
+  const isUsable = ['string', 'number', 'bigint'].includes(typeof name) || name instanceof Uint8Array;
+  if (!isUsable) throw badRequest(`client: the name given to ${of} is ${describe(name)}; it must be a string`);
+}

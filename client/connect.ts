@@ -1,0 +1,67 @@
+/** Connects a client for a program, and gives every failure of that a class and a code. */
+import { asQuorateError, type ErrorCode, QuorateError } from '../machines/common/api/errors.js';
+import type { Clock } from '../machines/common/base/clock.js';
+import { brandClass } from '../machines/common/base/copies.js';
+import { connectLink } from '../transport/nats/link.js';
+import { type ClientLink, LinkError } from '../transport/ports/link.js';
+import type { NatsConnectionLike } from '../transport/ports/nats-connection.js';
+import { connectOptionsOf } from './arguments/connect.js';
+import { clientOn, connectionOver } from './client.js';
+import { accessOf, DEFAULT_CLUSTER } from './convert/connect-options.js';
+import { linkOver } from './convert/given-connection.js';
+import type { Client, ConnectOptions } from './types.js';
+
+/** Connects to NATS servers given by address, such as `nats://127.0.0.1:4222`, or over a NATS connection. */
+export function connect(
+  to: string | URL | readonly (string | URL)[] | NatsConnectionLike | undefined,
+  options?: Omit<ConnectOptions, 'servers' | 'nats'>,
+): Promise<Client>;
+/**
+ * Connects to the NATS servers. Rejects with a {@link ConnectError} when none lets the client in, and with the
+ * cluster's error when it refuses the login. There may be no leader yet.
+ *
+ * Here and in every call, an unknown option is ignored, and gets one `QuorateWarning` per name.
+ */
+export function connect(options?: ConnectOptions): Promise<Client>;
+export async function connect(target?: unknown, more?: ConnectOptions): Promise<Client> {
+  try {
+    const options = connectOptionsOf(target, more);
+    const connection = await connectionOver(options, (clock) => dial(options, clock));
+    const name = options.clusterName ?? DEFAULT_CLUSTER;
+    if (options.link === undefined) connection.state.search = { name, found: new Set() };
+    return clientOn(connection);
+  } catch (error) {
+    throw error instanceof LinkError ? new ConnectError(error) : asQuorateError(error, 'InvalidArgument');
+  }
+}
+
+const dial = (options: ConnectOptions, clock: Clock): Promise<ClientLink> =>
+  options.nats === undefined
+    ? connectLink(accessOf(options), clock, options.name)
+    : linkOver(options.nats, options, clock);
+
+/**
+ * `connect` reached no NATS server that lets it in. The `code` is `Unavailable` if trying again may help,
+ * `Unauthenticated` if credentials or a certificate were refused, `PermissionDenied` if the NATS user may not receive
+ * answers, and `InvalidArgument` if an option, or a file that it names, is not usable. Its `name` is `LinkError`.
+ */
+export class ConnectError extends QuorateError {
+  static {
+    brandClass(this, 'ConnectError');
+  }
+
+  override readonly name = 'LinkError';
+  readonly reason: LinkError['reason'];
+
+  constructor(error: Pick<LinkError, 'reason' | 'message' | 'cause'>) {
+    super(codeOf(error), error.message, false, error.cause === undefined ? undefined : { cause: error.cause });
+    this.reason = error.reason;
+  }
+}
+
+function codeOf({ reason, cause }: Pick<LinkError, 'reason' | 'cause'>): ErrorCode {
+  if (reason === 'denied') return 'PermissionDenied';
+  if (reason !== 'refused') return 'Unavailable';
+  // Options are refused before any server is dialled, so no other error is behind that refusal.
+  return cause === undefined ? 'InvalidArgument' : 'Unauthenticated';
+}

@@ -1,0 +1,111 @@
+/** What people pass by mistake works, or is named at once; and what is right gets no warning. */
+import assert from 'node:assert/strict';
+import { after, test } from 'node:test';
+import { setImmediate as turn } from 'node:timers/promises';
+import * as quorate from '../../../client/index.js';
+import { testCluster } from '../../../deploy/testing/index.js';
+
+const cluster = await testCluster({ seed: 1 });
+after(() => cluster.close());
+const client = await cluster.client();
+const session = await quorate.openSession(client);
+const { kv, lease } = client;
+const { signal } = new AbortController();
+
+/** As from JavaScript. */
+const untyped = (value: unknown): never => value as never;
+
+async function warningsOf(work: () => unknown): Promise<readonly string[]> {
+  const warnings: string[] = [];
+  const note = ({ message }: Error): void => void warnings.push(message);
+  process.on('warning', note);
+  await work();
+  await turn();
+  process.off('warning', note);
+  return warnings;
+}
+
+// A name warns only once, so this test comes before those that use known names in the wrong place.
+test('known options give no warning, also where the client passes them on', async () => {
+  const call = { timeoutMs: 1_000, signal };
+  const warnings = await warningsOf(async () => {
+    const from = (await kv.put('k', '1', { ttlMs: 5_000, prevKv: true, ...call })).header.revision;
+    await client.json().put('k', 2, { lease: session.lease, ...call });
+    await client.text.list('', { after: 'a', limit: 1, ...call });
+    await kv.diff('k', { from, to: 0, ...call });
+    await kv.undo('k', { to: from, seen: from + 1, lease: 0n, ...call });
+    await client.watch('k', { prefix: true, ranges: [{ key: 'l', fromKey: true }], signal }).cancel();
+    await lease.timeToLive((await lease.grant(5_000, { id: 7n, ...call })).id, { keys: true });
+    await client.maintenance.moveLeader(cluster.leader ?? '', call);
+    await quorate.transact(client, () => 0, { isolation: 'readCommitted', prefetch: ['k'], ...call });
+    await quorate.createTaskScheduler(client, 't').schedule('a', 1, { attemptsMax: 1, ...call });
+    await quorate.createPriorityQueue(client, 'p').enqueue('v', 1, call);
+    await quorate.createPriorityQueue(client, 'p').dequeue(call);
+    await quorate.createServiceRegistry(client, 's').register({ id: 'a', address: 'b' }, { ttlMs: 5_000 });
+    (await quorate.openConfig(client, 'k', Number, { initial: 0, onChange: () => 0, signal })).close();
+  });
+  assert.deepEqual(warnings, []);
+});
+
+const unknown: readonly (readonly [name: string, meant: string, call: (options: never) => unknown])[] = [
+  ['ttl', 'ttlMs', (options) => kv.put('k', 'v', options)],
+  ['prev_kv', 'prevKv', (options) => kv.delete('k', options)],
+  ['Prefix', 'prefix', (options) => kv.get('k', options)],
+  ['timeout', 'timeoutMs', (options) => client.auth.status(options)],
+  ['singal', 'signal', (options) => lease.list(options)],
+  ['limt', 'limit', (options) => client.text.list('k', options)],
+  ['leaseId', 'lease', (options) => quorate.op.put('k', 'v', options)],
+  ['revision', 'startRevision', (options) => client.watch('k', options).cancel()],
+  ['TTL', 'ttlMs', (options) => lease.keepAlive(session.lease, options).stop()],
+  ['server', 'servers', (options) => quorate.connect({ ...(options as object), user: 'alone' }).catch(() => 0)],
+  // RECIPES
+];
+
+for (const [name, meant, call] of unknown) {
+  test(`the unknown option ${name} is not refused, and one warning names ${meant}`, async () => {
+    const options = untyped({ [name]: 'SECRET' });
+    const warnings = await warningsOf(async () => [await call(options), await call(options)]);
+    assert.equal(warnings.length, 1);
+    assert.match(warnings.join(), new RegExp(`unknown option "${name}"; did you mean ${meant}\\?$`));
+    assert.doesNotMatch(warnings.join(), /SECRET/);
+  });
+}
+
+test('options that are no object, and a TTL in seconds, are warned of', async () => {
+  const warned = async (work: () => unknown) => (await warningsOf(work)).join();
+  assert.match(await warned(() => kv.put('k', 'v', untyped(session.lease))), /ignores a bigint in place .* lease,/);
+  assert.match(await warned(() => kv.get('k', untyped(signal))), /ignores an AbortSignal in place/);
+  assert.match(await warned(() => lease.grant(30)), /for 30 seconds, pass 30000/);
+  assert.equal(await warned(() => kv.get('k', untyped(null))), '');
+});
+
+const refused: readonly (readonly [RegExp, () => unknown])[] = [
+  [/the value is number.*client\.json/, () => kv.put('refused', untyped(1))],
+  [/the value is object.*client\.json/, () => quorate.op.put('refused', untyped({}))],
+  [/the value is undefined/, () => kv.put('refused', untyped(undefined))],
+  [/await the promise/, () => kv.put('refused', untyped(Promise.resolve('v')))],
+  [/the key is undefined/, () => kv.get(untyped(undefined))],
+  [/the value to compare is number/, () => quorate.compare.value('k').equals(untyped(1))],
+  [/lease is 7 \(number\).*session\.lease/, () => kv.put('refused', 'v', { lease: untyped(7) })],
+  [/pass its signal/, () => kv.put('refused', 'v', { signal: untyped(new AbortController()) })],
+  [/await its commit/, () => kv.txn().if(quorate.keyMissing('refused')).then(quorate.op.put('refused', 'v'))],
+  [/connect was given a number/, () => quorate.connect(untyped(4222))],
+  [/connect was given null/, () => quorate.connect(untyped(null))],
+  [/connect was given a client/, () => quorate.connect(untyped(client))],
+  [/connect was given a promise/, () => quorate.connect(untyped(Promise.resolve({})))],
+  [/connect was given an empty list/, () => quorate.connect([])],
+  [/a server is undefined/, () => quorate.connect([untyped(undefined)])],
+  [/a server is a number/, () => quorate.connect({ servers: untyped(4222) })],
+  [/creds: .* cannot be read/, () => quorate.connect({ creds: '/no/such/file' })],
+  // REFUSED
+];
+
+for (const [message, call] of refused) {
+  test(`refused at once, with a code: ${message.source}`, async () => {
+    const error: unknown = await (async () => await call())().catch((thrown: unknown) => thrown);
+    assert.ok(error instanceof quorate.QuorateError, String(error));
+    assert.match(error.message, message);
+    assert.equal(error.code, 'InvalidArgument');
+    assert.equal(await client.text.get('refused'), undefined);
+  });
+}
