@@ -147,7 +147,7 @@ export function makeWatcher(
   view?: View,
 ): Watcher {
   const state = new WatcherState(create, takeStream, connection, principal, view);
-  const abort = (): void => state.subscription.end(connection.closed ? closedClient() : null);
+  const abort = (): void => state.subscription.end(connection.closed ? (connection.closedBy ?? closedClient()) : null);
   if (connection.closed || signal?.aborted === true) connection.clock.soon(abort);
   else {
     if (signal !== undefined) state.unhook = onAbort(signal, abort);

@@ -9,14 +9,14 @@ import { fromText } from '../../machines/common/base/bytes.js';
 /** A token, a trace and a request id are a fraction of it. */
 const HEADERS_BYTES_MAX = 8 * 1024;
 
-/** Part of nats.js's message class. */
+/** Undeclared, and missing in early versions of `nats` 2, which a program's own connection may have. */
 interface Sized {
-  size(): number;
+  size?(): number;
 }
 
 /** The headers of a message, undefined when it has none. Throws InvalidArgument if they are malformed or too large. */
 export function headersOf(message: Msg): MsgHdrs | undefined {
-  const whole = (message as Msg & Sized).size();
+  const whole = (message as Msg & Sized).size?.() ?? 0;
   const bytes = whole - message.subject.length - (message.reply?.length ?? 0) - message.data.length;
   if (bytes > HEADERS_BYTES_MAX) {
     throw badRequest(`${bytes} bytes of headers given; at most ${HEADERS_BYTES_MAX} are read`);

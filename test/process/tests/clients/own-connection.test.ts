@@ -124,6 +124,7 @@ for (const [name, dial] of [
       nats.publish('forbidden');
       await put;
       await assert.rejects(open({ inboxPrefix: 'theirs' }), /does not allow this user to subscribe to "theirs\./);
+      await assert.rejects(open({ natsUser: 'boxed' }), /subscribe to "_INBOX\.boxed\./);
       assert.equal(await client.text.get('boxed'), 'v');
     });
 
@@ -149,6 +150,7 @@ for (const [name, dial] of [
         ]);
         assert.match((await session.lost).message, message);
         await assert.rejects(idle.kv.get('ended'), { message });
+        await assert.rejects(idle.watch('ended').created, { message });
         await ending;
         await assert.rejects(open(), /nats is closed/);
       });

@@ -27,13 +27,15 @@ describe('quorate-client', { skip }, () => {
   });
   after(() => rmSync(cwd, { recursive: true, force: true }));
 
-  test('brings few packages, none of the servers, and few bytes', () => {
+  test('brings few packages, none of the servers, nothing native, and few bytes', () => {
     const lock = JSON.parse(readFileSync(join(installed, '.package-lock.json'), 'utf8')) as { packages: object };
     const names = Object.keys(lock.packages);
     assert.ok(names.includes('node_modules/quorate-client'));
     assert.ok(names.length <= packages_max, names.join(', '));
     assert.doesNotMatch(names.join(), /rocksdb|grpc|protobuf/);
-    const bytes = readdirSync(installed, { recursive: true, encoding: 'utf8' })
+    const paths = readdirSync(installed, { recursive: true, encoding: 'utf8' });
+    assert.doesNotMatch(paths.join('\n'), /\.(node|gyp)$/m);
+    const bytes = paths
       .map((path) => lstatSync(join(installed, path)))
       .reduce((sum, found) => sum + (found.isFile() ? found.size : 0), 0);
     assert.ok(bytes <= installed_bytes_max, `${bytes} bytes`);
