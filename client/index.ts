@@ -35,6 +35,7 @@ export { openSession } from './recipes/session.js';
 export type { Inspect, Session, SessionOptions } from './recipes/session.js';
 export { QuorateError } from '../machines/common/api/errors.js';
 export type { ErrorCode } from '../machines/common/api/errors.js';
+export { JsonTypeError } from './recipes/records.js';
 export { CompactedWatchError } from './watch/watcher.js';
 export type { NatsConnectionLike } from '../transport/ports/nats-connection.js';
 export { diffValues } from './history/diff-values.js';

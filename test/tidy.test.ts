@@ -42,6 +42,17 @@ function refuseNodes(
   });
 }
 
+refuseNodes(
+  'the client makes only errors that have an exported class and a code',
+  // The error of edits.ts only ends a search, and is caught there.
+  code.filter(({ path }) => path.startsWith('client/') && path !== 'client/history/edits.ts'),
+  (node) => {
+    const isMade = ts.isNewExpression(node) && ts.isIdentifier(node.expression);
+    const name = isMade ? (node.expression as ts.Identifier).text : '';
+    return /^((Type|Range|Syntax|Aggregate)?Error|DOMException)$/.test(name) ? `new ${name}` : undefined;
+  },
+);
+
 test('the checker sees every file that git knows', (t) => {
   const known = filesKnownToGit();
   if (known === undefined) return t.skip('not a clone');

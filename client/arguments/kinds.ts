@@ -40,6 +40,10 @@ export function checkSession(of: string, session: unknown, ...name: [unknown?]):
   if (name.length > 0) checkName(of, name[0]);
 }
 
+export function checkFunction(what: string, given: unknown): void {
+  if (typeof given !== 'function') throw badRequest(`client: ${what} is ${describe(given)}; it must be a function`);
+}
+
 /** Keys would begin with `undefined` or `[object Object]`, and unrelated callers would share them. */
 function checkName(of: string, name: unknown): void {
   const isUsable = ['string', 'number', 'bigint'].includes(typeof name) || name instanceof Uint8Array;

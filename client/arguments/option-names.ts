@@ -10,6 +10,8 @@ import { checkOptions, type OptionNames } from './options.js';
 
 export const CALL_OPTIONS: OptionNames<CallOptions> = { timeoutMs: true, signal: true, member: true };
 
+export const SIGNAL_OPTION: OptionNames<Pick<CallOptions, 'signal'>> = { signal: true };
+
 export const RANGE_OPTIONS: OptionNames<RangeOptions> = { rangeEnd: true, prefix: true, fromKey: true };
 
 export const GET_OPTIONS: OptionNames<GetOptions> = {

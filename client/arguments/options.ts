@@ -2,6 +2,7 @@
 import { badRequest } from '../../machines/common/api/errors.js';
 import { sharedByCopies } from '../../machines/common/base/copies.js';
 import { listed, nearest } from '../../machines/common/base/suggestions.js';
+import { describe } from './kinds.js';
 
 /** Every name of an options type. The type checker refuses a list that lacks one. */
 export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
@@ -46,8 +47,10 @@ export function checkOptions(of: string, options: unknown, known: Readonly<Recor
   }
   for (const name in options) if (known[name] !== true) warnOfUnknown(of, name, known);
   const { signal } = options as { readonly signal?: unknown };
-  if (signal !== undefined && known['signal'] === true && !isSignal(signal)) {
-    throw badRequest(`client: the signal of ${of} is no AbortSignal; of an AbortController, pass its signal`);
+  if (signal !== undefined && signal !== null && known['signal'] === true && !isSignal(signal)) {
+    throw badRequest(
+      `client: the signal of ${of} is ${describe(signal)}; it must be an AbortSignal, as controller.signal is`,
+    );
   }
 }
 

@@ -53,7 +53,7 @@ export function submit(state: ConnectionState, submission: Submission): Call {
     fail: submission.fail,
     unhook: undefined,
   };
-  const signal = submission.options?.signal;
+  const signal = submission.options?.signal ?? undefined;
   if (signal?.aborted) throw abortError(call, signal.reason);
   admit(state, call);
   if (signal !== undefined) call.unhook = onAbort(signal, () => fail(state, call, abortError(call, signal.reason)));

@@ -1,6 +1,7 @@
 /** Configuration as JSON under one key: validated at the start, then watched. An invalid value never takes effect. */
 import { badRequest, QuorateError } from '../../machines/common/api/errors.js';
 import { fromText } from '../../machines/common/base/bytes.js';
+import { checkClient } from '../arguments/kinds.js';
 import { checkOptions, type OptionNames } from '../arguments/options.js';
 import { type Closing, disposable } from '../disposable.js';
 import type { CallOptions, Client, ResponseHeader } from '../types.js';
@@ -8,6 +9,7 @@ import { type Codec, isInvalid, jsonCodec } from '../values/codec.js';
 import { InvalidValueError } from '../values/errors.js';
 import { mirror } from '../values/mirror.js';
 import { isSchema, type Schema } from '../values/schema.js';
+import { toJson } from './records.js';
 
 /** Returns `value` as a configuration, or throws an error that says why it is invalid. */
 export type Validate<T> = (value: unknown) => T;
@@ -63,6 +65,7 @@ export async function openConfig<T>(
   validator: Schema<unknown, T> | Validate<T | Promise<T>>,
   options: ConfigOptions<T> = {},
 ): Promise<Config<T, unknown>> {
+  checkClient('openConfig', client, key);
   checkOptions('openConfig', options, OPTIONS);
   const { decode, encode } = isSchema(validator) ? jsonCodec(validator as Schema<unknown, T>) : codecOf(validator);
   const ended = new AbortController();
@@ -127,7 +130,7 @@ function codecOf<T>(validate: Validate<T | Promise<T>>): Codec<T> {
   return {
     decode: jsonCodec<T>({ '~standard': { validate: async (value) => ({ value: await validate(value) }) } }).decode,
     encode: async (config) => {
-      const value = JSON.stringify(await validate(config)) as string | undefined;
+      const value = toJson(await validate(config)) as string | undefined;
       return value === undefined ? { reason: 'the validator returned nothing; it must return the value' } : { value };
     },
   };

@@ -1,4 +1,7 @@
 /** Tracks which processes are alive, by a leased key for each. */
+import { SIGNAL_OPTION } from '../arguments/option-names.js';
+import { checkOptions } from '../arguments/options.js';
+import { checkClient } from '../arguments/kinds.js';
 import type { Closing } from '../disposable.js';
 import type { CallOptions, Client } from '../types.js';
 import { keyText } from '../values/codec.js';
@@ -21,6 +24,7 @@ export interface LivenessProbe {
 }
 
 export function createLivenessProbe(client: Client, prefix: string): LivenessProbe {
+  checkClient('createLivenessProbe', client, prefix);
   const keys = `${prefix}/`;
   return {
     join: (name, options) => openPresence(client, `${keys}${name}`, '', options),
@@ -28,7 +32,10 @@ export function createLivenessProbe(client: Client, prefix: string): LivenessPro
       const { kvs } = await client.kv.get(keys, { prefix: true, keysOnly: true, ...options });
       return kvs.map((kv) => keyText(kv.key).slice(keys.length));
     },
-    watch: ({ signal } = {}) => changesOf(client, keys, signal),
+    watch: (options = {}) => {
+      checkOptions('watch', options, SIGNAL_OPTION);
+      return changesOf(client, keys, options.signal);
+    },
   };
 }
 

@@ -1,9 +1,12 @@
 /** The progress of a piece of work, 0 to 100 %, for everyone to follow. */
 import { badRequest, QuorateError } from '../../machines/common/api/errors.js';
+import { SIGNAL_OPTION } from '../arguments/option-names.js';
+import { checkOptions } from '../arguments/options.js';
+import { checkClient } from '../arguments/kinds.js';
 import type { Client } from '../types.js';
 import { mirror } from '../values/mirror.js';
 import { openPresence, type PresenceOptions } from './presence.js';
-import { recordDecoder, type RecordOptions, validOnly } from './records.js';
+import { RECORD_OPTIONS, recordDecoder, type RecordOptions, validOnly } from './records.js';
 
 export interface Progress {
   /** A whole number from 0 to 100. */
@@ -20,6 +23,7 @@ export interface WorkReporter {
 
 /** Begins at 0 %. The report exists as long as the worker runs, and permanently once it is at 100 %. */
 export async function startWork(client: Client, key: string, options: PresenceOptions = {}): Promise<WorkReporter> {
+  checkClient('startWork', client, key);
   let last = 0;
   const presence = await openPresence(client, key, encode({ percent: 0, note: '' }), options);
   return {
@@ -43,6 +47,9 @@ export async function* followWork(
   signal?: AbortSignal,
   options: RecordOptions = {},
 ): AsyncGenerator<Progress> {
+  checkClient('followWork', client, key);
+  checkOptions('followWork', { signal }, SIGNAL_OPTION);
+  checkOptions('followWork', options, RECORD_OPTIONS);
   let begun = false;
   for await (const { changes } of mirror(client, { key, prefix: false, decode, signal })) {
     for (const { now } of changes) {

@@ -1,4 +1,7 @@
 /** The JSON records of recipes. Other programs write below the same prefixes, so a value may be no record. */
+import type { QuorateError } from '../../machines/common/api/errors.js';
+import { brandClass } from '../../machines/common/base/copies.js';
+import { type OptionNames } from '../arguments/options.js';
 import { type Decode, type Decoded, decodeJson, isInvalid } from '../values/codec.js';
 import type { InvalidValueError } from '../values/errors.js';
 import type { Entry } from '../values/types.js';
@@ -6,6 +9,26 @@ import type { Entry } from '../values/types.js';
 export interface RecordOptions {
   /** Called for a value that is no record of this recipe, each time it is read. Such a value is skipped. */
   readonly onInvalid?: ((error: InvalidValueError) => void) | undefined;
+}
+
+export const RECORD_OPTIONS: OptionNames<RecordOptions> = { onInvalid: true };
+
+/** JSON cannot carry a value given to a recipe, such as a bigint. It is a `TypeError` and a `QuorateError` in one. */
+export class JsonTypeError extends TypeError implements QuorateError {
+  static {
+    brandClass(this, 'JsonTypeError', 'QuorateError');
+  }
+
+  readonly code = 'InvalidArgument';
+  readonly maybe_applied = false;
+}
+
+export function toJson(record: unknown): string {
+  try {
+    return JSON.stringify(record);
+  } catch (cause) {
+    throw cause instanceof TypeError ? new JsonTypeError(cause.message, { cause }) : cause;
+  }
 }
 
 /** Decodes JSON objects. `read` returns the record, or a text that says why there is none. */

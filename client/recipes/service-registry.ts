@@ -1,11 +1,14 @@
 /** Service discovery: endpoints register on a lease, clients see the live list. Keys and records as in etcd. */
 import { badRequest } from '../../machines/common/api/errors.js';
+import { SIGNAL_OPTION } from '../arguments/option-names.js';
+import { checkOptions } from '../arguments/options.js';
+import { checkClient } from '../arguments/kinds.js';
 import { type Closing, disposable } from '../disposable.js';
 import type { CallOptions, Client } from '../types.js';
 import { all, decodeEntry } from '../values/codec.js';
 import { mirror } from '../values/mirror.js';
 import { openPresence, type Presence, type PresenceOptions } from './presence.js';
-import { recordDecoder, type RecordOptions, validOnly } from './records.js';
+import { RECORD_OPTIONS, toJson, recordDecoder, type RecordOptions, validOnly } from './records.js';
 
 export interface Endpoint {
   /** Unique in its service. */
@@ -36,6 +39,8 @@ export interface ServiceRegistry {
 
 /** The endpoints of `service`, which are stored below `<service>/`. */
 export function createServiceRegistry(client: Client, service: string, options: RecordOptions = {}): ServiceRegistry {
+  checkClient('createServiceRegistry', client, service);
+  checkOptions('createServiceRegistry', options, RECORD_OPTIONS);
   const prefix = `${service}/`;
   const decode = recordDecoder<Endpoint>(({ Addr: address, Metadata: metadata }, key) => {
     if (typeof address !== 'string') return 'it has no address; "Addr" must be a string';
@@ -58,7 +63,9 @@ export function createServiceRegistry(client: Client, service: string, options: 
       const records = await all(kvs.map((kv) => decodeEntry(decode, kv)));
       return records.flatMap((record) => validOnly(record, options)?.value ?? []);
     },
-    async *watch({ signal } = {}) {
+    async *watch(given = {}) {
+      checkOptions('watch', given, SIGNAL_OPTION);
+      const { signal } = given;
       const endpoints = new Map<string, Endpoint>();
       let isDue = true;
       for await (const { changes } of mirror(client, { key: prefix, prefix: true, decode, signal })) {
@@ -76,5 +83,5 @@ export function createServiceRegistry(client: Client, service: string, options: 
 
 function encode({ address, metadata }: Omit<Endpoint, 'id'>): string {
   if (typeof address !== 'string') throw badRequest(`client: the address is ${typeof address}; it must be a string`);
-  return JSON.stringify({ Op: 0, Addr: address, Metadata: metadata ?? null });
+  return toJson({ Op: 0, Addr: address, Metadata: metadata ?? null });
 }

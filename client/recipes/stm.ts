@@ -4,7 +4,7 @@
  */
 import { toHex } from '../../machines/common/base/bytes.js';
 import { errors } from '../../machines/common/api/errors.js';
-import { checkClient } from '../arguments/kinds.js';
+import { checkClient, checkFunction } from '../arguments/kinds.js';
 import { checkOptions, type OptionNames } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { compare, op } from '../txn.js';
@@ -53,6 +53,7 @@ export async function transact<T>(
   options: StmOptions = {},
 ): Promise<Transacted<T>> {
   checkClient('transact', client);
+  checkFunction('the work of transact', apply);
   checkOptions('transact', options, OPTIONS);
   const isolation = options.isolation ?? 'serializableSnapshot';
   return withTimeout(clockOf(client), 'the transaction did not commit', options, async (signal) => {

@@ -3,7 +3,7 @@ import type { TaskClaim, TaskOutcome, TaskState } from '../../machines/client/ta
 import { compare, op } from '../txn.js';
 import type { Client, Op } from '../types.js';
 import type { Decode } from '../values/codec.js';
-import { recordDecoder } from './records.js';
+import { toJson, recordDecoder } from './records.js';
 
 export interface FailedAttempt {
   readonly attempt: number;
@@ -43,7 +43,7 @@ export const newTask = (name: string, work: unknown, attemptsMax: number): Task 
 
 export const isOpen = ({ state }: Task): boolean => state !== 'Finished' && state !== 'Failed';
 
-export const encodeTask = (task: Task): string => JSON.stringify(task);
+export const encodeTask = (task: Task): string => toJson(task);
 
 const STATES: readonly unknown[] = ['Scheduled', 'Starting', 'Running', 'Finished', 'Failed'] satisfies TaskState[];
 

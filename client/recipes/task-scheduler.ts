@@ -1,10 +1,13 @@
 /** A task scheduler: each task is run by one of many workers, is retried after a failure, and can be followed. */
 import { badRequest, QuorateError } from '../../machines/common/api/errors.js';
+import { CALL_OPTIONS, SIGNAL_OPTION } from '../arguments/option-names.js';
+import { checkOptions, type OptionNames } from '../arguments/options.js';
+import { checkClient } from '../arguments/kinds.js';
 import { keyMissing, op } from '../txn.js';
 import type { CallOptions, Client } from '../types.js';
 import { decodeEntry, isInvalid } from '../values/codec.js';
 import { mirror } from '../values/mirror.js';
-import { type RecordOptions, validOnly } from './records.js';
+import { RECORD_OPTIONS, type RecordOptions, validOnly } from './records.js';
 import type { Session } from './session.js';
 import { encodeTask, isOpen, newTask, recordKey, type Task, taskDecoder } from './task-records.js';
 import { type WorkerOptions, workOn } from './task-worker.js';
@@ -25,35 +28,45 @@ export interface TaskScheduler {
   work(session: Session, options: WorkerOptions): Promise<void>;
 }
 
+const SCHEDULE_OPTIONS: OptionNames<ScheduleOptions> = { attemptsMax: true, ...CALL_OPTIONS };
+
 const DEFAULT_ATTEMPTS = 3;
 
 /** The tasks below `<prefix>/`. Workers and `follow` skip values that are no task records. */
-export const createTaskScheduler = (client: Client, prefix: string, records: RecordOptions = {}): TaskScheduler => ({
-  schedule: async (name, work, { attemptsMax = DEFAULT_ATTEMPTS, ...call } = {}) => {
-    if (!Number.isInteger(attemptsMax) || attemptsMax < 1) {
-      throw badRequest(`client: attemptsMax is ${attemptsMax}; it must be a whole number from 1`);
-    }
-    const key = recordKey(prefix, name);
-    const put = op.put(key, encodeTask(newTask(name, work, attemptsMax)));
-    const { succeeded } = await client.kv.txn().if(keyMissing(key)).then(put).commit(call);
-    if (!succeeded) throw new QuorateError('FailedPrecondition', `quorate: a task named "${name}" is there already`);
-  },
-  task: async (name, call) => {
-    const { kvs } = await client.kv.get(recordKey(prefix, name), call);
-    const record = kvs[0] && (await decodeEntry(taskDecoder(prefix), kvs[0]));
-    if (record === undefined || !isInvalid(record)) return record?.value;
-    throw badRequest(`client: ${record.key} is no task: ${record.reason}`);
-  },
-  async *follow(name, { signal } = {}) {
-    const key = recordKey(prefix, name);
-    for await (const { changes } of mirror(client, { key, prefix: false, decode: taskDecoder(prefix), signal })) {
-      for (const { now } of changes) {
-        const task = validOnly(now, records)?.value;
-        if (task === undefined) continue;
-        yield task;
-        if (!isOpen(task)) return;
+export function createTaskScheduler(client: Client, prefix: string, records: RecordOptions = {}): TaskScheduler {
+  checkClient('createTaskScheduler', client, prefix);
+  checkOptions('createTaskScheduler', records, RECORD_OPTIONS);
+  return {
+    schedule: async (name, work, options = {}) => {
+      checkOptions('schedule', options, SCHEDULE_OPTIONS);
+      const { attemptsMax = DEFAULT_ATTEMPTS, ...call } = options;
+      if (!Number.isInteger(attemptsMax) || attemptsMax < 1) {
+        throw badRequest(`client: attemptsMax is ${attemptsMax}; it must be a whole number from 1`);
       }
-    }
-  },
-  work: (session, options) => workOn(session, prefix, options, records),
-});
+      const key = recordKey(prefix, name);
+      const put = op.put(key, encodeTask(newTask(name, work, attemptsMax)));
+      const { succeeded } = await client.kv.txn().if(keyMissing(key)).then(put).commit(call);
+      if (!succeeded) throw new QuorateError('FailedPrecondition', `quorate: a task named "${name}" is there already`);
+    },
+    task: async (name, call) => {
+      const { kvs } = await client.kv.get(recordKey(prefix, name), call);
+      const record = kvs[0] && (await decodeEntry(taskDecoder(prefix), kvs[0]));
+      if (record === undefined || !isInvalid(record)) return record?.value;
+      throw badRequest(`client: ${record.key} is no task: ${record.reason}`);
+    },
+    async *follow(name, options = {}) {
+      checkOptions('follow', options, SIGNAL_OPTION);
+      const { signal } = options;
+      const key = recordKey(prefix, name);
+      for await (const { changes } of mirror(client, { key, prefix: false, decode: taskDecoder(prefix), signal })) {
+        for (const { now } of changes) {
+          const task = validOnly(now, records)?.value;
+          if (task === undefined) continue;
+          yield task;
+          if (!isOpen(task)) return;
+        }
+      }
+    },
+    work: (session, options) => workOn(session, prefix, options, records),
+  };
+}

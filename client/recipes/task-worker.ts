@@ -2,6 +2,8 @@
 import { createActor, fromPromise, waitFor } from 'xstate';
 import { type TaskClaim, taskMachine } from '../../machines/client/task.machine.js';
 import { QuorateError } from '../../machines/common/api/errors.js';
+import { checkFunction, checkSession } from '../arguments/kinds.js';
+import { checkOptions, type OptionNames } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { onAbort } from '../connection/abort-signals.js';
 import { compare, op } from '../txn.js';
@@ -37,6 +39,8 @@ export interface WorkerOptions {
   readonly inspect?: Inspect | undefined;
 }
 
+const OPTIONS: OptionNames<WorkerOptions> = { name: true, run: true, signal: true, inspect: true };
+
 export interface TaskHold {
   readonly signal: AbortSignal;
   readonly fencingToken: number;
@@ -49,6 +53,9 @@ export async function workOn(
   options: WorkerOptions,
   records: RecordOptions,
 ): Promise<void> {
+  checkSession('work', session);
+  checkOptions('work', options, OPTIONS);
+  checkFunction('the option run of work', (options as Partial<WorkerOptions> | undefined)?.run);
   const signal = options.signal === undefined ? session.signal : AbortSignal.any([session.signal, options.signal]);
   const [recordKeys, claimKeys] = [recordKey(prefix, ''), claimKey(prefix, '')];
   const decodeTask = taskDecoder(prefix);

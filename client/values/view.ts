@@ -1,12 +1,13 @@
 /** A live view: a map in memory of the keys below a prefix, which a watch keeps current. */
 import { asQuorateError, badRequest, QuorateError } from '../../machines/common/api/errors.js';
 import { NUL } from '../../machines/common/base/bytes.js';
+import { checkClient } from '../arguments/kinds.js';
 import { checkOptions, type OptionNames } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { onAbort } from '../connection/abort-signals.js';
 import { toBytes } from '../convert/requests.js';
 import { type Closing, disposable } from '../disposable.js';
-import { canceledError, type WaitOptions } from '../recipes/wait.js';
+import { canceledError, type WaitOptions, WAIT_OPTIONS } from '../recipes/wait.js';
 import type { Bytes, Client } from '../types.js';
 import { type Decode, decodeBytes, isInvalid, jsonCodec, keyText, textCodec, validating } from './codec.js';
 import { type InvalidValueError, ViewTooLargeError } from './errors.js';
@@ -60,6 +61,7 @@ export function openView(
   options?: ViewOptions & { readonly as?: 'text' | undefined },
 ): Promise<View<string>>;
 export async function openView(client: Client, prefix: Bytes, options: AllOptions = {}): Promise<View<unknown>> {
+  checkClient('openView', client);
   if (isSchema(options)) throw badRequest('client: a schema is given in place of the options; pass { schema }');
   checkOptions('openView', options, OPTIONS);
   const { schema, as = schema === undefined ? 'text' : 'json', signal } = options;
@@ -144,6 +146,7 @@ class LiveView<T> extends Map<string, T> implements Omit<View<T>, keyof Closing 
   }
 
   async reached(target: Parameters<View<T>['reached']>[0], options: WaitOptions = {}): Promise<void> {
+    checkOptions('reached', options, WAIT_OPTIONS);
     const revision =
       typeof target === 'object' && target ? ('header' in target ? target.header : target).revision : target;
     if (Number.isSafeInteger(revision)) return this.#progress.reached(revision, options);

@@ -1,5 +1,6 @@
 /** An election in etcd's key scheme: candidates queue under a prefix, and the first leads and publishes a value. */
 import { errorOf, QuorateError } from '../../../machines/common/api/errors.js';
+import { SIGNAL_OPTION } from '../../arguments/option-names.js';
 import { checkClient, checkSession } from '../../arguments/kinds.js';
 import { checkOptions } from '../../arguments/options.js';
 import { type Closing, disposable } from '../../disposable.js';
@@ -111,7 +112,10 @@ function electionBy(session: Session, prefix: string, contender: Contender, camp
     },
     resign: async () => void (await contender.leave()),
     leader: (options) => leaderOf(client, prefix, options),
-    observe: ({ signal } = {}) => observeLeader(client, prefix, signal),
+    observe: (options = {}) => {
+      checkOptions('observe', options, SIGNAL_OPTION);
+      return observeLeader(client, prefix, options.signal);
+    },
     isLeader: () => {
       if (contender.position === undefined) throw errorOf('ElectionNotLeader');
       return isStill(contender.position);
@@ -132,6 +136,7 @@ export async function leaderOf(client: Client, prefix: string, options: CallOpti
 /** Yields the leader's key whenever its value or the leader changes, until the signal aborts. */
 export async function* observeLeader(client: Client, prefix: string, signal?: AbortSignal): AsyncGenerator<KeyValue> {
   checkClient('observeLeader', client, prefix);
+  checkOptions('observeLeader', { signal }, SIGNAL_OPTION);
   const until = signal ?? new AbortController().signal;
   while (!until.aborted) {
     const read = (range: GetOptions) => getWithRetry(client, `${prefix}/`, range, until);

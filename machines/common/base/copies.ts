@@ -9,10 +9,14 @@ export function sharedByCopies<T>(name: string, make: () => T): T {
   return (program[Symbol.for(`quorate.${name}`)] ??= make()) as T;
 }
 
-/** Makes `instanceof` accept the instances of this class in every copy. Subclasses keep the ordinary test. */
-export function brandClass(branded: { readonly prototype: object }, name: string): void {
+/**
+ * Makes `instanceof` accept the instances of this class in every copy. Subclasses keep the ordinary test. `alsoOf`
+ * names a branded class that it counts as without extending it.
+ */
+export function brandClass(branded: { readonly prototype: object }, name: string, alsoOf?: string): void {
   const brand = Symbol.for(`quorate.${name}`);
   Object.defineProperty(branded.prototype, brand, { value: true });
+  if (alsoOf !== undefined) Object.defineProperty(branded.prototype, Symbol.for(`quorate.${alsoOf}`), { value: true });
   Object.defineProperty(branded, Symbol.hasInstance, {
     value(this: unknown, value: unknown): boolean {
       if (this !== branded) return Function.prototype[Symbol.hasInstance].call(this, value);

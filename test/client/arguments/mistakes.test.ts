@@ -37,6 +37,8 @@ test('known options give no warning, also where the client passes them on', asyn
     await client.watch('k', { prefix: true, ranges: [{ key: 'l', fromKey: true }], signal }).cancel();
     await lease.timeToLive((await lease.grant(5_000, { id: 7n, ...call })).id, { keys: true });
     await client.maintenance.moveLeader(cluster.leader ?? '', call);
+    await quorate.exclusively(client, 'x', () => 0, { ttlMs: 5_000, repeat: false, ...call });
+    await (await quorate.openView(client, 'v/', { as: 'json', maxKeys: 9, maxBytes: 999, signal })).reached(1, call);
     await quorate.transact(client, () => 0, { isolation: 'readCommitted', prefetch: ['k'], ...call });
     await quorate.createTaskScheduler(client, 't').schedule('a', 1, { attemptsMax: 1, ...call });
     await quorate.createPriorityQueue(client, 'p').enqueue('v', 1, call);
@@ -47,6 +49,7 @@ test('known options give no warning, also where the client passes them on', asyn
   assert.deepEqual(warnings, []);
 });
 
+let tasks = 0;
 const unknown: readonly (readonly [name: string, meant: string, call: (options: never) => unknown])[] = [
   ['ttl', 'ttlMs', (options) => kv.put('k', 'v', options)],
   ['prev_kv', 'prevKv', (options) => kv.delete('k', options)],
@@ -58,7 +61,12 @@ const unknown: readonly (readonly [name: string, meant: string, call: (options: 
   ['revision', 'startRevision', (options) => client.watch('k', options).cancel()],
   ['TTL', 'ttlMs', (options) => lease.keepAlive(session.lease, options).stop()],
   ['server', 'servers', (options) => quorate.connect({ ...(options as object), user: 'alone' }).catch(() => 0)],
-  // RECIPES
+  ['ttl_ms', 'ttlMs', (options) => quorate.openSession(client, options)],
+  ['attempts', 'attemptsMax', (options) => quorate.createTaskScheduler(client, 'u').schedule(`${++tasks}`, 0, options)],
+  ['oninvalid', 'onInvalid', (options) => quorate.createServiceRegistry(client, 's', options)],
+  ['abortSignal', 'signal', (options) => quorate.createElection(session, 'e').observe(options)],
+  ['max_keys', 'maxKeys', async (options) => (await quorate.openView(client, 'v/', options)).close()],
+  ['repeats', 'repeat', (options) => quorate.exclusively(client, 'x', () => 0, options)],
 ];
 
 for (const [name, meant, call] of unknown) {
@@ -87,7 +95,7 @@ const refused: readonly (readonly [RegExp, () => unknown])[] = [
   [/the key is undefined/, () => kv.get(untyped(undefined))],
   [/the value to compare is number/, () => quorate.compare.value('k').equals(untyped(1))],
   [/lease is 7 \(number\).*session\.lease/, () => kv.put('refused', 'v', { lease: untyped(7) })],
-  [/pass its signal/, () => kv.put('refused', 'v', { signal: untyped(new AbortController()) })],
+  [/must be an AbortSignal/, () => kv.put('refused', 'v', { signal: untyped(new AbortController()) })],
   [/await its commit/, () => kv.txn().if(quorate.keyMissing('refused')).then(quorate.op.put('refused', 'v'))],
   [/connect was given a number/, () => quorate.connect(untyped(4222))],
   [/connect was given null/, () => quorate.connect(untyped(null))],
@@ -97,8 +105,25 @@ const refused: readonly (readonly [RegExp, () => unknown])[] = [
   [/a server is undefined/, () => quorate.connect([untyped(undefined)])],
   [/a server is a number/, () => quorate.connect({ servers: untyped(4222) })],
   [/creds: .* cannot be read/, () => quorate.connect({ creds: '/no/such/file' })],
-  // REFUSED
+  [/createMutex was given a client; it takes a session/, () => quorate.createMutex(untyped(client), 'm')],
+  [/createQueue was given a session; .* session\.client/, () => quorate.createQueue(untyped(session), 'q')],
+  [/the name given to createMutex is undefined/, () => quorate.createMutex(session, untyped(undefined))],
+  [/the work of transact is undefined/, () => quorate.transact(client, untyped(undefined))],
+  [/signal of observeLeader is an object/, () => quorate.observeLeader(client, 'e', untyped({ signal })).next()],
 ];
+
+test('every recipe names a promise that was not awaited', async () => {
+  const others = /Error$|^(diffValues|keyExists|keyMissing)$/;
+  for (const [name, recipe] of Object.entries(quorate)) {
+    if (typeof recipe !== 'function' || others.test(name)) continue;
+    const start = async (): Promise<unknown> => {
+      const made = (recipe as (...given: unknown[]) => Partial<AsyncIterator<unknown>>)(Promise.resolve(client), 'n');
+      return made.next === undefined ? made : made.next();
+    };
+    const message = new RegExp(`${name} was given a promise that was not awaited`);
+    await assert.rejects(start, { code: 'InvalidArgument', message });
+  }
+});
 
 for (const [message, call] of refused) {
   test(`refused at once, with a code: ${message.source}`, async () => {

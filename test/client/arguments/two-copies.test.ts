@@ -53,14 +53,22 @@ test('operations and comparisons of both copies go into one transaction, nested 
 });
 
 test('every error class knows its instances in both copies, and no others', async (t) => {
-  const { client } = await benchOf(t);
+  const { cluster, client } = await benchOf(t);
   await client.kv.put('k', 'no JSON');
   await client.kv.compact((await client.kv.put('k', 'no JSON')).header.revision);
+  const loseLock = async ({ signal }: { readonly signal: AbortSignal }): Promise<void> => {
+    await client.kv.delete('lost/', { prefix: true });
+    await cluster.until(() => signal.aborted);
+    signal.throwIfAborted();
+  };
   const made: readonly (readonly [string, unknown])[] = [
     ['QuorateError', await failureOf(client.kv.get('k', { revision: 99 }))],
     ['QuorateError', await failureOf(second.leaderOf(client, 'nobody'))],
     ['CompactedWatchError', await failureOf(firstOf(client.watch('k', { startRevision: 1 })))],
     ['InvalidValueError', await failureOf(client.json().get('k'))],
+    ['LockLostError', await failureOf(second.exclusively(client, 'lost', loseLock))],
+    ['ViewTooLargeError', await failureOf(second.openView(client, 'k', { maxBytes: 1 }))],
+    ['JsonTypeError', await failureOf(second.createTaskScheduler(client, 't').schedule('a', 1n))],
     ['ConnectError', await failureOf(first.connect({ user: 'without a password' }))],
     ['ConnectError', await failureOf(second.connect({ user: 'without a password' }))],
   ];
@@ -74,6 +82,8 @@ test('every error class knows its instances in both copies, and no others', asyn
     assert.ok(new OfTheProgram('Unknown', '') instanceof OfTheProgram);
     for (const [own, error] of made) {
       assert.ok(!(error instanceof OfTheProgram));
+      assert.equal(typeof (error as first.QuorateError).code, 'string');
+      assert.equal(error instanceof TypeError, own === 'JsonTypeError');
       for (const [name, type] of classes)
         assert.equal(error instanceof type, name === own || name === 'QuorateError', `${own} as ${name}`);
     }
@@ -97,6 +107,8 @@ test('locks and elections exclude those of the other copy, and wait in virtual t
   const writers = [first, second].map((copy) => copy.createRwMutex(one, 'rw').write);
   await Promise.allSettled(writers.map((writer) => writer.lock(LONG)));
   assert.equal(writers.filter(({ held }) => held).length, 1);
+  await first.createMutex(one, 'x').lock();
+  await timesOut(second.exclusively(client, 'x', () => 0, LONG));
   await second.createElection(one, 'e').campaign('one');
   await timesOut(first.createElection(other, 'e').campaign('other', LONG));
   assert.equal((await firstOf(second.observeLeader(client, 'e'))).lease, one.lease);
@@ -119,7 +131,7 @@ test('queues, barriers and transactions in memory work, and wait in virtual time
 });
 
 test('the recipes on leases and watches work, also through the loss of every member', async (t) => {
-  const { cluster, client } = await benchOf(t);
+  const { cluster, client, timesOut } = await benchOf(t);
   const registry = second.createServiceRegistry(client, 's');
   const registration = await registry.register({ id: 'a', address: 'here' }, { ttlMs: 5_000 });
   const probe = second.createLivenessProbe(client, 'alive');
@@ -131,6 +143,11 @@ test('the recipes on leases and watches work, also through the loss of every mem
   const done = new AbortController();
   await tasks.work(await first.openSession(client), { name: 'w', run: () => done.abort(), signal: done.signal });
   assert.equal((await tasks.task('one'))?.state, 'Finished');
+
+  const view = await second.openView(client, 'v/', { as: 'json' });
+  await view.reached((await client.json().put('v/a', 1)).header.revision);
+  assert.equal(view.get('v/a'), 1);
+  await timesOut(view.reached(1_000, LONG));
 
   for (const member of ['n1', 'n2', 'n3']) cluster.kill(member);
   // Its reads fail with errors of the other copy, which it must know as worth retrying.
