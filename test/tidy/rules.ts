@@ -107,7 +107,7 @@ export const layers: readonly Layer[] = [
  * because it is installed without the rest.
  */
 export const confined: readonly { readonly what: string; readonly allowedIn: RegExp }[] = [
-  { what: 'Date.now', allowedIn: /^((deploy|client)\/clock\.ts$|test\/)/ },
+  { what: 'Date.now', allowedIn: /^((deploy|client)\/clock\.ts$|(test|examples)\/)/ },
   { what: 'Math.random', allowedIn: /^test\// },
   { what: 'performance.now', allowedIn: /^(deploy\/|client\/clock\.ts$|test\/)/ },
   { what: 'setTimeout', allowedIn: /^((deploy|client)\/clock\.ts$|test\/)/ },

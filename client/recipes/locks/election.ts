@@ -37,14 +37,15 @@ export interface Election extends Closing {
 }
 
 /**
- * A key without a lease would block the election for ever. [safety] One that is named after a lease still counts: an
- * editor may have rewritten a leader's key without its lease.
+ * A key without a lease would block the election for ever. [safety] One that is named after a lease and was rewritten
+ * still counts: an editor may have saved a leader's key without its lease.
  */
-const isCandidate = ({ key, lease }: KeyValue): boolean => lease !== 0n || /\/-?[0-9a-f]{1,16}$/.test(textOf(key));
+const isCandidate = ({ key, lease, version }: KeyValue): boolean =>
+  lease !== 0n || (version > 1 && /\/-?[0-9a-f]{1,16}$/.test(textOf(key)));
 
 /**
  * An election on the keys below `prefix/`. Elections of one session take turns in the order of their campaigns. Keys
- * there that have no lease and are not named after one are ignored; etcd's clients and the server's API wait for them.
+ * there that other programs put without a lease are ignored; etcd's clients and the server's API wait for them.
  */
 export function createElection(session: Session, prefix: string, options: RecipeOptions = {}): Election {
   checkSession('createElection', session, prefix);

@@ -15,7 +15,7 @@ async function withKeys(...keys: readonly string[]) {
 const soon = { timeoutMs: 5_000 };
 
 test('an election passes over keys without a lease, but not over a leader’s key that was edited', async (t) => {
-  const { cluster, client, sessions } = await withKeys('e/', 'e/README');
+  const { cluster, client, sessions } = await withKeys('e/', 'e/README', 'e/1');
   t.after(() => cluster.close());
   const [a, b] = [quorate.createElection(sessions[0], 'e'), quorate.createElection(sessions[1], 'e')];
   await assert.rejects(a.leader(), /no leader/);
