@@ -15,6 +15,7 @@ export interface Permission {
 /** The keys that a permission is for. */
 export type PermissionRange = RangeOptions;
 
+/** Options of `auth.userAdd`. */
 export interface UserAddOptions {
   /** The user cannot log in, and is known by a certificate or a NATS subject. The password is ignored. */
   readonly noPassword?: boolean | undefined;

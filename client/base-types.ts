@@ -13,7 +13,6 @@ export interface CallOptions {
   readonly member?: string | undefined;
 }
 
-/** The member that answered, and the store's revision at that moment. */
 /** Widens a key to a range of keys. At most one of these may be given; without any, the key alone is meant. */
 export interface RangeOptions {
   /** The end of the range, exclusive. */
@@ -24,6 +23,7 @@ export interface RangeOptions {
   readonly fromKey?: boolean | undefined;
 }
 
+/** The member that answered, and the store's revision at that moment. */
 export interface ResponseHeader {
   readonly clusterId: bigint;
   readonly memberId: bigint;

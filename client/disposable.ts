@@ -3,6 +3,7 @@
 
 /** A handle that `await using` closes at the end of its block. */
 export interface Closing {
+  /** Called by `await using`. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 

@@ -1,4 +1,7 @@
-/** The package's entry point: `connect`, the recipes and the public types. */
+/**
+ * The package's entry point: `connect`, the recipes and the public types.
+ * @module quorate
+ */
 export { connect, ConnectError } from './connect.js';
 export { createBarrier } from './recipes/barrier.js';
 export type { Barrier } from './recipes/barrier.js';
@@ -38,6 +41,9 @@ export type { ErrorCode } from '../machines/common/api/errors.js';
 export { JsonTypeError } from './recipes/records.js';
 export { CompactedWatchError } from './watch/watcher.js';
 export type { NatsConnectionLike } from '../transport/ports/nats-connection.js';
+export type { TaskState } from '../machines/client/task.machine.js';
+export type { RangeOptions } from './base-types.js';
+export type { Closing } from './disposable.js';
 export { diffValues } from './history/diff-values.js';
 export { compare, keyExists, keyMissing, op } from './txn.js';
 export type { Comparable } from './txn.js';
@@ -48,6 +54,8 @@ export type * from './snapshot-types.js';
 export type * from './types.js';
 export { InvalidValueError, ViewTooLargeError } from './values/errors.js';
 export { openView } from './values/view.js';
+export type { ViewForm } from './values/view.js';
+export type { Problem as ValueProblem } from './values/errors.js';
 export type * from './values/view-types.js';
 export type { RecordOptions } from './recipes/records.js';
 export type { Schema, SchemaIssue, SchemaResult } from './values/schema.js';

@@ -2,6 +2,7 @@
 import type { SortOrder, SortTarget } from '../machines/common/api/store-types.js';
 import type { KeyValue, RangeOptions, ResponseHeader } from './base-types.js';
 
+/** Which keys a get reads, at which revision, and in which order. */
 export interface GetOptions extends RangeOptions {
   /** At most so many keys; 0 is no limit. */
   readonly limit?: number | undefined;
@@ -39,7 +40,7 @@ export interface DeleteOptions extends RangeOptions {
   readonly prevKv?: boolean | undefined;
 }
 
-/** Options of `kv.compact`. */
+/** The result of a get. `count` is that of the whole range, and `more` says that `limit` left keys out. */
 export interface GetResponse {
   readonly header: ResponseHeader;
   readonly kvs: readonly KeyValue[];
@@ -61,5 +62,3 @@ export interface DeleteResponse {
   readonly deleted: number;
   readonly prevKvs: readonly KeyValue[];
 }
-
-/** The result of a transaction. `succeeded` is true if all comparisons held. */

@@ -43,14 +43,17 @@ function operationOf(made: Op): TxnOperation {
 
 /** Makes the operations of a transaction; they take the options that the same calls of `kv` take. */
 export const op = {
+  /** Reads a key or a range. */
   get: (key: Bytes, options?: GetOptions): Op => {
     checkOptions('op.get', options, GET_OPTIONS);
     return opOf({ range: rangeRequest(key, options) });
   },
+  /** Writes a key. */
   put: (key: Bytes, value: Bytes, options?: PutOptions): Op => {
     checkOptions('op.put', options, PUT_OPTIONS);
     return opOf({ put: putRequest(key, value, options) });
   },
+  /** Deletes a key or a range. */
   delete: (key: Bytes, options?: DeleteOptions): Op => {
     checkOptions('op.delete', options, DELETE_OPTIONS);
     return opOf({ delete: deleteRequest(key, options) });
@@ -88,9 +91,13 @@ const nothing: Given = { version: 0, create_revision: 0, mod_revision: 0, value:
 
 /** `stored ⟨result⟩ given`: each says what must be true of what is stored. */
 export interface Comparable<T> {
+  /** What is stored equals `given`. */
   equals(given: T): Comparison;
+  /** What is stored is greater than `given`. */
   greater(given: T): Comparison;
+  /** What is stored is less than `given`. */
   less(given: T): Comparison;
+  /** What is stored differs from `given`. */
   notEqual(given: T): Comparison;
 }
 
@@ -105,16 +112,23 @@ function comparable<T>(key: Bytes, target: CompareTarget, give: (given: T) => Pa
 
 /** Makes the comparisons of a transaction. The numbers of a missing key are 0; its value compares false always. */
 export const compare = {
+  /** The number of puts since the key was created. */
   version: (key: Bytes): Comparable<number> => comparable(key, 'version', (version) => ({ version })),
+  /** The revision at which the key was created. */
   createRevision: (key: Bytes): Comparable<number> =>
     comparable(key, 'create', (create_revision) => ({ create_revision })),
+  /** The revision of the key's last change. */
   modRevision: (key: Bytes): Comparable<number> => comparable(key, 'mod', (mod_revision) => ({ mod_revision })),
+  /** The value, compared byte by byte. */
   value: (key: Bytes): Comparable<Bytes> =>
     comparable(key, 'value', (value) => ({ value: toBytes('the value to compare', value) })),
+  /** The id of the key's lease; 0n is none. */
   lease: (key: Bytes): Comparable<bigint> => comparable(key, 'lease', (lease) => ({ lease: leaseId(lease) })),
 } as const;
 
+/** A comparison that holds if the key exists. */
 export const keyExists = (key: Bytes): Comparison => compare.version(key).greater(0);
+/** A comparison that holds if the key does not exist. */
 export const keyMissing = (key: Bytes): Comparison => compare.version(key).equals(0);
 
 /* ---- the builder ----------------------------------------------------------------------------------------------- */

@@ -20,6 +20,7 @@ export type { Bytes, CallOptions, KeyValue, ResponseHeader };
 
 export type { DeleteOptions, DeleteResponse, GetOptions, GetResponse, PutOptions, PutResponse };
 
+/** Options of `connect`. */
 export interface ConnectOptions {
   /** NATS servers, also as `nats://user:password@host` or `tls://host`; default `nats://127.0.0.1:4222`. */
   readonly servers?: string | readonly string[] | undefined;
@@ -73,7 +74,7 @@ export interface TlsOptions {
 
 /* ---- requests -------------------------------------------------------------------------------------------------- */
 
-/** Which keys a get reads, at which revision, and in which order. */
+/** Options of `kv.compact`. */
 export interface CompactOptions {
   /** Wait until the old data is gone from the answering member's store. */
   readonly physical?: boolean | undefined;
@@ -87,7 +88,7 @@ export interface MemberListOptions {
 
 /* ---- answers --------------------------------------------------------------------------------------------------- */
 
-/** The result of a get. `count` is that of the whole range, and `more` says that `limit` left keys out. */
+/** The result of a transaction. `succeeded` is true if all comparisons held. */
 export interface TxnResponse {
   readonly header: ResponseHeader;
   readonly succeeded: boolean;
@@ -313,6 +314,7 @@ export interface Client extends Closing {
   /** Values as JSON. Nothing checks that they are of type `T`. */
   json<T = unknown>(schema?: Schema<unknown, T>): Values<T>;
   readonly lease: Leases;
+  /** Watches a key or a range, with keys and values as bytes. */
   readonly watch: Watches['watch'];
   readonly cluster: Cluster;
   readonly maintenance: Maintenance;

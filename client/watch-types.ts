@@ -2,10 +2,12 @@
 import type { Bytes, KeyValue, RangeOptions, ResponseHeader } from './base-types.js';
 import type { Closing } from './disposable.js';
 
+/** A key, or a range that begins with it. */
 export interface WatchRange extends RangeOptions {
   readonly key: Bytes;
 }
 
+/** Options of `client.watch`. */
 export interface WatchOptions extends RangeOptions {
   /** Further ranges, watched by the same watcher: one order for all of them. */
   readonly ranges?: readonly WatchRange[] | undefined;
@@ -24,8 +26,10 @@ export interface WatchOptions extends RangeOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+/** What caused an event: a request, or the end of the key's lease. */
 export type EventCause = 'user' | 'lease expired' | 'lease revoked';
 
+/** One change of one key. */
 export interface WatchEvent {
   readonly type: 'put' | 'delete';
   readonly kv: KeyValue;
@@ -34,6 +38,7 @@ export interface WatchEvent {
   readonly cause: EventCause;
 }
 
+/** What a watcher yields. */
 export interface WatchResponse {
   /** Everything up to `header.revision` was delivered once the events of this response are. */
   readonly header: ResponseHeader;
@@ -51,12 +56,17 @@ export interface CompactedError extends Error {
   readonly compactRevision: number;
 }
 
+/** The listeners that `watcher.on` takes, by event. */
 export interface WatcherEvents {
+  /** A response, with or without events. */
   response: (response: WatchResponse) => void;
+  /** A key was created or changed. */
   put: (event: WatchEvent) => void;
+  /** A key was deleted. */
   delete: (event: WatchEvent) => void;
   /** The watcher has connected or reconnected to a member. */
   connected: (member: string) => void;
+  /** The watcher has lost its member, and looks for another. */
   disconnected: (reason: string) => void;
   /** It ended by itself: compacted, refused, or no leader. */
   error: (error: Error) => void;
@@ -73,7 +83,9 @@ export interface Watcher extends AsyncIterable<WatchResponse>, Closing {
   readonly created: Promise<ResponseHeader>;
   /** Everything up to this revision was delivered; 0 before the first response. */
   readonly revision: number;
+  /** Adds a listener. */
   on<E extends keyof WatcherEvents>(event: E, listener: WatcherEvents[E]): this;
+  /** Removes a listener. */
   off<E extends keyof WatcherEvents>(event: E, listener: WatcherEvents[E]): this;
   /** Asks for a response that says up to where everything was delivered. */
   requestProgress(): Promise<void>;
@@ -81,6 +93,8 @@ export interface Watcher extends AsyncIterable<WatchResponse>, Closing {
   cancel(): Promise<void>;
 }
 
+/** The type of `client.watch`. */
 export interface Watches {
+  /** Watches a key or a range, by default from now on. */
   watch(key: Bytes, options?: WatchOptions): Watcher;
 }

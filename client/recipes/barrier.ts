@@ -9,6 +9,7 @@ import { getWithRetry } from './reads.js';
 import { awaitDeletion } from './wait-for-event.js';
 import { WAIT_OPTIONS, withTimeout, type WaitOptions } from './wait.js';
 
+/** Blocks all waiters while it is held. */
 export interface Barrier {
   /** Raises the barrier. Rejects if it is already held. */
   hold(options?: CallOptions): Promise<void>;
@@ -18,6 +19,7 @@ export interface Barrier {
   wait(options?: WaitOptions): Promise<void>;
 }
 
+/** A barrier on `key`. It has no lease: it stays held if its holder dies. */
 export function createBarrier(client: Client, key: string): Barrier {
   checkClient('createBarrier', client, key);
   return {

@@ -14,6 +14,7 @@ import { toJson } from './records.js';
 /** Returns `value` as a configuration, or throws an error that says why it is invalid. */
 export type Validate<T> = (value: unknown) => T;
 
+/** Options of `openConfig`. */
 export interface ConfigOptions<T> {
   /** Used until a valid configuration is written. Without it, one must exist at the start. */
   readonly initial?: T | undefined;

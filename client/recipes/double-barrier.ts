@@ -18,6 +18,7 @@ export interface DoubleBarrier {
   leave(options?: WaitOptions): Promise<void>;
 }
 
+/** One participant of a double barrier for `count` of them. */
 export function createDoubleBarrier(session: Session, key: string, count: number): DoubleBarrier {
   checkSession('createDoubleBarrier', session, key);
   const { client } = session;

@@ -8,12 +8,14 @@ import { keyText } from '../values/codec.js';
 import { mirror } from '../values/mirror.js';
 import { openPresence, type Presence, type PresenceOptions } from './presence.js';
 
+/** A process has appeared or is gone. */
 export interface LivenessChange {
   readonly name: string;
   /** `left`: it left deliberately; `died`: its lease expired. */
   readonly what: 'appeared' | 'left' | 'died';
 }
 
+/** Tells which processes are alive. A death shows when the process's lease expires. */
 export interface LivenessProbe {
   /** Marks `name` as alive, until it leaves or this process dies. */
   join(name: string, options?: PresenceOptions): Promise<Pick<Presence, 'here' | 'leave'> & Closing>;
@@ -23,6 +25,7 @@ export interface LivenessProbe {
   watch(options?: { readonly signal?: AbortSignal | undefined }): AsyncIterable<LivenessChange>;
 }
 
+/** Tracks the processes that have joined under `prefix`. */
 export function createLivenessProbe(client: Client, prefix: string): LivenessProbe {
   checkClient('createLivenessProbe', client, prefix);
   const keys = `${prefix}/`;

@@ -9,6 +9,7 @@ import { type Inspect, openSession, type Session } from './session.js';
 import { awaitDeletion } from './wait-for-event.js';
 import { pause } from './wait.js';
 
+/** Options of a key that exists as long as this process runs. */
 export interface PresenceOptions {
   /** How long the key outlives a process that died; default 10,000. */
   readonly ttlMs?: number | undefined;

@@ -8,12 +8,14 @@ import { mirror } from '../values/mirror.js';
 import { openPresence, type PresenceOptions } from './presence.js';
 import { RECORD_OPTIONS, recordDecoder, type RecordOptions, validOnly } from './records.js';
 
+/** One report of progress. */
 export interface Progress {
   /** A whole number from 0 to 100. */
   readonly percent: number;
   readonly note: string;
 }
 
+/** The worker's side of a progress report. */
 export interface WorkReporter {
   /** Reports progress. 100 finishes the work and is kept. Rejects if the progress goes backwards. */
   report(percent: number, note?: string): Promise<void>;

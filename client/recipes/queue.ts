@@ -10,6 +10,7 @@ import { putUnique } from './unique-key.js';
 import { awaitPut } from './wait-for-event.js';
 import { WAIT_OPTIONS, withTimeout, type WaitOptions } from './wait.js';
 
+/** The consumer's side of a queue. */
 interface Dequeuing {
   /**
    * Removes and returns the first item, and waits if there is none. Every key below `prefix/` is an item.
@@ -21,6 +22,7 @@ interface Dequeuing {
 
 /** First in, first out. */
 export interface Queue extends Dequeuing {
+  /** Adds an item at the end. */
   enqueue(value: Bytes, options?: CallOptions): Promise<void>;
 }
 
@@ -34,6 +36,7 @@ const PRIORITY_MAX = 65_535;
 /** No queue counts this far, so a key with a higher number is another program's. */
 const NUMBER_MAX = 1e15;
 
+/** A queue under `prefix`. */
 export function createQueue(client: Client, prefix: string): Queue {
   checkClient('createQueue', client, prefix);
   return {
@@ -42,6 +45,7 @@ export function createQueue(client: Client, prefix: string): Queue {
   };
 }
 
+/** A priority queue under `prefix`. */
 export function createPriorityQueue(client: Client, prefix: string): PriorityQueue {
   checkClient('createPriorityQueue', client, prefix);
   return {

@@ -6,6 +6,7 @@ import { type Decode, type Decoded, decodeJson, isInvalid } from '../values/code
 import type { InvalidValueError } from '../values/errors.js';
 import type { Entry } from '../values/types.js';
 
+/** Options of the recipes that read JSON records. */
 export interface RecordOptions {
   /** Called for a value that is no record of this recipe, each time it is read. Such a value is skipped. */
   readonly onInvalid?: ((error: InvalidValueError) => void) | undefined;

@@ -10,6 +10,7 @@ import { mirror } from '../values/mirror.js';
 import { openPresence, type Presence, type PresenceOptions } from './presence.js';
 import { RECORD_OPTIONS, toJson, recordDecoder, type RecordOptions, validOnly } from './records.js';
 
+/** One instance of a service. */
 export interface Endpoint {
   /** Unique in its service. */
   readonly id: string;
@@ -22,9 +23,11 @@ export interface Endpoint {
 export interface Registration extends Pick<Presence, 'here'>, Closing {
   /** Changes the address and metadata. */
   update(change: Omit<Endpoint, 'id'>): Promise<void>;
+  /** Removes the endpoint at once. */
   deregister(): Promise<void>;
 }
 
+/** The endpoints of one service. That of a dead process stays listed until its lease expires. */
 export interface ServiceRegistry {
   /**
    * Registered for as long as this process lives, and again after its lease is lost or its key deleted. Of two

@@ -18,6 +18,7 @@ const DEFAULT_TTL_MS = 60_000;
 /** Receives the inspection events of a recipe's chart, as XState's inspector does. */
 export type Inspect = (event: InspectionEvent) => void;
 
+/** Options of `openSession`. */
 export interface SessionOptions {
   /** How long the lease outlives its last renewal; default 60,000. */
   readonly ttlMs?: number | undefined;

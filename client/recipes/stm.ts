@@ -22,6 +22,7 @@ import { WAIT_OPTIONS, withTimeout, type WaitOptions } from './wait.js';
  */
 export type Isolation = 'serializableSnapshot' | 'serializable' | 'repeatableReads' | 'readCommitted';
 
+/** Options of `transact`. */
 export interface StmOptions extends WaitOptions {
   /** Default `serializableSnapshot`. */
   readonly isolation?: Isolation | undefined;
@@ -31,15 +32,19 @@ export interface StmOptions extends WaitOptions {
 
 const OPTIONS: OptionNames<StmOptions> = { ...WAIT_OPTIONS, isolation: true, prefetch: true };
 
+/** The reads and writes of one run of `transact`. */
 export interface Stm {
   /** The value, as the transaction sees it, its own writes included; undefined where there is none. */
   get(key: Bytes): Promise<Uint8Array | undefined>;
   /** The key's mod revision; 0 if it does not exist. */
   revision(key: Bytes): Promise<number>;
+  /** Writes the key when the transaction commits. */
   put(key: Bytes, value: Bytes, options?: Pick<PutOptions, 'lease'>): void;
+  /** Deletes the key when the transaction commits. */
   delete(key: Bytes): void;
 }
 
+/** The result of `transact`. */
 export interface Transacted<T> {
   /** What the function returned in the run that was committed. */
   readonly result: T;

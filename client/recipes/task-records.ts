@@ -5,12 +5,14 @@ import type { Client, Op } from '../types.js';
 import type { Decode } from '../values/codec.js';
 import { toJson, recordDecoder } from './records.js';
 
+/** An attempt at a task that threw, or whose worker died. */
 export interface FailedAttempt {
   readonly attempt: number;
   readonly worker: string;
   readonly error: string;
 }
 
+/** A task's record. */
 export interface Task {
   readonly name: string;
   readonly state: TaskState;

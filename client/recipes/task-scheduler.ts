@@ -12,11 +12,13 @@ import type { Session } from './session.js';
 import { encodeTask, isOpen, newTask, recordKey, type Task, taskDecoder } from './task-records.js';
 import { type WorkerOptions, workOn } from './task-worker.js';
 
+/** Options of `schedule`. */
 export interface ScheduleOptions extends CallOptions {
   /** The maximum number of attempts; default 3. */
   readonly attemptsMax?: number | undefined;
 }
 
+/** Schedules tasks and runs them. A task may run again after its worker has died. */
 export interface TaskScheduler {
   /** Rejects when there is a task of that name. */
   schedule(name: string, work: unknown, options?: ScheduleOptions): Promise<void>;

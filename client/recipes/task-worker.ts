@@ -27,6 +27,7 @@ import {
 } from './task-records.js';
 import { retryUntilDone } from './wait.js';
 
+/** Options of `work`. */
 export interface WorkerOptions {
   /** The worker's name in task records. */
   readonly name: string;
@@ -41,6 +42,7 @@ export interface WorkerOptions {
 
 const OPTIONS: OptionNames<WorkerOptions> = { name: true, run: true, signal: true, inspect: true };
 
+/** A worker's claim on the task that it runs. */
 export interface TaskHold {
   readonly signal: AbortSignal;
   readonly fencingToken: number;

@@ -16,16 +16,20 @@ export interface Entry<T> {
   readonly lease: bigint;
 }
 
+/** Options of `get` and `entry`. */
 export type ValueGetOptions = Pick<GetOptions, 'revision' | 'serializable'> & CallOptions;
 
+/** Options of `put`. */
 export type ValuePutOptions = Omit<PutOptions, 'ignoreValue'> & CallOptions;
 
+/** Options of `list`. */
 export interface ListOptions
   extends Omit<GetOptions, 'rangeEnd' | 'prefix' | 'fromKey' | 'keysOnly' | 'countOnly'>, CallOptions {
   /** Only keys after this one. For the next page, pass the last page's `next`, and the first page's revision. */
   readonly after?: Bytes | undefined;
 }
 
+/** The result of `list`. */
 export interface Listing<T> {
   readonly header: ResponseHeader;
   /** The keys whose values are valid. */
@@ -40,6 +44,7 @@ export interface Listing<T> {
   readonly count: number;
 }
 
+/** A put of a valid value. */
 export interface ValuePut<T> extends Entry<T> {
   readonly type: 'put';
   /** The revision of the change: `modRevision`. */
@@ -50,6 +55,7 @@ export interface ValuePut<T> extends Entry<T> {
   readonly previous?: T;
 }
 
+/** The deletion of a key. */
 export interface ValueDelete<T> {
   readonly type: 'delete';
   readonly key: string;
@@ -69,8 +75,10 @@ export interface ValueInvalid<T> {
   readonly previous?: T;
 }
 
+/** What a watch of values yields. */
 export type ValueEvent<T> = ValuePut<T> | ValueDelete<T> | ValueInvalid<T>;
 
+/** Options of `watch`. */
 export type ValueWatchOptions = Omit<WatchOptions, 'progressNotify'>;
 
 /** Yields single events, in order. It resumes and ends as a `Watcher` does; leaving the loop cancels it. */

@@ -6,6 +6,7 @@ import type { WaitOptions } from '../recipes/wait.js';
 import type { EventCause } from '../watch-types.js';
 import type { InvalidValueError } from './errors.js';
 
+/** Options of `openView`, besides `schema` and `as`. */
 export interface ViewOptions {
   /** The most keys below the prefix, valid or not; default 100,000. May be Infinity. */
   readonly maxKeys?: number | undefined;

@@ -19,9 +19,10 @@ import type { View, ViewChange, ViewOptions } from './view-types.js';
 const DEFAULT_MAX_KEYS = 100_000;
 const DEFAULT_MAX_BYTES = 64 * 1024 * 1024;
 
-type Form = 'text' | 'json' | 'bytes';
+/** How a view decodes its values. */
+export type ViewForm = 'text' | 'json' | 'bytes';
 
-type AllOptions = ViewOptions & { readonly schema?: Schema; readonly as?: Form | undefined };
+type AllOptions = ViewOptions & { readonly schema?: Schema; readonly as?: ViewForm | undefined };
 
 const OPTIONS: OptionNames<AllOptions> = {
   schema: true,
@@ -40,7 +41,7 @@ const OPTIONS: OptionNames<AllOptions> = {
 export function openView<T>(
   client: Client,
   prefix: Bytes,
-  options: ViewOptions & { readonly schema: Schema<unknown, T>; readonly as?: Form | undefined },
+  options: ViewOptions & { readonly schema: Schema<unknown, T>; readonly as?: ViewForm | undefined },
 ): Promise<View<T>>;
 /** A view of JSON values. Nothing checks that they are of type `T`. */
 export function openView<T = unknown>(
@@ -91,7 +92,7 @@ export async function openView(client: Client, prefix: Bytes, options: AllOption
 
 const logListenerError = (error: unknown): void => console.error('quorate: a listener of a view failed:', error);
 
-function decoderOf(as: Form, schema: Schema | undefined): Decode<unknown> {
+function decoderOf(as: ViewForm, schema: Schema | undefined): Decode<unknown> {
   checkSchema(schema);
   if (as === 'json') return jsonCodec(schema).decode;
   if (as === 'text') return validating(textCodec.decode, schema);

@@ -1,4 +1,7 @@
-/** The entry point `quorate/testing`: the cluster that a test holds. See docs/testing-your-code.md. */
+/**
+ * The entry point `quorate/testing`: the cluster that a test holds. See docs/testing-your-code.md.
+ * @module quorate/testing
+ */
 import { inspect } from 'node:util';
 import type { Logger } from '../../actors/ports.js';
 import { clockOf } from '../../client/clock.js';

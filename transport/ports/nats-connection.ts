@@ -11,10 +11,23 @@ export interface NatsConnectionLike {
         readonly connect_urls?: readonly string[] | undefined;
       }
     | undefined;
+  /** Sends a message. */
   publish(subject: string, payload: Uint8Array, options: object): void;
-  subscribe(subject: string, options: object): { readonly closed: Promise<unknown>; unsubscribe(): void };
+  /** Subscribes to a subject. */
+  subscribe(
+    subject: string,
+    options: object,
+  ): {
+    readonly closed: Promise<unknown>;
+    /** Ends the subscription. */
+    unsubscribe(): void;
+  };
+  /** Yields events such as disconnections. */
   status(): AsyncIterable<{ readonly type: string }>;
+  /** Resolves when the server has received all that was sent. */
   flush(): Promise<void>;
+  /** Whether it is closed for good. */
   isClosed(): boolean;
+  /** Whether it is about to close. */
   isDraining(): boolean;
 }

@@ -25,6 +25,7 @@ export interface Exclusive {
   readonly isOwner: () => Comparison;
 }
 
+/** Options of `exclusively`. */
 export interface ExclusivelyOptions {
   /** How long the lock outlives a process that died; default 15,000. Work survives an outage of a third of it. */
   readonly ttlMs?: number | undefined;

@@ -15,6 +15,7 @@ import { awaitGone, claim, isStill, keyUnder } from './lock-queue.js';
 import type { Inspect, Session } from '../session.js';
 import { canceledError, type WaitOptions } from '../wait.js';
 
+/** Options of locks and elections. */
 export interface RecipeOptions {
   readonly inspect?: Inspect | undefined;
 }

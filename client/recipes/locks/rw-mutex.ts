@@ -17,6 +17,7 @@ export interface RwMutex {
   readonly write: Lock;
 }
 
+/** A lock under `prefix` for many readers or one writer. It is released when the session ends. */
 export function createRwMutex(session: Session, prefix: string, options: RecipeOptions = {}): RwMutex {
   checkSession('createRwMutex', session, prefix);
   checkOptions('createRwMutex', options, RECIPE_OPTIONS);

@@ -22,6 +22,7 @@ export const httpStatus = {
   Unimplemented: 501,
   Unknown: 500,
 } as const;
+/** gRPC's name for a kind of failure, such as `Unavailable` or `InvalidArgument`. */
 export type ErrorCode = keyof typeof httpStatus;
 
 export const errors = {

@@ -6,7 +6,9 @@ export interface Clock {
   now_ms(): number;
   /** Wall-clock milliseconds since 1970: for logs and people only, never for the protocol. */
   wall_ms(): number;
+  /** Runs `fn` once after the delay. Returns an id for `clearTimeout`. */
   setTimeout(fn: () => void, delay_ms: number): unknown;
+  /** Cancels a timer. */
   clearTimeout(id: unknown): void;
   /** Runs `fn` once the messages already waiting in this turn of the event loop are handled. */
   soon(fn: () => void): void;
