@@ -11,6 +11,7 @@ import { pause } from '../deploy/clock.js';
 import { drawDocuments } from '../deploy/docs-gen/main.js';
 import { freePorts } from '../deploy/up/nats-server.js';
 import { routes } from '../transport/etcd-api/json/gateway-routes.js';
+import { blocks } from './examples/blocks.js';
 import { startTestCluster } from './process/support/cluster.js';
 import type { TestCluster } from './process/support/cluster.js';
 import { shortLivedFlags } from './process/support/with-cluster.js';
@@ -141,7 +142,7 @@ describe('the examples run as they stand', () => {
   }
 
   const programs: readonly (readonly [document: string, prints: RegExp])[] = [
-    ['README.md', /^written at revision \d+\nnobody was faster: true\n$/],
+    ['README.md', /^hello\n\{ workers: 4 \}\nonly one process runs this at a time\n$/],
     ['docs/etcd-api.md', /^good evening\n$/],
     ['docs/from-etcd.md', /^etcd3 reads up\nquorate reads 2 workers\n$/],
     ['docs/from-jetstream.md', /^get: red\nunchanged: true\nstill the owner: true\nwatch: put blue\n$/],
@@ -151,12 +152,6 @@ describe('the examples run as they stand', () => {
       assert.match(run(withRealPorts(readFileSync(join(root, document), 'utf8'))), prints);
     });
   }
-
-  test('the TypeScript of docs/client.md prints what its comments say', () => {
-    const page = readFileSync(join(root, 'docs', 'client.md'), 'utf8');
-    const promised = [...page.matchAll(/console\.log\(.*\); \/\/ (.*)$/gm)].map(([, line]) => `${line}\n`);
-    assert.equal(run(page), promised.join(''));
-  });
 
   test('docs/etcd-api.md names what is not built, and nothing else', async () => {
     const missing: string[] = [];
@@ -217,12 +212,6 @@ function conversations(text: string): readonly { readonly command: string; reado
         const [command = '', ...answer] = part.split('\n');
         return { command, answer: answer.join('\n').trimEnd() };
       }),
-  );
-}
-
-function blocks(document: string, language: string): readonly string[] {
-  return [...document.matchAll(/^```(\w+)\n([^]*?)^```$/gm)].flatMap(([, name, text = '']) =>
-    name === language ? [text] : [],
   );
 }
 

@@ -1,5 +1,6 @@
 /** An example as a reader runs it: a process of its own, and the lines that it prints. */
 import { type ChildProcess, spawn } from 'node:child_process';
+import { isAbsolute } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import type { TestCluster } from '../process/support/cluster.js';
@@ -13,8 +14,9 @@ export interface Program {
   readonly child: ChildProcess;
 }
 
+/** `name` is that of an example, or the path of a built program. */
 export function startProgram(cluster: TestCluster, name: string, ...args: readonly string[]): Program {
-  const file = fileURLToPath(new URL(`../../examples/${name}.js`, import.meta.url));
+  const file = isAbsolute(name) ? name : fileURLToPath(new URL(`../../examples/${name}.js`, import.meta.url));
   const child = spawn(process.execPath, [file, ...args], {
     env: {
       ...process.env,

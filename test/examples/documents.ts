@@ -1,0 +1,57 @@
+/** The code in documents: finds its blocks, and compiles programs as a user of the package does. */
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import ts from 'typescript';
+import { blocks } from './blocks.js';
+
+export const root = fileURLToPath(new URL('../../../', import.meta.url));
+
+export const read = (path: string): string => readFileSync(join(root, path), 'utf8');
+
+/** The lines that a program's comments promise: `console.log(…); // line`. A loop's lines are separated by ` | `. */
+export const promisedBy = (program: string): readonly string[] =>
+  [...program.matchAll(/console\.log\(.*\); \/\/ (.*)$/gm)].flatMap(([, lines = '']) => lines.split(' | '));
+
+/**
+ * Compiles the sources, given by path, with the settings that the guide recommends, and returns their folder. That is
+ * inside the package, where its own name leads to its built types and code.
+ */
+export function compile(name: string, sources: ReadonlyMap<string, string>): string {
+  const folder = join(root, 'dist', 'test', 'programs', name);
+  rmSync(folder, { recursive: true, force: true });
+  for (const [path, source] of sources) {
+    mkdirSync(dirname(join(folder, path)), { recursive: true });
+    writeFileSync(join(folder, path), source);
+  }
+  const [settings = ''] = blocks(read('docs/client.md'), 'json');
+  const { compilerOptions } = JSON.parse(settings) as { readonly compilerOptions: unknown };
+  const { options, errors } = ts.convertCompilerOptionsFromJson(compilerOptions, folder);
+  const files = [...sources.keys()].map((path) => join(folder, path));
+  const program = ts.createProgram(files, { ...options, noUncheckedIndexedAccess: true });
+  const found = [...errors, ...ts.getPreEmitDiagnostics(program), ...program.emit().diagnostics];
+  const host = { getCanonicalFileName: String, getCurrentDirectory: () => root, getNewLine: () => '\n' };
+  assert.ok(found.length === 0, ts.formatDiagnostics(found, host));
+  return folder;
+}
+
+/** Makes a compiled program connect to `server` in place of the default one. */
+export function pointAt(file: string, server: string): string {
+  writeFileSync(file, readFileSync(file, 'utf8').replaceAll('nats://127.0.0.1:4222', server));
+  return file;
+}
+
+/** Runs a compiled program against `server`, and resolves with the lines that it prints. */
+export async function run(file: string, server: string): Promise<readonly string[]> {
+  pointAt(file, server);
+  // With this variable, a program that uses node:test would report in the runner's binary format.
+  const env = { ...process.env, NODE_TEST_CONTEXT: undefined };
+  const { stdout, stderr } = await promisify(execFile)(process.execPath, [file], { env, timeout: 120_000 }).catch(
+    (error: Error & { readonly stdout: string }) => assert.fail(`${error.message}\n${error.stdout}`),
+  );
+  assert.doesNotMatch(stderr, /quorate/i, 'the client has warned');
+  return stdout.split('\n').slice(0, -1);
+}
