@@ -63,8 +63,30 @@ export const clientRandom: Random = {
 
 /** A property survives a test's copy or proxy of a client, and both packages find it under the same symbol. */
 const CLOCK = Symbol.for('quorate.clock');
+const TIMESTAMPS = Symbol.for('quorate.timestamps');
+
+interface Timestamps {
+  last: bigint;
+}
+
+const timestampsByClock = new WeakMap<Clock, Timestamps>();
+
+function timestampsOf(clock: Clock): Timestamps {
+  const timestamps = timestampsByClock.get(clock) ?? { last: 0n };
+  timestampsByClock.set(clock, timestamps);
+  return timestamps;
+}
 
 /** Registers a client's clock, so that recipes built on the client use it too. */
-export const keepClockOf = (client: object, clock: Clock): void => void Object.assign(client, { [CLOCK]: clock });
+export const keepClockOf = (client: object, clock: Clock): void =>
+  void Object.assign(client, { [CLOCK]: clock, [TIMESTAMPS]: timestampsOf(clock) });
 
 export const clockOf = (client: object): Clock => (client as { [CLOCK]?: Clock })[CLOCK] ?? clientClock;
+
+/** Nanoseconds since 1970, never the same twice on one clock, whichever copy of the package asks. */
+export function nextTimestamp(client: object): bigint {
+  const clock = clockOf(client);
+  const timestamps = (client as { [TIMESTAMPS]?: Timestamps })[TIMESTAMPS] ?? timestampsOf(clock);
+  const now = BigInt(Math.trunc(clock.wall_ms())) * 1_000_000n;
+  return (timestamps.last = now > timestamps.last ? now : timestamps.last + 1n);
+}

@@ -8,7 +8,6 @@ import type {
   TxnRequest,
 } from '../machines/common/api/store-types.js';
 import { badRequest } from '../machines/common/api/errors.js';
-import { sharedByCopies } from '../machines/common/base/copies.js';
 import { DELETE_OPTIONS, GET_OPTIONS, PUT_OPTIONS } from './arguments/option-names.js';
 import { checkOptions } from './arguments/options.js';
 import { deleteRequest, leaseId, putRequest, rangeRequest, toBytes } from './convert/requests.js';
@@ -26,17 +25,13 @@ import type {
 
 /* ---- operations ------------------------------------------------------------------------------------------------ */
 
-/** The request behind each `Op`, which is opaque to callers. */
-const operations = sharedByCopies('operations', () => new WeakMap<Op, TxnOperation>());
+/** The request behind each `Op`, which is opaque to callers. Another copy of the client finds it there too. */
+const OPERATION = Symbol.for('quorate.operation');
 
-function opOf(operation: TxnOperation): Op {
-  const made = Object.freeze({}) as Op;
-  operations.set(made, operation);
-  return made;
-}
+const opOf = (operation: TxnOperation): Op => Object.freeze({ [OPERATION]: operation }) as unknown as Op;
 
 function operationOf(made: Op): TxnOperation {
-  const operation = operations.get(made);
+  const operation = (made as { [OPERATION]?: TxnOperation } | undefined)?.[OPERATION];
   if (operation === undefined) throw badRequest('client: an operation of a transaction must be made by op.get, …');
   return operation;
 }
@@ -65,23 +60,22 @@ export const op = {
 
 /* ---- comparisons ----------------------------------------------------------------------------------------------- */
 
-const comparisons = sharedByCopies('comparisons', () => new WeakMap<Comparison, Compare>());
+const COMPARE = Symbol.for('quorate.compare');
 
 function comparisonOf(compare: Compare): Comparison {
   const withEnd = (range_end: Uint8Array): Comparison => comparisonOf({ ...compare, range_end });
-  const made = Object.freeze({
+  return Object.freeze({
+    [COMPARE]: compare,
     withRange: (end: Bytes) => withEnd(toBytes('the range end', end)),
     withPrefix: () =>
       compare.key.length === 0
         ? comparisonOf({ ...compare, key: NUL, range_end: NUL })
         : withEnd(prefixEnd(compare.key)),
   }) as unknown as Comparison;
-  comparisons.set(made, compare);
-  return made;
 }
 
 function compareOf(made: Comparison): Compare {
-  const found = comparisons.get(made);
+  const found = (made as { [COMPARE]?: Compare } | undefined)?.[COMPARE];
   if (found === undefined) throw badRequest('client: a comparison of a transaction must be made by compare.version, …');
   return found;
 }

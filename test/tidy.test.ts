@@ -48,7 +48,7 @@ refuseNodes(
   code.filter(({ path }) => path.startsWith('client/') && path !== 'client/history/edits.ts'),
   (node) => {
     const isMade = ts.isNewExpression(node) && ts.isIdentifier(node.expression);
-    const name = isMade ? (node.expression as ts.Identifier).text : '';
+    const name = isMade ? node.expression.text : '';
     return /^((Type|Range|Syntax|Aggregate)?Error|DOMException)$/.test(name) ? `new ${name}` : undefined;
   },
 );

@@ -1,6 +1,5 @@
 /** Warns of options that a call does not know. Refusing them would stop programs that run today. */
 import { badRequest } from '../../machines/common/api/errors.js';
-import { sharedByCopies } from '../../machines/common/base/copies.js';
 import { listed, nearest } from '../../machines/common/base/suggestions.js';
 import { describe } from './kinds.js';
 
@@ -10,7 +9,7 @@ export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
 /** Data that is passed as options by mistake may have any number of names. */
 const WARNINGS_MAX = 100;
 
-const warned = sharedByCopies('warnings', () => new Set<string>());
+const warned = new Set<string>();
 
 /** Names that other clients use for an option, where the spelling does not lead to ours. */
 const SYNONYMS: ReadonlyMap<string, string> = new Map([

@@ -68,7 +68,7 @@ export async function openConfig<T>(
 ): Promise<Config<T, unknown>> {
   checkClient('openConfig', client, key);
   checkOptions('openConfig', options, OPTIONS);
-  const { decode, encode } = isSchema(validator) ? jsonCodec(validator as Schema<unknown, T>) : codecOf(validator);
+  const { decode, encode } = isSchema(validator) ? jsonCodec(validator) : codecOf(validator);
   const ended = new AbortController();
   const signal = options.signal === undefined ? ended.signal : AbortSignal.any([options.signal, ended.signal]);
   const reject = options.onRejected ?? (() => undefined);

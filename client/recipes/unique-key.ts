@@ -1,6 +1,5 @@
 /** Creates unique keys with a timestamp in their name, as etcd's recipes do. */
-import { sharedByCopies } from '../../machines/common/base/copies.js';
-import { clockOf } from '../clock.js';
+import { clockOf, nextTimestamp } from '../clock.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, CallOptions, Client } from '../types.js';
 import { kvsOf } from './reads.js';
@@ -11,19 +10,6 @@ export interface UniqueKey {
   readonly key: string;
   /** The key's create revision. */
   readonly revision: number;
-}
-
-const NANOSECONDS = 1_000_000n;
-const lastByClock = sharedByCopies('timestamps', () => new WeakMap<object, bigint>());
-
-/** Nanoseconds since 1970, never the same twice on one clock. A process has one real clock. */
-function nextTimestamp(client: Client): bigint {
-  const clock = clockOf(client);
-  const now = BigInt(Math.trunc(clock.wall_ms())) * NANOSECONDS;
-  const last = lastByClock.get(clock) ?? 0n;
-  const next = now > last ? now : last + 1n;
-  lastByClock.set(clock, next);
-  return next;
 }
 
 /** Puts `value` under `prefix/<moment>`. Rejects when the answer is lost: then the key may be there. */

@@ -1,13 +1,7 @@
 /**
  * Lets several copies of the client work together in one program, as `quorate-client` and `quorate/testing` do. Copies
- * of different versions meet under the names given here, so a name and the shape of its value must never change.
+ * of different versions meet under registered symbols, so their names must never change.
  */
-
-/** The program's one value of that name. The first copy that asks makes it. */
-export function sharedByCopies<T>(name: string, make: () => T): T {
-  const program = globalThis as Record<symbol, unknown>;
-  return (program[Symbol.for(`quorate.${name}`)] ??= make()) as T;
-}
 
 /**
  * Makes `instanceof` accept the instances of this class in every copy. Subclasses keep the ordinary test. `alsoOf`
