@@ -1,4 +1,5 @@
 /** The client's membership methods. */
+import { listOf, objectOf } from './arguments/kinds.js';
 import type { Connection } from './connection/connection.js';
 import { call, explainOldLeader } from './operation-call.js';
 import type { Cluster, NewMember } from './types.js';
@@ -13,7 +14,7 @@ function target(member: string | bigint) {
 
 const announced = ({ name = '', peerUrls = [], isLearner = false }: NewMember) => ({
   name,
-  peer_urls: peerUrls,
+  peer_urls: listOf('peerUrls', peerUrls),
   is_learner: isLearner,
 });
 
@@ -22,12 +23,17 @@ const explain = explainOldLeader('cannot change members');
 export const clusterOf = (connection: Connection): Cluster => ({
   memberList: (options) => call(connection, 'cluster.list', { linearizable: options?.linearizable !== false }, options),
   memberAdd: async (member, options) =>
-    call(connection, 'cluster.add', announced(typeof member === 'string' ? { name: member } : member), options).catch(
-      explain,
-    ),
+    call(
+      connection,
+      'cluster.add',
+      announced(typeof member === 'string' ? { name: member } : objectOf('the new member', member)),
+      options,
+    ).catch(explain),
   memberRemove: async (member, options) => call(connection, 'cluster.remove', target(member), options).catch(explain),
   memberPromote: async (member, options) => call(connection, 'cluster.promote', target(member), options).catch(explain),
   memberReplace: async (member, options) => call(connection, 'cluster.replace', target(member), options).catch(explain),
-  memberUpdate: async (member, peer_urls, options) =>
-    call(connection, 'cluster.update', { ...target(member), peer_urls }, options).catch(explain),
+  memberUpdate: async (member, urls, options) =>
+    call(connection, 'cluster.update', { ...target(member), peer_urls: listOf('peerUrls', urls) }, options).catch(
+      explain,
+    ),
 });

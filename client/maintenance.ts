@@ -2,6 +2,7 @@
 import { badRequest } from '../machines/common/api/errors.js';
 import { memberId } from '../machines/common/raft-types.js';
 import { checkName } from '../transport/subjects.js';
+import { describe } from './arguments/kinds.js';
 import { toHashKv, toStatus } from './convert/responses.js';
 import type { Connection } from './connection/connection.js';
 import { clusterOf } from './cluster.js';
@@ -38,6 +39,8 @@ const moveToId = (connection: Connection, id: bigint, options?: CallOptions): Pr
 
 /** Looking up the member's id counts against the call's timeout. */
 async function moveToName(connection: Connection, name: string, options?: CallOptions): Promise<MoveLeaderResponse> {
+  if (typeof name !== 'string')
+    throw badRequest(`client: the member is ${describe(name)}; it must be a name or a bigint`);
   checkName('member name', name);
   const { clock, timeout_ms } = connection.state;
   const deadline_ms = clock.now_ms() + (options?.timeoutMs ?? timeout_ms);

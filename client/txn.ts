@@ -8,6 +8,7 @@ import type {
   TxnRequest,
 } from '../machines/common/api/store-types.js';
 import { badRequest } from '../machines/common/api/errors.js';
+import { listOf } from './arguments/kinds.js';
 import { DELETE_OPTIONS, GET_OPTIONS, PUT_OPTIONS } from './arguments/option-names.js';
 import { checkOptions } from './arguments/options.js';
 import { deleteRequest, leaseId, putRequest, rangeRequest, toBytes } from './convert/requests.js';
@@ -128,9 +129,9 @@ export const keyMissing = (key: Bytes): Comparison => compare.version(key).equal
 /* ---- the builder ----------------------------------------------------------------------------------------------- */
 
 const txnOf = (all: readonly Comparison[], success: readonly Op[], failure: readonly Op[]): TxnRequest => ({
-  compare: all.map(compareOf),
-  success: success.map(operationOf),
-  failure: failure.map(operationOf),
+  compare: listOf('the list of comparisons', all).map(compareOf),
+  success: listOf('the list of operations', success).map(operationOf),
+  failure: listOf('the list of operations', failure).map(operationOf),
 });
 
 export type Commit = (request: TxnRequest, options: CallOptions | undefined) => Promise<TxnResponse>;

@@ -44,6 +44,16 @@ export function checkFunction(what: string, given: unknown): void {
   if (typeof given !== 'function') throw badRequest(`client: ${what} is ${describe(given)}; it must be a function`);
 }
 
+export function listOf<T>(what: string, given: readonly T[]): readonly T[] {
+  if (Array.isArray(given)) return given as readonly T[];
+  throw badRequest(`client: ${what} is ${describe(given)}; it must be an array`);
+}
+
+export function objectOf<T extends object>(what: string, given: T): T {
+  if (typeof given === 'object' && given !== null) return given;
+  throw badRequest(`client: ${what} is ${describe(given)}; it must be an object`);
+}
+
 /** Keys would begin with `undefined` or `[object Object]`, and unrelated callers would share them. */
 function checkName(of: string, name: unknown): void {
   const isUsable = ['string', 'number', 'bigint'].includes(typeof name) || name instanceof Uint8Array;

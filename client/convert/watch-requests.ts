@@ -3,6 +3,7 @@ import { badRequest } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
 import { defaultWatch } from '../../machines/common/api/default-requests.js';
 import { WATCH_FILTERS, type WatchCreate } from '../../machines/common/api/watch-types.js';
+import { listOf, objectOf } from '../arguments/kinds.js';
 import { RANGE_OPTIONS, WATCH_OPTIONS } from '../arguments/option-names.js';
 import { checkOptions, type OptionNames } from '../arguments/options.js';
 import { rangeOf, whole } from './requests.js';
@@ -12,14 +13,14 @@ import type { WatchOptions, WatchRange } from '../watch-types.js';
 const WATCH_RANGE: OptionNames<WatchRange> = { key: true, ...RANGE_OPTIONS };
 
 export function toCreate(key: Bytes, options: WatchOptions): WatchCreate {
-  checkOptions('watch', options, WATCH_OPTIONS);
-  const filters = options.filters ?? [];
+  checkOptions('watch', objectOf('the options argument of watch', options), WATCH_OPTIONS);
+  const filters = listOf('filters', options.filters ?? []);
   for (const filter of filters) {
     if (!WATCH_FILTERS.includes(filter)) {
       throw badRequest(`client: filter ${JSON.stringify(filter)} given; it must be one of ${WATCH_FILTERS.join(', ')}`);
     }
   }
-  const others = options.ranges ?? [];
+  const others = listOf('ranges', options.ranges ?? []);
   if (others.length >= limits.watch_ranges_max) {
     throw badRequest(`client: ${others.length} ranges given; at most ${limits.watch_ranges_max} go in one watcher`);
   }

@@ -2,7 +2,7 @@
 import { badRequest } from '../../machines/common/api/errors.js';
 import { SIGNAL_OPTION } from '../arguments/option-names.js';
 import { checkOptions } from '../arguments/options.js';
-import { checkClient } from '../arguments/kinds.js';
+import { checkClient, objectOf } from '../arguments/kinds.js';
 import { type Closing, disposable } from '../disposable.js';
 import type { CallOptions, Client } from '../types.js';
 import { all, decodeEntry } from '../values/codec.js';
@@ -51,6 +51,7 @@ export function createServiceRegistry(client: Client, service: string, options: 
   });
   return {
     register: async (endpoint, presenceOptions) => {
+      objectOf('the endpoint', endpoint);
       const presence = await openPresence(client, `${prefix}${endpoint.id}`, encode(endpoint), presenceOptions);
       const registration: Omit<Registration, keyof Closing> = {
         get here() {

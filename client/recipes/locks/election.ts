@@ -1,7 +1,7 @@
 /** An election in etcd's key scheme: candidates queue under a prefix, and the first leads and publishes a value. */
 import { errorOf, QuorateError } from '../../../machines/common/api/errors.js';
 import { SIGNAL_OPTION } from '../../arguments/option-names.js';
-import { checkClient, checkSession } from '../../arguments/kinds.js';
+import { checkClient, checkSession, objectOf } from '../../arguments/kinds.js';
 import { checkOptions } from '../../arguments/options.js';
 import { type Closing, disposable } from '../../disposable.js';
 import { op } from '../../txn.js';
@@ -60,6 +60,7 @@ export function resumeElection(
   options: RecipeOptions = {},
 ): Election {
   checkSession('resumeElection', session, prefix);
+  objectOf('the leadership to resume', resumed);
   const { election, contender } = electionOf(session, prefix, options);
   contender.resume({ key: resumed.key, revision: resumed.fencingToken });
   return election;
