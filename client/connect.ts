@@ -50,12 +50,13 @@ export class ConnectError extends QuorateError {
     brandClass(this, 'ConnectError');
   }
 
-  override readonly name = 'LinkError';
   readonly reason: LinkError['reason'];
 
   constructor(error: Pick<LinkError, 'reason' | 'message' | 'cause'>) {
     super(codeOf(error), error.message, false, error.cause === undefined ? undefined : { cause: error.cause });
     this.reason = error.reason;
+    // Released programs know this error by that name.
+    Object.assign(this, { name: 'LinkError' });
   }
 }
 

@@ -15,7 +15,7 @@ export interface RecordOptions {
 export const RECORD_OPTIONS: OptionNames<RecordOptions> = { onInvalid: true };
 
 /** JSON cannot carry a value given to a recipe, such as a bigint. It is a `TypeError` and a `QuorateError` in one. */
-export class JsonTypeError extends TypeError implements QuorateError {
+export class JsonTypeError extends TypeError implements Omit<QuorateError, 'name'> {
   static {
     brandClass(this, 'JsonTypeError', 'QuorateError');
   }

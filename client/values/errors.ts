@@ -19,7 +19,6 @@ export class InvalidValueError extends QuorateError {
     brandClass(this, 'InvalidValueError');
   }
 
-  override readonly name = 'InvalidValueError';
   /** The message without the key. */
   readonly reason: string;
   /** What the schema objects to; empty if the value did not get that far. */
@@ -44,8 +43,6 @@ export class ViewTooLargeError extends QuorateError {
   static {
     brandClass(this, 'ViewTooLargeError');
   }
-
-  override readonly name = 'ViewTooLargeError';
 
   constructor(
     prefix: string,

@@ -8,7 +8,6 @@ export class LockLostError extends QuorateError {
     brandClass(this, 'LockLostError');
   }
 
-  override readonly name: string = 'LockLostError';
   constructor(
     /** The holder's key: the lock's name, a slash, and its lease. */
     readonly key: string,

@@ -139,7 +139,7 @@ export class QuorateError extends Error {
     brandClass(this, 'QuorateError');
   }
 
-  override readonly name: string = 'QuorateError';
+  override readonly name = 'QuorateError';
   constructor(
     readonly code: ErrorCode,
     message: string,
