@@ -52,7 +52,8 @@ interface Copy<T> {
   bytes: number;
 }
 
-const FIRST_PAGE_KEYS = 256;
+/** Few, since the size of the values is not known yet. */
+const FIRST_PAGE_KEYS = 32;
 const PAGE_KEYS_MAX = 16_384;
 const PAGE_BYTES = 2 * 1024 * 1024;
 

@@ -112,7 +112,7 @@ function sizeCheck(prefix: string, { maxKeys = DEFAULT_MAX_KEYS, maxBytes = DEFA
 
 type Listener<T> = Parameters<View<T>['onChange']>[0];
 
-/** A real Map, so that it prints, copies and compares as one. */
+/** A real Map, so that it prints and copies as one. */
 class LiveView<T> extends Map<string, T> implements Omit<View<T>, keyof Closing | 'forEach'> {
   readonly #invalid = new Map<string, InvalidValueError>();
   readonly #listeners = new Set<Listener<T>>();
