@@ -149,7 +149,7 @@ const textOf = (error: unknown): string => {
 
 async function play(task: OpenRecipesTask): Promise<void> {
   const report = (news: OpenRecipesNews): void => void process.send?.(news);
-  const client = await quorate.connect({ ...task, timeoutMs: 20_000 });
+  const client = await quorate.connect({ servers: task.servers, clusterName: task.clusterName, timeoutMs: 20_000 });
   let close: () => void = () => undefined;
   const closed = new Promise<void>((resolve) => (close = resolve));
   const sessions: Session[] = [];
