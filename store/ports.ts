@@ -328,7 +328,7 @@ export interface KvStore {
   history(request: HistoryRequest): Promise<History>;
   /** A page of one key's flushed changes, newest first. Throws QuorateError (FutureRev). */
   keyChanges(request: RequestBody<'kv.history'>): Promise<ResultBody<'kv.history'>>;
-  /** The first events, as many as fit a fragment, with the pairs before them; null for none, or a compacted one. */
+  /** The first applied events that fit a fragment, with the pairs before them; null for none, or a compacted one. */
   previous(events: readonly StoreEvent[]): Promise<readonly WatchEvent[]>;
   /** Throws QuorateError (Compacted, FutureRev). */
   page(request: PageRequest): Promise<Page>;

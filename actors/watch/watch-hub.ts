@@ -174,11 +174,11 @@ function deliverApplied(hub: Hub): void {
   startReads(hub);
 }
 
-/** [safety] Previous values, catching up and new watchers rest on the flushed state, so delivery must not outrun it. */
-function needsStore({ ports, previous, readingPrevious, behind, reading, sessions }: Hub): boolean {
+/** [safety] Catching up and new watchers rest on the flushed state, so delivery must not outrun it. */
+function needsStore({ ports, behind, reading, sessions }: Hub): boolean {
   // So many events take too long to gather in one turn, and their flush is due anyway.
   if (ports.kv.unflushed_bytes > limits.unflushed_bytes_before_flush) return true;
-  if (!previous.index.isEmpty || readingPrevious || behind.size > 0 || reading.size > 0) return true;
+  if (behind.size > 0 || reading.size > 0) return true;
   for (const { waiting } of sessions.values()) if (waiting.length > 0) return true;
   return false;
 }

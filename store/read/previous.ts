@@ -1,12 +1,17 @@
-/** Reads the pairs as they were before events, for watchers with `prev_kv`. */
+/**
+ * Reads the pairs as they were before events, for watchers with `prev_kv`. The events need not be flushed. Until they
+ * are, the cache still has the pairs that they replace.
+ */
 import type { KeyValue, StoreEvent } from '../../machines/common/api/store-types.js';
 import { limits } from '../../machines/common/limits.js';
 import { pairBytes } from '../../machines/common/api/sizes.js';
 import type { WatchEvent } from '../../machines/common/api/watch-types.js';
-import { locationAt, type RevisionLocation } from '../state/key-history.js';
+import type { RevisionLocation } from '../state/key-history.js';
 import { toLatin1 } from '../state/keys.js';
 import { decodeRecord, revisionKey } from '../state/revision-record.js';
 import type { StoreState } from '../state/store-state.js';
+import { locateOne } from './locate.js';
+import { cachedRecord } from './records.js';
 
 /** A record's size is not known before it is read: a fetch has as many as are likely to fit, within these bounds. */
 const RECORDS_AT_FIRST = 2;
@@ -34,12 +39,10 @@ async function fetchPrevious(state: StoreState, events: readonly StoreEvent[]): 
   for (const [n, { type, kv }] of events.entries()) {
     const before = kv.mod_revision - 1;
     if ((type === 'put' && kv.version === 1) || before < state.flushed.compact_revision) continue;
-    const key = toLatin1(kv.key);
-    const history = state.index.get(key);
-    const location = history === undefined ? undefined : locationAt(history, before);
-    if (location === undefined) continue;
-    const cached = state.cache.get(key, location);
-    if (cached === undefined) absent.push({ n, location });
+    const located = locateOne(state, toLatin1(kv.key), before);
+    if (located === undefined) continue;
+    const cached = cachedRecord(state, located);
+    if (cached === undefined) absent.push({ n, location: located.location });
     else prev[n] = cached;
   }
   const keys = absent.map(({ location }) => revisionKey(location.main, location.sub));

@@ -163,15 +163,19 @@ test('[safety] a watcher that fell behind reads from the store only once that ha
   await hub.kv.close();
 });
 
-test('a watcher that wants previous values has the flush requested, and does not wait for the tick', async () => {
+test('a watcher that wants previous values gets them without a flush, be they flushed or not', async () => {
   const hub = await openHub();
   await hub.run(put('a', '1'));
   const watch = hub.open(create({ prev_kv: true }));
   await hub.apply(put('a', '2'));
-  assert.deepEqual([watch.revisions(), hub.flushRequested()], [[], 1]);
+  await hub.apply(put('a', '3'), remove('a'), put('a', '4'));
+  await hub.settle();
+  const expected = ['3[2]', '4[3]', '5[4]', '6'];
+  assert.deepEqual([watch.revisions(), hub.flushRequested()], [expected, 0]);
+  const late = hub.open(create({ prev_kv: true, start_revision: 3 }));
   await hub.flush();
   await hub.settle();
-  assert.deepEqual(watch.revisions(), ['3[2]']);
+  assert.deepEqual([watch.revisions(), late.revisions()], [expected, expected]);
   await hub.kv.close();
 });
 
