@@ -9,7 +9,8 @@ import { parse } from 'yaml';
 import { Endpoint } from './endpoint.js';
 import { commandOf, folderOf, hosts, runKubeadm } from './kubeadm.js';
 import { leaderOf, Member } from './members.js';
-import { podCount, Pods, podsPath } from './pods.js';
+import { storeRequests, total } from './metrics.js';
+import { Pods, podsPath } from './pods.js';
 import { Meter, report, start, until } from './processes.js';
 import { versionsOf } from './watch.js';
 import type { List } from './watch.js';
@@ -33,13 +34,6 @@ function adminOf(folder: string): Endpoint {
   };
   return new Endpoint(fields['server'] ?? '', credentials);
 }
-
-/** Sums a metric over the series whose labels contain `label`. */
-const total = (metrics: string, name: string, label = ''): number =>
-  metrics
-    .split('\n')
-    .filter((line) => line.startsWith(`${name}{`) && line.includes(label))
-    .reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0);
 
 /** Returns the time from the kill to the first acknowledgement of a write that was sent after it. */
 async function killLeader(members: readonly Member[], writers: readonly Writer[]): Promise<number> {
@@ -105,14 +99,13 @@ async function verifyHashes(first: Member, members: readonly Member[]): Promise<
 function printCosts(meter: Meter, metrics: string, writers: readonly Writer[], gap_ms: number): void {
   const writes = writers.flatMap((each) => each.writes);
   const durations_ms = writes.map(({ sent_ms, answered_ms }) => answered_ms - sent_ms);
-  const requests = total(metrics, 'etcd_request_duration_seconds_count');
-  const request_ms = (1_000 * total(metrics, 'etcd_request_duration_seconds_sum')) / requests;
+  const { requests, request_mean_ms } = storeRequests(metrics);
   const write_ms = durations_ms.reduce((sum, each) => sum + each, 0) / writes.length;
   const longest_ms = Math.round(Math.max(...durations_ms));
   const figures = {
     'processor time of the store': `${meter.total_s.toFixed(1)} s`,
     'its resident memory, at most': `${Math.round(meter.peak_bytes / 2 ** 20)} MiB`,
-    'request of the API server to the store': `mean ${request_ms.toFixed(1)} ms, of ${requests}`,
+    'request of the API server to the store': `mean ${request_mean_ms.toFixed(1)} ms, of ${requests}`,
     'write through the API server': `mean ${write_ms.toFixed(1)} ms, longest ${longest_ms} ms`,
     'failed writes': `${writes.filter(({ created }) => created === undefined).length} of ${writes.length}`,
     "gap at the leader's death": `${Math.round(gap_ms)} ms`,
@@ -145,8 +138,9 @@ export async function runControlPlane(directory: string, isBusy: boolean): Promi
     start(directory, name, commandOf(folder, name, { ...paths, ...(isBusy ? longLeases : {}) }));
   }
 
-  const pods = new Pods(api);
-  await pods.start('first');
+  const pods = new Pods(api, { nodes: 5, deployments: ['web', 'queue', 'worker'], replicas: 30 });
+  await pods.startNodes();
+  await pods.deploy('first');
   // ConfigMaps are watched through the API server's cache, Events at the store itself.
   const writers = [new Writer(api, 'configmaps'), new Writer(api, 'events')];
   await Writer.prepare(api);
@@ -155,7 +149,7 @@ export async function runControlPlane(directory: string, isBusy: boolean): Promi
     await sleep(50); // They take turns, which halves the error of the gap.
   }
   await pods.allRun('first');
-  report(`${podCount} pods run`);
+  report(`${pods.count} pods run`);
 
   await pods.roll('second');
   const gap_ms = await killLeader(members, writers);

@@ -1,4 +1,4 @@
-/** JSON over HTTPS with a client certificate, as the API server and the store both take it. */
+/** JSON over HTTPS with a client certificate or a token, for the API server and the store. */
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { Agent, request } from 'node:https';
@@ -7,20 +7,23 @@ import { text } from 'node:stream/consumers';
 
 export interface Credentials {
   readonly ca: Buffer;
-  readonly cert: Buffer;
-  readonly key: Buffer;
+  readonly cert?: Buffer;
+  readonly key?: Buffer;
+  readonly token?: string;
 }
 
 const answer_max_ms = 60_000;
 
 export class Endpoint {
   private readonly agent: Agent;
+  private readonly headers: Readonly<Record<string, string>>;
 
   constructor(
     readonly url: string,
-    credentials: Credentials,
+    { token, ...tls }: Credentials,
   ) {
-    this.agent = new Agent({ ...credentials, keepAlive: true });
+    this.agent = new Agent({ ...tls, keepAlive: true });
+    this.headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
   }
 
   async call<T>(method: string, path: string, body?: object): Promise<T> {
@@ -36,7 +39,8 @@ export class Endpoint {
   }
 
   private async open(method: string, path: string, body?: object): Promise<IncomingMessage> {
-    const headers = { 'content-type': method === 'PATCH' ? 'application/merge-patch+json' : 'application/json' };
+    const type = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
+    const headers = { ...this.headers, 'content-type': type };
     const sent = request(this.url + path, { method, headers, agent: this.agent }).end(body && JSON.stringify(body));
     const timer = setTimeout(() => sent.destroy(new Error(`${method} ${path}: no answer`)), answer_max_ms);
     const [response] = (await once(sent, 'response').finally(() => clearTimeout(timer))) as [IncomingMessage];

@@ -4,42 +4,13 @@
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, rmSync, symlinkSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Command, Option } from 'commander';
 import { hosts } from './kubeadm.js';
 import type { Run } from './processes.js';
-
-const root = fileURLToPath(new URL('../../../', import.meta.url));
-const cache = join(root, '.cache');
-const kubernetesVersion = '1.34.3';
-const kubernetesPrograms = ['kubeadm', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler'];
-
-function fail(reason: string): never {
-  process.stderr.write(`${reason}\n`);
-  process.exit(1);
-}
-
-function runOrFail(advice: string, program: string, args: readonly string[], cwd = root): void {
-  const { error, status } = spawnSync(program, args, { cwd, stdio: 'inherit' });
-  if (status !== 0) fail(`${program} failed (${error?.message ?? `exit code ${status}`}): ${advice}`);
-}
-
-function kubernetesFolder(): string {
-  const given = process.env['KUBERNETES_BIN'] ?? '';
-  const prefix = join(cache, `kubernetes-${kubernetesVersion}`);
-  const folder = given === '' ? join(prefix, 'bin') : resolve(given);
-  const missing = () => kubernetesPrograms.filter((name) => !existsSync(join(folder, name))).join(', ');
-  if (given === '' && missing() !== '') {
-    const source = ['--override-channels', '--channel=conda-forge', `kubernetes-server=${kubernetesVersion}`];
-    const advice = `install micromamba, or set KUBERNETES_BIN to a folder with ${missing()}`;
-    runOrFail(advice, 'micromamba', ['create', '--yes', '--quiet', `--prefix=${prefix}`, ...source]);
-  }
-  if (missing() !== '') fail(`${folder} lacks ${missing()}: set KUBERNETES_BIN to a folder that has them`);
-  return folder;
-}
+import { cache, controlPlanePrograms, fail, newDirectory, root, runOrFail } from './programs.js';
 
 function realEtcd(): string {
   const candidates = (process.env['PATH'] ?? '').split(delimiter).map((folder) => resolve(folder, 'etcd'));
@@ -76,13 +47,10 @@ process.env['PATH'] += `${delimiter}/usr/sbin${delimiter}/sbin`;
 runOrFail('this needs Linux with user namespaces, and iproute2', 'unshare', [...unshare, 'sh', '-c', network]);
 
 const etcd = store === 'etcd' ? realEtcd() : join(root, 'deploy', 'bin', 'quorate-etcd');
-const kubernetes = kubernetesFolder();
 const controller = only === 'kubeadm' ? undefined : buildController();
 
-const directory = mkdtempSync(join(tmpdir(), 'quorate-kubernetes-'));
-mkdirSync(join(directory, 'bin'));
+const directory = newDirectory(['kubeadm', ...controlPlanePrograms]);
 symlinkSync(etcd, join(directory, 'bin', 'etcd'));
-for (const name of kubernetesPrograms) symlinkSync(join(kubernetes, name), join(directory, 'bin', name));
 
 const run: Run = { directory, controller, withKubeadm: only !== 'envtest', isBusy: busy === true };
 const steps = [process.execPath, fileURLToPath(new URL('steps.js', import.meta.url)), JSON.stringify(run)];

@@ -10,10 +10,12 @@ interface Pod extends Resource {
   readonly status: { readonly phase?: string };
 }
 
-const nodes = ['node-1', 'node-2', 'node-3', 'node-4', 'node-5'];
-const deployments = ['web', 'queue', 'worker'];
-const replicas = 30;
-export const podCount = deployments.length * replicas;
+interface Size {
+  readonly nodes: number;
+  readonly deployments: readonly string[];
+  /** Of each deployment. */
+  readonly replicas: number;
+}
 
 export const podsPath = '/api/v1/namespaces/default/pods';
 const deploymentsPath = '/apis/apps/v1/namespaces/default/deployments';
@@ -36,13 +38,24 @@ export class Pods {
   readonly watched = new Map<string, Pod>();
   private readonly begun = new Set<string>();
 
-  constructor(private readonly api: Endpoint) {}
+  constructor(
+    private readonly api: Endpoint,
+    private readonly size: Size,
+  ) {}
 
-  async start(image: string): Promise<void> {
+  get count(): number {
+    return this.size.deployments.length * this.size.replicas;
+  }
+
+  async startNodes(): Promise<void> {
     const { api } = this;
-    const capacity = { cpu: '64', memory: '256Gi', pods: '110' };
+    const { nodes } = this.size;
+    // A rollout needs space for more pods than it leaves.
+    const pods = String(Math.max(110, Math.ceil((2 * this.count) / nodes)));
+    const capacity = { cpu: '64', memory: '256Gi', pods };
     const status = { capacity, allocatable: capacity, conditions: [{ type: 'Ready', status: 'True' }] };
-    for (const name of nodes) {
+    for (let number = 1; number <= nodes; number++) {
+      const name = `node-${number}`;
       await api.call('POST', '/api/v1/nodes', { metadata: { name }, status });
       await api.call('POST', leasesPath, { metadata: { name }, spec: { leaseDurationSeconds: 40 } });
       void runNode(api, name);
@@ -52,14 +65,18 @@ export class Pods {
       if (type === 'DELETED') this.watched.delete(pod.metadata.name);
       else this.update(pod);
     });
+  }
+
+  async deploy(image: string): Promise<void> {
+    const { deployments, replicas } = this.size;
     for (const name of deployments) {
       const spec = { replicas, selector: { matchLabels: { app: name } }, template: template(name, image) };
-      await api.call('POST', deploymentsPath, { metadata: { name }, spec });
+      await this.api.call('POST', deploymentsPath, { metadata: { name }, spec });
     }
   }
 
   /** Returns once the rollout is under way. */
-  async roll(image: string): Promise<void> {
+  async roll(image: string, deployments = this.size.deployments): Promise<void> {
     for (const name of deployments) {
       const change = { spec: { template: template(name, image) } };
       await until(`${name} is changed`, () => this.api.call('PATCH', `${deploymentsPath}/${name}`, change));
@@ -67,8 +84,22 @@ export class Pods {
     await until(`a pod runs ${image}`, () => this.countRunning(image) > 0);
   }
 
-  async allRun(image: string): Promise<void> {
-    await until(`all pods run ${image}`, () => this.watched.size === podCount && this.countRunning(image) === podCount);
+  async remove(deployment: string): Promise<void> {
+    await this.api.call('DELETE', `${deploymentsPath}/${deployment}`);
+  }
+
+  allRun(image: string): Promise<void> {
+    return this.onlyRun({ [image]: this.count });
+  }
+
+  /** Waits until so many pods run each image, and no other pod exists. */
+  async onlyRun(counts: Readonly<Record<string, number>>): Promise<void> {
+    const wanted = Object.entries(counts);
+    const all = wanted.reduce((sum, [, count]) => sum + count, 0);
+    await until(
+      wanted.map(([image, count]) => `${count} pods run ${image}`).join(' and '),
+      () => this.watched.size === all && wanted.every(([image, count]) => this.countRunning(image) === count),
+    );
   }
 
   private countRunning(image: string): number {

@@ -43,6 +43,11 @@ export function release(child: ChildProcess): void {
   expected.delete(child);
 }
 
+/** For a run without a namespace of its own, whose programs would outlive it. */
+export function killAll(): void {
+  for (const child of expected.keys()) child.kill('SIGKILL');
+}
+
 export async function stop(child: ChildProcess, signal: NodeJS.Signals): Promise<void> {
   release(child);
   child.kill(signal);
