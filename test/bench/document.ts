@@ -1,12 +1,17 @@
-/** `npm run bench -- --write`: replaces the results between the bench marks of a document. */
+/** `npm run bench -- --write`: replaces the results between the marks of one block of a page in docs/. */
 import { readFileSync, writeFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
 
-const begin = '<!-- bench: written by npm run bench -- --write -->';
 const end = '<!-- end of bench -->';
 
-export function writeIntoDocument(path: string, results: string): void {
+/** Without results the block stays as it is. */
+export function writeIntoDocument(page: string, block: string, results: string): void {
+  if (results === '') return;
+  const path = fileURLToPath(new URL(`../../../docs/${page}`, import.meta.url));
+  const begin = `<!-- bench, ${block}: written by npm run bench -- --write -->`;
   const text = readFileSync(path, 'utf8');
-  const [from, to] = [text.indexOf(begin), text.indexOf(end)];
-  if (from < 0 || to < from) throw new Error(`${path}: the marks ${begin} and ${end} are missing`);
+  const from = text.indexOf(begin);
+  const to = text.indexOf(end, from);
+  if (from < 0 || to < 0) throw new Error(`${path}: the marks ${begin} and ${end} are missing`);
   writeFileSync(path, `${text.slice(0, from + begin.length)}\n\n${results.trimEnd()}\n\n${text.slice(to)}`);
 }

@@ -6,7 +6,7 @@ import { startQuorate } from './quorate.js';
 import type { System } from './system.js';
 
 /** Undefined where etcd's Go client cannot be built. */
-export async function findEtcdApi(): Promise<System | undefined> {
+export async function findEtcdApi(nodeProgram = process.execPath): Promise<System | undefined> {
   const goLoad = await buildGoLoad();
   if (goLoad === undefined) return undefined;
   return {
@@ -23,7 +23,7 @@ export async function findEtcdApi(): Promise<System | undefined> {
       const clientUrls = ports.map((port) => `http://127.0.0.1:${port}`);
       const flags = (name: string) => ({ 'listen-client-urls': clientUrls[Number(name.slice(1)) - 1] ?? '' });
       return {
-        ...(await startQuorate({ nodes, clusterName: 'bench-etcd-api', flags }, natsServers)),
+        ...(await startQuorate({ nodes, clusterName: 'bench-etcd-api', flags, nodeProgram }, natsServers)),
         target: { servers: clientUrls, cluster_name: '' },
       };
     },

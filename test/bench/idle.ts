@@ -15,7 +15,7 @@ export async function measureIdle(pids: readonly number[], seconds: number): Pro
 }
 
 /** Summed over threads: the figure for a whole process comes in steps of 10 ms, too coarse for an idle one. */
-const processor_ms = (pids: readonly number[]): number =>
+export const processor_ms = (pids: readonly number[]): number =>
   pids
     .flatMap((pid) => readdirSync(`/proc/${pid}/task`).map((thread) => `/proc/${pid}/task/${thread}/schedstat`))
     .reduce((sum, file) => sum + Number.parseInt(readFileSync(file, 'utf8'), 10) / 1e6, 0);

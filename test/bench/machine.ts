@@ -23,6 +23,9 @@ export const describeMachine = (): Machine => ({
   sync_ms: measureSync(),
 });
 
+export const machineInWords = ({ cores, processor, memory_GiB, kernel, sync_ms }: Machine): string =>
+  `${cores} cores (${processor}), ${memory_GiB} GiB, ${kernel}; 4 KiB written and synced in ${sync_ms.toFixed(2)} ms`;
+
 const SYNCS = 300;
 const BLOCK = Buffer.alloc(4096, 'x');
 

@@ -2,16 +2,19 @@
  * `npm run bench`: Quorate beside etcd and JetStream's key-value store, where they are installed, in one run. Flags:
  *
  *   --only put,get,… --skip big    parts: put, get, get-serializable, mixed, txn, range, delay, idle, watch, stalled,
- *                                  leases, election, bulk, big; only if --only names them: start, join, backup,
- *                                  auth, hop, soak
+ *                                  leases, election, bulk, big, real; only if --only names them: kubernetes, start,
+ *                                  join, backup, auth, hop, soak
  *   --systems quorate,etcd-api,etcd,jetstream   --callers 1,10,100,1000   --rounds 1   --connections N
  *   --seconds 5 (of a case; warm-ups and the other timed parts go by it)
  *   --leases 100000 (with `--only leases`: so many, and what they cost the puts beside them)
  *   --keys 1000000 (of `big`, `start`, `join` and `backup`, which takes a list too; `bulk` puts a quarter of them)
  *   --elections 20 (kills in each row of `election`)   --rows one,fifty,etcd-client,idle,three-nats,five,frozen
+ *   --node-programs a,b (`real` and `kubernetes` run Quorate on each of these Node.js; default: the running one)
+ *   --age 600 (seconds of steady load on each cluster of `real`, before its cases)   --pods 1000 (of `kubernetes`)
  *   --minutes 60 (of `soak`)   --restarts 3 (of `big` and `start`)
  *   --quick (every goal in less time: --seconds 2 --elections 5 --connections 1; 100 callers except for put and get)
- *   --write (the results into docs/performance.md and its appendix)
+ *   --write (the results into docs/performance.md and docs/benchmark-results.md: of a whole run, or of --only with
+ *           real, kubernetes or both)
  *
  * Results are saved after each part. A measurement that fails is named in them, and makes the exit code 1.
  */
@@ -36,7 +39,10 @@ import { benchBulk, benchStart } from './one-node.js';
 import { readOptions } from './options.js';
 import type { BenchOptions } from './options.js';
 import { findQuorate } from './quorate.js';
-import { allFigures, asMarkdown, goalTable } from './report.js';
+import { benchCalls, callsMethod } from './real-work/calls.js';
+import type { Column } from './real-work/rounds.js';
+import { roundsAsMarkdown } from './real-work/table.js';
+import { asMarkdown } from './report.js';
 import type { Report } from './report.js';
 import { benchSecondHop } from './second-hop.js';
 import type { Cluster, System } from './system.js';
@@ -60,6 +66,7 @@ async function findSystems(wanted: BenchOptions['systems']): Promise<readonly Sy
 
 type Results = Omit<Report, 'took_minutes' | 'notes'> & {
   readonly backup: readonly Backup[];
+  readonly real: readonly Column[];
   readonly join?: Join;
   readonly auth?: string;
   readonly hop?: string;
@@ -81,6 +88,7 @@ let results: Results = {
   big: [],
   start: [],
   backup: [],
+  real: [],
 };
 const systems = await findSystems(options.systems);
 const directory = join(projectRoot, 'bench-results');
@@ -109,7 +117,9 @@ function save(...remarks: readonly string[]): string {
     ...systems.flatMap((system) => system.notes),
   ];
   const report = { ...results, notes, took_minutes: (performance.now() - began_ms) / 60_000 };
+  const real = roundsAsMarkdown(report.real, callsMethod(options), report);
   const markdown =
+    real +
     backupAsMarkdown(report.backup) +
     asMarkdown(report) +
     (report.join ? `\n${joinAsMarkdown(report.join)}` : '') +
@@ -120,8 +130,11 @@ function save(...remarks: readonly string[]): string {
   writeFileSync(`${file}.json`, `${JSON.stringify(report, undefined, 2)}\n`);
   writeFileSync(`${file}.md`, markdown);
   if (options.write) {
-    writeIntoDocument(join(projectRoot, 'docs', 'performance.md'), goalTable(report));
-    writeIntoDocument(join(projectRoot, 'docs', 'benchmark-results.md'), allFigures(report));
+    if (options.age_seconds > 0) writeIntoDocument('benchmark-results.md', 'real with --age', real);
+    else writeIntoDocument('performance.md', 'real', real);
+    // Until the first of its parts is over, the block keeps the results of the last whole run.
+    if (options.isWholeRun && report.rows.length > 0)
+      writeIntoDocument('benchmark-results.md', 'whole run', asMarkdown(report));
   }
   return markdown;
 }
@@ -160,6 +173,7 @@ async function benchSideBySide(): Promise<void> {
   }
 }
 
+if (options.real) await part('real', async () => ({ real: await benchCalls(systems, options) }));
 await benchSideBySide();
 for (const row of options.electionRows) {
   await part(`election: ${row.name}`, async () => {

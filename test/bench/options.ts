@@ -1,11 +1,14 @@
 /** The flags of `npm run bench`. */
+import { spawnSync } from 'node:child_process';
 import { parseArgs } from 'node:util';
 import { operations, watchingParts } from './cases.js';
 import type { Case, Operation, Plan, WatchingPart } from './cases.js';
 import { type ElectionRow, electionRows } from './election/rows.js';
 
 /** Beside the operations: the parts of a run that have their own kind of result. */
-const parts = [...watchingParts, 'delay', 'idle', 'election', 'bulk', 'big'] as const;
+const parts = [...watchingParts, 'delay', 'idle', 'election', 'bulk', 'big', 'real'] as const;
+/** `--write` gives each of these a block of its own. All other parts of a whole run share one. */
+const writtenAlone: readonly string[] = ['real', 'kubernetes'];
 
 const wholeRun = { seconds: '5', elections: '20', connections: undefined };
 const quickRun = { seconds: '2', elections: '5', connections: '1' };
@@ -37,37 +40,49 @@ export interface BenchOptions {
   readonly auth_cases: readonly Case[];
   /** Empty unless `--only` names `hop`. */
   readonly hop_cases: readonly Case[];
+  readonly real: boolean;
+  /** Of steady load on each cluster of `real` before its cases; 0: none. */
+  readonly age_seconds: number;
+  /** 0 unless `--only` names `kubernetes`. */
+  readonly pods: number;
+  /** The versions of Node.js that `real` and `kubernetes` run Quorate on. */
+  readonly nodePrograms: readonly string[];
   readonly restarts: number;
   /** In place of what each system takes by itself. */
   readonly connections: number | undefined;
   readonly systems: readonly string[] | undefined;
   readonly write: boolean;
+  /** Whether all parts run whose results share a block in the docs. */
+  readonly isWholeRun: boolean;
 }
 
+const flags = {
+  seconds: { type: 'string' },
+  rounds: { type: 'string', default: '1' },
+  callers: { type: 'string' },
+  elections: { type: 'string' },
+  rows: { type: 'string' },
+  minutes: { type: 'string', default: '60' },
+  keys: { type: 'string', default: '1000000' },
+  restarts: { type: 'string', default: '3' },
+  connections: { type: 'string' },
+  leases: { type: 'string' },
+  age: { type: 'string' },
+  pods: { type: 'string', default: '1000' },
+  'node-programs': { type: 'string' },
+  only: { type: 'string' },
+  skip: { type: 'string' },
+  systems: { type: 'string' },
+  quick: { type: 'boolean', default: false },
+  write: { type: 'boolean', default: false },
+} as const;
+
 export function readOptions(): BenchOptions {
-  const { values: given } = parseArgs({
-    options: {
-      seconds: { type: 'string' },
-      rounds: { type: 'string', default: '1' },
-      callers: { type: 'string' },
-      elections: { type: 'string' },
-      rows: { type: 'string' },
-      minutes: { type: 'string', default: '60' },
-      keys: { type: 'string', default: '1000000' },
-      restarts: { type: 'string', default: '3' },
-      connections: { type: 'string' },
-      leases: { type: 'string' },
-      only: { type: 'string' },
-      skip: { type: 'string' },
-      systems: { type: 'string' },
-      quick: { type: 'boolean', default: false },
-      write: { type: 'boolean', default: false },
-    },
-  });
+  const { values: given } = parseArgs({ options: flags });
   const values = { ...(given.quick ? quickRun : wholeRun), ...given };
   const seconds = whole('seconds', values.seconds);
   const names = [...operations, ...parts];
-  const only = listed('only', values.only, [...names, 'start', 'join', 'backup', 'auth', 'hop', 'soak']);
+  const only = listed('only', values.only, [...names, 'start', 'join', 'backup', 'auth', 'hop', 'soak', 'kubernetes']);
   const rowNames = electionRows.map(({ name }) => name);
   const rows = listed('rows', values.rows, rowNames) ?? rowNames;
   const skip = listed('skip', values.skip, names);
@@ -77,8 +92,10 @@ export function readOptions(): BenchOptions {
     return (values.callers ?? preset).split(',').map((text) => ({ operation, callers: whole('callers', text) }));
   };
   const systems = values.systems ?? (values.only === 'backup' || values.only === 'start' ? 'quorate,etcd' : undefined);
-  if (values.write && (chosen.length < names.length || values.rows !== undefined))
-    refuse('--write takes a whole run: leave out --only, --skip and --rows');
+  const isWholeRun =
+    values.rows === undefined && names.every((name) => chosen.includes(name) || writtenAlone.includes(name));
+  if (values.write && !isWholeRun && !only?.every((name) => writtenAlone.includes(name)))
+    refuse('--write takes a whole run (leave out --only, --skip and --rows), or --only with real, kubernetes or both');
   return {
     plan: { warm_seconds: Math.min(2, seconds / 2), seconds, keys: 10_000, value_bytes: 256 },
     cases: operations.filter((operation) => chosen.includes(operation)).flatMap(casesOf),
@@ -97,11 +114,16 @@ export function readOptions(): BenchOptions {
     backup_keys: only?.includes('backup') ? values.keys.split(',').map((text) => whole('keys', text)) : [],
     auth_cases: only?.includes('auth') ? [...casesOf('get'), ...casesOf('put')] : [],
     hop_cases: only?.includes('hop') ? [...casesOf('put'), ...casesOf('get')] : [],
+    real: chosen.includes('real'),
+    age_seconds: values.age === undefined ? 0 : whole('age', values.age),
+    pods: only?.includes('kubernetes') ? whole('pods', values.pods) : 0,
+    nodePrograms: values['node-programs']?.split(',').map(nodeProgram) ?? [process.execPath],
     restarts: whole('restarts', values.restarts),
     connections: values.connections === undefined ? undefined : whole('connections', values.connections),
     // `door` is another name for `etcd-api`.
     systems: listed('systems', systems?.replace('door', 'etcd-api'), ['quorate', 'etcd-api', 'etcd', 'jetstream']),
     write: values.write,
+    isWholeRun,
   };
 }
 
@@ -111,6 +133,13 @@ function listed(flag: string, text: string | undefined, known: readonly string[]
   const unknown = names.find((name) => !known.includes(name));
   if (unknown !== undefined) refuse(`--${flag}: ${JSON.stringify(unknown)} is none of ${known.join(', ')}`);
   return names;
+}
+
+function nodeProgram(path: string): string {
+  const { status, stdout } = spawnSync(path || '.', ['--version'], { encoding: 'utf8' });
+  if (status !== 0 || !/^v\d/.test(stdout))
+    refuse(`--node-programs: ${JSON.stringify(path)} is no Node.js that runs here; give the path of a node program`);
+  return path;
 }
 
 function whole(flag: string, text: string): number {

@@ -4,7 +4,7 @@ import { meanings, operations } from './cases.js';
 import { electionCells, electionHead, type Elections } from './election/rows.js';
 import { goals } from './goals.js';
 import type { Goal } from './goals.js';
-import type { Machine } from './machine.js';
+import { type Machine, machineInWords } from './machine.js';
 import type { Figure, SystemName } from './system.js';
 import { watchingMeanings, type Watching } from './watching.js';
 import { median } from './measure.js';
@@ -29,12 +29,11 @@ export interface Report {
 
 export const asMarkdown = (report: Report): string => `${goalTable(report)}\n\n${allFigures(report)}`.trimStart();
 
-export function allFigures(report: Report): string {
+function allFigures(report: Report): string {
   const { machine } = report;
   const notes = [
     ...report.notes,
-    `${machine.cores} cores (${machine.processor}), ${machine.memory_GiB} GiB, ${machine.kernel}, ` +
-      `Node.js ${machine.node}; 4 KiB written and synced in ${machine.sync_ms.toFixed(2)} ms`,
+    `Node.js ${machine.node}, ${machineInWords(machine)}`,
     `${report.taken.slice(0, 10)}, ${Math.round(report.took_minutes)} minutes`,
   ];
   const tables = [
@@ -49,7 +48,7 @@ export function allFigures(report: Report): string {
 
 /* ---- beside the goals ------------------------------------------------------------------------------------------ */
 
-export function goalTable(report: Report): string {
+function goalTable(report: Report): string {
   const rows = goals.flatMap((goal) => {
     const [own, etcd] = [figureOf(goal, report, goal.system ?? 'Quorate'), besideOf(goal, report)];
     if (own === undefined) return [];

@@ -19,6 +19,18 @@ export interface LoadTask extends Case, Plan {
   readonly connections: number;
 }
 
+/**
+ * `rate` calls a second, whether or not earlier ones were answered. A call's time counts from when it was due. Only
+ * the program with etcd's Go client does this.
+ */
+export interface SteadyTask extends Omit<Plan, 'warm_seconds'> {
+  readonly mode: 'steady';
+  readonly operation: 'put' | 'mixed';
+  readonly rate: number;
+  /** At each member a watcher of all keys, with `prev_kv`. The task fails unless they get every event. */
+  readonly watched: boolean;
+}
+
 /** Puts all keys, many in a transaction. */
 export interface FillTask {
   readonly mode: 'fill';
@@ -95,10 +107,12 @@ export interface PageTask {
   readonly rounds: number;
 }
 
-export type Task = LoadTask | FillTask | ElectionTask | WatchTask | StalledTask | LeasesTask | DelayTask | PageTask;
+export type Task =
+  LoadTask | SteadyTask | FillTask | ElectionTask | WatchTask | StalledTask | LeasesTask | DelayTask | PageTask;
 
 export interface Results {
   readonly load: Measured;
+  readonly steady: Measured;
   readonly fill: { readonly seconds: number };
   readonly election: { readonly took_ms: number };
   readonly delay: { readonly taken_ms: readonly number[] };

@@ -41,6 +41,7 @@ type task struct {
 	ValueBytes  int     `json:"value_bytes"`
 	WarmSeconds float64 `json:"warm_seconds"`
 	Seconds     float64 `json:"seconds"`
+	Rate        float64 `json:"rate"`
 	Pid         int     `json:"pid"`
 	Signal      string  `json:"signal"`
 	Idle        bool    `json:"idle"`
@@ -73,6 +74,8 @@ func main() {
 	switch spec.Task.Mode {
 	case "load":
 		result = load(spec.Target.Servers, spec.Task)
+	case "steady":
+		result = steady(spec.Target.Servers, spec.Task)
 	case "fill":
 		result = fill(spec.Target.Servers, spec.Task)
 	case "election":

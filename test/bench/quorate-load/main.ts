@@ -71,6 +71,8 @@ async function perform(): Promise<Results[Task['mode']]> {
   switch (task.mode) {
     case 'load':
       return load(task);
+    case 'steady':
+      throw new Error("no steady load by Quorate's own client");
     case 'fill':
       return fill(task);
     case 'delay':

@@ -1,0 +1,86 @@
+/** The part `real`: calls at a fixed rate, as programs send them, and then callers that wait for each answer. */
+import { log } from '../attempts.js';
+import type { Plan } from '../cases.js';
+import { processor_ms } from '../idle.js';
+import type { BenchOptions } from '../options.js';
+import { type Cluster, perform, type System } from '../system.js';
+import type { LoadTask, SteadyTask } from '../tasks.js';
+import { type Column, type Contender, onFreshClusters, type Round, type Sample } from './rounds.js';
+
+interface SteadyCase {
+  readonly work: string;
+  readonly task: Pick<SteadyTask, 'rate'> & Partial<SteadyTask>;
+  /** The goals: at most so many times etcd's figure. */
+  readonly most: { readonly median?: number; readonly p99?: number; readonly processor?: number };
+}
+
+const FIRST_SECONDS = 6;
+const AGING = { operation: 'mixed', rate: 500 } as const;
+
+const steadyCases = (isFresh: boolean): readonly SteadyCase[] => [
+  {
+    work: `2,000 mixed calls a second${isFresh ? `, the first ${FIRST_SECONDS} s` : ''}`,
+    task: { operation: 'mixed', rate: 2_000, seconds: FIRST_SECONDS },
+    most: { median: 3 },
+  },
+  { work: '50 puts a second', task: { rate: 50 }, most: { median: 1.3, processor: 1.8 } },
+  { work: '500 puts a second', task: { rate: 500 }, most: { median: 1.5, p99: 2 } },
+  { work: '300 puts a second of 10 kB', task: { rate: 300, value_bytes: 10_000 }, most: { median: 1.5, p99: 2 } },
+  { work: '500 puts a second, watched with `prev_kv`', task: { rate: 500, watched: true }, most: {} },
+];
+
+/** `least`: the goal, as a share of etcd's puts a second. */
+const waitingCases = [
+  { callers: 1, least: 0.45 },
+  { callers: 10, least: 0.7 },
+  { callers: 100, least: 0.9 },
+];
+
+export const benchCalls = (systems: readonly System[], options: BenchOptions): Promise<readonly Column[]> =>
+  onFreshClusters('real', systems, options, (contender, cluster) => oneRound(contender, cluster, options));
+
+export const callsMethod = ({ plan, age_seconds }: BenchOptions): string =>
+  `${plan.seconds} s a case, ${plan.seconds / 2} s for callers that wait` +
+  (age_seconds > 0 ? `, after ${age_seconds} s of ${AGING.rate} mixed calls a second` : '');
+
+const steadyTask = ({ keys, value_bytes, seconds }: Plan, own: SteadyCase['task']): SteadyTask => ({
+  ...{ mode: 'steady', operation: 'put', watched: false, keys, value_bytes, seconds },
+  ...own,
+});
+
+async function oneRound({ label, system }: Contender, cluster: Cluster, options: BenchOptions): Promise<Round> {
+  const { plan, age_seconds } = options;
+  let failedCalls = 0;
+  const run = async (work: string, task: SteadyTask | LoadTask) => {
+    const before_ms = processor_ms(cluster.pids);
+    const { count, errors, seconds, p50_us, p99_us } = await perform(system, cluster, task);
+    if (count === 0) throw new Error(`${work}: no call was answered in time, and ${errors} failed`);
+    const processor = (processor_ms(cluster.pids) - before_ms) / count;
+    const [median, p99] = [p50_us / 1_000, p99_us / 1_000];
+    failedCalls += errors;
+    log(`${label}: ${work}: median ${median}, p99 ${p99}, processor ${processor.toFixed(2)} ms; ${errors} failed`);
+    return { median, p99, processor, rate: count / seconds, hasFailures: errors > 0 };
+  };
+
+  if (age_seconds > 0) await run('aging', steadyTask(plan, { ...AGING, seconds: age_seconds }));
+  const samples: Sample[] = [];
+  for (const { work, task, most } of steadyCases(age_seconds === 0)) {
+    const { median, p99, processor, hasFailures } = await run(work, steadyTask(plan, task));
+    samples.push(
+      { work, figure: 'median, ms', value: median, most: most.median, hasFailures },
+      { work, figure: 'p99, ms', value: p99, most: most.p99, hasFailures },
+      { work, figure: 'processor ms a call', value: processor, most: most.processor, hasFailures },
+    );
+  }
+  const waiting = { ...plan, warm_seconds: 0, seconds: plan.seconds / 2, connections: 1 };
+  for (const { callers, least } of waitingCases) {
+    const { rate, hasFailures } = await run(`puts by ${callers}`, {
+      mode: 'load',
+      operation: 'put',
+      callers,
+      ...waiting,
+    });
+    samples.push({ work: 'callers that wait', figure: `puts a second by ${callers}`, value: rate, least, hasFailures });
+  }
+  return { samples, failedCalls };
+}
