@@ -1,5 +1,6 @@
 /** Implements the etcd API's `ClusterPort`: with the client, and on a node with the direct way into that node. */
 import type { Principal } from '../../machines/common/api/principal.js';
+import type { WatchCreate } from '../../machines/common/api/watch-types.js';
 import type { Clock } from '../../machines/common/base/clock.js';
 import type { ClusterPort } from '../../transport/etcd-api/cluster-port.js';
 import type { ClientLink } from '../../transport/ports/link.js';
@@ -17,7 +18,7 @@ import { contend } from './lock-by-lease.js';
 import { ownCalls } from './own-calls.js';
 import { ownWatches } from './own-watches.js';
 import { permissionsOf } from './permissions.js';
-import { listen, type WatchObserver } from './watch-adapter.js';
+import { WatchAdapter, type WatchObserver } from './watch-adapter.js';
 
 export interface ClusterClient extends ClusterPort {
   /** Calls back whenever the cluster is replaced by a new one of the same name. */
@@ -73,6 +74,7 @@ interface ClusterClientOptions {
 export function clusterClientOn(connection: Connection, client: Client, options: ClusterClientOptions): ClusterClient {
   const { streams = streamPool(connection), observe, observeWatcher = (watcher) => watcher } = options;
   const { state } = connection;
+  const takeStream = (create: WatchCreate) => streams.take(create, false);
   const clientOf = (principal: Principal): Client => {
     const request: Connection['request'] = (given, write, destination, how, read) =>
       connection.request(given, write, destination, { ...how, principal }, read);
@@ -91,7 +93,7 @@ export function clusterClientOn(connection: Connection, client: Client, options:
         () => false,
       ),
     watch: (create, principal, listener) =>
-      listen(create, () => streams.take(create, false), state, principal, listener, observe),
+      new WatchAdapter(create, takeStream, state, principal, listener, observe),
     contend: (name, lease, value, { principal, signal }) => contend(clientOf(principal), name, lease, value, signal),
     onReplaced: (listener) => void state.onCutOff.add(() => state.closed || listener()),
     close: () => {

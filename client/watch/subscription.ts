@@ -71,7 +71,7 @@ export class Subscription {
   constructor(
     private readonly subscriber: Subscriber,
     private readonly create: WatchCreate,
-    private readonly takeStream: () => WatchStream,
+    private readonly takeStream: (create: WatchCreate) => WatchStream,
     private readonly connection: ConnectionState,
     /** Its token is read anew whenever the watcher is created at a member. */
     readonly principal: Principal,
@@ -86,7 +86,7 @@ export class Subscription {
   attach(): void {
     if (this.stream !== null || this.over) return;
     if (this.connection.replacements !== this.replacements) return this.end(errorOf('ClusterIDMismatch'));
-    this.stream = this.takeStream();
+    this.stream = this.takeStream(this.create);
     this.stream.add(this);
   }
 

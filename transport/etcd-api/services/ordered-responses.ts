@@ -1,52 +1,48 @@
 /** Keeps the responses of a stream in the order of their requests. Each request takes a turn. */
 
-export interface Turn {
+/** A class, because every watcher keeps its turn: closures would take several times the memory. */
+export class Turn {
   /** This turn and all before it have ended, so its messages are sent at once. */
-  readonly isOver: boolean;
+  isOver = false;
+  private hasEnded = false;
+  private actions: (() => void)[] = [];
+
+  /** `queue`: the turns of its stream that are not over, oldest first. */
+  constructor(private readonly queue: Turn[]) {
+    queue.push(this);
+  }
+
   /** Runs the function once all earlier turns have ended, which may be now. */
-  run(action: () => void): void;
+  run(action: () => void): void {
+    if (this.isOver) return action();
+    this.actions.push(action);
+    this.advance();
+  }
+
   /** Lets the next turn follow. */
-  end(): void;
+  end(): void {
+    this.hasEnded = true;
+    this.advance();
+  }
+
+  private advance(): void {
+    const { queue } = this;
+    for (let first = queue[0]; first !== undefined; first = queue[0]) {
+      const { actions } = first;
+      first.actions = [];
+      for (const action of actions) action();
+      if (!first.hasEnded) return;
+      first.isOver = true;
+      queue.shift();
+    }
+  }
 }
 
 export interface Turns {
   take(): Turn;
 }
 
-interface Waiting {
-  readonly actions: (() => void)[];
-  ended: boolean;
-  over: boolean;
-}
-
 export function createTurns(): Turns {
-  const queue: Waiting[] = [];
-  const advance = (): void => {
-    for (let first = queue[0]; first !== undefined; first = queue[0]) {
-      for (const action of first.actions.splice(0)) action();
-      if (!first.ended) return;
-      first.over = true;
-      queue.shift();
-    }
-  };
-  return {
-    take: () => {
-      const own: Waiting = { actions: [], ended: false, over: false };
-      queue.push(own);
-      return {
-        get isOver() {
-          return own.over;
-        },
-        run: (action) => {
-          if (own.over) return action();
-          own.actions.push(action);
-          advance();
-        },
-        end: () => {
-          own.ended = true;
-          advance();
-        },
-      };
-    },
-  };
+  const queue: Turn[] = [];
+  return { take: () => new Turn(queue) };
 }

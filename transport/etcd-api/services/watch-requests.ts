@@ -1,5 +1,5 @@
 /** Converts etcd's request to create a watcher to Quorate's. */
-import { NUL } from '../../../machines/common/base/bytes.js';
+import { EMPTY, NUL } from '../../../machines/common/base/bytes.js';
 import { defaultWatch } from '../../../machines/common/api/default-requests.js';
 import type { WatchCreate } from '../../../machines/common/api/watch-types.js';
 import { type FieldBytes, type Int64, toCount } from '../int64.js';
@@ -17,11 +17,13 @@ export interface CreateMessage {
 
 const FILTERS = ['noput', 'nodelete'] as const;
 
+/** A view would keep all that was read with it in memory for as long as the watcher lives. */
+const copyOr = (bytes: FieldBytes, ifEmpty: Uint8Array): Uint8Array =>
+  bytes.length === 0 ? ifEmpty : Uint8Array.from(bytes);
+
 export function readCreate(message: CreateMessage): WatchCreate {
-  // Copies: a view would keep all that was read with it in memory for as long as the watcher lives.
-  const [key, range_end] = [Uint8Array.from(message.key), Uint8Array.from(message.range_end)];
   return {
-    ...defaultWatch({ key: key.length === 0 ? NUL : key, range_end }),
+    ...defaultWatch({ key: copyOr(message.key, NUL), range_end: copyOr(message.range_end, EMPTY) }),
     start_revision: toCount(message.start_revision),
     prev_kv: message.prev_kv,
     filters: message.filters.flatMap((filter) => FILTERS[filter] ?? []),

@@ -4,17 +4,17 @@ import type { TakeTurn } from '../../../machines/common/base/time-slices.js';
 import type { Header } from '../../../machines/common/api/store-types.js';
 import { errors, eventsNotEncoded, QuorateError } from '../../../machines/common/api/errors.js';
 import { limits } from '../../../machines/common/limits.js';
-import { NO_WATCH_ID } from '../../../machines/common/api/watch-types.js';
-import { isEmptyRange, NUL } from '../../../machines/common/base/bytes.js';
-import { defaultRange } from '../../../machines/common/api/default-requests.js';
+import { NO_WATCH_ID, type WatchEvent } from '../../../machines/common/api/watch-types.js';
+import { isEmptyRange } from '../../../machines/common/base/bytes.js';
 import { cancelReason } from '../auth/refusals.js';
 import type { Service, Streaming, StreamListener } from '../service-types.js';
 import type { WatchEnd, WatchListener } from '../cluster-port.js';
-import { type ServiceContext, resultOf } from '../service-context.js';
+import type { ServiceContext } from '../service-context.js';
 import { type Int64, toNumber } from '../int64.js';
 import { asQuorateError } from '../status-codes.js';
 import { addFragment, dropFragments, release, sendEvents } from './watch-events.js';
 import { WatchMemory } from './watch-memory.js';
+import { awaitProgress, noteProgress, requestProgress } from './watch-progress.js';
 import { type CreateMessage, readCreate } from './watch-requests.js';
 import type { Turn } from './ordered-responses.js';
 import {
@@ -22,7 +22,6 @@ import {
   newStream,
   NO_WATCH,
   unusedId,
-  type Progress,
   type WatcherRecord,
   sendLatest,
   sendResponse,
@@ -100,18 +99,7 @@ function create(stream: Stream, message: CreateMessage): void {
     cancelled: null,
   };
   watchers.set(id, watcher);
-  watcher.watch = context.cluster.watch(request, stream.streaming.principal, {
-    created: (header, revision) => begin(stream, watcher, header, revision),
-    fragment: (revision, events) => orCancel(stream, watcher, () => addFragment(stream, watcher, revision, events)),
-    dropFragments: () => dropFragments(stream, watcher),
-    events: (header, revision, events) =>
-      orCancel(stream, watcher, () => sendEvents(stream, watcher, header, revision, events)),
-    progress: (header, revision, answers) => {
-      if (answers) noteProgress(stream, watcher, header, revision);
-      else watcher.turn.run(() => sendResponse(stream, header, revision, { watch_id: id }));
-    },
-    ended: (end) => ended(stream, watcher, end),
-  } satisfies WatchListener);
+  watcher.watch = context.cluster.watch(request, stream.streaming.principal, new Listener(stream, watcher));
   // [safety] A progress response covers all watchers, so it must wait for this one too.
   if (stream.progress !== null && watchers.get(id) === watcher) awaitProgress(stream, stream.progress, watcher);
 }
@@ -136,41 +124,43 @@ function endCancelled(stream: Stream, watcher: WatcherRecord, turn: Turn): void 
   endIfDone(stream);
 }
 
-/** One response for all watchers of the stream, once each has delivered everything up to its revision. */
-function requestProgress(stream: Stream): void {
-  const watchers = [...stream.watchers.values()];
-  if (watchers.length === 0) return void sendRevision(stream);
-  const progress = { awaited: new Set<WatcherRecord>(), revision: Infinity };
-  stream.progress = progress;
-  for (const watcher of watchers) awaitProgress(stream, progress, watcher);
-}
+/* ---- responses --------------------------------------------------------------------------------------------------- */
 
-function awaitProgress({ sent_revision }: Stream, { awaited }: Progress, watcher: WatcherRecord): void {
-  awaited.add(watcher);
-  watcher.watch.requestProgress(sent_revision);
-}
+/** A class, because there is one for each watcher: closures would take ten times the memory. */
+class Listener implements WatchListener {
+  constructor(
+    private readonly stream: Stream,
+    private readonly watcher: WatcherRecord,
+  ) {}
 
-async function sendRevision(stream: Stream): Promise<void> {
-  const { context, streaming } = stream;
-  stream.revisionsAwaited++;
-  try {
-    // [safety] A read, because a member that rebuilds its state answers none, while its status has an old revision.
-    // This one needs no right.
-    const body = { ...defaultRange(NUL), serializable: true, keys_only: true, limit: 1 };
-    const answered = await context.request({ op: 'kv.range', body }, streaming);
-    const { revision } = resultOf(answered, 'kv.range');
-    // [safety] A watcher that was created meanwhile may not have reached this revision.
-    if (stream.watchers.size > 0) return requestProgress(stream);
-    sendResponse(stream, answered.header, revision, { watch_id: NO_WATCH_ID });
-  } catch {
-    // As with etcd, a client that gets no response requests progress again.
-  } finally {
-    stream.revisionsAwaited--;
-    endIfDone(stream);
+  created(header: Header, revision: number): void {
+    begin(this.stream, this.watcher, header, revision);
+  }
+
+  fragment(revision: number, events: readonly WatchEvent[]): void {
+    const { stream, watcher } = this;
+    orCancel(stream, watcher, () => addFragment(stream, watcher, revision, events));
+  }
+
+  dropFragments(): void {
+    dropFragments(this.stream, this.watcher);
+  }
+
+  events(header: Header, revision: number, events: readonly WatchEvent[]): void {
+    const { stream, watcher } = this;
+    orCancel(stream, watcher, () => sendEvents(stream, watcher, header, revision, events));
+  }
+
+  progress(header: Header, revision: number, requested: boolean): void {
+    const { stream, watcher } = this;
+    if (requested) noteProgress(stream, watcher, header, revision);
+    else watcher.turn.run(() => sendResponse(stream, header, revision, { watch_id: watcher.id }));
+  }
+
+  ended(end: WatchEnd): void {
+    ended(this.stream, this.watcher, end);
   }
 }
-
-/* ---- responses --------------------------------------------------------------------------------------------------- */
 
 function begin(stream: Stream, watcher: WatcherRecord, header: Header, revision: number): void {
   watcher.begun = true;
@@ -191,17 +181,6 @@ function orCancel(stream: Stream, watcher: WatcherRecord, work: () => void): voi
       error: error instanceof QuorateError ? error : eventsNotEncoded(error),
     });
   }
-}
-
-function noteProgress(stream: Stream, watcher: WatcherRecord, header: Header, revision: number): void {
-  const { progress } = stream;
-  if (progress === null || !progress.awaited.delete(watcher)) return;
-  progress.revision = Math.min(progress.revision, revision);
-  if (progress.awaited.size > 0) return;
-  // Later events were sent in the meantime, and progress must not go backwards.
-  if (progress.revision < stream.sent_revision) return requestProgress(stream);
-  stream.progress = null;
-  sendResponse(stream, header, progress.revision, { watch_id: NO_WATCH_ID });
 }
 
 function ended(stream: Stream, watcher: WatcherRecord, end: WatchEnd): void {
