@@ -97,7 +97,8 @@ export interface RangeIndex<Item> {
 }
 
 export function makeRangeIndex<Item>(): RangeIndex<Item> {
-  const singles = new Map<string, Set<Item>>();
+  // Lists, because most keys have one item, and a set of one takes three times the memory.
+  const singles = new Map<string, Item[]>();
   const tree = makeIntervalTree<Item>();
   return {
     get isEmpty() {
@@ -107,15 +108,16 @@ export function makeRangeIndex<Item>(): RangeIndex<Item> {
       if (!isSingle(range)) return tree.add(range, item);
       const name = toName(range.key);
       const items = singles.get(name);
-      if (items === undefined) singles.set(name, new Set([item]));
-      else items.add(item);
+      if (items === undefined) singles.set(name, [item]);
+      else items.push(item);
     },
     remove: (range, item) => {
       if (!isSingle(range)) return tree.remove(range, item);
       const name = toName(range.key);
-      const items = singles.get(name);
-      items?.delete(item);
-      if (items?.size === 0) singles.delete(name);
+      const items = singles.get(name) ?? [];
+      const at = items.indexOf(item);
+      if (at >= 0) items.splice(at, 1);
+      if (items.length === 0) singles.delete(name);
     },
     find: (key, visitor) => {
       const name = toName(key);

@@ -3,12 +3,13 @@ import { errors } from '../../machines/common/api/errors.js';
 import { unreachable } from '../../machines/common/base/invariant.js';
 import { limits } from '../../machines/common/limits.js';
 import {
+  type KeyRange,
   NO_WATCH_ID,
   type WatchCreate,
   type WatchRequest,
   watchResponse,
 } from '../../machines/common/api/watch-types.js';
-import { normalize, spanOf } from '../../machines/common/api/ranges.js';
+import { normalize, toName } from '../../machines/common/api/ranges.js';
 import { newWatcher, hasBegun } from '../../machines/watchers.js';
 import { isEmptyRange } from '../../machines/common/base/bytes.js';
 import { indexOf, type Principal } from '../../machines/common/api/principal.js';
@@ -153,14 +154,20 @@ function freeId(session: Session): number {
 
 function bundleFor(hub: Hub, session: Session, create: WatchCreate): Bundle {
   const ranges = normalize(create.ranges);
-  const spans = ranges.map((range) => [spanOf(range).from, spanOf(range).to]);
-  const name = JSON.stringify([spans, create.prev_kv, create.fragment, [...create.filters].sort()]);
+  const name = bundleName(ranges, create);
   const known = session.bundles.get(name);
   if (known !== undefined) return known;
   const bundle: Bundle = { session, name, ranges, create, watchers: new Set() };
   session.bundles.set(name, bundle);
   for (const range of ranges) channelOf(hub, bundle).index.add(range, bundle);
   return bundle;
+}
+
+/** [safety] The lengths keep different ranges from having one name, whatever bytes their keys hold. */
+function bundleName(ranges: readonly KeyRange[], { prev_kv, fragment, filters }: WatchCreate): string {
+  const options = [prev_kv, fragment, filters.includes('noput'), filters.includes('nodelete')].map(Number).join('');
+  const bounds = ranges.flatMap(({ key, range_end }) => [key.length, toName(key), range_end.length, toName(range_end)]);
+  return [options, ...bounds].join();
 }
 
 /** B-36: once for all watchers of the session, when all of them have seen everything up to one revision. */

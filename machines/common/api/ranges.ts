@@ -29,10 +29,10 @@ export function spanOf({ key, range_end }: KeyRange): Span {
 
 /** The same keys as ranges in order, none of which touches another. */
 export function normalize(ranges: readonly KeyRange[]): readonly KeyRange[] {
-  const [first, ...rest] = [...ranges].sort((a, b) => compareBytes(a.key, b.key));
-  if (first === undefined) return [];
-  const merged: KeyRange[] = [first];
-  for (const range of rest) {
+  if (ranges.length <= 1) return ranges;
+  const sorted = [...ranges].sort((a, b) => compareBytes(a.key, b.key));
+  const merged = sorted.slice(0, 1);
+  for (const range of sorted.slice(1)) {
     const last = merged.at(-1) as KeyRange;
     const [span, next] = [spanOf(last), spanOf(range)];
     if (next.from > span.to || (next.from === span.to && isSingle(last) && isSingle(range))) merged.push(range);
