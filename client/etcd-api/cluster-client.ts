@@ -92,8 +92,7 @@ export function clusterClientOn(connection: Connection, client: Client, options:
         (status) => status?.leader_lost === true,
         () => false,
       ),
-    watch: (create, principal, listener) =>
-      new WatchAdapter(create, takeStream, state, principal, listener, observe),
+    watch: (create, principal, listener) => new WatchAdapter(create, takeStream, state, principal, listener, observe),
     contend: (name, lease, value, { principal, signal }) => contend(clientOf(principal), name, lease, value, signal),
     onReplaced: (listener) => void state.onCutOff.add(() => state.closed || listener()),
     close: () => {

@@ -209,6 +209,19 @@ test('watchers of a session that see the same share one response', async () => {
   await hub.kv.close();
 });
 
+test('[safety] watchers whose bounds read alike when joined do not share their events', async () => {
+  const hub = await openHub();
+  const range = (key: string, end: string) => create({ ranges: [{ key: bytesOf(key), range_end: bytesOf(end) }] });
+  const watch = hub.open(range('a,b', 'c'));
+  watch.pending({ type: 'create', create: range('a', 'b,c') });
+  await hub.run(put('a', '1'));
+  assert.deepEqual(
+    watch.said.at(-1)?.responses.map(({ watch_ids, events }) => [watch_ids, events.length]),
+    [[[1], 1]],
+  );
+  await hub.kv.close();
+});
+
 test('after a write that was sent to many, the next ones wait and leave together', async () => {
   const hub = await openHub();
   const watch = hub.open(create());
