@@ -40,6 +40,7 @@ import { readOptions } from './options.js';
 import type { BenchOptions } from './options.js';
 import { findQuorate } from './quorate.js';
 import { benchCalls, callsMethod } from './real-work/calls.js';
+import { benchControlPlane, controlPlaneMethod } from './real-work/control-plane.js';
 import type { Column } from './real-work/rounds.js';
 import { roundsAsMarkdown } from './real-work/table.js';
 import { asMarkdown } from './report.js';
@@ -67,6 +68,7 @@ async function findSystems(wanted: BenchOptions['systems']): Promise<readonly Sy
 type Results = Omit<Report, 'took_minutes' | 'notes'> & {
   readonly backup: readonly Backup[];
   readonly real: readonly Column[];
+  readonly kubernetes: readonly Column[];
   readonly join?: Join;
   readonly auth?: string;
   readonly hop?: string;
@@ -89,6 +91,7 @@ let results: Results = {
   start: [],
   backup: [],
   real: [],
+  kubernetes: [],
 };
 const systems = await findSystems(options.systems);
 const directory = join(projectRoot, 'bench-results');
@@ -118,8 +121,10 @@ function save(...remarks: readonly string[]): string {
   ];
   const report = { ...results, notes, took_minutes: (performance.now() - began_ms) / 60_000 };
   const real = roundsAsMarkdown(report.real, callsMethod(options), report);
+  const kubernetes = roundsAsMarkdown(report.kubernetes, controlPlaneMethod, report);
   const markdown =
     real +
+    kubernetes +
     backupAsMarkdown(report.backup) +
     asMarkdown(report) +
     (report.join ? `\n${joinAsMarkdown(report.join)}` : '') +
@@ -132,6 +137,7 @@ function save(...remarks: readonly string[]): string {
   if (options.write) {
     if (options.age_seconds > 0) writeIntoDocument('benchmark-results.md', 'real with --age', real);
     else writeIntoDocument('performance.md', 'real', real);
+    writeIntoDocument('performance.md', 'kubernetes', kubernetes);
     // Until the first of its parts is over, the block keeps the results of the last whole run.
     if (options.isWholeRun && report.rows.length > 0)
       writeIntoDocument('benchmark-results.md', 'whole run', asMarkdown(report));
@@ -174,6 +180,7 @@ async function benchSideBySide(): Promise<void> {
 }
 
 if (options.real) await part('real', async () => ({ real: await benchCalls(systems, options) }));
+if (options.pods > 0) await part('kubernetes', async () => ({ kubernetes: await benchControlPlane(systems, options) }));
 await benchSideBySide();
 for (const row of options.electionRows) {
   await part(`election: ${row.name}`, async () => {
