@@ -13,18 +13,20 @@ export interface TickerInput {
   readonly barrier: Pick<FlushBarrier, 'hasUnflushed'>;
 }
 
-/** Actors whose deadlines are seconds or hours away get one tick in this many. */
+/** Actors that are in no hurry get one tick in this many. */
 const SLOW_TICKS = 4;
 
 /** Ticks are most of an idle node's work, so none goes to an actor that has nothing to wait for. */
 function receiversOf({ settings, barrier }: TickerInput, number: number) {
+  const isSlow = number % SLOW_TICKS === 0;
   return [
     'raft',
-    barrier.hasUnflushed() && 'state',
+    // A flush costs as much as several puts. The event feed has only flushed events; other readers request theirs.
+    (isSlow || settings.event_feed) && barrier.hasUnflushed() && 'state',
     'requests',
     'peers',
     'members',
-    ...(number % SLOW_TICKS === 0 ? (['snapshot', 'compactor', 'hashCheck'] as const) : []),
+    ...(isSlow ? (['snapshot', 'compactor', 'hashCheck'] as const) : []),
     settings.backup_schedule !== undefined && 'backupSchedule',
     'leaseTicker',
     'coordination',

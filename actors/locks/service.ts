@@ -12,6 +12,7 @@ import { limits } from '../../machines/common/limits.js';
 import { MEMBER } from '../../machines/common/api/principal.js';
 import type { FlushResult } from '../../store/ports.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
+import { post } from '../dispatch.js';
 import { acquire } from './acquire.js';
 import {
   type LockServiceInput,
@@ -149,6 +150,8 @@ function resumeWhere<P extends Pending>(all: readonly P[], which: (one: P) => bo
 
 function tick(context: LockContext, now_ms: number): void {
   resumeWhere(pending(context), ({ deadline_ms }) => deadline_ms <= now_ms, 'late');
+  // Waits end with flushed events.
+  if (context.waiting.size + context.observers.size > 0) post(context.system, 'state', { type: 'flushRequested' });
   if (context.waiting.size === 0) return;
   if (now_ms - context.renewed_ms < WAITING_TTL_MS / 3) return;
   context.renewed_ms = now_ms;
