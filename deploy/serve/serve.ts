@@ -31,17 +31,11 @@ const upOnly = ['nodes', 'nats-port', 'nats-nodes', 'restart'];
 /** How long a stopping node goes on serving while the clients of its etcd API leave. */
 const API_DRAIN_MS = 2_000;
 
-/** A put runs through many small functions: V8 optimizes them after a seventh of the usual time, and keeps them. */
-function optimizeEarly(): void {
-  // V8 12, in Node 22, has no such flag any more, and says so at each start.
-  if (parseInt(process.versions.v8, 10) < 12) setFlagsFromString('--interrupt-budget=10000');
-  setFlagsFromString('--no-flush-bytecode');
-}
-
 /** Runs until the node has ended, and returns the exit code. */
 export async function serve(given: Given, compose: typeof composeNode = composeNode): Promise<number> {
   surviveHangup();
-  optimizeEarly();
+  // Otherwise V8 discards the code of calls that were idle for a while, and compiles it again.
+  setFlagsFromString('--no-flush-bytecode');
   const values = resolveOptions(serveOptions, given);
   const apiListeners = etcdApiListeners(withoutNatsCertificate(values));
   const flagged = nodeSettings(values);
