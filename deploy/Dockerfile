@@ -1,7 +1,7 @@
 # One node of Quorate, with quorate-etcd, quoratectl and the NATS server:  docker build -t quorate -f deploy/Dockerfile .
 FROM golang:1.26-trixie AS go
 
-FROM node:24-trixie-slim AS nats
+FROM node:26-trixie-slim AS nats
 WORKDIR /app
 COPY --from=go /usr/local/go /usr/local/go
 # Go needs these to fetch modules, and the slim image has none.
@@ -10,7 +10,7 @@ COPY package.json ./
 COPY deploy/nats-package deploy/nats-package
 RUN PATH="/usr/local/go/bin:$PATH" node deploy/nats-package/pack.mjs && tar -xzf quorate-nats-*.tgz
 
-FROM node:24-trixie-slim AS build
+FROM node:26-trixie-slim AS build
 WORKDIR /app
 COPY package.json package-lock.json ./
 RUN npm ci --include=dev --ignore-scripts --no-audit --no-fund
@@ -20,7 +20,7 @@ RUN npm run build \
   && (node -e "require('rocksdb')" || npm install --save-prod --ignore-scripts --no-audit --no-fund @harperfast/rocksdb-js@2) \
   && npm prune --omit=dev --ignore-scripts --no-audit --no-fund
 
-FROM node:24-trixie-slim
+FROM node:26-trixie-slim
 WORKDIR /app
 ENV NODE_ENV=production
 COPY --from=build /app/node_modules node_modules
