@@ -169,12 +169,13 @@ export class RaftLog implements LogStore {
     const bytes = encodeRecords(records);
     const chain = sealFrame(bytes, this.#nextFrame);
     const end = this.#position + bytes.length;
-    if (end + FRAME_HEAD > file.size) {
+    if (end + FRAME_HEAD <= file.size) await file.writeSynced(bytes, this.#position);
+    else {
+      await file.write(bytes, this.#position);
+      // The file grows ahead, so that the syncs of the next batches change no metadata.
       await file.allocate(end + this.options.allocation_bytes);
-      // Or each batch that goes there would have to change metadata.
       await file.sync();
     }
-    await file.writeSynced(bytes, this.#position);
     this.#position = end;
     this.written_bytes += bytes.length;
     this.#nextFrame = { ...this.#nextFrame, sequence: this.#nextFrame.sequence + 1, chain };

@@ -63,6 +63,16 @@ describe('segments', () => {
     assert.deepEqual(disk.journal, [`write ${PATH}`, `sync ${PATH}`]);
   });
 
+  test('a batch that outgrows the file is synced once, with the space for the next ones', async () => {
+    const disk = memoryDisk();
+    const { log } = await openLog(disk, { segment_bytes: 1 << 20, allocation_bytes: 512 });
+    disk.journal.length = 0;
+    await log.write({ hardState: hardState(1), entries: [entry(1, 1, 'x'.repeat(600))] });
+    await log.write({ hardState: hardState(1), entries: [entry(2, 1)] });
+    const steps = disk.journal.map((line) => line.split(' ')[0]);
+    assert.deepEqual(steps, ['write', 'allocate', 'sync', 'write', 'sync']);
+  });
+
   test('[safety] the last batch is written again at open: a failed sync said nothing about it', async () => {
     const disk = await threeBatches();
     const last = framesOf(disk).at(-1);
