@@ -1,6 +1,7 @@
 /**
  * Delays commit notices. An append without entries carries little but the commit index, which the next append carries
  * too, so it is held briefly and dropped if one follows. Members at which a read or a watcher waits get it at once.
+ * The answer to a notice only repeats the acknowledgement before it, and is dropped too.
  */
 import { limits } from '../../machines/common/limits.js';
 import type { Clock } from '../../machines/common/base/clock.js';
@@ -45,6 +46,22 @@ export class WaitingReports {
   }
 }
 
+/** Shorter than a leader waits before it asks again for an acknowledgement that was lost. */
+export const REPEAT_MS = 2 * limits.commit_notice_ms;
+
+/** Returns a check of whether a message is an acknowledgement that has just been sent. */
+function repeatedAcks(clock: Clock): (message: PeerMessage) => boolean {
+  let last = { term: 0, matchIndex: 0, until_ms: -Infinity };
+  return (message) => {
+    if (message.type !== 'appendEntriesResponse') return false;
+    const { term, matchIndex } = message;
+    const now_ms = clock.now_ms();
+    if (term === last.term && matchIndex === last.matchIndex && now_ms < last.until_ms) return true;
+    last = { term, matchIndex, until_ms: now_ms + REPEAT_MS };
+    return false;
+  };
+}
+
 export interface Notices {
   /** Returns the messages to send now. Raft tolerates the loss of any message, and so its delay. */
   takeSendable(envelopes: readonly Outgoing[]): readonly Outgoing[];
@@ -56,6 +73,7 @@ export interface Notices {
 export function holdNotices(clock: Clock, send: (envelopes: readonly Outgoing[]) => void): Notices {
   const held = new Map<MemberId, Outgoing>();
   const watchingUntil_ms = new Map<MemberId, number>();
+  const isRepeatedAck = repeatedAcks(clock);
   let timer: unknown = null;
 
   const take = (to: MemberId): Outgoing[] => {
@@ -81,6 +99,7 @@ export function holdNotices(clock: Clock, send: (envelopes: readonly Outgoing[])
       const leaving: Outgoing[] = [];
       for (const envelope of envelopes) {
         const { to, message } = envelope;
+        if (isRepeatedAck(message)) continue;
         if (message.type === 'readIndexResponse') leaving.push(...take(to));
         if (message.type === 'appendEntries') held.delete(to);
         if (message.type === 'appendEntries' && message.entries.length === 0 && !isWatching(to)) hold(envelope);

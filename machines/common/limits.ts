@@ -19,7 +19,7 @@ export const limits = {
   bytes_in_flight_max: 8 * MiB,
   uncommitted_bytes_max: 64 * MiB,
   /** How long a new commit index waits for an append to carry it. */
-  commit_notice_ms: 5,
+  commit_notice_ms: 25,
 
   /* the log */
   log_entries_kept: 5_000,
@@ -28,8 +28,8 @@ export const limits = {
   /** With this many unapplied bytes in its log, a member accepts no more entries. */
   log_bytes_max: 1024 * MiB,
   segment_bytes: 64 * MiB,
-  /** How far a segment's file is filled with zeros ahead of what is written. */
-  allocation_bytes: 4 * MiB,
+  /** How far a segment's file is filled with zeros ahead of what is written. A batch waits while that is done. */
+  allocation_bytes: 256 * KiB,
 
   /* requests */
   request_bytes_max: 1536 * KiB,

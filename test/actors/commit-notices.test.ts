@@ -1,7 +1,13 @@
 /** A commit notice is dropped when an append follows it, and sent otherwise. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { holdNotices, type Outgoing, WaitingReports, WATCHING_INTERVAL_MS } from '../../actors/peers/commit-notices.js';
+import {
+  holdNotices,
+  type Outgoing,
+  REPEAT_MS,
+  WaitingReports,
+  WATCHING_INTERVAL_MS,
+} from '../../actors/peers/commit-notices.js';
 import { type AppendEntries, index, memberId, type ReadId, term } from '../../machines/common/raft-types.js';
 import { manualClock } from '../client/manual-clock.js';
 import { statusReport } from './test-ports.js';
@@ -17,6 +23,11 @@ const append = (to: bigint, commit: number, entries: number): Outgoing => {
   };
   return { to: memberId(to), message };
 };
+
+const ack = (inTerm: number, matchIndex: number): Outgoing => ({
+  to: memberId(2n),
+  message: { type: 'appendEntriesResponse', from: memberId(1n), term: term(inTerm), matchIndex: index(matchIndex) },
+});
 
 /** `fire` lets time pass beyond that for which a notice is held. */
 function openNotices() {
@@ -45,12 +56,17 @@ test('of several notices the last one leaves, once', () => {
 
 test('everything else leaves at once, in its order', () => {
   const { notices } = openNotices();
-  const accepted: Outgoing = {
-    to: memberId(2n),
-    message: { type: 'appendEntriesResponse', from: memberId(1n), term: term(1), matchIndex: index(8) },
-  };
-  const messages = [accepted, append(2n, 5, 1), accepted];
+  const messages = [ack(1, 8), append(2n, 5, 1), ack(1, 9), ack(2, 9)];
   assert.deepEqual(notices.takeSendable(messages), messages);
+});
+
+test('a repeated acknowledgement is dropped, but not for ever: the first may have been lost', () => {
+  const { notices, clock } = openNotices();
+  assert.deepEqual(notices.takeSendable([ack(1, 8), ack(1, 8)]), [ack(1, 8)]);
+  clock.stall(REPEAT_MS - 1);
+  assert.deepEqual(notices.takeSendable([ack(1, 8)]), []);
+  clock.stall(1);
+  assert.deepEqual(notices.takeSendable([ack(1, 8)]), [ack(1, 8)]);
 });
 
 test('a read index takes along the notice that its read would wait for', () => {
