@@ -23,6 +23,8 @@ RUN npm run build \
 FROM node:26-trixie-slim
 WORKDIR /app
 ENV NODE_ENV=production
+# A small young generation: less memory and shorter pauses, for fewer puts under the highest load.
+ENV NODE_OPTIONS=--max-semi-space-size=8
 COPY --from=build /app/node_modules node_modules
 COPY --from=build /app/package.json /app/LICENSE ./
 COPY --from=build /app/deploy/bin deploy/bin

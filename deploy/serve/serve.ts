@@ -36,6 +36,8 @@ export async function serve(given: Given, compose: typeof composeNode = composeN
   surviveHangup();
   // Otherwise V8 discards the code of calls that were idle for a while, and compiles it again.
   setFlagsFromString('--no-flush-bytecode');
+  // The heap may double between full collections, as in Go. V8's own choice causes two a second under large values.
+  setFlagsFromString('--heap-growing-percent=100');
   const values = resolveOptions(serveOptions, given);
   const apiListeners = etcdApiListeners(withoutNatsCertificate(values));
   const flagged = nodeSettings(values);
