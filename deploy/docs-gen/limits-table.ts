@@ -45,7 +45,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
     'it refuses entries until it has caught up; the leader sends them again',
   ],
   segment_bytes: ['a file of the log', 'a new file begins'],
-  allocation_bytes: ['space preallocated in that file'],
+  allocation_bytes: ['space preallocated in that file, at most'],
   request_bytes_max: ['a request, without its framing', '`etcdserver: request is too large`', '--max-request-bytes'],
   request_values_max: [
     'fields and list items of one message, at any depth: a transaction of about 110,000 puts',

@@ -28,8 +28,8 @@ export const limits = {
   /** With this many unapplied bytes in its log, a member accepts no more entries. */
   log_bytes_max: 1024 * MiB,
   segment_bytes: 64 * MiB,
-  /** How far a segment's file is filled with zeros ahead of what is written. A batch waits while that is done. */
-  allocation_bytes: 256 * KiB,
+  /** How far a segment's file is filled with zeros ahead of what is written, at most. */
+  allocation_bytes: 4 * MiB,
 
   /* requests */
   request_bytes_max: 1536 * KiB,

@@ -15,7 +15,7 @@ import { applyRecord, emptyContent, lastIndex, type LogContent, logStateOf, slic
 import { FRAME_HEAD, type FramePosition, sealFrame } from './log-frames.js';
 import { type LogReading, noteRecord, readLog, type SegmentInfo } from './log-recovery.js';
 import { encodeRecords, type LogRecord } from './log-records.js';
-import type { LogOptions } from './log-options.js';
+import { type LogOptions, spaceAhead } from './log-options.js';
 import { encodeSegmentHead, LOG_DIRECTORY, segmentPath } from './log-segments.js';
 import type { Bootstrap, LogState, LogStore } from '../ports.js';
 import { DamagedError, DirectoryError, DiskError } from '../errors.js';
@@ -172,8 +172,7 @@ export class RaftLog implements LogStore {
     if (end + FRAME_HEAD <= file.size) await file.writeSynced(bytes, this.#position);
     else {
       await file.write(bytes, this.#position);
-      // The file grows ahead, so that the syncs of the next batches change no metadata.
-      await file.allocate(end + this.options.allocation_bytes);
+      await file.allocate(end + spaceAhead(bytes.length, this.options));
       await file.sync();
     }
     this.#position = end;
@@ -199,7 +198,7 @@ export class RaftLog implements LogStore {
     if (file.size > 0) await file.truncate(0);
     const head = encodeSegmentHead(this.#nextFrame, this.#content);
     await file.write(head, 0);
-    await file.allocate(head.length + this.options.allocation_bytes);
+    await file.allocate(head.length + spaceAhead(0, this.options));
     await file.sync();
     await this.disk.syncDirectory(LOG_DIRECTORY);
     this.#position = head.length;
@@ -216,7 +215,7 @@ export class RaftLog implements LogStore {
     this.#position = reading.position;
     if (reading.torn) await file.truncate(reading.position);
     await file.write(reading.lastWrite.bytes, reading.lastWrite.at);
-    await file.allocate(reading.position + this.options.allocation_bytes);
+    await file.allocate(reading.position + spaceAhead(0, this.options));
     await file.sync();
     await this.disk.syncDirectory(LOG_DIRECTORY);
   }
