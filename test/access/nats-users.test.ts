@@ -56,8 +56,9 @@ async function assertServed(client: Client, name: string): Promise<void> {
   // A second watcher is created through the stream's session, and a large value travels in pieces both ways.
   await assert.rejects(client.watch('other').created, denied);
   await client.kv.put(`${name}/large`, new Uint8Array(1_200_000));
-  for (const options of [{}, { serializable: true }, { member: 'n1' }])
-    assert.equal((await client.kv.get(`${name}/large`, options)).header.revision > 1, true);
+  for (const options of [{}, { member: 'n1' }]) assert.equal((await client.kv.get(`${name}/large`, options)).count, 1);
+  // Any member may answer, also one that has not learned of the commit.
+  await client.kv.get(`${name}/large`, { serializable: true });
   assert.equal((await client.kv.get(`${name}/large`)).kvs[0]?.value.length, 1_200_000);
   for await (const { events } of watcher) if (events.length > 0) break;
   const session = await openSession(client);
