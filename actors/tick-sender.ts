@@ -17,12 +17,11 @@ export interface TickerInput {
 const SLOW_TICKS = 4;
 
 /** Ticks are most of an idle node's work, so none goes to an actor that has nothing to wait for. */
-function receiversOf({ settings, barrier }: TickerInput, number: number) {
+function receiversOf({ settings }: TickerInput, number: number, isFlushDue: boolean) {
   const isSlow = number % SLOW_TICKS === 0;
   return [
     'raft',
-    // A flush costs as much as several puts. The event feed has only flushed events; other readers request theirs.
-    (isSlow || settings.event_feed) && barrier.hasUnflushed() && 'state',
+    isFlushDue && 'state',
     'requests',
     'peers',
     'members',
@@ -36,9 +35,10 @@ function receiversOf({ settings, barrier }: TickerInput, number: number) {
 }
 
 export const tickerActor = fromCallback<Tick, TickerInput>(({ input, system }) => {
-  const { clock, vitals, settings } = input;
+  const { clock, vitals, settings, barrier } = input;
   let timer: unknown;
   let ticks = 0;
+  let flush_tick = -Infinity;
   let stopped = false;
 
   /** Ticks missed in a stall are not made up for. Messages that arrived during it are handled first. */
@@ -54,7 +54,13 @@ export const tickerActor = fromCallback<Tick, TickerInput>(({ input, system }) =
     if (stopped) return;
     arm();
     const tick: Tick = { type: 'tick', now_ms: clock.now_ms() };
-    for (const address of receiversOf(input, ticks++)) if (address !== false && !stopped) post(system, address, tick);
+    // A flush costs as much as several puts, so only the first after a pause is prompt: a follower's serializable reads
+    // show what is flushed. So does the event feed; other readers request their flush.
+    const isFlushDue = (ticks - flush_tick >= SLOW_TICKS || settings.event_feed) && barrier.hasUnflushed();
+    if (isFlushDue) flush_tick = ticks;
+    for (const address of receiversOf(input, ticks++, isFlushDue)) {
+      if (address !== false && !stopped) post(system, address, tick);
+    }
   };
 
   arm();
