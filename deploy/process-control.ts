@@ -49,14 +49,23 @@ export function commandLineOf(pid: number): string {
   }
 }
 
-/** Asks the process to end, and kills it after `timeout_ms`. */
+/** A killed process keeps its ports for a moment. The wait has a limit because one that nobody reaps seems alive. */
+const KILLED_WAIT_MS = 5_000;
+
+/** Asks the process to end, kills it after `timeout_ms`, and waits until it is gone. */
 export async function endProcess(pid: number, timeout_ms: number): Promise<void> {
+  if (!(await endsOn('SIGTERM', pid, timeout_ms))) await endsOn('SIGKILL', pid, KILLED_WAIT_MS);
+}
+
+async function endsOn(signal: NodeJS.Signals, pid: number, timeout_ms: number): Promise<boolean> {
   const deadline_ms = performance.now() + timeout_ms;
-  process.kill(pid, 'SIGTERM');
-  while (isAlive(pid)) {
-    if (performance.now() > deadline_ms) return void process.kill(pid, 'SIGKILL');
-    await pause(20);
+  try {
+    process.kill(pid, signal);
+  } catch (error) {
+    if (isAlive(pid)) throw error;
   }
+  while (isAlive(pid) && performance.now() < deadline_ms) await pause(20);
+  return !isAlive(pid);
 }
 
 export const hasEnded = (child: ChildProcess): boolean => child.exitCode !== null || child.signalCode !== null;

@@ -9,7 +9,7 @@ import { connect } from 'nats';
 import { ConfigError } from '../../deploy/options/config.js';
 import { freePorts, startNatsServers } from '../../deploy/up/nats-server.js';
 import type { NatsServer } from '../../deploy/up/nats-server.js';
-import { endChild, isAlive } from '../../deploy/process-control.js';
+import { endChild, endProcess, isAlive } from '../../deploy/process-control.js';
 
 const timeout_ms = 5_000;
 let directory = '';
@@ -87,4 +87,13 @@ test('a server left over by a killed `up` in the same directory is ended first',
   await start(1, port);
   assert.notEqual(Number(readFileSync(join(directory, 'nats-1.pid'), 'utf8')), left);
   assert.equal(isAlive(left), false);
+});
+
+test('a frozen server is killed, and is gone before its port is needed; one that has ended is no error', async () => {
+  const [port = 0] = await freePorts(1);
+  const pid = (await start(1, port))[0]?.process.pid ?? NaN;
+  process.kill(pid, 'SIGSTOP');
+  await endProcess(pid, 0);
+  assert.equal(isAlive(pid), false);
+  await endProcess(pid, 0);
 });
