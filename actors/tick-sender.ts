@@ -54,8 +54,8 @@ export const tickerActor = fromCallback<Tick, TickerInput>(({ input, system }) =
     if (stopped) return;
     arm();
     const tick: Tick = { type: 'tick', now_ms: clock.now_ms() };
-    // A flush costs as much as several puts, so only the first after a pause is prompt: a follower's serializable reads
-    // show what is flushed. So does the event feed; other readers request their flush.
+    // A flush costs as much as several puts, so only the first after a pause is prompt. The member's status and the
+    // event feed show what is flushed; other readers request their flush.
     const isFlushDue = (ticks - flush_tick >= SLOW_TICKS || settings.event_feed) && barrier.hasUnflushed();
     if (isFlushDue) flush_tick = ticks;
     for (const address of receiversOf(input, ticks++, isFlushDue)) {

@@ -74,6 +74,9 @@ export const isAdmitted = (reads: Reads): boolean =>
 /** These read no keys, so they wait for no flush. */
 const withoutState: ReadonlySet<Operation> = new Set(['maintenance.status', 'snapshot.read', 'snapshot.end']);
 
+/** As in etcd, these show all that is applied. Other local reads report on the member, also when its disk stalls. */
+const ofKeys: ReadonlySet<Operation> = new Set(['kv.range', 'kv.txn', 'maintenance.hashkv']);
+
 export function addRead(
   reads: Reads,
   pending: PendingRequest,
@@ -83,13 +86,13 @@ export function addRead(
 ): void {
   const read: PendingRead = { pending, deadline_ms: now_ms + pending.timeout_ms, after: group.last, index: index(0) };
   if (route === 'readIndex') return void reads.gathered.push(read);
-  // [safety] No read is older than this member's earlier answers, or than the index that the client has seen.
-  serveWhenReached(reads, read, withoutState.has(pending.request.op) ? index(0) : seenBefore(reads, pending));
+  serveWhenReached(reads, read, localIndex(reads, pending));
   if (read.index > reads.applied) postIfOpen(reads.of.system, 'peers', { type: 'waiting' });
 }
 
-const seenBefore = ({ answered }: Reads, { after_index = 0 }: PendingRequest): Index =>
-  index(Math.max(answered, after_index));
+/** [safety] No read is older than this member's earlier answers, or than the index that the client has seen. */
+const localIndex = ({ answered, applied }: Reads, { request: { op }, after_index = 0 }: PendingRequest): Index =>
+  index(withoutState.has(op) ? 0 : Math.max(answered, after_index, ofKeys.has(op) ? applied : 0));
 
 /**
  * A read index costs every member as much as dozens of the reads that share it, so only one is requested at a time.

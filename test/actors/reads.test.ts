@@ -5,6 +5,7 @@ import { createLogThrottle } from '../../actors/stats/log-throttle.js';
 import { initialState } from '../../actors/requests/member-state.js';
 import { addRead, serveApplied, serveFlushed } from '../../actors/requests/reads.js';
 import { trackFailures } from '../../actors/requests/failures.js';
+import { probe } from '../../deploy/metrics/health.js';
 import type { RangeRequest } from '../../machines/common/api/store-types.js';
 import { index, memberId } from '../../machines/common/raft-types.js';
 import { ANONYMOUS } from '../../machines/common/api/principal.js';
@@ -77,6 +78,23 @@ test('a range, and a key at a revision, have the flush requested once their entr
     await member.flush();
     assert.deepEqual(await read, [2, 1]);
   }
+});
+
+test('a serializable read shows all that is applied, also what this member has answered to nobody', async () => {
+  const member = await openMember();
+  await member.put('a');
+  assert.deepEqual([await member.read(rangeRequest('a'), 0), member.counts.flushes], [[2, 1], 0]);
+  await member.put('b');
+  const range = member.read(all, 0);
+  assert.equal(member.counts.flushes, 1);
+  await member.flush();
+  assert.deepEqual(await range, [3, 2]);
+});
+
+test("the health checks' read waits for no flush, so a slow disk does not get a node restarted", async () => {
+  const member = await openMember();
+  await member.put('a');
+  assert.deepEqual([await member.read(probe(true), 0), member.counts.flushes], [[2, 1], 0]);
 });
 
 test('reads that wait for entries are reported, and others are not', async () => {
