@@ -97,8 +97,8 @@ export interface RangeIndex<Item> {
 }
 
 export function makeRangeIndex<Item>(): RangeIndex<Item> {
-  // Lists, because most keys have one item, and a set of one takes three times the memory.
-  const singles = new Map<string, Item[]>();
+  // Most keys have one item, and a set of one takes three times the memory of a list.
+  const singles = new Map<string, [Item] | Set<Item>>();
   const tree = makeIntervalTree<Item>();
   return {
     get isEmpty() {
@@ -108,16 +108,15 @@ export function makeRangeIndex<Item>(): RangeIndex<Item> {
       if (!isSingle(range)) return tree.add(range, item);
       const name = toName(range.key);
       const items = singles.get(name);
-      if (items === undefined) singles.set(name, [item]);
-      else items.push(item);
+      if (items instanceof Set) items.add(item);
+      else singles.set(name, items === undefined ? [item] : new Set([...items, item]));
     },
     remove: (range, item) => {
       if (!isSingle(range)) return tree.remove(range, item);
       const name = toName(range.key);
-      const items = singles.get(name) ?? [];
-      const at = items.indexOf(item);
-      if (at >= 0) items.splice(at, 1);
-      if (items.length === 0) singles.delete(name);
+      const items = singles.get(name);
+      const isLast = items instanceof Set ? items.delete(item) && items.size === 0 : items?.[0] === item;
+      if (isLast) singles.delete(name);
     },
     find: (key, visitor) => {
       const name = toName(key);
