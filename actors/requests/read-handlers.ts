@@ -36,6 +36,12 @@ type ReadHandler<Op extends Operation> = (
   principal: Principal,
 ) => ResultBody<Op> | Promise<ResultBody<Op>>;
 
+/** These read no keys, so they wait for no flush. */
+export const withoutState: ReadonlySet<Operation> = new Set(['maintenance.status', 'snapshot.read', 'snapshot.end']);
+
+/** As in etcd, these show all that is applied. Other local reads report on the member, also when its disk stalls. */
+export const ofKeys: ReadonlySet<Operation> = new Set(['kv.range', 'kv.txn', 'maintenance.hashkv']);
+
 const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>]: ReadHandler<Op> } = {
   'kv.range': (range, { ports }) => ports.kv.range(range),
   'kv.txn': (txn, { ports }) => ports.kv.read(txn),

@@ -2,12 +2,12 @@
 import type { Header } from '../../machines/common/api/store-types.js';
 import { errorOf, type QuorateError } from '../../machines/common/api/errors.js';
 import { index, type Index, type ReadId, bootCount } from '../../machines/common/raft-types.js';
-import type { Operation, PendingRequest, Request, Result } from '../../transport/ports/client-api.js';
+import type { PendingRequest, Request, Result } from '../../transport/ports/client-api.js';
 import type { Failures } from './failures.js';
 import { headerOf } from './responses.js';
 import { countRead } from '../stats/metric-counters.js';
 import type { Group } from './writes.js';
-import { handleRead, type ReadContext } from './read-handlers.js';
+import { handleRead, ofKeys, type ReadContext, withoutState } from './read-handlers.js';
 import { TransientMap } from '../../machines/common/base/transient-map.js';
 import { denial } from '../../machines/guard.js';
 import { postIfOpen } from '../dispatch.js';
@@ -70,12 +70,6 @@ export function readsWaiting({ inFlight, gathered, waiting, serving }: Reads): n
 /** [safety] A member that began empty passes through states from before its time, in which auth may be off. */
 export const isAdmitted = (reads: Reads): boolean =>
   (reads.wasAdmitted ||= reads.of.ports.kv.hasAdmitted(reads.of.self.member.id));
-
-/** These read no keys, so they wait for no flush. */
-const withoutState: ReadonlySet<Operation> = new Set(['maintenance.status', 'snapshot.read', 'snapshot.end']);
-
-/** As in etcd, these show all that is applied. Other local reads report on the member, also when its disk stalls. */
-const ofKeys: ReadonlySet<Operation> = new Set(['kv.range', 'kv.txn', 'maintenance.hashkv']);
 
 export function addRead(
   reads: Reads,
