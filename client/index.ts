@@ -38,7 +38,7 @@ export { openSession } from './recipes/session.js';
 export type { Inspect, Session, SessionOptions } from './recipes/session.js';
 export { QuorateError } from '../machines/common/api/errors.js';
 export type { ErrorCode } from '../machines/common/api/errors.js';
-export { JsonTypeError } from './recipes/records.js';
+export { ArgumentTypeError } from './arguments/kinds.js';
 export { CompactedWatchError } from './watch/watcher.js';
 export type { NatsConnectionLike } from '../transport/ports/nats-connection.js';
 export type { TaskState } from '../machines/client/task.machine.js';

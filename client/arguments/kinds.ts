@@ -1,5 +1,19 @@
 /** Tells clients, sessions and promises apart by their shape, so that those of another copy and test doubles pass. */
-import { badRequest } from '../../machines/common/api/errors.js';
+import { badRequest, type QuorateError } from '../../machines/common/api/errors.js';
+import { brandClass } from '../../machines/common/base/copies.js';
+
+/**
+ * A `TypeError` and a `QuorateError` in one: a recipe was given a value that JSON cannot carry, such as a bigint, or a
+ * test cluster a bad argument.
+ */
+export class ArgumentTypeError extends TypeError implements Omit<QuorateError, 'name'> {
+  static {
+    brandClass(this, 'ArgumentTypeError', 'QuorateError');
+  }
+
+  readonly code = 'InvalidArgument';
+  readonly maybe_applied = false;
+}
 
 const fieldOf = (given: unknown, name: string): unknown =>
   (given as Record<string, unknown> | null | undefined)?.[name];

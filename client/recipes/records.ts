@@ -1,6 +1,5 @@
 /** The JSON records of recipes. Other programs write below the same prefixes, so a value may be no record. */
-import type { QuorateError } from '../../machines/common/api/errors.js';
-import { brandClass } from '../../machines/common/base/copies.js';
+import { ArgumentTypeError } from '../arguments/kinds.js';
 import { type OptionNames } from '../arguments/options.js';
 import { type Decode, type Decoded, decodeJson, isInvalid } from '../values/codec.js';
 import type { InvalidValueError } from '../values/errors.js';
@@ -14,21 +13,11 @@ export interface RecordOptions {
 
 export const RECORD_OPTIONS: OptionNames<RecordOptions> = { onInvalid: true };
 
-/** JSON cannot carry a value given to a recipe, such as a bigint. It is a `TypeError` and a `QuorateError` in one. */
-export class JsonTypeError extends TypeError implements Omit<QuorateError, 'name'> {
-  static {
-    brandClass(this, 'JsonTypeError', 'QuorateError');
-  }
-
-  readonly code = 'InvalidArgument';
-  readonly maybe_applied = false;
-}
-
 export function toJson(record: unknown): string {
   try {
     return JSON.stringify(record);
   } catch (cause) {
-    throw cause instanceof TypeError ? new JsonTypeError(cause.message, { cause }) : cause;
+    throw cause instanceof TypeError ? new ArgumentTypeError(cause.message, { cause }) : cause;
   }
 }
 

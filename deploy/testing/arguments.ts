@@ -1,11 +1,16 @@
 /** Checks the arguments of a test cluster, which often come from JavaScript without types. */
 import { inspect } from 'node:util';
+import { ArgumentTypeError } from '../../client/arguments/kinds.js';
+import { type ErrorCode, QuorateError } from '../../machines/common/api/errors.js';
 import { readDuration_ms } from '../options/spellings.js';
 
 export const YEAR_MS = 365 * 24 * 3_600_000;
 
 export const badArgument = (what: string, value: unknown, right: string): TypeError =>
-  new TypeError(`quorate/testing: ${what} is ${inspect(value, { depth: -1 })}; it must be ${right}`);
+  new ArgumentTypeError(`quorate/testing: ${what} is ${inspect(value, { depth: -1 })}; it must be ${right}`);
+
+export const testError = (code: ErrorCode, text: string, options?: ErrorOptions): QuorateError =>
+  new QuorateError(code, `quorate/testing: ${text}`, false, options);
 
 /** In milliseconds. */
 export function durationOf(what: string, value: unknown): number {

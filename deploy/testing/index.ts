@@ -6,7 +6,7 @@ import { inspect } from 'node:util';
 import type { Logger } from '../../actors/ports.js';
 import { clockOf } from '../../client/clock.js';
 import type { Client } from '../../client/types.js';
-import { badArgument, checkOptions, durationOf, refuseFurtherTargets, wholeNumberOf } from './arguments.js';
+import { badArgument, checkOptions, durationOf, refuseFurtherTargets, testError, wholeNumberOf } from './arguments.js';
 import { Callers } from './callers.js';
 import type { Host } from './host.js';
 import type { Member } from './member.js';
@@ -175,9 +175,7 @@ class RunningCluster implements TestCluster {
     // The test's mock timers may be gone by now.
     scheduler.follower = undefined;
     if (scheduler.goals.size > 0) {
-      scheduler.fail(
-        new Error('quorate/testing: the cluster was closed during advance() or until(); await them first'),
-      );
+      scheduler.fail(testError('Canceled', 'the cluster was closed during advance() or until(); await them first'));
     }
     this.#callers.noteProgress();
     const living = [...this.#clients.values()].filter(({ host }) => host.incarnation.state !== 'over');
@@ -186,7 +184,7 @@ class RunningCluster implements TestCluster {
   }
 
   #beginAction(): void {
-    if (this.#closed !== undefined) throw new Error('quorate/testing: the cluster is closed');
+    if (this.#closed !== undefined) throw testError('Canceled', 'the cluster is closed');
     this.#callers.noteProgress();
   }
 

@@ -20,6 +20,7 @@ import type { MemoryNetwork } from '../../transport/memory/network.js';
 import { MemoryPeers } from '../../transport/memory/peers.js';
 import { errorText } from '../error-text.js';
 import { version } from '../version.js';
+import { testError } from './arguments.js';
 import { Host } from './host.js';
 import { memberClock, type Ticks } from './member-clock.js';
 import type { Scheduler } from './scheduler.js';
@@ -163,8 +164,8 @@ export class Member extends Host {
       this.kill();
       if (ending.ok || ending.error instanceof RemovedError) return;
       const { seed } = this.scheduler.world;
-      const text = `quorate/testing: ${this.name} crashed (seed ${seed}): ${errorText(ending.error)}`;
-      this.scheduler.fail(new Error(text, { cause: ending.error }));
+      const text = `${this.name} crashed (seed ${seed}): ${errorText(ending.error)}`;
+      this.scheduler.fail(testError('Internal', text, { cause: ending.error }));
     });
   }
 

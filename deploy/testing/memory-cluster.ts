@@ -3,7 +3,7 @@ import type { Logger, NodeSettings } from '../../actors/ports.js';
 import { limits } from '../../machines/common/limits.js';
 import { MemoryLink } from '../../transport/memory/link.js';
 import { type MemoryMessage, MemoryNetwork } from '../../transport/memory/network.js';
-import { badArgument } from './arguments.js';
+import { badArgument, testError } from './arguments.js';
 import { Host } from './host.js';
 import { defaultSettings, Member } from './member.js';
 import { Scheduler } from './scheduler.js';
@@ -93,7 +93,7 @@ export class MemoryCluster {
     let serving = 0;
     for (const { node } of this.members) void node?.serving.then(() => serving++);
     if (!(await this.until(() => serving === this.members.length, START_MS_MAX))) {
-      throw new Error(`quorate/testing: no leader was elected (seed ${this.scheduler.world.seed})`);
+      throw testError('Internal', `no leader was elected (seed ${this.scheduler.world.seed})`);
     }
     await this.advance(0);
     this.#ready_ms = this.scheduler.world.now_ms();
@@ -141,7 +141,10 @@ export class MemoryCluster {
     if (found !== undefined) return found;
     const [missing, advice] =
       target === 'leader' ? ['leader', 'let time pass for an election'] : ['follower without a fault', 'heal one'];
-    throw new Error(`quorate/testing: there is no ${missing} now; name a member, or ${advice}. ${this.describe()}`);
+    throw testError(
+      'FailedPrecondition',
+      `there is no ${missing} now; name a member, or ${advice}. ${this.describe()}`,
+    );
   }
 
   /** A member as above, or a client by its name. */

@@ -1,6 +1,6 @@
 /** Moves a cluster's time until a condition holds or a promise settles. */
 import { limits } from '../../machines/common/limits.js';
-import { badArgument } from './arguments.js';
+import { badArgument, testError } from './arguments.js';
 import type { MemoryCluster } from './memory-cluster.js';
 
 type Outcome = { readonly value: unknown } | { readonly error: unknown };
@@ -30,8 +30,9 @@ export async function until(
   const what = isPromise(awaited)
     ? 'the promise did not settle'
     : `${awaited.toString().replace(/\s+/g, ' ').slice(0, SOURCE_SHOWN_MAX)} did not become true`;
-  throw new Error(
-    `quorate/testing: ${what} within ${within_ms} ms of the cluster's time.\n${describe()}\n` +
+  throw testError(
+    'DeadlineExceeded',
+    `${what} within ${within_ms} ms of the cluster's time.\n${describe()}\n` +
       "If it takes longer, pass { within: '5m' }. " +
       'If it needs timers of its own, mock them and give testCluster() the option onAdvance.',
   );

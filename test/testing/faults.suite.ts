@@ -105,7 +105,9 @@ test('bad arguments are refused, and change nothing', async () => {
     [() => cluster.slowDisk('n1', 'very'), /'very'/],
     [() => other.kill('follower'), /no follower/],
   ];
-  for (const [call, message] of refused) await assert.rejects(async () => await call(), message);
+  const code = /^(InvalidArgument|FailedPrecondition)$/;
+  for (const [call, message] of refused) await assert.rejects(async () => await call(), { message, code });
+  assert.throws(() => cluster.kill('n4'), TypeError);
   assert.deepEqual([cluster.now, cluster.members.flatMap(({ faults }) => faults)], [0, []]);
 });
 

@@ -68,7 +68,7 @@ test('every error class knows its instances in both copies, and no others', asyn
     ['InvalidValueError', await failureOf(client.json().get('k'))],
     ['LockLostError', await failureOf(second.exclusively(client, 'lost', loseLock))],
     ['ViewTooLargeError', await failureOf(second.openView(client, 'k', { maxBytes: 1 }))],
-    ['JsonTypeError', await failureOf(second.createTaskScheduler(client, 't').schedule('a', 1n))],
+    ['ArgumentTypeError', await failureOf(second.createTaskScheduler(client, 't').schedule('a', 1n))],
     ['ConnectError', await failureOf(first.connect({ user: 'without a password' }))],
     ['ConnectError', await failureOf(second.connect({ user: 'without a password' }))],
   ];
@@ -83,7 +83,7 @@ test('every error class knows its instances in both copies, and no others', asyn
     for (const [own, error] of made) {
       assert.ok(!(error instanceof OfTheProgram));
       assert.equal(typeof (error as first.QuorateError).code, 'string');
-      assert.equal(error instanceof TypeError, own === 'JsonTypeError');
+      assert.equal(error instanceof TypeError, own === 'ArgumentTypeError');
       for (const [name, type] of classes)
         assert.equal(error instanceof type, name === own || name === 'QuorateError', `${own} as ${name}`);
     }
