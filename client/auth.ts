@@ -35,9 +35,9 @@ export function authOf(connection: Connection): Auth {
     roleGet: (role, options) => read('auth.roleget', { role }, options),
     roleList: (options) => read('auth.rolelist', {}, options),
     roleDelete: (role, options) => change('auth.roledelete', { role }, options),
-    roleGrantPermission: async (name, key, type, options = {}) =>
-      change('auth.rolegrantpermission', { name, perm: { type, ...rangeOf(key, options) } }, options),
-    roleRevokePermission: async (role, key, options = {}) =>
-      change('auth.rolerevokepermission', { role, ...rangeOf(key, options) }, options),
+    roleGrantPermission: async (name, key, type, options) =>
+      change('auth.rolegrantpermission', { name, perm: { type, ...rangeOf(key, options ?? {}) } }, options),
+    roleRevokePermission: async (role, key, options) =>
+      change('auth.rolerevokepermission', { role, ...rangeOf(key, options ?? {}) }, options),
   };
 }

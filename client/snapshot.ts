@@ -2,7 +2,7 @@
 import { isOptional, OPTIONAL_MS, openDownload, type SendRequest } from '../machines/common/api/snapshot-download.js';
 import type { Request } from '../transport/ports/client-api.js';
 import { CALL_OPTIONS } from './arguments/option-names.js';
-import { checkOptions, type OptionNames } from './arguments/options.js';
+import { type OptionNames, optionsOf } from './arguments/options.js';
 import type { Connection } from './connection/connection.js';
 import { requestLeaderlessStatus } from './connection/leaderless.js';
 import { call, reading, rejecting, send } from './operation-call.js';
@@ -11,7 +11,7 @@ import type { Snapshot, SnapshotOptions } from './snapshot-types.js';
 const OPTIONS: OptionNames<SnapshotOptions> = { ...CALL_OPTIONS, serializable: true, avoid: true, onProgress: true };
 
 export async function openSnapshot(connection: Connection, options: SnapshotOptions = {}): Promise<Snapshot> {
-  checkOptions('maintenance.snapshot', options, OPTIONS);
+  options = optionsOf('maintenance.snapshot', options, OPTIONS);
   const { serializable = false, avoid, signal, timeoutMs, onProgress } = options;
   const request: SendRequest = (op, body, member) => {
     const how = isOptional(op) ? { member, timeoutMs: OPTIONAL_MS } : { member, timeoutMs, signal };

@@ -54,7 +54,8 @@ export function watchesOf(
   principal = connection.state.principal,
 ): WatchApi {
   return {
-    watch: (key, options = {}, namespace) => {
+    watch: (key, given, namespace) => {
+      const options = given ?? {};
       const create = toCreate(key, options);
       const within = namespace === undefined ? create : { ...create, ranges: create.ranges.map(namespace.range) };
       const takeStream = () => streams.take(within, options.requireLeader === true);

@@ -37,6 +37,16 @@ export function warnOnce(topic: string, text: string): void {
   else process.emitWarning(`quorate: ${text}`, 'QuorateWarning');
 }
 
+/** The checked options, for a call that reads them. Null stands for none. */
+export function optionsOf<T extends object>(
+  of: string,
+  given: T | undefined,
+  known: Readonly<Record<string, true>>,
+): T {
+  checkOptions(of, given, known);
+  return given ?? ({} as T);
+}
+
 /** `of` names the call. Throws only for a `signal` that is none. Values are never shown: they may be secret. */
 export function checkOptions(of: string, options: unknown, known: Readonly<Record<string, true>>): void {
   if (options === undefined || options === null) return;

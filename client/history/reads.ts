@@ -17,12 +17,12 @@ export function atLeast(least: number, name: string, value: number): number {
 export async function readHistory(
   connection: Connection,
   key: Bytes,
-  options: HistoryOptions & CallOptions = {},
+  options?: HistoryOptions & CallOptions,
 ): Promise<HistoryResponse> {
   const body = {
     key: toBytes('the key', key),
-    revision: atLeast(0, 'revision', options.revision ?? 0),
-    limit: atLeast(0, 'limit', options.limit ?? 0),
+    revision: atLeast(0, 'revision', options?.revision ?? 0),
+    limit: atLeast(0, 'limit', options?.limit ?? 0),
   };
   try {
     const { header, events, more, nextRevision, compactRevision } = await call(connection, 'kv.history', body, options);

@@ -1,7 +1,7 @@
 /** A barrier in etcd's key scheme: waiters are blocked while its key exists. */
 import { QuorateError } from '../../machines/common/api/errors.js';
 import { checkClient } from '../arguments/kinds.js';
-import { checkOptions } from '../arguments/options.js';
+import { optionsOf } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { compare, op } from '../txn.js';
 import type { CallOptions, Client } from '../types.js';
@@ -30,7 +30,7 @@ export function createBarrier(client: Client, key: string): Barrier {
     },
     release: async (options) => void (await client.kv.delete(key, options)),
     wait: async (options = {}) => {
-      checkOptions('barrier.wait', options, WAIT_OPTIONS);
+      options = optionsOf('barrier.wait', options, WAIT_OPTIONS);
       await withTimeout(clockOf(client), `the barrier ${key} was not taken away`, options, async (signal) => {
         for (;;) {
           const { kvs, header } = await getWithRetry(client, key, {}, signal);

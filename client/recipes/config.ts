@@ -2,7 +2,7 @@
 import { badRequest, QuorateError } from '../../machines/common/api/errors.js';
 import { fromText } from '../../machines/common/base/bytes.js';
 import { checkClient } from '../arguments/kinds.js';
-import { checkOptions, type OptionNames } from '../arguments/options.js';
+import { type OptionNames, optionsOf } from '../arguments/options.js';
 import { type Closing, disposable } from '../disposable.js';
 import type { CallOptions, Client, ResponseHeader } from '../types.js';
 import { type Codec, isInvalid, jsonCodec } from '../values/codec.js';
@@ -67,7 +67,7 @@ export async function openConfig<T>(
   options: ConfigOptions<T> = {},
 ): Promise<Config<T, unknown>> {
   checkClient('openConfig', client, key);
-  checkOptions('openConfig', options, OPTIONS);
+  options = optionsOf('openConfig', options, OPTIONS);
   const { decode, encode } = isSchema(validator) ? jsonCodec(validator) : codecOf(validator);
   const ended = new AbortController();
   const signal = options.signal === undefined ? ended.signal : AbortSignal.any([options.signal, ended.signal]);

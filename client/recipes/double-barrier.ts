@@ -1,7 +1,7 @@
 /** A double barrier: a number of processes begin together and end together. etcd's key scheme. */
 import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
 import { checkSession } from '../arguments/kinds.js';
-import { checkOptions } from '../arguments/options.js';
+import { optionsOf } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { isThere, remove } from './locks/lock-queue.js';
 import { getWithRetry } from './reads.js';
@@ -84,8 +84,7 @@ export function createDoubleBarrier(session: Session, key: string, count: number
 
 /** Also aborts the wait when the session ends. */
 function bounded(session: Session, options: WaitOptions): WaitOptions {
-  checkOptions('a double barrier', options, WAIT_OPTIONS);
-  const { signal, timeoutMs } = options;
+  const { signal, timeoutMs } = optionsOf('a double barrier', options, WAIT_OPTIONS);
   return { timeoutMs, signal: signal === undefined ? session.signal : AbortSignal.any([session.signal, signal]) };
 }
 

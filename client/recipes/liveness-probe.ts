@@ -1,6 +1,6 @@
 /** Tracks which processes are alive, by a leased key for each. */
 import { SIGNAL_OPTION } from '../arguments/option-names.js';
-import { checkOptions } from '../arguments/options.js';
+import { optionsOf } from '../arguments/options.js';
 import { checkClient } from '../arguments/kinds.js';
 import type { Closing } from '../disposable.js';
 import type { CallOptions, Client } from '../types.js';
@@ -36,7 +36,7 @@ export function createLivenessProbe(client: Client, prefix: string): LivenessPro
       return kvs.map((kv) => keyText(kv.key).slice(keys.length));
     },
     watch: (options = {}) => {
-      checkOptions('watch', options, SIGNAL_OPTION);
+      options = optionsOf('watch', options, SIGNAL_OPTION);
       return changesOf(client, keys, options.signal);
     },
   };

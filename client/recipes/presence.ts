@@ -1,6 +1,6 @@
 /** A key that exists as long as its process runs: it is on a lease, and is put again if that or the key is lost. */
 import { isAboutRights, isError, QuorateError } from '../../machines/common/api/errors.js';
-import { checkOptions, type OptionNames } from '../arguments/options.js';
+import { type OptionNames, optionsOf } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { type Closing, disposable } from '../disposable.js';
 import { keyMissing, op } from '../txn.js';
@@ -40,8 +40,7 @@ export async function openPresence(
   value: Bytes,
   options: PresenceOptions = {},
 ): Promise<Presence> {
-  checkOptions('register, join or startWork', options, OPTIONS);
-  const { ttlMs = DEFAULT_TTL_MS, inspect } = options;
+  const { ttlMs = DEFAULT_TTL_MS, inspect } = optionsOf('register, join or startWork', options, OPTIONS);
   const gone = new AbortController();
   let now = value;
   let tenure: Tenure;

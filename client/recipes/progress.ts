@@ -1,7 +1,7 @@
 /** The progress of a piece of work, 0 to 100 %, for everyone to follow. */
 import { badRequest, QuorateError } from '../../machines/common/api/errors.js';
 import { SIGNAL_OPTION } from '../arguments/option-names.js';
-import { checkOptions } from '../arguments/options.js';
+import { checkOptions, optionsOf } from '../arguments/options.js';
 import { checkClient } from '../arguments/kinds.js';
 import type { Client } from '../types.js';
 import { mirror } from '../values/mirror.js';
@@ -51,7 +51,7 @@ export async function* followWork(
 ): AsyncGenerator<Progress> {
   checkClient('followWork', client, key);
   checkOptions('followWork', { signal }, SIGNAL_OPTION);
-  checkOptions('followWork', options, RECORD_OPTIONS);
+  options = optionsOf('followWork', options, RECORD_OPTIONS);
   let begun = false;
   for await (const { changes } of mirror(client, { key, prefix: false, decode, signal })) {
     for (const { now } of changes) {

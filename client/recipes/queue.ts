@@ -1,7 +1,7 @@
 /** Queues in etcd's key schemes: each item is taken once, by one of many consumers. */
 import { badRequest } from '../../machines/common/api/errors.js';
 import { checkClient } from '../arguments/kinds.js';
-import { checkOptions } from '../arguments/options.js';
+import { optionsOf } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, CallOptions, Client, GetOptions, KeyValue } from '../types.js';
@@ -60,7 +60,7 @@ export function createPriorityQueue(client: Client, prefix: string): PriorityQue
 }
 
 async function dequeue(client: Client, prefix: string, order: GetOptions, options: WaitOptions): Promise<Uint8Array> {
-  checkOptions('dequeue', options, WAIT_OPTIONS);
+  options = optionsOf('dequeue', options, WAIT_OPTIONS);
   const keys = `${prefix}/`;
   return withTimeout(clockOf(client), `nothing came into the queue ${prefix}`, options, async (signal) => {
     for (;;) {

@@ -1,7 +1,7 @@
 /** Service discovery: endpoints register on a lease, clients see the live list. Keys and records as in etcd. */
 import { badRequest } from '../../machines/common/api/errors.js';
 import { SIGNAL_OPTION } from '../arguments/option-names.js';
-import { checkOptions } from '../arguments/options.js';
+import { optionsOf } from '../arguments/options.js';
 import { checkClient, objectOf } from '../arguments/kinds.js';
 import { type Closing, disposable } from '../disposable.js';
 import type { CallOptions, Client } from '../types.js';
@@ -43,7 +43,7 @@ export interface ServiceRegistry {
 /** The endpoints of `service`, which are stored below `<service>/`. */
 export function createServiceRegistry(client: Client, service: string, options: RecordOptions = {}): ServiceRegistry {
   checkClient('createServiceRegistry', client, service);
-  checkOptions('createServiceRegistry', options, RECORD_OPTIONS);
+  options = optionsOf('createServiceRegistry', options, RECORD_OPTIONS);
   const prefix = `${service}/`;
   const decode = recordDecoder<Endpoint>(({ Addr: address, Metadata: metadata }, key) => {
     if (typeof address !== 'string') return 'it has no address; "Addr" must be a string';
@@ -68,8 +68,7 @@ export function createServiceRegistry(client: Client, service: string, options: 
       return records.flatMap((record) => validOnly(record, options)?.value ?? []);
     },
     async *watch(given = {}) {
-      checkOptions('watch', given, SIGNAL_OPTION);
-      const { signal } = given;
+      const { signal } = optionsOf('watch', given, SIGNAL_OPTION);
       const endpoints = new Map<string, Endpoint>();
       let isDue = true;
       for await (const { changes } of mirror(client, { key: prefix, prefix: true, decode, signal })) {

@@ -3,7 +3,7 @@ import { createActor, fromCallback, fromPromise, type InspectionEvent, waitFor }
 import { type SessionEvent, type SessionLease, sessionMachine } from '../../machines/client/session.machine.js';
 import { errorOf, errors, QuorateError } from '../../machines/common/api/errors.js';
 import { checkClient } from '../arguments/kinds.js';
-import { checkOptions, type OptionNames } from '../arguments/options.js';
+import { type OptionNames, optionsOf } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { onAbort } from '../connection/abort-signals.js';
 import { type Closing, disposable } from '../disposable.js';
@@ -62,8 +62,7 @@ export const actorOptions = (id: string, inspect: Inspect | undefined) =>
 /** Grants a lease and keeps it alive. Rejects when it cannot be granted. */
 export async function openSession(client: Client, options: SessionOptions = {}): Promise<Session> {
   checkClient('openSession', client);
-  checkOptions('openSession', options, OPTIONS);
-  return startSession(client, options, () => undefined);
+  return startSession(client, optionsOf('openSession', options, OPTIONS), () => undefined);
 }
 
 export interface TimedSession {

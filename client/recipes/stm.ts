@@ -5,7 +5,7 @@
 import { toHex } from '../../machines/common/base/bytes.js';
 import { errors } from '../../machines/common/api/errors.js';
 import { checkClient, checkFunction } from '../arguments/kinds.js';
-import { checkOptions, type OptionNames } from '../arguments/options.js';
+import { type OptionNames, optionsOf } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, Client, Comparison, GetResponse, KeyValue, Op, PutOptions, TxnResponse } from '../types.js';
@@ -59,7 +59,7 @@ export async function transact<T>(
 ): Promise<Transacted<T>> {
   checkClient('transact', client);
   checkFunction('the work of transact', apply);
-  checkOptions('transact', options, OPTIONS);
+  options = optionsOf('transact', options, OPTIONS);
   const isolation = options.isolation ?? 'serializableSnapshot';
   return withTimeout(clockOf(client), 'the transaction did not commit', options, async (signal) => {
     let known = await readAll(client, options.prefetch ?? [], signal);

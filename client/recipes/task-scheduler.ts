@@ -1,7 +1,7 @@
 /** A task scheduler: each task is run by one of many workers, is retried after a failure, and can be followed. */
 import { badRequest, QuorateError } from '../../machines/common/api/errors.js';
 import { CALL_OPTIONS, SIGNAL_OPTION } from '../arguments/option-names.js';
-import { checkOptions, type OptionNames } from '../arguments/options.js';
+import { type OptionNames, optionsOf } from '../arguments/options.js';
 import { checkClient } from '../arguments/kinds.js';
 import { keyMissing, op } from '../txn.js';
 import type { CallOptions, Client } from '../types.js';
@@ -37,11 +37,10 @@ const DEFAULT_ATTEMPTS = 3;
 /** The tasks below `<prefix>/`. Workers and `follow` skip values that are no task records. */
 export function createTaskScheduler(client: Client, prefix: string, records: RecordOptions = {}): TaskScheduler {
   checkClient('createTaskScheduler', client, prefix);
-  checkOptions('createTaskScheduler', records, RECORD_OPTIONS);
+  records = optionsOf('createTaskScheduler', records, RECORD_OPTIONS);
   return {
     schedule: async (name, work, options = {}) => {
-      checkOptions('schedule', options, SCHEDULE_OPTIONS);
-      const { attemptsMax = DEFAULT_ATTEMPTS, ...call } = options;
+      const { attemptsMax = DEFAULT_ATTEMPTS, ...call } = optionsOf('schedule', options, SCHEDULE_OPTIONS);
       if (!Number.isInteger(attemptsMax) || attemptsMax < 1) {
         throw badRequest(`client: attemptsMax is ${attemptsMax}; it must be a whole number from 1`);
       }
@@ -57,8 +56,7 @@ export function createTaskScheduler(client: Client, prefix: string, records: Rec
       throw badRequest(`client: ${record.key} is no task: ${record.reason}`);
     },
     async *follow(name, options = {}) {
-      checkOptions('follow', options, SIGNAL_OPTION);
-      const { signal } = options;
+      const { signal } = optionsOf('follow', options, SIGNAL_OPTION);
       const key = recordKey(prefix, name);
       for await (const { changes } of mirror(client, { key, prefix: false, decode: taskDecoder(prefix), signal })) {
         for (const { now } of changes) {

@@ -32,7 +32,8 @@ function valuesOf<T>({ kv, watch }: Untyped, { decode, encode }: Codec<T>): Valu
   return {
     entry,
     get: async (key, options) => (await entry(key, options))?.value,
-    list: async (prefix, { after, ...options } = {}) => {
+    list: async (prefix, given) => {
+      const { after, ...options } = given ?? {};
       refuse(options, NOT_FOR_READS.slice(1), 'list reads the values below a prefix: use kv.get');
       const { header, kvs, more, count } = await getAfter(kv, prefix, after, options);
       const entries: Entry<T>[] = [];
@@ -62,7 +63,7 @@ function valuesOf<T>({ kv, watch }: Untyped, { decode, encode }: Codec<T>): Valu
 
 /** The types exclude these options. Passed on from JavaScript, they would give a wrong answer without an error. */
 function refuse(options: object | undefined, names: readonly string[], advice: string): void {
-  const name = options && names.find((each) => (options as Record<string, unknown>)[each]);
+  const name = names.find((each) => (options as Record<string, unknown> | undefined)?.[each]);
   if (name !== undefined) throw badRequest(`client: ${name} is given, but ${advice}`);
 }
 

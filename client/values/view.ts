@@ -2,7 +2,7 @@
 import { asQuorateError, badRequest, QuorateError } from '../../machines/common/api/errors.js';
 import { NUL } from '../../machines/common/base/bytes.js';
 import { checkClient } from '../arguments/kinds.js';
-import { checkOptions, type OptionNames } from '../arguments/options.js';
+import { type OptionNames, optionsOf } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { onAbort } from '../connection/abort-signals.js';
 import { toBytes } from '../convert/requests.js';
@@ -64,7 +64,7 @@ export function openView(
 export async function openView(client: Client, prefix: Bytes, options: AllOptions = {}): Promise<View<unknown>> {
   checkClient('openView', client);
   if (isSchema(options)) throw badRequest('client: a schema is given in place of the options; pass { schema }');
-  checkOptions('openView', options, OPTIONS);
+  options = optionsOf('openView', options, OPTIONS);
   const { schema, as = schema === undefined ? 'text' : 'json', signal } = options;
   const key = toBytes('the prefix', prefix);
   const decode = decoderOf(as, schema);
@@ -147,7 +147,7 @@ class LiveView<T> extends Map<string, T> implements Omit<View<T>, keyof Closing 
   }
 
   async reached(target: Parameters<View<T>['reached']>[0], options: WaitOptions = {}): Promise<void> {
-    checkOptions('reached', options, WAIT_OPTIONS);
+    options = optionsOf('reached', options, WAIT_OPTIONS);
     const revision =
       typeof target === 'object' && target ? ('header' in target ? target.header : target).revision : target;
     if (Number.isSafeInteger(revision)) return this.#progress.reached(revision, options);

@@ -3,7 +3,7 @@ import { createActor, fromPromise, waitFor } from 'xstate';
 import type { Claim, OwnKey, QueuePosition } from '../../../machines/client/contender-types.js';
 import { contenderMachine } from '../../../machines/client/contender.machine.js';
 import { errorOf, QuorateError } from '../../../machines/common/api/errors.js';
-import { checkOptions } from '../../arguments/options.js';
+import { optionsOf } from '../../arguments/options.js';
 import { clockOf } from '../../clock.js';
 import { onAbort } from '../../connection/abort-signals.js';
 import { awaitTurn, confirmTurn, type Counts, remove, type ClaimValue, takeBack } from './lock-queue.js';
@@ -174,7 +174,7 @@ export function createContender(parts: ContenderParts): Contender {
       return isHolding(actor) && session.alive;
     },
     contend: async (patient, options) => {
-      checkOptions('a wait for a lock or an election', options, WAIT_OPTIONS);
+      options = optionsOf('a wait for a lock or an election', options, WAIT_OPTIONS);
       if (pending.contending !== undefined) throw busy(parts.id);
       const promise = new Promise<QueuePosition>((resolve, reject) => (pending.contending = { resolve, reject }));
       let isOver = false;

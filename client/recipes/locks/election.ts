@@ -2,7 +2,7 @@
 import { errorOf, QuorateError } from '../../../machines/common/api/errors.js';
 import { SIGNAL_OPTION } from '../../arguments/option-names.js';
 import { checkClient, checkSession, objectOf } from '../../arguments/kinds.js';
-import { checkOptions } from '../../arguments/options.js';
+import { checkOptions, optionsOf } from '../../arguments/options.js';
 import { type Closing, disposable } from '../../disposable.js';
 import { op } from '../../txn.js';
 import type { Bytes, CallOptions, Client, Comparison, GetOptions, KeyValue, ResponseHeader } from '../../types.js';
@@ -67,7 +67,7 @@ export function resumeElection(
 }
 
 function electionOf(session: Session, prefix: string, options: RecipeOptions) {
-  checkOptions('an election', options, RECIPE_OPTIONS);
+  options = optionsOf('an election', options, RECIPE_OPTIONS);
   const key = keyUnder(prefix, session);
   const candidate = { client: session.client, lease: session.lease, counts: isCandidate };
   let value: Bytes = '';
@@ -115,7 +115,7 @@ function electionBy(session: Session, prefix: string, contender: Contender, camp
     resign: async () => void (await contender.leave()),
     leader: (options) => leaderOf(client, prefix, options),
     observe: (options = {}) => {
-      checkOptions('observe', options, SIGNAL_OPTION);
+      options = optionsOf('observe', options, SIGNAL_OPTION);
       return observeLeader(client, prefix, options.signal);
     },
     isLeader: () => {

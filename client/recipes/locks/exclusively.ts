@@ -1,7 +1,7 @@
 /** Runs a function in one process at a time, and tells it to stop before its lock can pass to another. */
 import { badRequest, isError, QuorateError } from '../../../machines/common/api/errors.js';
 import { checkClient } from '../../arguments/kinds.js';
-import { checkOptions, type OptionNames } from '../../arguments/options.js';
+import { type OptionNames, optionsOf } from '../../arguments/options.js';
 import { clockOf } from '../../clock.js';
 import { onAbort } from '../../connection/abort-signals.js';
 import type { Client, Comparison } from '../../types.js';
@@ -73,7 +73,7 @@ export function exclusively(
 ): Promise<unknown>;
 export async function exclusively<T>(client: Client, name: string, work: Work<T>, options: ExclusivelyOptions = {}) {
   checkClient('exclusively', client, name);
-  checkOptions('exclusively', options, OPTIONS);
+  options = optionsOf('exclusively', options, OPTIONS);
   if (typeof work !== 'function')
     throw badRequest(`client: the work of exclusively is ${typeof work}; it must be a function`);
   const { signal, repeat } = options;

@@ -5,7 +5,7 @@
 import type { QueuePosition } from '../../../machines/client/contender-types.js';
 import { errorOf } from '../../../machines/common/api/errors.js';
 import { checkSession } from '../../arguments/kinds.js';
-import { checkOptions, type OptionNames } from '../../arguments/options.js';
+import { type OptionNames, optionsOf } from '../../arguments/options.js';
 import { onAbort } from '../../connection/abort-signals.js';
 import { type Closing, disposable } from '../../disposable.js';
 import type { Comparison } from '../../types.js';
@@ -72,7 +72,7 @@ export interface Lock extends Closing {
  */
 export function createMutex(session: Session, prefix: string, options: RecipeOptions = {}): Lock {
   checkSession('createMutex', session, prefix);
-  checkOptions('createMutex', options, RECIPE_OPTIONS);
+  options = optionsOf('createMutex', options, RECIPE_OPTIONS);
   const key = keyUnder(prefix, session);
   return lockBy(session, () =>
     createContender({

@@ -1,7 +1,7 @@
 /** A reader-writer lock in etcd's key scheme: readers wait for earlier writers only. */
 import { errorOf } from '../../../machines/common/api/errors.js';
 import { checkSession } from '../../arguments/kinds.js';
-import { checkOptions } from '../../arguments/options.js';
+import { optionsOf } from '../../arguments/options.js';
 import { createContender } from './contender.js';
 import { isThere, lastBefore } from './lock-queue.js';
 import { type Lock, lockBy, RECIPE_OPTIONS, type RecipeOptions } from './mutex.js';
@@ -20,7 +20,7 @@ export interface RwMutex {
 /** A lock under `prefix` for many readers or one writer. It is released when the session ends. */
 export function createRwMutex(session: Session, prefix: string, options: RecipeOptions = {}): RwMutex {
   checkSession('createRwMutex', session, prefix);
-  checkOptions('createRwMutex', options, RECIPE_OPTIONS);
+  options = optionsOf('createRwMutex', options, RECIPE_OPTIONS);
   return {
     read: side(session, prefix, 'read', `${prefix}/write`, options),
     write: side(session, prefix, 'write', `${prefix}/`, options),

@@ -87,6 +87,86 @@ test('options that are no object, and a TTL in seconds, are warned of', async ()
   assert.equal(await warned(() => kv.get('k', untyped(null))), '');
 });
 
+test('null stands for no options in every call', async () => {
+  const none = untyped(null);
+  await using own = await quorate.openSession(client, none);
+  const first = async (items: AsyncIterable<unknown>) => {
+    for await (const item of items) return item;
+    return undefined;
+  };
+  const from = (await kv.put('null', '1', none)).header.revision;
+  const scheduler = () => quorate.createTaskScheduler(client, 'null/t', none);
+  const registry = () => quorate.createServiceRegistry(client, 'null/s', none);
+  const calls: readonly (() => unknown)[] = [
+    () => kv.get('null', none),
+    () => kv.delete('null/none', none),
+    () => kv.history('null', none),
+    () =>
+      kv
+        .txn()
+        .then(quorate.op.get('k', none), quorate.op.put('k', '', none), quorate.op.delete('l', none))
+        .commit(none),
+    () => kv.compact(from, none),
+    () => client.watch('null', none).cancel(),
+    () => client.namespace('null/').kv.get('k', none),
+    () => client.namespace('null/').kv.put('k', '', none),
+    () => client.namespace('null/').kv.delete('k', none),
+    () => client.namespace('null/').watch('k', none).cancel(),
+    ...[client.text, client.json()].flatMap((values) => [
+      () => values.get('null', none),
+      () => values.put('null', '1', none),
+      () => values.list('null/none', none),
+      () => values.watch('null', none).cancel(),
+    ]),
+    async () => lease.revoke((await lease.grant(5_000, none)).id, none),
+    () => lease.timeToLive(own.lease, none),
+    () => lease.keepAlive(own.lease, none).stop(),
+    () => lease.list(none),
+    () => client.cluster.memberList(none),
+    () => client.maintenance.status('n1', none),
+    () => client.maintenance.hashKv('n1', 0, none),
+    () => client.maintenance.moveLeader(cluster.leader ?? '', none),
+    async () => (await client.maintenance.snapshot(none)).close(),
+    () => client.auth.userAdd('null', 'password', none),
+    () => client.auth.roleAdd('null', none),
+    () => client.auth.roleGrantPermission('null', 'k', 'read', none),
+    () => client.auth.roleRevokePermission('null', 'k', none),
+    async () => (await quorate.createMutex(own, 'null/m', none).acquire(none)).release(),
+    () => quorate.createMutex(own, 'null/m1', none).lock(none),
+    () => quorate.createMutex(own, 'null/m2', none).tryLock(none),
+    () => quorate.createRwMutex(own, 'null/rw', none).read.lock(none),
+    () => quorate.createElection(own, 'null/e', none).campaign('v', none),
+    () => first(quorate.createElection(own, 'null/e', none).observe(none)),
+    () => quorate.leaderOf(client, 'null/e', none),
+    () => quorate.exclusively(client, 'null/x', () => 0, none),
+    () => quorate.transact(client, () => 0, none),
+    () => quorate.createBarrier(client, 'null/b').wait(none),
+    async () => {
+      const barrier = quorate.createDoubleBarrier(own, 'null/d', 1);
+      await barrier.enter(none);
+      await barrier.leave(none);
+    },
+    () => quorate.createQueue(client, 'null/q').enqueue('v', none),
+    () => quorate.createQueue(client, 'null/q').dequeue(none),
+    () => quorate.createPriorityQueue(client, 'null/p').enqueue('v', 1, none),
+    () => quorate.createPriorityQueue(client, 'null/p').dequeue(none),
+    () => scheduler().schedule('a', 1, none),
+    () => first(scheduler().follow('a', none)),
+    () => registry().register({ id: 'a', address: 'b' }, none),
+    () => first(registry().watch(none)),
+    () => quorate.createLivenessProbe(client, 'null/l').join('a', none),
+    () => first(quorate.createLivenessProbe(client, 'null/l').watch(none)),
+    () => quorate.startWork(client, 'null/w', none),
+    () => first(quorate.followWork(client, 'null/w', undefined, none)),
+    async () => (await quorate.openConfig(client, 'null', Number, none)).close(),
+    async () => (await quorate.openView(client, 'null/v/', none)).reached(1, none),
+  ];
+  const failures: string[] = [];
+  for (const call of calls)
+    await (async () => call())().catch((error) => failures.push(`${String(call)}: ${String(error)}`));
+  assert.deepEqual(failures, []);
+});
+
 const refused: readonly (readonly [RegExp, () => unknown])[] = [
   [/the value is number.*client\.json/, () => kv.put('refused', untyped(1))],
   [/the value is object.*client\.json/, () => quorate.op.put('refused', untyped({}))],
