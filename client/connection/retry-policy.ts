@@ -79,7 +79,7 @@ export function deadlineError(call: Call, connected: boolean, link: LinkError | 
   // A write that waits for its queue's primer reports the primer's error.
   const cause = call.lastError ?? call.queue.primer?.lastError ?? link;
   if (isForeign(cause)) return replacedError(call);
-  if (call.possibleDeliveries > 0) return withDoubt(call, errorOf('Timeout'), true, cause);
+  if (call.possibleDeliveries > 0 && !isUnservedRead(call)) return withDoubt(call, errorOf('Timeout'), true, cause);
   if (!connected) return withDoubt(call, errorOf('TimeoutDueToConnectionLost'), false, cause);
   if (!call.queue.unserved) return withDoubt(call, errorOf('Timeout'), false, cause);
   const { destination } = call.queue;
@@ -87,6 +87,10 @@ export function deadlineError(call: Call, connected: boolean, link: LinkError | 
   if (member === undefined) return withDoubt(call, errorOf('NoLeader'), false, cause);
   return silentMember(member);
 }
+
+/** Its earlier attempts found nobody. They follow each other so quickly that the last is often still under way. */
+const isUnservedRead = ({ write, queue, attempt, attempts, possibleDeliveries }: Call): boolean =>
+  !write && queue.unserved && attempt !== null && attempts > 1 && possibleDeliveries === 1;
 
 /** The call's cluster was replaced. */
 export const replacedError = (call: Call): QuorateError =>

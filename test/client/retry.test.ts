@@ -94,6 +94,18 @@ test('[safety] 503 until the deadline: no leader, and surely not applied', async
   assert.ok(link.sent.length >= 20 && link.sent.length < 80, `${link.sent.length} attempts`);
 });
 
+test('[safety] 503, and one attempt open at the deadline: a read says no leader, a write is in doubt', async () => {
+  const { client, link, clock } = await benchOf();
+  link.onSent = (message) => message.fail('noResponders');
+  const call = errorOfCall(client.kv.put('k', 'v', { timeoutMs: 800 }));
+  const read = errorOfCall(client.kv.get('k', { timeoutMs: 800 }));
+  await clock.pass(740);
+  link.onSent = () => undefined;
+  await clock.pass(160);
+  assert.equal((await read).message, 'etcdserver: no leader');
+  assert.deepEqual([(await call).message, (await call).maybe_applied], ['etcdserver: request timed out', true]);
+});
+
 test('503 is waited out like an election, until a member says that it takes longer than one', async () => {
   const { client, link, clock } = await benchOf();
   link.onSent = (message) => message.fail('noResponders');

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { test } from 'node:test';
 import { connect as connectNats } from 'nats';
 import { type Client, connect, ConnectError } from '../../../../client/index.js';
+import { leaderOf } from '../../support/cluster.js';
 import { startNatsServer } from '../../support/nats-server.js';
 import { withCluster } from '../../support/with-cluster.js';
 
@@ -48,11 +49,12 @@ test('a cluster without a leader keeps the plain text; one that is down, its sta
   const known = await cluster.connect();
   await known.kv.get('k');
   const plain = { code: 'Unavailable', message: 'etcdserver: no leader' };
-  const { name: asked, leader, header } = await known.maintenance.status();
-  const last = leader === header.memberId ? cluster.names.find((name) => name !== asked) : asked;
-  for (const name of cluster.names) if (name !== last) await cluster.kill(name);
+  const leader = await leaderOf(known, cluster.names);
+  const [follower = '', last = ''] = cluster.names.filter((name) => name !== leader);
+  // The leader dies second, or the other two would elect one of themselves at once.
+  for (const name of [follower, leader]) await cluster.kill(name);
   await assert.rejects((await cluster.connect()).kv.get('k', { timeoutMs: 1_000 }), plain);
-  await cluster.kill(last ?? '');
+  await cluster.kill(last);
   await assert.rejects((await cluster.connect()).kv.get('k', { timeoutMs: 1_000 }), {
     ...plain,
     message: /^etcdserver: no leader; no member of a cluster named "quorate" has answered: start its nodes/,
