@@ -123,7 +123,9 @@ export function endAttempt(state: ConnectionState, attempt: Attempt, error: unkn
   const reason = error instanceof LinkError ? error.reason : undefined;
   const undelivered = reason === 'noResponders' || reason === 'tooLarge';
   const refusal = refusalIn(error);
-  attempt.queue.unserved = reason === 'noResponders';
+  // An attempt that the deadline ended before it was overdue does not tell whether anybody serves.
+  const isCutShort = reason === 'timeout' && !attempt.answered && !attempt.failureNoted;
+  if (!isCutShort) attempt.queue.unserved = reason === 'noResponders';
   for (const call of attempt.calls) {
     if (call.settled) continue;
     // [safety] Only here is a delivery ruled out: NATS itself reported that the message reached no subscriber.

@@ -88,9 +88,9 @@ export function deadlineError(call: Call, connected: boolean, link: LinkError | 
   return silentMember(member);
 }
 
-/** Its earlier attempts found nobody. They follow each other so quickly that the last is often still under way. */
-const isUnservedRead = ({ write, queue, attempt, attempts, possibleDeliveries }: Call): boolean =>
-  !write && queue.unserved && attempt !== null && attempts > 1 && possibleDeliveries === 1;
+/** All of its attempts but one found nobody. They follow each other so quickly that the last may still be open. */
+const isUnservedRead = ({ write, queue, attempts, possibleDeliveries }: Call): boolean =>
+  !write && queue.unserved && attempts > 1 && possibleDeliveries === 1;
 
 /** The call's cluster was replaced. */
 export const replacedError = (call: Call): QuorateError =>

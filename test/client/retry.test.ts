@@ -106,6 +106,18 @@ test('[safety] 503, and one attempt open at the deadline: a read says no leader,
   assert.deepEqual([(await call).message, (await call).maybe_applied], ['etcdserver: request timed out', true]);
 });
 
+test('503, and a last attempt that the deadline cuts short: a read and an unsent write say no leader', async () => {
+  const { client, link, clock } = await benchOf({ unprimed: true });
+  link.onSent = (message) => message.fail('noResponders');
+  const calls = [client.kv.put('k', 'v', { timeoutMs: 800 }), client.kv.get('k', { timeoutMs: 800 })].map(errorOfCall);
+  await clock.pass(740);
+  link.onSent = () => undefined;
+  await clock.pass(59);
+  link.sent.at(-1)?.fail('timeout');
+  await clock.pass(100);
+  for (const call of calls) assert.equal((await call).message, 'etcdserver: no leader');
+});
+
 test('503 is waited out like an election, until a member says that it takes longer than one', async () => {
   const { client, link, clock } = await benchOf();
   link.onSent = (message) => message.fail('noResponders');
