@@ -29,8 +29,8 @@ export function createBarrier(client: Client, key: string): Barrier {
       if (!succeeded) throw new QuorateError('FailedPrecondition', `quorate: the barrier ${key} stands already`);
     },
     release: async (options) => void (await client.kv.delete(key, options)),
-    wait: async (options = {}) => {
-      options = optionsOf('barrier.wait', options, WAIT_OPTIONS);
+    wait: async (given) => {
+      const options = optionsOf('barrier.wait', given, WAIT_OPTIONS);
       await withTimeout(clockOf(client), `the barrier ${key} was not taken away`, options, async (signal) => {
         for (;;) {
           const { kvs, header } = await getWithRetry(client, key, {}, signal);

@@ -35,10 +35,7 @@ export function createLivenessProbe(client: Client, prefix: string): LivenessPro
       const { kvs } = await client.kv.get(keys, { prefix: true, keysOnly: true, ...options });
       return kvs.map((kv) => keyText(kv.key).slice(keys.length));
     },
-    watch: (options = {}) => {
-      options = optionsOf('watch', options, SIGNAL_OPTION);
-      return changesOf(client, keys, options.signal);
-    },
+    watch: (options) => changesOf(client, keys, optionsOf('watch', options, SIGNAL_OPTION).signal),
   };
 }
 

@@ -67,7 +67,7 @@ export function createServiceRegistry(client: Client, service: string, options: 
       const records = await all(kvs.map((kv) => decodeEntry(decode, kv)));
       return records.flatMap((record) => validOnly(record, options)?.value ?? []);
     },
-    async *watch(given = {}) {
+    async *watch(given) {
       const { signal } = optionsOf('watch', given, SIGNAL_OPTION);
       const endpoints = new Map<string, Endpoint>();
       let isDue = true;

@@ -39,7 +39,7 @@ export function createTaskScheduler(client: Client, prefix: string, records: Rec
   checkClient('createTaskScheduler', client, prefix);
   records = optionsOf('createTaskScheduler', records, RECORD_OPTIONS);
   return {
-    schedule: async (name, work, options = {}) => {
+    schedule: async (name, work, options) => {
       const { attemptsMax = DEFAULT_ATTEMPTS, ...call } = optionsOf('schedule', options, SCHEDULE_OPTIONS);
       if (!Number.isInteger(attemptsMax) || attemptsMax < 1) {
         throw badRequest(`client: attemptsMax is ${attemptsMax}; it must be a whole number from 1`);
@@ -55,7 +55,7 @@ export function createTaskScheduler(client: Client, prefix: string, records: Rec
       if (record === undefined || !isInvalid(record)) return record?.value;
       throw badRequest(`client: ${record.key} is no task: ${record.reason}`);
     },
-    async *follow(name, options = {}) {
+    async *follow(name, options) {
       const { signal } = optionsOf('follow', options, SIGNAL_OPTION);
       const key = recordKey(prefix, name);
       for await (const { changes } of mirror(client, { key, prefix: false, decode: taskDecoder(prefix), signal })) {

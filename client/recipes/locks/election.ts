@@ -114,10 +114,7 @@ function electionBy(session: Session, prefix: string, contender: Contender, camp
     },
     resign: async () => void (await contender.leave()),
     leader: (options) => leaderOf(client, prefix, options),
-    observe: (options = {}) => {
-      options = optionsOf('observe', options, SIGNAL_OPTION);
-      return observeLeader(client, prefix, options.signal);
-    },
+    observe: (options) => observeLeader(client, prefix, optionsOf('observe', options, SIGNAL_OPTION).signal),
     isLeader: () => {
       if (contender.position === undefined) throw errorOf('ElectionNotLeader');
       return isStill(contender.position);
