@@ -57,6 +57,7 @@ async function assertServed(client: Client, name: string): Promise<void> {
   await assert.rejects(client.watch('other').created, denied);
   await client.kv.put(`${name}/large`, new Uint8Array(1_200_000));
   for (const options of [{}, { member: 'n1' }]) assert.equal((await client.kv.get(`${name}/large`, options)).count, 1);
+  assert.equal((await client.kv.get(`${name}/large`, { member: 'n1', serializable: true })).count, 1);
   // Any member may answer, also one that has not learned of the commit.
   await client.kv.get(`${name}/large`, { serializable: true });
   assert.equal((await client.kv.get(`${name}/large`)).kvs[0]?.value.length, 1_200_000);
