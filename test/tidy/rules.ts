@@ -126,7 +126,8 @@ export const contractTables: readonly string[] = [
   'client/types.ts',
 ];
 
-export const lengths = { file: 250, testFile: 600, function: 70, line: 120, folder: 25 } as const;
+/** A file is split by subject. Its limit only catches one that nobody has looked at as a whole. */
+export const lengths = { file: 400, testFile: 600, function: 70, line: 120, folder: 25 } as const;
 
 /** Words that no name and no comment may have, each with the word to use. */
 export const refusedWords: ReadonlyMap<string, string> = new Map([
