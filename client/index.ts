@@ -17,6 +17,7 @@ export { createMutex } from './recipes/locks/mutex.js';
 export type { HeldLock, Lock, RecipeOptions } from './recipes/locks/mutex.js';
 export { exclusively } from './recipes/locks/exclusively.js';
 export type { Exclusive, ExclusivelyOptions } from './recipes/locks/exclusively.js';
+export { LockHeldError } from './recipes/locks/lock-held.js';
 export { LockLostError } from './recipes/locks/lock-lost.js';
 export type { WaitOptions } from './recipes/wait.js';
 export type { Presence, PresenceOptions } from './recipes/presence.js';

@@ -2,10 +2,11 @@
 import { createActor, fromPromise, waitFor } from 'xstate';
 import type { Claim, OwnKey, QueuePosition } from '../../../machines/client/contender-types.js';
 import { contenderMachine } from '../../../machines/client/contender.machine.js';
-import { errorOf, QuorateError } from '../../../machines/common/api/errors.js';
+import { errorOf, errors, QuorateError } from '../../../machines/common/api/errors.js';
 import { optionsOf } from '../../arguments/options.js';
 import { clockOf } from '../../clock.js';
 import { onAbort } from '../../connection/abort-signals.js';
+import { LockHeldError } from './lock-held.js';
 import { awaitTurn, confirmTurn, type Counts, remove, type ClaimValue, takeBack } from './lock-queue.js';
 import { turnsAt, type TurnTaker } from './turns.js';
 import { actorOptions, type Inspect, type Session } from '../session.js';
@@ -35,7 +36,7 @@ export interface Contender {
   readonly position: QueuePosition | undefined;
   /** First in the queue, as far as this process knows. */
   readonly held: boolean;
-  /** Resolves when it is first. */
+  /** Resolves when it is first. With a `timeoutMs` of 0 it is not patient. */
   contend(patient: boolean, options: WaitOptions): Promise<QueuePosition>;
   /** Deletes its key; resolves to false if there was none. */
   leave(): Promise<boolean>;
@@ -57,6 +58,9 @@ interface PendingCalls {
   contending: Waiting<QueuePosition> | undefined;
   leaving: Waiting<boolean> | undefined;
 }
+
+/** How long a call with a `timeoutMs` of 0 waits to hear whether the lock is free. */
+const ANSWER_MS = 5_000;
 
 const waiterOf = ({ key, revision, origin }: OwnKey) => ({ key, revision, found: origin === 'found' });
 
@@ -83,7 +87,7 @@ function startChart(parts: ContenderParts, pending: PendingCalls) {
         if (context.position !== null) pending.contending?.resolve(context.position);
       },
       reportRefused: (_, error) => refuse(error),
-      reportOccupied: () => refuse(errorOf('LockHeld')),
+      reportOccupied: () => refuse(heldError()),
       reportExpired: () => refuse(expiredError(parts)),
       reportLeft: () => pending.leaving?.resolve(true),
       reportNothingHeld: () => pending.leaving?.resolve(false),
@@ -134,7 +138,7 @@ function membershipOf(parts: ContenderParts, actor: Chart, pending: PendingCalls
     awaitOwnTurn(patient: boolean): Promise<void> | undefined {
       followSession();
       if (turns === undefined || session.signal.aborted || turns.join(taker)) return undefined;
-      if (!patient && turns.isContested(taker)) pending.contending?.reject(errorOf('LockHeld'));
+      if (!patient && turns.isContested(taker)) pending.contending?.reject(heldError());
       return new Promise((resolve) => (begin = resolve));
     },
     resume(position: QueuePosition): void {
@@ -166,6 +170,28 @@ export function createContender(parts: ContenderParts): Contender {
     actor.send({ type: 'leave' });
     return promise.finally(() => (pending.leaving = undefined));
   };
+  const contend: Contender['contend'] = async (patient, options) => {
+    if (pending.contending !== undefined) throw busy(parts.id);
+    const promise = new Promise<QueuePosition>((resolve, reject) => (pending.contending = { resolve, reject }));
+    let isOver = false;
+    giveUp = (error) => {
+      isOver = true;
+      pending.contending?.reject(error);
+      actor.send({ type: 'giveUp', error });
+    };
+    const unhook = onTimeoutOrAbort(clock, parts.timeoutText, options, giveUp);
+    try {
+      // An earlier attempt's key is withdrawn first, so that its late deletion cannot hit a new key.
+      const ready = membership.awaitOwnTurn(patient)?.then(() => settled()) ?? settled(options.signal);
+      await Promise.race([promise, ready]);
+      if (!isOver) actor.send({ type: 'contend', patient });
+      return await promise;
+    } finally {
+      pending.contending = giveUp = undefined;
+      unhook();
+      membership.leaveIfIdle();
+    }
+  };
   return {
     get position() {
       return actor.getSnapshot().context.position ?? undefined;
@@ -175,26 +201,10 @@ export function createContender(parts: ContenderParts): Contender {
     },
     contend: async (patient, options) => {
       options = optionsOf('a wait for a lock or an election', options, WAIT_OPTIONS);
-      if (pending.contending !== undefined) throw busy(parts.id);
-      const promise = new Promise<QueuePosition>((resolve, reject) => (pending.contending = { resolve, reject }));
-      let isOver = false;
-      giveUp = (error) => {
-        isOver = true;
-        pending.contending?.reject(error);
-        actor.send({ type: 'giveUp', error });
-      };
-      const unhook = onTimeoutOrAbort(clock, parts.timeoutText, options, giveUp);
-      try {
-        // An earlier attempt's key is withdrawn first, so that its late deletion cannot hit a new key.
-        const ready = membership.awaitOwnTurn(patient)?.then(() => settled()) ?? settled(options.signal);
-        await Promise.race([promise, ready]);
-        if (!isOver) actor.send({ type: 'contend', patient });
-        return await promise;
-      } finally {
-        pending.contending = giveUp = undefined;
-        unhook();
-        membership.leaveIfIdle();
-      }
+      if (options.timeoutMs !== 0) return contend(patient, options);
+      return contend(false, { ...options, timeoutMs: ANSWER_MS }).catch((error: unknown) => {
+        throw withoutWaitError(parts, error);
+      });
     },
     leave: () => {
       const isBusy = pending.leaving !== undefined || pending.contending !== undefined;
@@ -209,6 +219,15 @@ export function createContender(parts: ContenderParts): Contender {
     resume: (position) => membership.resume(position),
     depose: () => actor.send({ type: 'deposed' }),
   };
+}
+
+const heldError = (): LockHeldError => new LockHeldError(errors.LockHeld.code, errors.LockHeld.message);
+
+/** With a `timeoutMs` of 0, `DeadlineExceeded` means that the lock is taken, and never that the cluster is silent. */
+function withoutWaitError({ timeoutText }: ContenderParts, error: unknown): unknown {
+  if (error instanceof LockHeldError)
+    return new LockHeldError('DeadlineExceeded', `quorate: ${timeoutText} within 0 ms`);
+  return error instanceof QuorateError && error.code === 'DeadlineExceeded' ? errorOf('Timeout') : error;
 }
 
 /** The text is etcd's; how the session ended is its cause. */

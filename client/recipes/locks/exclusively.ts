@@ -6,7 +6,8 @@ import { clockOf } from '../../clock.js';
 import { onAbort } from '../../connection/abort-signals.js';
 import type { Client, Comparison } from '../../types.js';
 import { openTimedSession, type TimedSession } from '../session.js';
-import { pause, retryUntilDone, withTimeout } from '../wait.js';
+import { pause, retryUntilDone, type WaitOptions, withTimeout } from '../wait.js';
+import { LockHeldError } from './lock-held.js';
 import { LockLostError } from './lock-lost.js';
 import { createMutex, type HeldLock } from './mutex.js';
 
@@ -29,7 +30,10 @@ export interface Exclusive {
 export interface ExclusivelyOptions {
   /** How long the lock outlives a process that died; default 15,000. Work survives an outage of a third of it. */
   readonly ttlMs?: number | undefined;
-  /** Limits each wait for the lock, not the work. By default the wait has no limit, and outlasts outages. */
+  /**
+   * Limits each wait for the lock, not the work. By default the wait has no limit, and outlasts outages. With 0, the
+   * work runs if the lock is free, and the call rejects with `LockHeldError` if it is not.
+   */
   readonly timeoutMs?: number | undefined;
   /** Ends the wait, and aborts the work's signal. The lock stays held until the work has settled. */
   readonly signal?: AbortSignal | undefined;
@@ -100,24 +104,31 @@ const safeFor_ms = ({ session, remaining_ms }: TimedSession): number => remainin
 /** Queues again on a new lease whenever one is lost, or is in doubt when its turn comes. */
 function awaitHold(client: Client, name: string, options: ExclusivelyOptions): Promise<Hold> {
   const clock = clockOf(client);
-  const { ttlMs = DEFAULT_TTL_MS } = options;
-  return withTimeout(clock, `the lock ${name} was not to be had`, options, (signal) =>
-    retryUntilDone(clock, signal, async () => {
-      const timed = await openTimedSession(client, { ttlMs, signal });
-      const { session } = timed;
-      try {
-        const held = await createMutex(session, name).acquire({ signal });
-        if (safeFor_ms(timed) > 0) return { ...timed, held };
-      } catch (error) {
-        if (!isError(error, 'SessionExpired') && !isError(error, 'LeaseNotFound')) {
-          session.close().catch(() => undefined);
-          throw error;
-        }
-      }
-      session.close().catch(() => undefined);
-      throw new QuorateError('Unavailable', `quorate: the lease for the lock ${name} was not renewed`);
-    }),
+  const { ttlMs = DEFAULT_TTL_MS, timeoutMs } = options;
+  const limit = timeoutMs === 0 ? { signal: options.signal } : options;
+  return withTimeout(clock, `the lock ${name} was not to be had`, limit, (signal) =>
+    timeoutMs === 0
+      ? queueOnce(client, name, ttlMs, { timeoutMs, signal })
+      : retryUntilDone(clock, signal, () => queueOnce(client, name, ttlMs, { signal })),
   );
+}
+
+async function queueOnce(client: Client, name: string, ttlMs: number, wait: WaitOptions): Promise<Hold> {
+  const timed = await openTimedSession(client, { ttlMs, signal: wait.signal });
+  const { session } = timed;
+  try {
+    const held = await createMutex(session, name).acquire(wait);
+    if (safeFor_ms(timed) > 0) return { ...timed, held };
+  } catch (error) {
+    if (!isError(error, 'SessionExpired') && !isError(error, 'LeaseNotFound')) {
+      const closed = session.close().catch(() => undefined);
+      // A job that is skipped may exit at once, and its key would make the next one skip too.
+      if (error instanceof LockHeldError) await closed;
+      throw error;
+    }
+  }
+  session.close().catch(() => undefined);
+  throw new QuorateError('Unavailable', `quorate: the lease for the lock ${name} was not renewed`);
 }
 
 async function run<T>(hold: Hold, work: Work<T>, caller: AbortSignal | undefined): Promise<T> {

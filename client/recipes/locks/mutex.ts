@@ -58,7 +58,7 @@ export interface Lock extends Closing {
    * Waits in the queue for the lock, and resolves to the fencing token. If this object holds it, it resolves at once.
    */
   lock(options?: WaitOptions): Promise<number>;
-  /** Rejects with `mutex: Locked by another session` if another `Lock` holds it or waits, also one of this session. */
+  /** Rejects with `LockHeldError` if another `Lock` holds it or waits, also one of this session. */
   tryLock(options?: WaitOptions): Promise<number>;
   /** Rejects with `mutex: lock has already been released` when there is nothing to release. */
   unlock(): Promise<void>;
