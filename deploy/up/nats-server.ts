@@ -117,8 +117,11 @@ async function launchServers(
   return servers;
 }
 
-/** Below what systems take for outgoing connections: a server that is away for a while finds its port free again. */
-const SERVER_PORTS = { from: 20_000, to: 32_000 } as const;
+/**
+ * Below what systems take for outgoing connections, so a server that is away for a while finds its port free again.
+ * Also below Kubernetes' NodePorts, which look free although their connections are sent elsewhere.
+ */
+const SERVER_PORTS = { from: 20_000, to: 30_000 } as const;
 
 /** Finds consecutive ports that are free at this moment and not `promised`. */
 export const freePorts = (count: number, promised: readonly number[] = []): Promise<readonly number[]> =>
