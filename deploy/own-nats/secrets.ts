@@ -39,6 +39,11 @@ export class Secrets {
     return this.#derive(this.#key ?? this.#placeholder, 'app').toString('hex');
   }
 
+  /** Null while there is no key. */
+  get routePassword(): string | null {
+    return this.#key && this.#derive(this.#key, 'route password').toString('hex');
+  }
+
   /** A drawn key travels over routes. Their authority is then one that anybody can derive, and TLS only encrypts. */
   get authoritySeed(): Uint8Array {
     return this.#derive(this.given, 'routes');
