@@ -46,19 +46,28 @@ function syntaxErrorIn(bytes: Uint8Array, error: unknown): string {
   return isSecret ? 'it has an unexpected character, which is not shown because it may be of a secret' : text;
 }
 
-const [QUOTE, BACKSLASH, COMMA, LIST, MAP] = toUtf8.encode('"\\,[{');
+const [QUOTE, BACKSLASH, COMMA, LIST, MAP] = [0x22, 0x5c, 0x2c, 0x5b, 0x7b];
 
 /** Whether the JSON has more fields and list items: each follows a bracket or a comma outside of any text. */
 export function hasMoreValues(bytes: Uint8Array, values_max: number): boolean {
   if (bytes.length <= values_max) return false;
-  let [values, isInText] = [0, false];
-  for (let at = 0; at < bytes.length; at++) {
+  let values = 0;
+  for (let at = 0; at < bytes.length && values <= values_max; at++) {
     const byte = bytes[at];
-    if (byte === QUOTE) isInText = !isInText;
-    else if (isInText) at += Number(byte === BACKSLASH);
+    if (byte === QUOTE) at = closingQuote(bytes, at);
     else if (byte === COMMA || byte === LIST || byte === MAP) values++;
   }
   return values > values_max;
+}
+
+/** Searches natively: a loop over each byte of a large value would delay the leader's heartbeats. */
+function closingQuote(bytes: Uint8Array, opening: number): number {
+  for (let at = bytes.indexOf(QUOTE, opening + 1); at !== -1; at = bytes.indexOf(QUOTE, at + 1)) {
+    let backslashes = 0;
+    while (bytes[at - 1 - backslashes] === BACKSLASH) backslashes++;
+    if (backslashes % 2 === 0) return at;
+  }
+  return bytes.length;
 }
 
 function parseMessagePack(what: string, bytes: Uint8Array, values_max: number): Value {

@@ -22,6 +22,7 @@ test('too many nested values are refused, and as many brackets in a text are not
   const text = { success: [{ request_put: { value: '[{,"\\A'.repeat(limits.request_values_max) } }] };
   for (const read of readers) assert.throws(() => read(many), /etcdserver: request is too large/);
   for (const read of readers.slice(1)) read(text);
+  assert.throws(() => readers[1]?.({ endsInBackslash: '\\', ...many }), /request is too large/);
   readers[0]?.({
     success: [{ request_put: { value: Buffer.alloc(1_000_000, 0x0a00) } }, ...many.success.slice(0, 10)],
   });
