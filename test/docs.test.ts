@@ -116,7 +116,12 @@ describe('the examples run as they stand', () => {
     const flags = (name: string): Record<string, string> => ({
       'listen-client-urls': withRealPorts(`http://127.0.0.1:${ports[Number(name.slice(1)) - 1]}`),
     });
-    cluster = await startTestCluster({ runtimeFlags: shortLivedFlags, clusterName: 'quorate', flags });
+    cluster = await startTestCluster({
+      steadyLeader: true,
+      runtimeFlags: shortLivedFlags,
+      clusterName: 'quorate',
+      flags,
+    });
     // Members learn each other's client URLs within seconds.
     const client = await connectClient({ servers: cluster.servers });
     const isKnown = async () =>

@@ -12,7 +12,7 @@ import { quorateWatch } from './quorate-watch.js';
 import { runConformance } from './suite.js';
 
 async function start(): Promise<Driver> {
-  const cluster = await startTestCluster({ runtimeFlags: shortLivedFlags, nodes: 3 });
+  const cluster = await startTestCluster({ steadyLeader: true, runtimeFlags: shortLivedFlags, nodes: 3 });
   try {
     const client = await connect({ servers: cluster.servers, clusterName: cluster.clusterName });
     const link = await connectLink({ servers: cluster.servers }, realClock);

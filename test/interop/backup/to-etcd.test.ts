@@ -11,7 +11,7 @@ import { etcdctl, etcdMinor, etcdutl, missingTools, quoratectl } from './tools.j
 test(`from Quorate to etcd 3.${etcdMinor}`, { skip: missingTools(), timeout: 300_000 }, async (t) => {
   const urls = await freeUrls(2);
   const flags = (name: string) => ({ 'listen-client-urls': urls[Number(name.slice(1)) - 1] ?? '' });
-  const cluster = await withCluster({ nodes: 2, flags }, t);
+  const cluster = await withCluster({ steadyLeader: true, nodes: 2, flags }, t);
   const url = await followerOf(urls);
 
   await t.test('an empty store', async (t) => {

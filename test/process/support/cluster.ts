@@ -23,6 +23,8 @@ type Flags = Readonly<Record<string, string>>;
 export interface TestClusterOptions {
   readonly nodes?: number;
   readonly clusterName?: string;
+  /** For tests that wait for no election timeout: it is so long that a busy machine deposes no leader. */
+  readonly steadyLeader?: boolean;
   /** Flags for each node beside those that make it a member, by name without dashes. */
   readonly flags?: Flags | ((name: string) => Flags);
   /** A program in place of `quorate`, for all nodes or by name: it takes the same arguments. */
@@ -132,6 +134,7 @@ async function layOut(options: TestClusterOptions = {}): Promise<TestCluster> {
       ...(servers.length > 0 && { servers: servers.join(','), 'initial-members': names.join(',') }),
       'data-dir': join(directory, name),
       'peer-key-file': keyFile,
+      ...(options.steadyLeader === true && { 'election-timeout': '10s' }),
       ...(typeof options.flags === 'function' ? options.flags(name) : options.flags),
       ...own,
     };

@@ -12,7 +12,7 @@ const MiB = 1024 * 1024;
 const big = randomBytes(2.5 * MiB);
 const nats = await startNatsServer({ max_payload: 8 * MiB });
 const flags = { 'max-request-bytes': String(3 * MiB), 'event-feed': 'true' };
-const cluster = await withCluster({ servers: [nats.url], flags });
+const cluster = await withCluster({ steadyLeader: true, servers: [nats.url], flags });
 const client = await cluster.connect({ timeoutMs: 30_000 });
 after(() => nats.stop());
 

@@ -36,7 +36,7 @@ describe('quorate inspect --stately', { skip }, () => {
   before(async () => {
     page = createServer((_, response) => response.writeHead(200, { 'content-type': 'text/html' }).end(stranger));
     await new Promise<void>((resolve) => page.listen(0, '127.0.0.1', resolve));
-    cluster = await startTestCluster({ nodes: 2 });
+    cluster = await startTestCluster({ steadyLeader: true, nodes: 2 });
     const { port } = page.address() as AddressInfo;
     inspecting = await startInspect(cluster, ['--stately', `http://127.0.0.1:${port}/inspect`]);
     browser = await startBrowser(executable ?? '');
