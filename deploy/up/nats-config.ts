@@ -4,6 +4,10 @@ import { join } from 'node:path';
 export const host = '127.0.0.1';
 const MiB = 1024 * 1024;
 
+/** A string of a NATS configuration, which knows `\xXX` and not all escapes of JSON. */
+export const natsString = (text: string): string =>
+  `"${text.replace(/["\\\p{Cc}]/gu, (found) => Buffer.from(found).toString('hex').replace(/../g, '\\x$&'))}"`;
+
 /** The name in the server's greeting, which distinguishes it from another server on the same port. */
 export const serverName = (name: string): string => `${name}-${process.pid}`;
 
@@ -45,8 +49,8 @@ export function configuration(
     '# Written by quorate up at each start.',
     `server_name: "${serverName(files.name)}"`,
     `listen: "${host}:${port}"`,
-    `log_file: "${files.log}"`,
-    `pid_file: "${files.pid}"`,
+    `log_file: ${natsString(files.log)}`,
+    `pid_file: ${natsString(files.pid)}`,
     ...commonSettings(whole_request_bytes),
   ];
   if (routePorts.length > 0) {
