@@ -18,7 +18,10 @@ export function withOwnServer(options: Options, given: Given): Given {
   const isInherited = given.flags['data-dir'] === undefined;
   if (isInherited && (settings.has('servers') || !existsSync(filesIn(directory).client))) return given;
   try {
-    return { ...given, flags: { ...given.flags, ...Object.fromEntries(besides(readOwnServer(directory), settings)) } };
+    return {
+      ...given,
+      flags: { ...given.flags, ...Object.fromEntries(besides(readOwnServer(directory, settings), settings)) },
+    };
   } catch (error) {
     throw error instanceof CommandFailure ? new ConfigError(error.message) : error;
   }

@@ -11,6 +11,7 @@ export function filesIn(dataDirectory: string) {
     pid: file('server.pid'),
     routes: file('routes.json'),
     client: file('client.json'),
+    direct: file('direct.json'),
     /** Only with `--auto-peer-key`. */
     peerKey: file('peer.key'),
     tls: { ca_file: file('ca.pem'), cert_file: file('cert.pem'), key_file: file('key.pem') },
@@ -25,6 +26,8 @@ export interface ClientAccess {
   readonly user: string;
   readonly password: string;
   readonly inbox_prefix: string;
+  /** The server itself, which takes only the password in `direct.json`. Earlier versions have none. */
+  readonly direct_url?: string;
 }
 
 /** Replaces the file in one step. `durable`: it also survives a power loss. */
@@ -35,6 +38,12 @@ export function writePrivate(path: string, text: string, durable = false): void 
   const directory = openSync(dirname(path), 'r');
   fsyncSync(directory);
   closeSync(directory);
+}
+
+/** Undefined if it cannot be read. */
+export function readDirectPassword(files: OwnNatsFiles): string | undefined {
+  const { password } = Object(readJson(files.direct)) as { readonly password?: unknown };
+  return typeof password === 'string' && /^[\da-f]{64}$/.test(password) ? password : undefined;
 }
 
 /** Undefined if the file is missing or damaged. */

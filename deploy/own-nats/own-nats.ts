@@ -9,13 +9,14 @@ import { activeConfiguration } from '../../machines/raft/membership.js';
 import { SocketLock } from '../../store/engine/directory-lock.js';
 import type { ConnectionOptions } from '../../transport/nats/credentials.js';
 import { every, pause } from '../clock.js';
-import { checkListenable, listenAddressOf } from '../listen.js';
+import { checkListenable, type ListenAddress, listenAddressOf } from '../listen.js';
 import { errorText } from '../error-text.js';
 import { findNatsServer } from '../nats-program.js';
 import { ConfigError } from '../options/config.js';
 import { endLeftover, freePorts } from '../up/nats-server.js';
 import { routeCertificates } from './certificate.js';
-import { type ClientAccess, filesIn, type OwnNatsFiles, writePrivate } from './files.js';
+import { openClientPort } from './client-port.js';
+import { type ClientAccess, filesIn, type OwnNatsFiles, readDirectPassword, writePrivate } from './files.js';
 import { type Greeting, type Greetings, openGreetings } from './greetings.js';
 import { Neighbours } from './neighbours.js';
 import { defaultPeerUrl, hostAndPort, isLoopback, isWildcard, type OwnNatsPlan } from './options.js';
@@ -60,10 +61,20 @@ export async function startOwnNats(setup: OwnNatsSetup): Promise<OwnNats> {
   const secrets = new Secrets(setup.peerKey, files.peerKey, setup.settings.cluster_name);
   const { config, settings } = await layOut(setup, files, secrets);
   const routes = new Routes(files.routes, { name: settings.name, urls: settings.peer_urls }, setup.initial);
-  const access = { servers: [localUrl(config)], user: 'node', password: config.node_password, refusal_retries: 3 };
+  const access = {
+    servers: [localUrl(config.direct)],
+    user: 'node',
+    password: config.node_password,
+    refusal_retries: 3,
+  };
   const write = configWriter(files, config, secrets, routes);
   write();
-  logger.info('starting a NATS server', { ...program, peers: hostAndPort(config.listen), clients: localUrl(config) });
+  const clientPort = await openClientPort(config, () => secrets.appPassword, logger);
+  logger.info('starting a NATS server', {
+    ...program,
+    peers: hostAndPort(config.listen),
+    clients: localUrl(config.clients),
+  });
   const server = runServer(program.path, files, logger);
   process.on('SIGHUP', () => server.reload());
 
@@ -105,7 +116,7 @@ export async function startOwnNats(setup: OwnNatsSetup): Promise<OwnNats> {
     ready: untilReady(),
     failed,
     follow: (running) => void (node = running),
-    stop: async () => void (await Promise.all([greetings?.close(), server.stop()])),
+    stop: async () => void (await Promise.all([greetings?.close(), server.stop()]).finally(() => clientPort.close())),
   };
 }
 
@@ -119,7 +130,10 @@ async function takeOver(files: OwnNatsFiles): Promise<void> {
 
 /** Chooses the ports, and writes the certificates. */
 async function layOut({ plan, settings, peerKey, logger }: OwnNatsSetup, files: OwnNatsFiles, secrets: Secrets) {
-  const [clientPort = 0, routePort = 0] = await freePorts(2, [plan.routes.port, plan.clients?.port ?? 0]);
+  const [clientPort = 0, routePort = 0, directPort = 0] = await freePorts(3, [
+    plan.routes.port,
+    plan.clients?.port ?? 0,
+  ]);
   const listen = { ...plan.routes, port: plan.routes.port || routePort };
   const clients = { host: '127.0.0.1', tls: null, ...plan.clients, port: plan.clients?.port || clientPort };
   await checkListenable([
@@ -146,35 +160,39 @@ async function layOut({ plan, settings, peerKey, logger }: OwnNatsSetup, files: 
     cluster_name: settings.cluster_name,
     request_bytes_max: settings.request_bytes_max,
     clients,
+    direct: { host: '127.0.0.1', port: directPort },
     listen,
     advertised,
     routeTls: plan.routeTls ?? files.tls,
     node_password: randomBytes(32).toString('hex'),
+    // It is kept, so that a running inspector gets in again after a restart.
+    direct_password: readDirectPassword(files) ?? randomBytes(32).toString('hex'),
   };
   return { config, settings: { ...settings, peer_urls } };
 }
 
-const localUrl = ({ clients: { host, port } }: ServerConfig): string =>
+const localUrl = ({ host, port }: ListenAddress): string =>
   `nats://${hostAndPort({ host: isWildcard(host) ? '127.0.0.1' : host, port })}`;
 
 /** The function that it returns brings the files up to date, and tells whether they have changed. */
 function configWriter(files: OwnNatsFiles, config: ServerConfig, secrets: Secrets, routes: Routes): () => boolean {
   let written = '';
   return () => {
-    const password = secrets.appPassword;
-    const text = serverConfig(config, password, routes.urls());
-    if (text === written) return false;
+    const text = serverConfig(config, routes.urls());
+    if (text + secrets.appPassword === written) return false;
     const { cluster_name } = config;
     const client: ClientAccess = {
-      url: localUrl(config),
+      url: localUrl(config.clients),
       cluster_name,
       user: 'app',
-      password,
+      password: secrets.appPassword,
       inbox_prefix: APP_INBOX,
+      direct_url: localUrl(config.direct),
     };
     writePrivate(files.config, text);
+    writePrivate(files.direct, `${JSON.stringify({ password: config.direct_password })}\n`);
     writePrivate(files.client, `${JSON.stringify(client, null, 2)}\n`);
-    written = text;
+    written = text + secrets.appPassword;
     return true;
   };
 }

@@ -1,24 +1,28 @@
 /** The configuration file of a node's own NATS server. */
 import { resolve } from 'node:path';
 import { type ListenAddress, listenAddressOf } from '../listen.js';
-import { commonSettings } from '../up/nats-config.js';
+import { commonSettings, natsString as quoted } from '../up/nats-config.js';
 import { hostAndPort, type TlsFiles } from './options.js';
 
 export interface ServerConfig {
   readonly server_name: string;
   readonly cluster_name: string;
   readonly request_bytes_max: number;
+  /** Where the node takes NATS clients. */
   readonly clients: ListenAddress & { readonly tls: TlsFiles | null };
+  /** Where the server itself takes them, on loopback. */
+  readonly direct: ListenAddress;
   readonly listen: ListenAddress;
   readonly advertised: string;
   readonly routeTls: TlsFiles;
   readonly node_password: string;
+  readonly direct_password: string;
 }
 
 export const APP_INBOX = '_INBOX.app';
+/** `app` may not subscribe in this queue group. The server names it in its refusal. */
+export const DENIED_QUEUE = 'no-wildcards-over-inboxes-of-others';
 
-/** The file's strings know the escapes of JSON that a path may need. */
-const quoted = (text: string): string => JSON.stringify(text);
 const listed = (texts: readonly string[]): string => `[${texts.map(quoted).join(', ')}]`;
 
 const tlsBlock = (files: TlsFiles): string =>
@@ -27,7 +31,7 @@ const tlsBlock = (files: TlsFiles): string =>
     .join(', ')} }`;
 
 /** The users of docs/access.md. [safety] Also on loopback, nobody gets in without a password. */
-function users({ cluster_name: cluster, node_password }: ServerConfig, app_password: string): string {
+function users({ cluster_name: cluster, node_password, direct_password }: ServerConfig): string {
   const feed = [`${cluster}.events.>`, `${cluster}.beat`];
   const shared = [`_quorate.${cluster}.>`, `${cluster}.>`];
   return `authorization {
@@ -40,10 +44,10 @@ function users({ cluster_name: cluster, node_password }: ServerConfig, app_passw
       }
     }
     {
-      user: "app", password: ${quoted(app_password)}
+      user: "app", password: ${quoted(direct_password)}
       permissions: {
         publish: { allow: ${listed([`${cluster}.>`, '$SRV.INFO.quorate'])}, deny: ${listed(feed)} }
-        subscribe: ${listed([`${APP_INBOX}.>`, ...feed])}
+        subscribe: { allow: ${listed([`${APP_INBOX}.>`, ...feed])}, deny: ["${APP_INBOX}.> ${DENIED_QUEUE}"] }
       }
     }
   ]
@@ -51,18 +55,18 @@ function users({ cluster_name: cluster, node_password }: ServerConfig, app_passw
 }
 
 /** NATS verifies the certificates of a route both ways. The server tells its clients of no other. */
-export function serverConfig(config: ServerConfig, app_password: string, peerUrls: readonly string[]): string {
+export function serverConfig(config: ServerConfig, peerUrls: readonly string[]): string {
   const { clients } = config;
   const addressOf = (url: string): string => hostAndPort(listenAddressOf(url));
   const lines = [
     '# Written by the node at each start, and when the members change.',
     `server_name: ${quoted(config.server_name)}`,
-    `listen: ${quoted(hostAndPort(clients))}`,
+    `listen: ${quoted(hostAndPort(config.direct))}`,
     'logtime: false',
     ...commonSettings(config.request_bytes_max),
-    // The node itself connects without TLS, on this machine.
+    // The server's greeting must offer the TLS that the node's port for clients has.
     ...(clients.tls === null ? [] : [tlsBlock(clients.tls), 'allow_non_tls: true']),
-    users(config, app_password),
+    users(config),
     'cluster {',
     `  name: ${quoted(config.cluster_name)}`,
     `  listen: ${quoted(hostAndPort(config.listen))}`,

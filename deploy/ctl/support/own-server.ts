@@ -1,17 +1,20 @@
 /** Reads the way into a node's own NATS server from its data directory. */
 import { readFileSync } from 'node:fs';
 import { errorText } from '../../error-text.js';
-import { type ClientAccess, filesIn } from '../../own-nats/files.js';
+import { type ClientAccess, filesIn, readDirectPassword } from '../../own-nats/files.js';
 import type { Settings } from '../globals.js';
 import { badArguments } from './command-error.js';
 
-export function readOwnServer(directory: string): Settings {
-  const { url, cluster_name, user, password, inbox_prefix } = accessIn(directory);
+/** It also names the server itself, which answers while its node is frozen, unless another way in is `given`. */
+export function readOwnServer(directory: string, given: Settings): Settings {
+  const { url, cluster_name, user, password, inbox_prefix, direct_url } = accessIn(directory);
+  const isDirect = direct_url !== undefined && !given.has('servers') && !given.has('nats-password');
+  const direct = isDirect ? readDirectPassword(filesIn(directory)) : undefined;
   return new Map([
-    ['servers', url],
+    ['servers', direct === undefined ? url : `${url},${direct_url}`],
     ['cluster-name', cluster_name],
     ['nats-user', user],
-    ['nats-password', password],
+    ['nats-password', direct ?? password],
     ['inbox-prefix', inbox_prefix],
   ]);
 }

@@ -65,7 +65,7 @@ function contextSettings(program: Command, environment: Environment, flags: Sett
   const nearer = new Map([...saved, ...given]);
   const borrowed = new Map([
     ...(natsName === '' ? [] : besides(readNatsContext(natsName, environment), nearer)),
-    ...(directory === '' ? [] : besides(readOwnServer(readPath(directory)), nearer)),
+    ...(directory === '' ? [] : besides(readOwnServer(readPath(directory), nearer), nearer)),
   ]);
   const settings = new Map([...borrowed, ...saved]);
   if (natsName !== '' && !settings.has('servers') && !given.has('servers')) {

@@ -4,7 +4,9 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect as connectNats } from 'nats';
+import { readOwnServer } from '../../../../deploy/ctl/support/own-server.js';
 import { commandLineOf } from '../../../../deploy/process-control.js';
+import { connectNats as dialNats } from '../../../../transport/nats/connection.js';
 import { type Authority, newAuthority } from '../../../access/certificates.js';
 import { listOf, OwnNodes, startAll, until } from './nodes.js';
 
@@ -63,6 +65,32 @@ test('with a peer key', async (t) => {
     const root = await nodes.connect(n1, { username: 'root', userPassword: 'secret' });
     assert.equal((await root.kv.get('key')).count, 1);
   });
+
+  await t.test("a client sees no other's login, answer or events, and is told of the refusal", async () => {
+    const nats = await connectNats({ servers, user, pass, inboxPrefix });
+    t.after(() => nats.close());
+    const statuses = nats.status()[Symbol.asyncIterator]();
+    const wide = ['>', '*', '*.*', '*.>', '*.*.*', 'team.>', 'team.*.*'].map((end) => `${inboxPrefix}.${end}`);
+    const subscriptions = [...wide, '>', '_INBOX.*.>', 'quorate.>'].map((subject) => nats.subscribe(subject));
+    await nats.flush();
+    for (const prefix of [inboxPrefix, `${inboxPrefix}.team`]) {
+      const root = await nodes.connect(n1, { username: 'root', userPassword: 'secret', inboxPrefix: prefix });
+      assert.equal((await root.watch('key', { startRevision: 1 })[Symbol.asyncIterator]().next()).done, false);
+    }
+    await nats.request('quorate.maintenance.status', '{}', { timeout: 60_000, noMux: true });
+    for (const each of subscriptions) assert.equal(each.getReceived(), 0, each.getSubject());
+    assert.match(JSON.stringify(await statuses.next()), /PERMISSIONS_VIOLATION.*_INBOX\.app\.>/);
+    const direct = connectNats({ servers: n1.access().direct_url ?? servers, user, pass });
+    await assert.rejects(direct, /Authorization Violation/);
+  });
+
+  await t.test('--data-dir leads to the server while its node is frozen', async () => {
+    assert.equal(readOwnServer(n1.directory, new Map([['servers', servers]])).get('nats-password'), pass);
+    const found = readOwnServer(n1.directory, new Map());
+    n1.signal('SIGSTOP');
+    const access = { servers: found.get('servers')?.split(',') ?? [], user, password: found.get('nats-password') };
+    await (await dialNats(access, 'test')).close();
+  });
 });
 
 test("with the operator's certificates, which SIGHUP renews", async (t) => {
@@ -98,4 +126,11 @@ test("with the operator's certificates, which SIGHUP renews", async (t) => {
   await n2.ready();
   await until('n2 is listed', async () => (await client.cluster.memberList()).members.length === 2);
   assert.doesNotMatch(n1.output, /the NATS server has ended/);
+
+  certify('clients', second);
+  await n1.logged(/the renewed TLS files are in use/);
+  const tls = { ca: forClients['peer-trusted-ca-file'] };
+  await (await nodes.connect(n1, { servers, tls })).kv.put('large', 'x'.repeat(200_000));
+  assert.equal((await (await nodes.connect(n1)).kv.get('large')).count, 1, 'also without TLS');
+  await assert.rejects(nodes.connect(n1, { servers, tls, password: 'wrong' }), /Authorization Violation/);
 });

@@ -54,7 +54,7 @@ test("the next start ends a server that was left behind, and no other process th
   const leftover = spawn(nats, ['-c', n1.files.config], { stdio: 'ignore' });
   const bystander = spawn(nats, ['-a', '127.0.0.1', '-p', String(await nodes.port())], { stdio: 'ignore' });
   t.after(() => Promise.all([leftover, bystander].map((child) => endChild(child, 1_000))));
-  await until('it listens', () => greets(Number(new URL(n1.access().url).port)));
+  await until('it listens', () => greets(Number(new URL(n1.access().direct_url ?? '').port)));
   leftover.kill('SIGSTOP');
   writeFileSync(n1.files.pid, String(leftover.pid));
   await Promise.all([startAll(n1), once(leftover, 'exit')]);

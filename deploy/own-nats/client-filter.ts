@@ -1,0 +1,88 @@
+/**
+ * Keeps the clients of a node's own NATS server out of each other's inboxes. They share one user, and each has a random
+ * inbox. NATS permissions cannot allow `_INBOX.app.RANDOM.*` and forbid `_INBOX.app.*.*`, so this reads what they send.
+ */
+import { createHash, timingSafeEqual } from 'node:crypto';
+import { Transform } from 'node:stream';
+import { APP_INBOX, DENIED_QUEUE } from './server-config.js';
+
+/** Of the user `app`: the one that clients give, which follows the peer key, and the one that the server takes. */
+export interface Passwords {
+  readonly shared: () => string;
+  readonly direct: string;
+}
+
+/** Above the server's own `max_control_line`, so that it is the server that explains a line that is a little long. */
+const LINE_BYTES_MAX = 16 * 1024;
+const CRLF = '\r\n';
+/** As NATS libraries draw it for an inbox. */
+const RANDOM_TOKEN = /^[A-Za-z\d]{22,}$/;
+
+/**
+ * Whether a subscription may match an inbox whose random token it does not name. That token follows the prefix at
+ * once, or is the last but one.
+ */
+function reachesOthers(subject: string): boolean {
+  if (!subject.startsWith(`${APP_INBOX}.`)) return false;
+  const tokens = subject.slice(APP_INBOX.length + 1).split('.');
+  const at = tokens.findIndex((token) => token === '*' || token === '>');
+  if (at <= 0) return at === 0;
+  return tokens.slice(at).join('.') !== '*' && !RANDOM_TOKEN.test(tokens[at - 1] ?? '');
+}
+
+const digest = (text: string): Buffer => createHash('sha256').update(text).digest();
+
+/** [safety] The server knows `app` by another password, so no client gets in beside this filter. */
+function login(json: string, { shared, direct }: Passwords): string {
+  const given = JSON.parse(Buffer.from(json, 'latin1').toString()) as { readonly pass?: unknown };
+  const isRight = typeof given.pass === 'string' && timingSafeEqual(digest(given.pass), digest(shared()));
+  // [safety] Lines are sent as Latin-1, in which a character such as U+010A would become the end of the line.
+  return Buffer.from(JSON.stringify(isRight ? { ...given, pass: direct } : given)).toString('latin1');
+}
+
+/**
+ * The words to send on, and how many bytes of a message follow them. Throws at what is not the NATS protocol.
+ * [safety] Each line is written anew from its words, so the server cannot read it in another way.
+ */
+function filterLine(line: string, passwords: Passwords): { words: readonly string[]; bytes?: number } {
+  const [first = '', ...rest] = line.match(/[^ \t\r]+/g) ?? [];
+  const [verb, subject = '', last = ''] = [first.toUpperCase(), rest[0], rest.at(-1)];
+  if (/^H?PUB$/.test(verb) && /^\d{1,9}$/.test(last)) return { words: [verb, ...rest], bytes: +last + CRLF.length };
+  // The server then refuses it in its own words, between two of its messages.
+  if (verb === 'SUB' && reachesOthers(subject)) return { words: [verb, subject, DENIED_QUEUE, last] };
+  if (['SUB', 'UNSUB', 'PING', 'PONG'].includes(verb)) return { words: [verb, ...rest] };
+  if (verb.startsWith('CONNECT')) return { words: ['CONNECT', login(line.slice('CONNECT'.length), passwords)] };
+  throw new Error('not the NATS protocol');
+}
+
+/** Turns the bytes of one client into those for the server. It holds back no more than one line. */
+export function clientFilter(passwords: Passwords): Transform {
+  let [line, message_bytes] = ['', 0];
+  function* filter(chunk: Buffer): Generator<Buffer> {
+    for (let at = 0; at < chunk.length;) {
+      if (message_bytes > 0) {
+        const part = chunk.subarray(at, at + message_bytes);
+        [at, message_bytes] = [at + part.length, message_bytes - part.length];
+        yield part;
+        continue;
+      }
+      const end = chunk.indexOf('\n', at);
+      line += chunk.toString('latin1', at, end < 0 ? chunk.length : end);
+      if (line.length > LINE_BYTES_MAX) throw new Error('a protocol line is too long');
+      if (end < 0) return;
+      const { words, bytes = 0 } = filterLine(line, passwords);
+      [at, line, message_bytes] = [end + 1, '', bytes];
+      yield Buffer.from(words.join(' ') + CRLF, 'latin1');
+    }
+  }
+  return new Transform({
+    transform(chunk: Buffer, _encoding, done) {
+      try {
+        this.push(Buffer.concat([...filter(chunk)]));
+      } catch (error) {
+        return done(error as Error);
+      }
+      done();
+    },
+  });
+}

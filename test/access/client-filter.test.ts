@@ -1,0 +1,43 @@
+/** What a node passes on from a NATS client to its own server. */
+import assert from 'node:assert/strict';
+import { Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { test } from 'node:test';
+import { clientFilter } from '../../deploy/own-nats/client-filter.js';
+import { DENIED_QUEUE } from '../../deploy/own-nats/server-config.js';
+
+const through = (chunks: readonly Buffer[]): Promise<string> =>
+  text(Readable.from(chunks).pipe(clientFilter({ shared: () => 'shared', direct: 'direct' })));
+
+/** Whole, and byte by byte. */
+async function expectPassed(sent: string, expected = sent): Promise<void> {
+  assert.equal(await through([Buffer.from(sent)]), expected);
+  assert.equal(await through([...Buffer.from(sent)].map((byte) => Buffer.of(byte))), expected);
+}
+
+test('messages pass unchanged, whatever they hold', async () => {
+  const body = 'é\r\nSUB _INBOX.app.> 1\r\n';
+  const bytes = Buffer.byteLength(body);
+  await expectPassed(`PUB à ${bytes}\r\n${body}\r\nHPUB a b 2 ${bytes}\r\n${body}\r\nPUB a 0\r\n\r\nPING\r\n`);
+});
+
+test("a client subscribes to its own inbox, and to no wildcard over others'", async () => {
+  const random = 'A1'.repeat(11);
+  for (const end of [random, `${random}.*`, `${random}.>`, `team.${random}.*`, 'mine.*', 'a*.b'])
+    await expectPassed(`SUB _INBOX.app.${end} 1\r\nSUB quorate.events.> workers 2\r\nUNSUB 1 5\r\n`);
+  for (const end of ['>', '*', '*.*', '*.1', `*.${random}.*`, 'team.>', 'team.*.*', 'team.*.1']) {
+    const subject = `_INBOX.app.${end}`;
+    for (const line of [`SUB ${subject} 7\r\n`, `sub\t ${subject}\rqueue 7 \n`])
+      await expectPassed(line, `SUB ${subject} ${DENIED_QUEUE} 7\r\n`);
+  }
+});
+
+test("only the right password becomes the server's, and a name stays text", async () => {
+  await expectPassed('connect {"pass": "shared", "name": "\\u010a"}\r\n', 'CONNECT {"pass":"direct","name":"Ċ"}\r\n');
+  for (const json of ['{"pass":"wrong"}', '{"pass":["shared"]}', '{}']) await expectPassed(`CONNECT ${json}\r\n`);
+});
+
+test('what is not the protocol ends the connection', async () => {
+  for (const sent of ['GET / HTTP/1.1\r\n', 'PUB a -1\r\n', 'CONNECT null\r\n', 'CONNECT {\r\n', 'x'.repeat(20_000)])
+    await assert.rejects(through([Buffer.from(sent)]));
+});
