@@ -5,6 +5,7 @@ import { type Clock, type Random, stallMeter } from '../../machines/common/base/
 import { asQuorateError, QuorateError } from '../../machines/common/api/errors.js';
 import type { ClientLink } from '../../transport/ports/link.js';
 import type { Request } from '../../transport/ports/client-api.js';
+import { rejectAtCaller } from '../caller-stack.js';
 import type { RequestOptions, Succeeded } from './call.js';
 import { checkReplaced } from './cluster-replacement.js';
 import { clusterSearch, explainAbsence } from './cluster-search.js';
@@ -120,7 +121,8 @@ async function dialled(parts: ConnectionParts): Promise<Connection> {
 const requestsOf =
   (state: ConnectionState): Connection['request'] =>
   (request, write, requested, options, read, attempted) =>
-    new Promise((resolve, reject: (error: QuorateError) => void) => {
+    new Promise((resolve) => {
+      const reject = (error: QuorateError): void => resolve(rejectAtCaller(error));
       const destination = state.unbatchedReads ? unbatchedDestination(request.op, requested) : requested;
       const succeed = (answer: Succeeded): void => {
         try {

@@ -4,6 +4,7 @@ import { type SessionEvent, type SessionLease, sessionMachine } from '../../mach
 import { errorOf, errors, QuorateError } from '../../machines/common/api/errors.js';
 import { checkClient } from '../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../arguments/options.js';
+import { rejectAtCaller } from '../caller-stack.js';
 import { clockOf } from '../clock.js';
 import { onAbort } from '../connection/abort-signals.js';
 import { type Closing, disposable } from '../disposable.js';
@@ -62,7 +63,7 @@ export const actorOptions = (id: string, inspect: Inspect | undefined) =>
 /** Grants a lease and keeps it alive. Rejects when it cannot be granted. */
 export async function openSession(client: Client, options: SessionOptions = {}): Promise<Session> {
   checkClient('openSession', client);
-  return startSession(client, optionsOf('openSession', options, OPTIONS), () => undefined);
+  return startSession(client, optionsOf('openSession', options, OPTIONS), () => undefined).catch(rejectAtCaller);
 }
 
 export interface TimedSession {
@@ -126,7 +127,7 @@ function startSession(
     const closing = async (): Promise<void> => {
       send({ type: 'close' });
       const end = await waitFor(actor, (snapshot) => !snapshot.matches('closing'));
-      if (end.matches('orphaned') && end.context.failure !== null) throw end.context.failure;
+      if (end.matches('orphaned') && end.context.failure !== null) await rejectAtCaller(end.context.failure);
     };
     actor.start();
   });

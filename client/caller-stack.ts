@@ -1,0 +1,18 @@
+/** Gives an error that arose in a timer or a socket's callback the stack of the functions that await it. */
+import { QuorateError } from '../machines/common/api/errors.js';
+
+/**
+ * Rejects with `error`. Resolve the caller's promise with this in place of rejecting it: V8 then finds the awaiting
+ * functions through the chain of promises, so nothing has to be captured for a call that succeeds.
+ */
+export async function rejectAtCaller(error: unknown): Promise<never> {
+  // A promise that is resolved with this one joins the chain one microtask later.
+  await Promise.resolve().then();
+  if (!(error instanceof QuorateError)) throw error;
+  // One error may fail the calls of many callers, so each gets a copy.
+  const { stack: _, ...fields } = Object.getOwnPropertyDescriptors(error);
+  const copy = Object.setPrototypeOf(new Error(), Object.getPrototypeOf(error) as object) as Error;
+  Object.defineProperties(copy, fields);
+  Error.captureStackTrace?.(copy);
+  throw copy;
+}
