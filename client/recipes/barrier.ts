@@ -5,9 +5,8 @@ import { optionsOf } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { compare, op } from '../txn.js';
 import type { CallOptions, Client } from '../types.js';
-import { getWithRetry } from './reads.js';
 import { awaitDeletion } from './wait-for-event.js';
-import { WAIT_OPTIONS, withTimeout, type WaitOptions } from './wait.js';
+import { retryAcrossRestores, WAIT_OPTIONS, withTimeout, type WaitOptions } from './wait.js';
 
 /** Blocks all waiters while it is held. */
 export interface Barrier {
@@ -31,13 +30,16 @@ export function createBarrier(client: Client, key: string): Barrier {
     release: async (options) => void (await client.kv.delete(key, options)),
     wait: async (given) => {
       const options = optionsOf('barrier.wait', given, WAIT_OPTIONS);
-      await withTimeout(clockOf(client), `the barrier ${key} was not taken away`, options, async (signal) => {
-        for (;;) {
-          const { kvs, header } = await getWithRetry(client, key, {}, signal);
-          if (kvs.length === 0) return;
-          await awaitDeletion(client, key, header.revision + 1, signal);
-        }
-      });
+      const clock = clockOf(client);
+      await withTimeout(clock, `the barrier ${key} was not taken away`, options, (signal) =>
+        retryAcrossRestores(clock, signal, async () => {
+          for (;;) {
+            const { kvs, header } = await client.kv.get(key, { signal });
+            if (kvs.length === 0) return;
+            await awaitDeletion(client, key, header.revision + 1, signal);
+          }
+        }),
+      );
     },
   };
 }

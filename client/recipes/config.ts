@@ -18,18 +18,26 @@ export type Validate<T> = (value: unknown) => T;
 export interface ConfigOptions<T> {
   /** Used until a valid configuration is written. Without it, one must exist at the start. */
   readonly initial?: T | undefined;
-  /** Called with each new valid configuration. */
+  /** Called with each new valid configuration, and with the one that a restored cluster has. */
   readonly onChange?: ((config: T) => void) | undefined;
   /**
    * Called when an invalid configuration is written, the key is deleted, or the watch fails. The last valid
    * configuration stays in effect.
    */
   readonly onRejected?: ((error: Error) => void) | undefined;
+  /** Called for each invalid value that is passed over, as in `openView`, and before `onRejected`. */
+  readonly onInvalid?: ((error: InvalidValueError) => void) | undefined;
   /** Stops watching. */
   readonly signal?: AbortSignal | undefined;
 }
 
-const OPTIONS: OptionNames<ConfigOptions<unknown>> = { initial: true, onChange: true, onRejected: true, signal: true };
+const OPTIONS: OptionNames<ConfigOptions<unknown>> = {
+  initial: true,
+  onChange: true,
+  onRejected: true,
+  onInvalid: true,
+  signal: true,
+};
 
 /** `await using` closes it. */
 export interface Config<T, Input = T> extends Closing {
@@ -71,17 +79,19 @@ export async function openConfig<T>(
   const { decode, encode } = isSchema(validator) ? jsonCodec(validator) : codecOf(validator);
   const ended = new AbortController();
   const signal = options.signal === undefined ? ended.signal : AbortSignal.any([options.signal, ended.signal]);
-  const reject = options.onRejected ?? (() => undefined);
+  const { reject, passOver } = reportsOf(key, options);
   const steps = mirror(client, { key, prefix: false, decode, signal });
-  const first = (await steps.next()).value?.changes[0]?.now;
+  const { value: start } = await steps.next();
+  const first = start?.changes[0]?.now;
   let good = { value: options.initial as T, modRevision: 0 };
+  let clusterOfGood = start?.clusterId;
   if (first !== undefined && !isInvalid(first)) good = first;
   else if (options.initial === undefined) throw refusalOf(key, first);
-  else if (first !== undefined) reject(refusalOf(key, first));
+  else if (first !== undefined) passOver(first);
   /** A saved configuration arrives twice, from `save` and from the watch, in either order. */
-  const accept = (next: typeof good): void => {
-    if (next.modRevision <= good.modRevision) return;
-    good = next;
+  const accept = (next: typeof good, clusterId: bigint): void => {
+    if (clusterId === clusterOfGood && next.modRevision <= good.modRevision) return;
+    [good, clusterOfGood] = [next, clusterId];
     try {
       if (!signal.aborted) options.onChange?.(next.value);
     } catch (error) {
@@ -89,12 +99,12 @@ export async function openConfig<T>(
     }
   };
   const follow = async (): Promise<void> => {
-    for await (const { changes } of steps) {
+    for await (const { changes, clusterId } of steps) {
       if (signal.aborted) return;
       // Each change counts: a good value may arrive together with the bad one that replaces it.
       for (const { now } of changes) {
-        if (now === undefined || isInvalid(now)) reject(refusalOf(key, now));
-        else accept(now);
+        if (now === undefined || isInvalid(now)) passOver(now);
+        else accept(now, clusterId);
       }
     }
   };
@@ -115,12 +125,25 @@ export async function openConfig<T>(
       const read = await decode(fromText(text.value), key);
       if (!('value' in read)) throw new InvalidValueError(key, 0, read);
       const { header } = await client.kv.put(key, text.value, call);
-      accept({ value: read.value, modRevision: header.revision });
+      accept({ value: read.value, modRevision: header.revision }, header.clusterId);
       return header;
     },
     close: () => ended.abort(),
   };
   return disposable(config, async () => config.close());
+}
+
+function reportsOf<T>(key: string, { onInvalid, onRejected }: ConfigOptions<T>) {
+  const reject = onRejected ?? (() => undefined);
+  const passOver = (found: InvalidValueError | undefined): void => {
+    try {
+      if (found !== undefined) onInvalid?.(found);
+    } catch (error) {
+      reject(error as Error);
+    }
+    reject(refusalOf(key, found));
+  };
+  return { reject, passOver };
 }
 
 /** Unlike a schema's, its `encode` rejects with the error that `validate` throws. */

@@ -5,10 +5,10 @@ import { optionsOf } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, CallOptions, Client, GetOptions, KeyValue } from '../types.js';
-import { firstMatch, getWithRetry, kvsOf, textOf } from './reads.js';
+import { firstMatch, kvsOf, textOf } from './reads.js';
 import { putUnique } from './unique-key.js';
 import { awaitPut } from './wait-for-event.js';
-import { WAIT_OPTIONS, withTimeout, type WaitOptions } from './wait.js';
+import { retryAcrossRestores, WAIT_OPTIONS, withTimeout, type WaitOptions } from './wait.js';
 
 /** The consumer's side of a queue. */
 interface Dequeuing {
@@ -64,11 +64,13 @@ async function dequeue(client: Client, prefix: string, order: GetOptions, option
   const keys = `${prefix}/`;
   return withTimeout(clockOf(client), `nothing came into the queue ${prefix}`, options, async (signal) => {
     for (;;) {
-      const { kvs, header } = await getWithRetry(client, keys, { prefix: true, limit: 1, ...order }, signal);
-      const [first] = kvs;
-      if (first === undefined) await awaitPut(client, keys, true, header.revision + 1, signal);
+      const first = await retryAcrossRestores(clockOf(client), signal, async () => {
+        const { kvs, header } = await client.kv.get(keys, { prefix: true, limit: 1, ...order, signal });
+        if (kvs.length === 0) await awaitPut(client, keys, true, header.revision + 1, signal);
+        return kvs[0];
+      });
       // The signal does not abort this: an item that was removed must be returned.
-      else if (await take(client, first)) return first.value;
+      if (first !== undefined && (await take(client, first))) return first.value;
     }
   });
 }

@@ -2,8 +2,10 @@
 import type { Clock } from '../../machines/common/base/clock.js';
 import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
 import type { OptionNames } from '../arguments/options.js';
+import { rejectAtCaller } from '../caller-stack.js';
 import { setAwaitedTimeout } from '../clock.js';
 import { onAbort } from '../connection/abort-signals.js';
+import { isForeign } from '../connection/retry-policy.js';
 
 /** How long a call of a recipe may wait. */
 export interface WaitOptions {
@@ -83,6 +85,21 @@ export async function retryUntilDone<T>(clock: Clock, signal: AbortSignal, reque
   }
 }
 
+/**
+ * Like `retryUntilDone`, and also starts over in a cluster that has replaced this one. [safety] `request` must bring no
+ * revision or lease along, unless `signal` is that of their session, which ends with the old cluster.
+ */
+export async function retryAcrossRestores<T>(clock: Clock, signal: AbortSignal, request: () => Promise<T>): Promise<T> {
+  for (;;) {
+    try {
+      return await retryUntilDone(clock, signal, request);
+    } catch (error) {
+      if (!isForeign(error)) throw error;
+      await pause(clock, PAUSE_MS, signal);
+    }
+  }
+}
+
 /** Gives `run` a signal that aborts on timeout or abort. If it then fails, that reason replaces its error. */
 export async function withTimeout<T>(
   clock: Clock,
@@ -99,7 +116,8 @@ export async function withTimeout<T>(
   try {
     return await run(controller.signal);
   } catch (error) {
-    throw over ?? error;
+    if (over === undefined) throw error;
+    return rejectAtCaller(over);
   } finally {
     unhook();
   }

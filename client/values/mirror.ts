@@ -1,7 +1,8 @@
-/** Follows a key or a prefix: one read, then a watch, and another read after a compaction. Views and recipes use it. */
-import { isError } from '../../machines/common/api/errors.js';
+/** Follows a key or a prefix: a read, then a watch, and another read after a compaction or a restore. */
+import { errorOf, isError } from '../../machines/common/api/errors.js';
 import { pairBytes } from '../../machines/common/api/sizes.js';
 import { clockOf } from '../clock.js';
+import { isForeign } from '../connection/retry-policy.js';
 import { isCompacted } from '../recipes/wait-for-event.js';
 import { retryUntilDone } from '../recipes/wait.js';
 import type { Bytes, Client, GetResponse, KeyValue } from '../types.js';
@@ -38,7 +39,9 @@ export interface Change<T> {
 /** The changes of whole revisions, in order, that lead to the state at `revision`. */
 export interface Step<T> {
   readonly revision: number;
-  /** May be empty. The first step has one for each key. */
+  /** Revisions of different clusters cannot be compared. */
+  readonly clusterId: bigint;
+  /** May be empty. The first step in each cluster has one for each key. */
   readonly changes: readonly Change<T>[];
 }
 
@@ -50,7 +53,10 @@ interface Held<T> {
 interface Copy<T> {
   readonly held: Map<string, Held<T>>;
   bytes: number;
+  clusterId: bigint;
 }
+
+const emptyCopy = <T>(): Copy<T> => ({ held: new Map(), bytes: 0, clusterId: 0n });
 
 /** Few, since the size of the values is not known yet. */
 const FIRST_PAGE_KEYS = 32;
@@ -60,19 +66,22 @@ const PAGE_BYTES = 2 * 1024 * 1024;
 /** Nothing is read ahead but the watcher's buffer, so a slow consumer costs no memory. */
 export async function* mirror<T>(client: Client, mirrored: Mirrored<T>): AsyncGenerator<Step<T>, void> {
   const { key, prefix, signal = new AbortController().signal, onWatcher } = mirrored;
-  let copy: Copy<T> = { held: new Map(), bytes: 0 };
+  let copy = emptyCopy<T>();
   try {
     for (let isFirst = true; !signal.aborted; isFirst = false) {
       const { found, revision } = await readAll(client, mirrored, copy, signal, isFirst && mirrored.failsFast === true);
       const changes = differences(copy, found, revision);
       copy = found;
-      yield { revision, changes };
+      yield { revision, clusterId: copy.clusterId, changes };
       const watcher = client.watch(key, { prefix, startRevision: revision + 1, signal });
       onWatcher?.(watcher);
       try {
+        // The cluster may have been replaced since the read. A failure comes from the iterator.
+        const begun = await watcher.created.catch(() => undefined);
+        if (begun !== undefined && begun.clusterId !== copy.clusterId) continue;
         for await (const response of watcher) yield await follow(copy, response, mirrored);
       } catch (error) {
-        if (!isCompacted(error)) throw error;
+        if (!isCompacted(error) && !isForeign(error)) throw error;
       } finally {
         onWatcher?.(undefined);
         void watcher.cancel();
@@ -85,6 +94,10 @@ export async function* mirror<T>(client: Client, mirrored: Mirrored<T>): AsyncGe
 
 const revisionOf = <T>(decoded: Decoded<T>): number => (isInvalid(decoded) ? decoded.revision : decoded.modRevision);
 
+/** The revision of the first page is compacted, or belongs to a cluster that was replaced. */
+const isRevisionGone = (error: unknown): boolean =>
+  isError(error, 'Compacted') || isError(error, 'FutureRev') || isForeign(error);
+
 /** Reads in pages, all at the revision of the first. Values that `known` has are not decoded again. */
 async function readAll<T>(
   client: Client,
@@ -93,27 +106,29 @@ async function readAll<T>(
   signal: AbortSignal,
   failsFast: boolean,
 ): Promise<{ readonly found: Copy<T>; readonly revision: number }> {
-  let found: Copy<T> = { held: new Map(), bytes: 0 };
+  let found = emptyCopy<T>();
   let [revision, limit] = [0, FIRST_PAGE_KEYS];
   let after: Uint8Array | undefined;
   const get = (): Promise<GetResponse> =>
     prefix ? getAfter(client.kv, key, after, { revision, limit, signal }) : client.kv.get(key, { signal });
   const decodeNew = (kv: KeyValue) => {
-    const same = known.held.get(keyText(kv.key))?.decoded;
+    const same = known.clusterId === found.clusterId ? known.held.get(keyText(kv.key))?.decoded : undefined;
     return same !== undefined && revisionOf(same) === kv.modRevision ? same : decodeEntry(decode, kv);
   };
   for (;;) {
     let page: GetResponse;
     try {
       page = await (failsFast ? get() : retryUntilDone(clockOf(client), signal, get));
+      if (revision > 0 && page.header.clusterId !== found.clusterId) throw errorOf('ClusterIDMismatch');
     } catch (error) {
-      if (isError(error, 'Compacted')) [found, revision, after] = [{ held: new Map(), bytes: 0 }, 0, undefined];
+      if (isRevisionGone(error)) [found, revision, after] = [emptyCopy(), 0, undefined];
       else if (isError(error, 'AnswerTooLarge') && limit > 1) limit = Math.ceil(limit / 8);
       else throw error;
       continue;
     }
     const { kvs, header, count, more } = page;
     revision ||= header.revision;
+    found.clusterId = header.clusterId;
     const sizes = kvs.map(pairBytes);
     const bytes = sizes.reduce((sum, size) => sum + size, 0);
     found.bytes += bytes;
@@ -155,5 +170,5 @@ async function follow<T>(copy: Copy<T>, { header, events }: WatchResponse, mirro
     return { key, revision: kv.modRevision, before: before?.decoded, now, cause };
   });
   mirrored.checkSize?.(held.size, copy.bytes);
-  return { revision: header.revision, changes };
+  return { revision: header.revision, clusterId: copy.clusterId, changes };
 }

@@ -1,5 +1,5 @@
 /** Tracks how far a view has got: its revision, the calls that wait for one, and whether it is current. */
-import type { QuorateError } from '../../machines/common/api/errors.js';
+import { errorOf, type QuorateError } from '../../machines/common/api/errors.js';
 import type { Clock } from '../../machines/common/base/clock.js';
 import { setAwaitedTimeout } from '../clock.js';
 import { onTimeoutOrAbort, type WaitOptions } from '../recipes/wait.js';
@@ -11,6 +11,7 @@ const CONFIRM_AGAIN_MS = 250;
 
 interface Waiter {
   readonly revision: number;
+  readonly clusterId: bigint | undefined;
   readonly end: (error?: QuorateError) => void;
 }
 
@@ -23,6 +24,7 @@ export class ViewProgress {
   private readonly waiters = new Set<Waiter>();
   private watcher: Watcher | undefined;
   private confirming: AbortController | undefined;
+  private clusterId = 0n;
   private timer: unknown;
   private over: QuorateError | undefined;
 
@@ -40,7 +42,13 @@ export class ViewProgress {
     watcher?.on('connected', () => void this.confirm()).on('disconnected', () => this.doubt());
   }
 
-  advance(revision: number): void {
+  advance(revision: number, clusterId: bigint): void {
+    if (clusterId !== this.clusterId) {
+      // The restore may have undone the writes that these wait for.
+      for (const waiter of this.waiters)
+        if (waiter.clusterId === this.clusterId) waiter.end(errorOf('ClusterIDMismatch'));
+      [this.revision, this.clusterId] = [0, clusterId];
+    }
     this.revision = Math.max(this.revision, revision);
     for (const waiter of this.waiters) if (waiter.revision <= revision) waiter.end();
   }
@@ -52,8 +60,9 @@ export class ViewProgress {
     this.open();
   }
 
-  reached(revision: number, options: WaitOptions): Promise<void> {
-    if (revision <= this.revision) return Promise.resolve();
+  reached(revision: number, options: WaitOptions, clusterId?: bigint): Promise<void> {
+    const isOfNextCluster = !this.isCurrent && clusterId !== undefined && clusterId !== this.clusterId;
+    if (revision <= this.revision && !isOfNextCluster) return Promise.resolve();
     if (this.over !== undefined) return Promise.reject(this.over);
     return new Promise((resolve, reject) => {
       let unhook = (): void => undefined;
@@ -64,7 +73,7 @@ export class ViewProgress {
         if (error === undefined) resolve();
         else reject(error);
       };
-      const waiter = { revision, end };
+      const waiter = { revision, clusterId, end };
       this.waiters.add(waiter);
       this.poll(POLL_FIRST_MS);
       unhook = onTimeoutOrAbort(this.clock, `the view did not reach revision ${revision}`, options, end);

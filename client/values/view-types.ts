@@ -14,6 +14,10 @@ export interface ViewOptions {
   readonly maxBytes?: number | undefined;
   /** Ends the opening, or closes the view. */
   readonly signal?: AbortSignal | undefined;
+  /** A key keeps its last valid value while an invalid one is stored, as in `openConfig`. By default it is left out. */
+  readonly keepLastValid?: boolean | undefined;
+  /** Called for each invalid value, also for those that are there at the start. */
+  readonly onInvalid?: ((error: InvalidValueError) => void) | undefined;
   /** Gets what a listener throws or rejects with; default `console.error`. */
   readonly onListenerError?: ((error: unknown) => void) | undefined;
 }
@@ -30,15 +34,15 @@ export type ViewChange<T> = { readonly key: string; readonly revision: number; r
  * of one revision. The values are shared with all readers: do not change them. `await using` closes it.
  */
 export interface View<T> extends ReadonlyMap<string, T>, Closing {
-  /** The revision whose state it holds. It never goes back. */
+  /** The revision whose state it holds. It goes back only if the cluster is restored to a lower one. */
   readonly revision: number;
   /**
    * True while it is not known to follow the cluster: from the loss of its connection, its member or that member's
-   * leader until it has caught up, while it reads anew after a compaction, and once it has closed or failed. A silent
-   * loss takes about 3 s to notice. When false, the view may still lag by the events that are on their way.
+   * leader until it has caught up, while it reads anew after a compaction or a restore, and once it has closed or
+   * failed. A silent loss takes about 3 s to notice. When false, the view may still lag by the events on their way.
    */
   readonly stale: boolean;
-  /** The keys whose values are not valid. They are not in the map, even if they had a valid value before. */
+  /** The keys whose values are not valid. They are not in the map, except with `keepLastValid`. */
   readonly invalid: ReadonlyMap<string, InvalidValueError>;
   /**
    * Resolves with the reason when the view can no longer follow: `ViewTooLargeError`, a lost permission, or a closed
@@ -47,7 +51,7 @@ export interface View<T> extends ReadonlyMap<string, T>, Closing {
   readonly failed: Promise<QuorateError>;
   /**
    * Resolves once the view includes that revision, whichever keys it changed. To read your own write, pass its
-   * response. Rejects if the view closes or fails first.
+   * response. Rejects if the view closes or fails first, or if the cluster that gave the response is replaced.
    */
   reached(
     revision: number | ResponseHeader | { readonly header: ResponseHeader },
@@ -55,7 +59,8 @@ export interface View<T> extends ReadonlyMap<string, T>, Closing {
   ): Promise<void>;
   /**
    * Calls the listener after each update, with the changes of one or more whole revisions. After a compaction these are
-   * the differences from the state before, and deletions have no `cause`. Returns a function that removes the listener.
+   * the differences from the state before, and deletions have no `cause`. After a restore there is also a change for
+   * every key that exists. Returns a function that removes the listener.
    */
   onChange(listener: (changes: readonly ViewChange<T>[]) => unknown): () => void;
   /** Stops following. The last state can still be read. */

@@ -3,6 +3,7 @@ import { asQuorateError, badRequest, QuorateError } from '../../machines/common/
 import { NUL } from '../../machines/common/base/bytes.js';
 import { checkClient } from '../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../arguments/options.js';
+import { rejectAtCaller } from '../caller-stack.js';
 import { clockOf } from '../clock.js';
 import { onAbort } from '../connection/abort-signals.js';
 import { toBytes } from '../convert/requests.js';
@@ -30,11 +31,13 @@ const OPTIONS: OptionNames<AllOptions> = {
   maxKeys: true,
   maxBytes: true,
   signal: true,
+  keepLastValid: true,
+  onInvalid: true,
   onListenerError: true,
 };
 
 /**
- * Reads the keys that begin with `prefix` into a map, and keeps that current through compactions and changes of leader.
+ * Reads the keys that begin with `prefix` into a map, and keeps that current through outages, compactions and restores.
  * Values are text, unless `as` says otherwise; with a `schema` the default is JSON. Rejects if the first read fails,
  * and with `ViewTooLargeError` if the keys exceed `maxKeys` or `maxBytes`.
  */
@@ -75,7 +78,7 @@ export async function openView(client: Client, prefix: Bytes, options: AllOption
     return header.revision;
   });
   const ended = new AbortController();
-  const view = new LiveView(progress, ended, options.onListenerError ?? logListenerError);
+  const view = new LiveView(progress, ended, options);
   if (signal !== undefined)
     onAbort(
       ended.signal,
@@ -86,7 +89,7 @@ export async function openView(client: Client, prefix: Bytes, options: AllOption
     mirror(client, { key, prefix: true, decode, signal: ended.signal, checkSize, failsFast: true, onWatcher }),
   );
   await progress.opened;
-  ended.signal.throwIfAborted();
+  if (ended.signal.aborted) return rejectAtCaller(ended.signal.reason);
   return disposable(view, async () => view.close());
 }
 
@@ -118,15 +121,15 @@ class LiveView<T> extends Map<string, T> implements Omit<View<T>, keyof Closing 
   readonly #listeners = new Set<Listener<T>>();
   readonly #progress: ViewProgress;
   readonly #ended: AbortController;
-  readonly #onListenerError: (error: unknown) => void;
+  readonly #options: ViewOptions;
   #fail: (error: QuorateError) => void = () => undefined;
   readonly #failed = new Promise<QuorateError>((resolve) => (this.#fail = resolve));
 
-  constructor(progress: ViewProgress, ended: AbortController, onListenerError: (error: unknown) => void) {
+  constructor(progress: ViewProgress, ended: AbortController, options: ViewOptions) {
     super();
     this.#progress = progress;
     this.#ended = ended;
-    this.#onListenerError = onListenerError;
+    this.#options = options;
     onAbort(ended.signal, () => progress.end(ended.signal.reason as QuorateError));
   }
 
@@ -148,9 +151,14 @@ class LiveView<T> extends Map<string, T> implements Omit<View<T>, keyof Closing 
 
   async reached(target: Parameters<View<T>['reached']>[0], options: WaitOptions = {}): Promise<void> {
     options = optionsOf('reached', options, WAIT_OPTIONS);
-    const revision =
-      typeof target === 'object' && target ? ('header' in target ? target.header : target).revision : target;
-    if (Number.isSafeInteger(revision)) return this.#progress.reached(revision, options);
+    const { revision, clusterId } =
+      typeof target === 'object' && target
+        ? 'header' in target
+          ? target.header
+          : target
+        : { revision: target, clusterId: undefined };
+    if (Number.isSafeInteger(revision))
+      return this.#progress.reached(revision, options, clusterId).catch(rejectAtCaller);
     throw badRequest(`client: the revision is ${String(revision)}; it must be a whole number, or an awaited response`);
   }
 
@@ -177,11 +185,13 @@ class LiveView<T> extends Map<string, T> implements Omit<View<T>, keyof Closing 
 
   async follow(steps: AsyncIterable<Step<T>>): Promise<void> {
     try {
-      for await (const { revision, changes } of steps) {
+      for await (const { revision, clusterId, changes } of steps) {
         if (this.#ended.signal.aborted) return;
         // No await from here to the listeners: readers see all of a step, or none of it.
         const applied = changes.map((change) => this.#apply(change));
-        this.#progress.advance(revision);
+        this.#progress.advance(revision, clusterId);
+        for (const change of applied)
+          if (change.type === 'invalid') void this.#notify(this.#options.onInvalid, change.error);
         if (applied.length > 0) for (const listener of [...this.#listeners]) void this.#notify(listener, applied);
       }
     } catch (error) {
@@ -191,24 +201,24 @@ class LiveView<T> extends Map<string, T> implements Omit<View<T>, keyof Closing 
     }
   }
 
-  #apply({ key, revision, before, now, cause }: Change<T>): ViewChange<T> {
-    const common = { key, revision, ...(before !== undefined && !isInvalid(before) && { previous: before.value }) };
+  #apply({ key, revision, now, cause }: Change<T>): ViewChange<T> {
+    const common = { key, revision, ...(this.has(key) && { previous: this.get(key) as T }) };
     this.#invalid.delete(key);
     if (now !== undefined && !isInvalid(now)) {
       super.set(key, now.value);
       return { type: 'put', value: now.value, ...common };
     }
-    super.delete(key);
+    if (now === undefined || this.#options.keepLastValid !== true) super.delete(key);
     if (now === undefined) return { type: 'delete', ...common, ...(cause && { cause }) };
     this.#invalid.set(key, now);
     return { type: 'invalid', error: now, ...common };
   }
 
-  async #notify(listener: Listener<T>, changes: readonly ViewChange<T>[]): Promise<void> {
+  async #notify<News>(listener: ((news: News) => unknown) | undefined, news: News): Promise<void> {
     try {
-      await listener(changes);
+      await listener?.(news);
     } catch (error) {
-      this.#onListenerError(error);
+      (this.#options.onListenerError ?? logListenerError)(error);
     }
   }
 }

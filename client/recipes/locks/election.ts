@@ -3,6 +3,7 @@ import { errorOf, QuorateError } from '../../../machines/common/api/errors.js';
 import { SIGNAL_OPTION } from '../../arguments/option-names.js';
 import { checkClient, checkSession, objectOf } from '../../arguments/kinds.js';
 import { checkOptions, optionsOf } from '../../arguments/options.js';
+import { isForeign } from '../../connection/retry-policy.js';
 import { type Closing, disposable } from '../../disposable.js';
 import { op } from '../../txn.js';
 import type { Bytes, CallOptions, Client, Comparison, GetOptions, KeyValue, ResponseHeader } from '../../types.js';
@@ -139,9 +140,13 @@ export async function* observeLeader(client: Client, prefix: string, signal?: Ab
   const until = signal ?? new AbortController().signal;
   while (!until.aborted) {
     const read = (range: GetOptions) => getWithRetry(client, `${prefix}/`, range, until);
-    const { kv: leader, revision } = await firstMatch(read, firstCreated, isCandidate);
-    if (leader === undefined) await awaitPut(client, `${prefix}/`, true, revision + 1, until);
-    else yield* leaderValues(client, leader, revision + 1, until);
+    try {
+      const { kv: leader, revision } = await firstMatch(read, firstCreated, isCandidate);
+      if (leader === undefined) await awaitPut(client, `${prefix}/`, true, revision + 1, until);
+      else yield* leaderValues(client, leader, revision + 1, until);
+    } catch (error) {
+      if (!isForeign(error)) throw error;
+    }
   }
 }
 
@@ -152,9 +157,10 @@ async function* leaderValues(
   startRevision: number,
   signal: AbortSignal,
 ): AsyncGenerator<KeyValue> {
-  yield leader;
+  // The watch begins first: the cluster may be replaced while the consumer is busy.
   const watcher = client.watch(leader.key, { startRevision, signal });
   try {
+    yield leader;
     for await (const { events } of watcher) {
       for (const { type, kv } of events) {
         if (type === 'delete') return;

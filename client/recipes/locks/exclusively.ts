@@ -4,9 +4,10 @@ import { checkClient } from '../../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../../arguments/options.js';
 import { clockOf } from '../../clock.js';
 import { onAbort } from '../../connection/abort-signals.js';
+import { isForeign } from '../../connection/retry-policy.js';
 import type { Client, Comparison } from '../../types.js';
 import { openTimedSession, type TimedSession } from '../session.js';
-import { pause, retryUntilDone, type WaitOptions, withTimeout } from '../wait.js';
+import { pause, retryAcrossRestores, type WaitOptions, withTimeout } from '../wait.js';
 import { LockHeldError } from './lock-held.js';
 import { LockLostError } from './lock-lost.js';
 import { createMutex, type HeldLock } from './mutex.js';
@@ -31,7 +32,7 @@ export interface ExclusivelyOptions {
   /** How long the lock outlives a process that died; default 15,000. Work survives an outage of a third of it. */
   readonly ttlMs?: number | undefined;
   /**
-   * Limits each wait for the lock, not the work. By default the wait has no limit, and outlasts outages. With 0, the
+   * Limits each wait for the lock, not the work. By default the wait has no limit, and outlasts outages and restores. With 0, the
    * work runs if the lock is free, and the call rejects with `LockHeldError` if it is not.
    */
   readonly timeoutMs?: number | undefined;
@@ -87,7 +88,8 @@ export async function exclusively<T>(client: Client, name: string, work: Work<T>
     try {
       await once();
     } catch (error) {
-      if (!(error instanceof LockLostError) && !isAbortOf(signal, error)) throw error;
+      // A call of the work may learn of a restore before the lock does.
+      if (!(error instanceof LockLostError) && !isForeign(error) && !isAbortOf(signal, error)) throw error;
     }
     await pause(clockOf(client), REPEAT_PAUSE_MS, signal, 'background').catch(() => undefined);
   }
@@ -109,7 +111,7 @@ function awaitHold(client: Client, name: string, options: ExclusivelyOptions): P
   return withTimeout(clock, `the lock ${name} was not to be had`, limit, (signal) =>
     timeoutMs === 0
       ? queueOnce(client, name, ttlMs, { timeoutMs, signal })
-      : retryUntilDone(clock, signal, () => queueOnce(client, name, ttlMs, { signal })),
+      : retryAcrossRestores(clock, signal, () => queueOnce(client, name, ttlMs, { signal })),
   );
 }
 
