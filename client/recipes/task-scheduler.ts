@@ -26,7 +26,7 @@ export interface TaskScheduler {
   task(name: string, options?: CallOptions): Promise<Task | undefined>;
   /** The task now and after each change, until it is finished or has failed. Intermediate states may be skipped. */
   follow(name: string, options?: { readonly signal?: AbortSignal | undefined }): AsyncIterable<Task>;
-  /** Runs scheduled tasks until `options.signal` aborts or the session ends. */
+  /** Runs scheduled tasks until `options.signal` aborts or the session ends. Rejects if it cannot write a record. */
   work(session: Session, options: WorkerOptions): Promise<void>;
 }
 

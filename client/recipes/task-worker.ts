@@ -1,6 +1,6 @@
 /** A worker runs one task at a time, each in its own chart, until its session ends. */
 import { createActor, fromPromise, waitFor } from 'xstate';
-import { type TaskClaim, taskMachine } from '../../machines/client/task.machine.js';
+import { type TaskClaim, taskMachine, type TaskOutcome } from '../../machines/client/task.machine.js';
 import { QuorateError } from '../../machines/common/api/errors.js';
 import { checkFunction, checkSession } from '../arguments/kinds.js';
 import { checkOptions, type OptionNames } from '../arguments/options.js';
@@ -8,9 +8,10 @@ import { clockOf } from '../clock.js';
 import { onAbort } from '../connection/abort-signals.js';
 import { compare, op } from '../txn.js';
 import type { Decode } from '../values/codec.js';
+import { messageOf } from '../values/json.js';
 import { mirror } from '../values/mirror.js';
 import type { Entry } from '../values/types.js';
-import { OUTCOME_MS } from './locks/lock-queue.js';
+import { OUTCOME_MS, remove } from './locks/lock-queue.js';
 import { kvsOf, textOf } from './reads.js';
 import { type RecordOptions, validOnly } from './records.js';
 import { actorOptions, type Inspect, type Session } from './session.js';
@@ -25,7 +26,7 @@ import {
   claimedBy,
   writeAs,
 } from './task-records.js';
-import { retryUntilDone } from './wait.js';
+import { retryAcrossRestores } from './wait.js';
 
 /** Options of `work`. */
 export interface WorkerOptions {
@@ -33,6 +34,7 @@ export interface WorkerOptions {
   readonly name: string;
   /**
    * Does the work. The signal aborts when the claim may be lost. Effects that must not repeat need the fencing token.
+   * The result is stored as JSON; if it cannot be, the attempt fails.
    */
   readonly run: (task: Task, hold: TaskHold) => unknown;
   /** Ends the worker after its current task. */
@@ -91,7 +93,7 @@ function oldestUnclaimed(open: Iterable<Entry<Task>>, claimed: ReadonlySet<strin
 /** One attempt at one task, from the record as it was seen. */
 async function attempt(session: Session, prefix: string, seen: Entry<Task>, options: WorkerOptions): Promise<void> {
   const { client } = session;
-  const retry = <T>(call: () => Promise<T>): Promise<T> => retryUntilDone(clockOf(client), session.signal, call);
+  const retry = <T>(call: () => Promise<T>): Promise<T> => retryAcrossRestores(clockOf(client), session.signal, call);
   const task = claimedBy(seen.value, options.name);
   /** The claim may have been made by a request whose answer was lost. */
   let isUnsure = false;
@@ -100,6 +102,11 @@ async function attempt(session: Session, prefix: string, seen: Entry<Task>, opti
       isUnsure ||= error instanceof QuorateError && error.maybe_applied;
       throw error;
     });
+  const key = claimKey(prefix, task.name);
+  const record = async (held: TaskClaim, outcome: TaskOutcome) => {
+    const now = ended(task, outcome);
+    return (await retry(() => writeAs(client, prefix, now, held, op.delete(key)))) ? now.state : null;
+  };
   const provided = taskMachine.provide({
     actors: {
       claim: fromPromise(() => retry(claimOnce)),
@@ -107,11 +114,13 @@ async function attempt(session: Session, prefix: string, seen: Entry<Task>, opti
       run: fromPromise(async ({ input, signal }) => ({
         result: await options.run(task, { signal, fencingToken: input.fencingToken }),
       })),
-      record: fromPromise(async ({ input }) => {
-        const now = ended(task, input.outcome);
-        const free = op.delete(claimKey(prefix, task.name));
-        return (await retry(() => writeAs(client, prefix, now, input.claim, free))) ? now.state : null;
-      }),
+      record: fromPromise(({ input }) =>
+        record(input.claim, input.outcome).catch((error: unknown) => {
+          session.signal.throwIfAborted();
+          const what = input.outcome.ok ? 'result' : 'error';
+          return record(input.claim, { ok: false, error: `its ${what} cannot be stored: ${messageOf(error)}` });
+        }),
+      ),
     },
   });
   const actor = createActor(provided, actorOptions(`task ${task.name}`, options.inspect)).start();
@@ -121,7 +130,11 @@ async function attempt(session: Session, prefix: string, seen: Entry<Task>, opti
   if (session.signal.aborted) actor.send({ type: 'sessionEnded' });
   const end = await waitFor(actor, (snapshot) => snapshot.status !== 'active');
   unhook();
-  if (end.context.refusal !== null && !session.signal.aborted) throw end.context.refusal;
+  const { refusal, claim: held } = end.context;
+  if (refusal === null || session.signal.aborted) return;
+  // The claim would keep other workers away for as long as the session lasts.
+  if (held !== null) await retry(() => remove(client, { key, revision: held.fencingToken })).catch(() => undefined);
+  throw refusal;
 }
 
 /**

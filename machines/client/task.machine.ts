@@ -20,7 +20,7 @@ export type TaskOutcome =
 export interface TaskContext {
   readonly claim: TaskClaim | null;
   readonly outcome: TaskOutcome | null;
-  /** The error with which the claim failed. */
+  /** The error with which the claim, or a later write of the record, failed. */
   readonly refusal: Error | null;
 }
 
@@ -32,7 +32,14 @@ export interface TaskEvent {
 const notProvided = (name: string) => (): never => {
   throw new InvariantError('the client provides what is done with a task', { name });
 };
-const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+
+function messageOf(error: unknown): string {
+  try {
+    return String(error instanceof Error ? error.message : error);
+  } catch {
+    return 'the task threw a value that has no text';
+  }
+}
 
 export const taskMachine = setup({
   types: { context: {} as TaskContext, events: {} as TaskEvent },
@@ -98,7 +105,7 @@ export const taskMachine = setup({
           { guard: { type: 'isOurs', params: ({ event }) => event.output }, target: 'running' },
           { target: 'lost' },
         ],
-        onError: 'lost',
+        onError: { target: 'lost', actions: { type: 'keepRefusal', params: ({ event }) => ({ error: event.error }) } },
       },
       on: { sessionEnded: 'lost' },
     },
@@ -140,7 +147,7 @@ export const taskMachine = setup({
           },
           { target: 'lost' },
         ],
-        onError: 'lost',
+        onError: { target: 'lost', actions: { type: 'keepRefusal', params: ({ event }) => ({ error: event.error }) } },
       },
       on: { sessionEnded: 'lost' },
     },
