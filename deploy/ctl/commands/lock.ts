@@ -73,10 +73,11 @@ async function show(context: CommandContext, held: Held, signal: AbortSignal): P
   if (!(await isInterrupted(held, signal))) throw new CommandFailure(exitCodes.error, 'session expired');
 }
 
-/** Prints the key as it is stored. */
+/** Prints the key as it is stored, unless it is lost before the answer comes. */
 export async function showHeld(context: CommandContext, held: Held, lost: string): Promise<void> {
-  const response = await (await context.client()).kv.get(fromText(held.key));
-  if (response.kvs.length === 0) throw new CommandFailure(exitCodes.error, lost);
+  const client = await context.client();
+  const response = await Promise.race([client.kv.get(fromText(held.key)), held.lost]);
+  if (response instanceof Error || response.kvs.length === 0) throw new CommandFailure(exitCodes.error, lost);
   await context.print(getOutput, response);
   context.terminal.flush();
 }

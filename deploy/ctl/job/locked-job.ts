@@ -32,6 +32,8 @@ async function renew(held: Held): Promise<LeaseTimes> {
 export async function runLocked(terminal: Terminal, held: Held, words: readonly string[], grace_ms: number) {
   const environment = { ETCD_LOCK_KEY: held.key, ETCD_LOCK_REV: String(held.revision) };
   let times = await renew(held);
+  // [safety] A late answer does not show that the lease still lasts.
+  while (machineTime_ms() >= times.stop_ms) times = await renew(held);
   const job = await Job.start(terminal, { words, environment }, { deadline_ms: times.kill_ms, grace_ms });
   let state: 'running' | 'lost' | 'ended' = 'running';
   const lose = (left_ms: number): void => {

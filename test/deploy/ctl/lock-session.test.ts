@@ -1,6 +1,7 @@
 /** `lock` and `elect` release their key however the command ends. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import type { Held } from '../../../deploy/ctl/support/lock-session.js';
 import { runCommandLine } from '../../../deploy/ctl/run.js';
 import type { Terminal } from '../../../deploy/ctl/support/terminal.js';
@@ -94,6 +95,26 @@ test('a program is ended before a lease that cannot be renewed runs out', async 
   });
   const result = await runCtl(['lock', 'l', '--', 'sh', '-c', 'trap "" TERM; sleep 600; :'], { cluster: { lock } });
   assert.deepEqual([result.stderr, result.code], ['Error: session expired\n', 1]);
+});
+
+test('[safety] an answer that comes after the lease has ended starts no program and shows no key', async () => {
+  const renewals = [0];
+  const late = async () => renewals.pop() ?? Promise.reject(new Error('lease not found'));
+  const lost = Promise.resolve(new Error('over'));
+  const lock = async (): Promise<Held> => ({
+    key: 'l',
+    revision: 1,
+    lost,
+    renew: late,
+    release: async () => undefined,
+  });
+  const cluster = { lock, campaign: lock, get: () => setImmediate().then(get) };
+  for (const [words, error] of [
+    [['lock', 'l', 'echo', 'started'], 'lease not found'],
+    [['lock', 'l'], 'lock lost on init'],
+    [['elect', 'l', 'mine'], 'elect: session expired'],
+  ] as const)
+    assert.deepEqual(await runCtl(words, { cluster }), { stdout: '', stderr: `Error: ${error}\n`, code: 1 });
 });
 
 test('a lock that is lost, or that a format cannot show, is released too', async () => {
