@@ -5,7 +5,12 @@ import type { Answer, Request } from '../../transport/ports/client-api.js';
 import type { CallOptions } from '../base-types.js';
 import type { Destination } from './destination.js';
 
+/** A symbol, so that recipes of either package can pass it with the public options. */
+export const UNTIL_OUTCOME = Symbol.for('quorate.untilOutcome');
+
 export interface RequestOptions extends CallOptions {
+  /** Once the write may have reached a node, it is resent under its id through an outage of any length. */
+  readonly [UNTIL_OUTCOME]?: boolean | undefined;
   /** Whose token goes with the call, read anew for each attempt. The default is the connection's own. */
   readonly principal?: Principal | undefined;
 }
@@ -24,7 +29,8 @@ export interface Call {
   /** Size counted against `bounds`: at least the size on the wire. */
   readonly bytes: number;
   readonly budget_ms: number;
-  readonly deadline_ms: number;
+  deadline_ms: number;
+  readonly untilOutcome: boolean;
   /** When to resend it, if the newest attempt has not been answered. */
   overdue_ms: number;
   /** [safety] The highest log index seen when this was first sent; the same in every attempt. -1: not sent yet. */

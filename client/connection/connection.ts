@@ -14,7 +14,7 @@ import { lateAnswerCheck } from './late-answers.js';
 import { leaderLossCheck } from './leaderless.js';
 import { logIn } from './login.js';
 import { resendOverdue } from './receive.js';
-import { closedError, deadlineError } from './retry-policy.js';
+import { awaitsOutcome, closedError, deadlineError } from './retry-policy.js';
 import { sendWaiting } from './send.js';
 import { type ConnectionState, type Credentials, fail, newConnectionState } from './state.js';
 import { type Submission, submit } from './submit.js';
@@ -164,6 +164,7 @@ function sweep(state: ConnectionState): void {
 function endOverdueCalls(state: ConnectionState, now_ms: number): void {
   state.earliest_ms = Infinity;
   for (const call of state.calls.values()) {
+    if (call.deadline_ms <= now_ms && awaitsOutcome(call)) call.deadline_ms = now_ms + call.budget_ms;
     if (call.deadline_ms > now_ms) state.earliest_ms = Math.min(state.earliest_ms, call.deadline_ms);
     else fail(state, call, explainAbsence(state, deadlineError(call, state.publishing, state.link.trouble)));
   }

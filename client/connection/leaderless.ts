@@ -6,8 +6,8 @@ import { errorOf } from '../../machines/common/api/errors.js';
 import type { StatusResult } from '../../machines/common/api/status.js';
 import { leaderlessSubject } from '../../transport/subjects.js';
 import { decodeAnswer, encodeRequest, headerNames } from '../../transport/wire/codec.js';
-import type { SendQueue } from './call.js';
-import { outcomeError } from './retry-policy.js';
+import type { Call, SendQueue } from './call.js';
+import { awaitsOutcome, outcomeError } from './retry-policy.js';
 import { type ConnectionState, fail } from './state.js';
 
 const REQUEST_TIMEOUT_MS = 500;
@@ -49,12 +49,14 @@ export function leaderLossCheck(state: ConnectionState): (now_ms: number) => voi
   };
 }
 
+const mayEnd = (call: Call): boolean => !call.settled && !awaitsOutcome(call);
+
 /** Its calls wait for a leader, and the NATS server says that there is none. */
 const waitsForLeader = ({ destination, unserved, waiting }: SendQueue): boolean =>
   unserved &&
-  waiting.some((call) => !call.settled) &&
+  waiting.some(mayEnd) &&
   (destination.type === 'leader' || (destination.type === 'single' && destination.member === undefined));
 
 function endAll(state: ConnectionState, queue: SendQueue): void {
-  for (const call of [...queue.waiting]) if (!call.settled) fail(state, call, outcomeError(call, errorOf('NoLeader')));
+  for (const call of [...queue.waiting]) if (mayEnd(call)) fail(state, call, outcomeError(call, errorOf('NoLeader')));
 }

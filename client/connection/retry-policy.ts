@@ -74,6 +74,10 @@ function withDoubt(call: Call, error: QuorateError, doubt: boolean, cause: unkno
 export const deniedError = (call: Call, error: LinkError): QuorateError =>
   new QuorateError('PermissionDenied', error.message, call.write && call.possibleDeliveries > 0, { cause: error });
 
+/** Neither its deadline nor the lack of a leader ends this call. */
+export const awaitsOutcome = (call: Call): boolean =>
+  call.untilOutcome && call.possibleDeliveries > 0 && !isForeign(call.lastError);
+
 /** Time is up. [safety] Only 503 for every attempt, or no attempt at all, means that a write was not applied. */
 export function deadlineError(call: Call, connected: boolean, link: LinkError | undefined): QuorateError {
   // A write that waits for its queue's primer reports the primer's error.

@@ -4,7 +4,7 @@ import { badRequest, type QuorateError } from '../../machines/common/api/errors.
 import { pairBytes, rangeBytes, txnBytes } from '../../machines/common/api/sizes.js';
 import type { Request } from '../../transport/ports/client-api.js';
 import { onAbort } from './abort-signals.js';
-import type { Call, RequestOptions, Succeeded } from './call.js';
+import { type Call, type RequestOptions, type Succeeded, UNTIL_OUTCOME } from './call.js';
 import type { Destination } from './destination.js';
 import { abortError } from './retry-policy.js';
 import { type ConnectionState, fail, admit, sendQueueTo } from './state.js';
@@ -42,6 +42,7 @@ export function submit(state: ConnectionState, submission: Submission): Call {
     bytes: bytesOf(submission.request),
     budget_ms,
     deadline_ms: state.clock.now_ms() + budget_ms,
+    untilOutcome: submission.options?.[UNTIL_OUTCOME] === true,
     overdue_ms: Infinity,
     since: attempted?.since ?? -1,
     attempt: null,

@@ -6,6 +6,7 @@ import type { ClusterPort } from '../../transport/etcd-api/cluster-port.js';
 import type { ClientLink } from '../../transport/ports/link.js';
 import type { OwnNode } from '../../transport/ports/own-node.js';
 import { clientOn, connectionOver } from '../client.js';
+import { UNTIL_OUTCOME } from '../connection/call.js';
 import type { Connection } from '../connection/connection.js';
 import { requestLeaderlessStatus } from '../connection/leaderless.js';
 import { routeFrom } from '../connection/routing.js';
@@ -51,7 +52,12 @@ export async function openClusterClient(
   /** The steps of a lock are calls and watches of its caller. */
   const clientOf = (principal: Principal): Client => {
     const direct: Connection['request'] = (given, _write, _destination, options, read) =>
-      request(given, { principal, timeout_ms: state.timeout_ms, signal: options?.signal }).then(read);
+      request(given, {
+        principal,
+        timeout_ms: state.timeout_ms,
+        signal: options?.signal,
+        untilOutcome: options?.[UNTIL_OUTCOME],
+      }).then(read);
     const { watch } = watchesOf(connection, streams, overNats(principal));
     return { ...client, kv: kvOf({ ...connection, request: direct }), watch };
   };

@@ -6,7 +6,15 @@ import { concatBytes, fromText } from '../../machines/common/base/bytes.js';
 import { errorOf } from '../../machines/common/api/errors.js';
 import type { QueuedKey } from '../../transport/etcd-api/cluster-port.js';
 import { clockOf } from '../clock.js';
-import { awaitTurn, confirmTurn, claim, type Claimed, type Contestant, takeBack } from '../recipes/locks/lock-queue.js';
+import {
+  awaitTurn,
+  confirmTurn,
+  claim,
+  type Claimed,
+  type Contestant,
+  stillHolds,
+  takeBack,
+} from '../recipes/locks/lock-queue.js';
 import { canceledError, retryUntilDone } from '../recipes/wait.js';
 import type { Client, ResponseHeader } from '../types.js';
 
@@ -25,13 +33,15 @@ export async function contend(
   const key = concatBytes([queue, fromText(lease.toString(16))]);
   const contestant = { client, lease };
   for (;;) {
+    const sent_ms = clockOf(client).now_ms();
     // The signal does not abort the request: its outcome must be known, so that no key is left behind.
     const { position, header } = await claim(contestant, queue, key, value, signal, {});
     try {
       if (signal.aborted) throw canceledError(signal.reason);
-      if (position.first || (await hasTurn(contestant, queue, position, value, signal))) {
-        return { header: toWire(header), key, revision: position.revision };
-      }
+      const won = position.first
+        ? await stillHolds(client, position, sent_ms, signal)
+        : await hasTurn(contestant, queue, position, value, signal);
+      if (won) return { header: toWire(header), key, revision: position.revision };
     } catch (error) {
       if (!position.found)
         await retryUntilDone(clockOf(client), new AbortController().signal, () => takeBack(client, position));

@@ -7,9 +7,10 @@ import { errorOf, isError } from '../../machines/common/api/errors.js';
 import type { Principal } from '../../machines/common/api/principal.js';
 import { routeOf } from '../../machines/common/api/operations/registry.js';
 import { TransientMap } from '../../machines/common/base/transient-map.js';
-import type { ClusterPort, RequestOptions } from '../../transport/etcd-api/cluster-port.js';
+import type { Answered, RequestOptions } from '../../transport/etcd-api/cluster-port.js';
 import type { Answer, PendingRequest, Request } from '../../transport/ports/client-api.js';
 import type { OwnNode } from '../../transport/ports/own-node.js';
+import { UNTIL_OUTCOME } from '../connection/call.js';
 import type { Connection } from '../connection/connection.js';
 import { subjectOf } from '../connection/destination.js';
 import { isOutcome } from '../connection/retry-policy.js';
@@ -30,23 +31,31 @@ interface Calls {
   readonly overNats: (principal: Principal) => Principal;
   /** The calls that the node has taken as leader, by number. */
   readonly open: TransientMap<number, (answer: Answer) => void>;
+  /** When an answer over NATS last showed a newer state than those before, and its log index. */
+  shown: { readonly index: number; readonly at_ms: number };
+  /** The log index that a serializable read has last waited for in vain. */
+  missedIndex: number;
+}
+
+interface OwnOptions extends RequestOptions {
+  readonly untilOutcome?: boolean | undefined;
 }
 
 /** What became of a call at the node. Null: it was not passed to the node. */
 type Attempt = { readonly answer: Answer; readonly first?: RequestId } | null;
 
-export function ownCalls(parts: Omit<Calls, 'open'>): ClusterPort['request'] {
-  const calls: Calls = { ...parts, open: new TransientMap() };
+export function ownCalls(parts: Omit<Calls, 'open' | 'shown' | 'missedIndex'>) {
+  const calls: Calls = { ...parts, open: new TransientMap(), shown: { index: 0, at_ms: -Infinity }, missedIndex: 0 };
   parts.node.onStepDown(() => {
     const open = [...calls.open.values()];
     parts.connection.state.clock.setTimeout(() => {
       for (const answer of open) answer({ ok: false, error: errorOf('LeaderChanged', true) });
     }, STEP_DOWN_GRACE_MS);
   });
-  return (request, options) => call(calls, request, options);
+  return (request: Request, options: OwnOptions) => call(calls, request, options);
 }
 
-async function call(calls: Calls, request: Request, options: RequestOptions): ReturnType<ClusterPort['request']> {
+async function call(calls: Calls, request: Request, options: OwnOptions): Promise<Answered> {
   const { connection } = calls;
   const { state } = connection;
   const deadline_ms = state.clock.now_ms() + options.timeout_ms;
@@ -57,7 +66,7 @@ async function call(calls: Calls, request: Request, options: RequestOptions): Re
     noteAnswer(state, attempt.answer.header, route !== 'local');
     return attempt.answer;
   }
-  const timeoutMs = deadline_ms - state.clock.now_ms();
+  const timeoutMs = options.untilOutcome === true ? options.timeout_ms : deadline_ms - state.clock.now_ms();
   if (attempt !== null) {
     const { error } = attempt.answer;
     const othersMayServe = !isOutcome(error) || isError(error, 'NotSupportedForLearner');
@@ -69,8 +78,14 @@ async function call(calls: Calls, request: Request, options: RequestOptions): Re
     timeoutMs: Math.max(1, timeoutMs),
     signal: options.signal,
     principal: calls.overNats(options.principal),
+    [UNTIL_OUTCOME]: options.untilOutcome,
   };
-  return connection.request(request, write, destination, rest, (answer) => answer, attempt?.first);
+  const note = (answer: Answered): Answered => {
+    const index = answer.header.raft_index;
+    if (index > calls.shown.index) calls.shown = { index, at_ms: state.clock.now_ms() };
+    return answer;
+  };
+  return connection.request(request, write, destination, rest, note, attempt?.first);
 }
 
 async function atMember(calls: Calls, request: Request, options: RequestOptions): Promise<Attempt> {
@@ -78,17 +93,31 @@ async function atMember(calls: Calls, request: Request, options: RequestOptions)
   const { principal, member = name } = options;
   if (member !== name || node.status() === null) return null;
   const route = routeOf(request);
-  const timeout_ms = route === 'transfer' ? options.timeout_ms : Math.min(options.timeout_ms, READ_TIMEOUT_MS);
-  const readAfter = (after_index: number): Promise<Answer> =>
-    new Promise((answer) =>
-      node.request({ request, principal, id: null, timeout_ms, term: null, after_index, answer }),
-    );
-  // As in etcd, a client reads its own writes at the same member, even with a serializable read.
-  const answer = await readAfter(connection.state.highestIndex);
-  // The node is behind an answer that this server has sent, and may have neither a leader nor NATS. It then answers
-  // from the state that it has; the caller knows what its own client has seen.
-  const isBehind = route === 'local' && !answer.ok && isError(answer.error, 'Timeout');
-  return { answer: isBehind ? await readAfter(0) : answer };
+  const limit_ms = route === 'transfer' ? options.timeout_ms : Math.min(options.timeout_ms, READ_TIMEOUT_MS);
+  const read: ReadAfter = (after_index, within_ms = limit_ms) =>
+    new Promise((answer) => {
+      const timeout_ms = Math.min(within_ms, limit_ms);
+      node.request({ request, principal, id: null, timeout_ms, term: null, after_index, answer });
+    });
+  return { answer: await (route === 'local' ? readLocally(calls, read) : read(connection.state.highestIndex)) };
+}
+
+type ReadAfter = (index: number, within_ms?: number) => Promise<Answer>;
+
+/**
+ * As in etcd, a client reads its own writes at the same member, even with a serializable read. But a node without a
+ * quorum never catches up, so reads wait only just after such a write, and not again while the node stays behind. They
+ * then get the state that it has; the caller knows what its own client has seen.
+ */
+async function readLocally(calls: Calls, read: ReadAfter): Promise<Answer> {
+  const { index, at_ms } = calls.shown;
+  const left_ms = at_ms + READ_TIMEOUT_MS - calls.connection.state.clock.now_ms();
+  if (left_ms > 0 && (calls.node.status()?.commit ?? 0) >= calls.missedIndex) {
+    const answer = await read(index, left_ms);
+    if (answer.ok || !isError(answer.error, 'Timeout')) return answer;
+    calls.missedIndex = index;
+  }
+  return read(0);
 }
 
 async function atLeader(calls: Calls, request: Request, options: RequestOptions): Promise<Attempt> {

@@ -43,7 +43,7 @@ async function apiOf(status: NodeStatus | null) {
     await turn();
     return { outcome, pending: own.received.pop() };
   };
-  return { link, clock, nats, own, call };
+  return { link, clock, nats, own, call, api };
 }
 
 test('a leader serves reads and writes itself, and no read is older than an earlier answer', async () => {
@@ -112,6 +112,47 @@ test('a read goes to the cluster if the node cannot serve it; an outcome and a t
     assert.equal(link.sent.length, messages, error);
     assert.equal(outcome.error?.message, messages === 0 ? errorOf(error).message : undefined);
   }
+});
+
+test('serializable reads wait for a forwarded write only just after it, and once while the node is behind', async () => {
+  const follower = { ...leading, isLeader: false };
+  const { link, clock, own, call } = await apiOf(follower);
+  const forward = async (at: number): Promise<void> => {
+    link.onSent = (sent) =>
+      sent.answerAll((request) => {
+        const answer = okAnswer(request);
+        return answer.ok ? { ...answer, header: { ...answer.header, raft_index: index(at) } } : answer;
+      });
+    const { outcome } = await call(write);
+    while (outcome.state === 'open') await turn();
+  };
+  const read = async () => (await call({ op: 'kv.range', body: { ...range.body, serializable: true } })).pending;
+  await forward(41);
+  assert.equal((await read())?.after_index, 41);
+  await clock.pass(1_000);
+  assert.equal((await read())?.after_index, 0);
+  await forward(42);
+  (await read())?.answer(noAnswer('Timeout'));
+  await forward(43);
+  assert.equal((await read())?.after_index, 0);
+  own.status = { ...follower, commit: index(42) };
+  assert.equal((await read())?.after_index, 43);
+});
+
+test('the write of a Lock call that has given up is resent under its id, long after its deadline', async () => {
+  const { link, clock, own, api } = await apiOf(leading);
+  const caller = new AbortController();
+  follow(api.contend(bytesOf('job'), 5n, null, { principal: ANONYMOUS, signal: caller.signal }));
+  await turn();
+  caller.abort();
+  await clock.pass(6_000);
+  const pending = own.received.pop();
+  pending?.answer(noAnswer('Timeout', true));
+  await clock.pass(12_000);
+  const before = link.sent.length;
+  await clock.pass(3_000);
+  const resent = link.sent.slice(before).flatMap(({ requests }) => requests.map(({ number }) => number));
+  assert.ok(resent.includes(pending?.id?.number ?? -1));
 });
 
 test('the verdict of NATS is shared by calls, renewed while in use, and kept while NATS is away', async () => {

@@ -7,7 +7,7 @@ import { optionsOf } from '../../arguments/options.js';
 import { clockOf } from '../../clock.js';
 import { onAbort } from '../../connection/abort-signals.js';
 import { LockHeldError } from './lock-held.js';
-import { awaitTurn, confirmTurn, type Counts, remove, type ClaimValue, takeBack } from './lock-queue.js';
+import { awaitTurn, confirmTurn, type Counts, currentClaim, remove, type ClaimValue, takeBack } from './lock-queue.js';
 import { turnsAt, type TurnTaker } from './turns.js';
 import { actorOptions, type Inspect, type Session } from '../session.js';
 import { canceledError, retryUntilDone, WAIT_OPTIONS, type WaitOptions, onTimeoutOrAbort } from '../wait.js';
@@ -70,7 +70,7 @@ function startChart(parts: ContenderParts, pending: PendingCalls) {
   const refuse = (error: Error): void => pending.contending?.reject(error);
   const provided = contenderMachine.provide({
     actors: {
-      claim: fromPromise(() => parts.claim(session.signal)),
+      claim: fromPromise(() => currentClaim(session, parts.claim)),
       awaitTurn: fromPromise(({ input, signal }) =>
         awaitTurn(client, parts.rivals(), waiterOf(input), signal, parts.counts),
       ),

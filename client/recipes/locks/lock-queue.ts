@@ -3,9 +3,10 @@
  * contender.ts and etcd-api/lock-by-lease.ts share them. The server's queue (machines/lock-queue.ts) has other
  * transactions: it cannot see a NATS caller go away, so its keys wait on a short lease that the leader renews.
  */
-import type { QueuePosition } from '../../../machines/client/contender-types.js';
+import type { Claim, QueuePosition } from '../../../machines/client/contender-types.js';
 import { compareBytes } from '../../../machines/common/base/bytes.js';
 import { clockOf } from '../../clock.js';
+import { type RequestOptions, UNTIL_OUTCOME } from '../../connection/call.js';
 import { compare, op } from '../../txn.js';
 import type { Bytes, CallOptions, Client, Comparison, GetOptions, KeyValue, ResponseHeader } from '../../types.js';
 import { bytesOf, firstMatch, kvsOf, getWithRetry } from '../reads.js';
@@ -80,6 +81,8 @@ function putOrFind<Key extends Bytes>(
   signal: AbortSignal,
   options: CallOptions,
 ): Promise<Claimed<Key> & { readonly found: KeyValue | undefined }> {
+  // Only a request that is resent under its id can tell its own key from that of another call.
+  const untilOutcome: RequestOptions = { ...options, [UNTIL_OUTCOME]: true };
   return retryUntilDone(clockOf(client), signal, async () => {
     const owner = op.get(queue, { ...firstCreated, keysOnly: true });
     const put = op.put(key, value ?? '', { lease });
@@ -88,7 +91,7 @@ function putOrFind<Key extends Bytes>(
       .if(compare.createRevision(key).equals(0))
       .then(put, owner)
       .else(op.get(key), owner)
-      .commit({ timeoutMs: OUTCOME_MS, ...options });
+      .commit(untilOutcome);
     const found = succeeded ? undefined : kvsOf(responses[0])[0];
     const revision = found?.createRevision ?? header.revision;
     const [oldest] = kvsOf(responses[1]);
@@ -150,13 +153,50 @@ export async function awaitTurn(
 }
 
 /** Follows `awaitTurn`. True if the waiter has won, false if its key is gone. */
-export const confirmTurn = (
+export async function confirmTurn(
   contestant: Contestant,
   waiter: Waiter,
   value: ClaimValue,
   signal: AbortSignal,
-): Promise<boolean> =>
-  waiter.found ? winFound(contestant, waiter, value, signal) : isThere(contestant.client, waiter, signal);
+): Promise<boolean> {
+  const { client } = contestant;
+  const sent_ms = clockOf(client).now_ms();
+  const won = await (waiter.found ? winFound(contestant, waiter, value, signal) : isThere(client, waiter, signal));
+  return won && stillHolds(client, waiter, sent_ms, signal);
+}
+
+/** An answer that took longer is too old to grant a lock. By default, no lease is shorter than 2 s. */
+const LATE_MS = 250;
+
+/**
+ * [safety] Whether a win that was requested at `sent_ms` still stands. A late answer may be a remembered one from
+ * before the lease ended, so the key is read again. Each read may take twice as long, so that a slow link gets through.
+ */
+export async function stillHolds(
+  client: Client,
+  position: AnyPosition,
+  sent_ms: number,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const clock = clockOf(client);
+  for (let late_ms = LATE_MS; clock.now_ms() - sent_ms > late_ms; late_ms *= 2) {
+    sent_ms = clock.now_ms();
+    if (!(await isThere(client, position, signal))) return false;
+  }
+  return true;
+}
+
+/** Runs `claimOnce` again if it has won with a key that is gone by now. That fails if the lease has ended. */
+export async function currentClaim(
+  { client, signal }: Session,
+  claimOnce: (signal: AbortSignal) => Promise<Claim>,
+): Promise<Claim> {
+  for (;;) {
+    const sent_ms = clockOf(client).now_ms();
+    const claimed = await claimOnce(signal);
+    if (!claimed.first || (await stillHolds(client, claimed, sent_ms, signal))) return claimed;
+  }
+}
 
 /**
  * Waits until no key under `prefix` is older. Each waiter watches only the key before its own, so a release
