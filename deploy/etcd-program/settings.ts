@@ -6,6 +6,8 @@ import { readEtcdFile } from './config-file.js';
 import { etcdFlags } from './flags.js';
 import type { Note, Setting, Settings } from './types.js';
 
+const GUARDING_SWITCH = /(client-cert-auth|enable-grpc-gateway)$/;
+
 /** The rules of Go's package flag: one dash or two, a switch never takes the next word, and the last value counts. */
 export function readCommandLine(words: readonly string[]): Settings {
   const settings = new Map<string, Setting>();
@@ -22,6 +24,9 @@ export function readCommandLine(words: readonly string[]): Settings {
     if (flag === undefined) throw new ConfigError(`flag provided but not defined: -${name} (--help lists the flags)`);
     const text = attached ?? (flag.isSwitch ? 'true' : words[++at]);
     if (text === undefined) throw new ConfigError(`flag needs an argument: -${name}`);
+    // [safety] `--client-cert-auth=$UNSET` must not mean false.
+    if (GUARDING_SWITCH.test(name) && bare(text) === '')
+      throw new ConfigError(`--${name} is empty: it takes true or false`);
     settings.set(name, { text, source: `--${name}` });
   }
   return settings;
@@ -38,7 +43,8 @@ export function isOn(settings: Settings, name: string): boolean {
 export function collectSettings(flags: Settings, environment: Given['environment'], notes: Note[]): Settings {
   const variables = readVariables(environment, notes);
   const given = withoutEmpty(new Map([...variables, ...flags]));
-  const file = given.get('config-file');
+  // As in etcd, an empty flag does not hide the file that the variable names.
+  const file = given.get('config-file') ?? variables.get('config-file');
   const unused = file
     ? [...given.values()].filter((setting) => setting !== file)
     : [...variables].filter(([name]) => flags.has(name)).map(([, setting]) => setting);

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
+import type { Document, ParseOptions } from 'yaml';
 import { textOfFile } from '../../machines/common/base/file-text.js';
 import { readPath } from './spellings.js';
 
@@ -20,7 +21,8 @@ export function readConfigFile(
   what = '--config-file',
 ): ReadonlyMap<string, string> {
   const found = new Map<string, string>();
-  for (const [key, value] of Object.entries(parseConfigFile(what, fileName, refusal))) {
+  const { content, document } = parseConfigFile(what, fileName, refusal);
+  for (const [key, value] of Object.entries(content)) {
     const flag = flagOf(key);
     if (!flags.includes(flag)) {
       throw refusal(`${fileName}: unknown key ${JSON.stringify(key)}; known: ${flags.join(', ')}`);
@@ -31,12 +33,22 @@ export function readConfigFile(
     if (text.includes('\uFFFD')) {
       throw refusal(`${fileName}: ${key}: its value holds characters that are not UTF-8: save the file as UTF-8`);
     }
+    if (text === '' && isMarkupAlone(document.get(key, true))) {
+      throw refusal(`${fileName}: ${key}: YAML reads a value that begins with ! or & as empty: put it in quotes`);
+    }
     found.set(flag, text);
   }
   const other = found.get('config-file') ?? '';
   if (other === '' || resolve(readPath(other)) === resolve(fileName)) return found;
   throw refusal(`${fileName}: config-file: ${JSON.stringify(other)} would not be read: put its keys in this file`);
 }
+
+/** [safety] YAML takes a password such as `!secret` for a tag, and `&secret` for an anchor. */
+const isMarkupAlone = (node: unknown): boolean =>
+  loadYaml().isScalar(node) &&
+  node.type === 'PLAIN' &&
+  node.source === '' &&
+  (node.anchor !== undefined || node.tag !== undefined);
 
 /** `heartbeat-interval`, also as `heartbeat_interval` and `QUORATE_HEARTBEAT_INTERVAL`. */
 export const flagOf = (key: string): string =>
@@ -46,7 +58,12 @@ export const flagOf = (key: string): string =>
     .replaceAll('_', '-')
     .replace(/^(--|quorate-|quoratectl-)/, '');
 
-export function parseConfigFile(what: string, fileName: string, refusal: Refusal): Record<string, unknown> {
+export function parseConfigFile(
+  what: string,
+  fileName: string,
+  refusal: Refusal,
+  options: ParseOptions = {},
+): { readonly content: object; readonly document: Document } {
   let text: string;
   try {
     // Text copied from a web page has no-break spaces, which YAML does not treat as spaces.
@@ -56,10 +73,13 @@ export function parseConfigFile(what: string, fileName: string, refusal: Refusal
   } catch (error) {
     throw refusal(`${what}: ${JSON.stringify(fileName)} cannot be read: ${(error as Error).message}`);
   }
+  // [safety] Editors and etcd end a comment at these characters too, so what follows one is a setting.
+  text = text.replace(/^[ \t]*#[^\n]*/gm, (line) => line.replace(/[\u0085\u2028\u2029]/g, '\n'));
   const { LineCounter, parseDocument } = loadYaml();
   const lineCounter = new LineCounter();
   // Every value stays text (a password 0123 is not the number 123), and null means unset.
   const document = parseDocument(text, {
+    ...options,
     lineCounter,
     prettyErrors: false,
     schema: 'failsafe',
@@ -72,12 +92,18 @@ export function parseConfigFile(what: string, fileName: string, refusal: Refusal
     const where = `line ${line}, column ${col} is not YAML (${error.code})`;
     throw refusal(`${what}: ${JSON.stringify(fileName)} cannot be read: ${where}`);
   }
-  const content: unknown = document.contents === null ? {} : (toPlain(document, `${what}: ${fileName}`, refusal) ?? {});
-  if (typeof content === 'object' && !Array.isArray(content)) return content as Record<string, unknown>;
+  const content = toPlain(document, `${what}: ${fileName}`, refusal);
+  if (typeof content === 'object' && !Array.isArray(content)) return { content: content ?? {}, document };
   throw refusal(`${what}: ${fileName}: takes YAML of the form "flag: value"`);
 }
 
-function toPlain(document: { toJS(): unknown }, where: string, refusal: Refusal): unknown {
+function toPlain(document: Document, where: string, refusal: Refusal): unknown {
+  loadYaml().visit(document, {
+    Alias: (_, alias, parents) => {
+      const named = alias.resolve(document);
+      if (named && parents.includes(named)) throw refusal(`${where}: a value with * names a value that it is part of`);
+    },
+  });
   try {
     return document.toJS();
   } catch {

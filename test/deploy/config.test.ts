@@ -233,3 +233,11 @@ describe('settings', () => {
     assert.throws(() => compaction('periodic', 'long'), /--auto-compaction-retention: "long" .*90m or 12h/);
   });
 });
+
+test('a value that YAML would swallow is refused', () => {
+  for (const value of ['!secret', '&secret']) {
+    assert.throws(() => resolve({ 'config-file': file(`nats-token: ${value}\n`) }), /nats-token: .*put it in quotes/);
+  }
+  assert.throws(() => resolve({ 'config-file': file('<<: {client-cert-auth: true}\n') }), /unknown key "<<"/);
+  assert.throws(() => resolve({ 'config-file': file('servers: &a [*a]\n') }), /that it is part of/);
+});
