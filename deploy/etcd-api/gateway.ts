@@ -11,7 +11,7 @@ import { warnOfEmptyConfig, warnOfUnprotectedAccess, warnOfVariables } from '../
 import { gatewayUrls, nameGateway } from './gateway-members.js';
 import { gatewayPages } from './gateway-pages.js';
 import { gatewayApiOptions } from './options.js';
-import { etcdApiListeners } from './listeners.js';
+import { etcdApiListeners, httpSettings } from './listeners.js';
 
 export const gatewayOptions = {
   ...gatewayApiOptions,
@@ -48,6 +48,7 @@ export async function gateway(given: Given): Promise<number> {
   const { openEtcdApi } = await import('./server.js');
   const api = await openEtcdApi({
     listeners,
+    http: httpSettings(values),
     access: { ...natsAccess(values, values.servers), inbox_prefix: values['inbox-prefix'] },
     clusterName,
     own: null,

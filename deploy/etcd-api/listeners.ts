@@ -1,5 +1,7 @@
 /** The addresses and TLS settings of the etcd API, from its flags. Invalid ones are refused before it listens. */
 import { isIPv4 } from 'node:net';
+import { hostname } from 'node:os';
+import type { HttpSettings } from '../../transport/etcd-api/json/gateway.js';
 import { ConfigError } from '../options/config.js';
 import { hasTls, listenAddressOf, socketPathOf } from '../listen.js';
 import type { EtcdApiValues } from './options.js';
@@ -11,24 +13,55 @@ export interface EtcdApiListener {
   readonly tls: ListenerTls | null;
   /** The common name of a client's certificate is its user. */
   readonly namesUser: boolean;
+  /** It serves no gRPC, and is not advertised. */
+  readonly isHttpOnly?: boolean;
+  /** It serves no JSON either, and so gives no access to the store. */
+  readonly isPagesOnly?: boolean;
 }
+
+const LISTEN_FLAGS = ['listen-client-urls', 'listen-client-http-urls', 'listen-metrics-urls'] as const;
+
+export const listenUrls = (values: EtcdApiValues): readonly string[] =>
+  LISTEN_FLAGS.flatMap((flag) => values[flag] ?? []);
+
+export const listenFlag = (isHttpOnly = false): string =>
+  isHttpOnly ? 'listen-client-http-urls' : 'listen-client-urls';
 
 /** Null: the etcd API is off. Throws a ConfigError that says what would be right. */
 export function etcdApiListeners(values: EtcdApiValues): readonly EtcdApiListener[] | null {
-  const urls = values['listen-client-urls'];
+  const { 'listen-client-urls': urls = [], 'listen-client-http-urls': httpUrls = [] } = values;
   const tls = listenerTls(values);
-  if (urls === undefined) return null;
-  return urls.map((url) => {
-    const isSecure = hasTls(url);
-    if (!isSecure && !isLocal(url) && !values['insecure-listen']) {
+  if (urls.length + httpUrls.length === 0) return null;
+  return [...urls, ...httpUrls].map((url, at) => {
+    const [isSecure, isHttpOnly] = [hasTls(url), at >= urls.length];
+    const isPagesOnly = isHttpOnly && !values['enable-grpc-gateway'];
+    if (!isSecure && !isPagesOnly && !isLocal(url) && !values['insecure-listen']) {
       throw new ConfigError(
-        `--listen-client-urls: ${url} has no TLS and is not on loopback: whoever reaches it could read and write. ` +
+        `--${listenFlag(isHttpOnly)}: ${url} has no TLS and is not on loopback: ` +
+          'whoever reaches it could read and write. ' +
           `Give https:// with --cert-file and --key-file, or http://127.0.0.1:${listenAddressOf(url).port}, or ` +
           '--insecure-listen where only those reach it who may',
       );
     }
-    return { url, tls: isSecure ? tls : null, namesUser: isSecure && values['client-cert-auth'] };
+    return {
+      url,
+      tls: isSecure ? tls : null,
+      namesUser: isSecure && values['client-cert-auth'],
+      ...(isHttpOnly && { isHttpOnly, isPagesOnly }),
+    };
   });
+}
+
+export function httpSettings(values: EtcdApiValues): HttpSettings {
+  const urls = [...listenUrls(values), ...(values['advertise-client-urls'] ?? [])];
+  const named = urls.filter((url) => socketPathOf(url) === undefined).map((url) => new URL(url).hostname);
+  const listed = values['host-whitelist'];
+  return {
+    servesJson: values['enable-grpc-gateway'],
+    ownHosts: [hostname().toLowerCase(), ...named],
+    whitelist: listed?.includes('*') ? undefined : listed,
+    origins: values.cors,
+  };
 }
 
 /** This node's URLs in the member list; empty: no client can dial it. */
@@ -51,7 +84,9 @@ export function advertisedUrls(values: EtcdApiValues): readonly string[] {
 
 /** The URLs at which other machines get access without a certificate. */
 export const openToOthers = (listeners: readonly EtcdApiListener[]): readonly string[] =>
-  listeners.filter(({ url, tls }) => !tls?.clientCa && !isLocal(url)).map(({ url }) => url);
+  listeners
+    .filter(({ url, tls, isPagesOnly }) => !isPagesOnly && !tls?.clientCa && !isLocal(url))
+    .map(({ url }) => url);
 
 /* ---- addresses ------------------------------------------------------------------------------------------------- */
 
@@ -74,7 +109,7 @@ function listenerTls(values: EtcdApiValues): ListenerTls | null {
   const urls = values['listen-client-urls'] ?? [];
   const { 'cert-file': certFile, 'key-file': keyFile, 'trusted-ca-file': caFile } = values;
   const flag = (['cert-file', 'key-file', 'trusted-ca-file', 'client-cert-auth'] as const).find((each) => values[each]);
-  const secure = [...urls, ...(values['listen-metrics-urls'] ?? [])].find(hasTls);
+  const secure = listenUrls(values).find(hasTls);
   if (secure === undefined) {
     if (flag === undefined) return null;
     const what = urls.length === 0 ? 'without --listen-client-urls' : `for ${urls.join(',')}`;
@@ -82,8 +117,8 @@ function listenerTls(values: EtcdApiValues): ListenerTls | null {
   }
   if (certFile === undefined || keyFile === undefined) {
     const missing = certFile === undefined ? '--cert-file' : '--key-file';
-    const kind = urls.includes(secure) ? 'client' : 'metrics';
-    throw new ConfigError(`--listen-${kind}-urls: ${secure} takes --cert-file and --key-file: ${missing} is missing`);
+    const source = LISTEN_FLAGS.find((each) => values[each]?.includes(secure));
+    throw new ConfigError(`--${source}: ${secure} takes --cert-file and --key-file: ${missing} is missing`);
   }
   if (values['client-cert-auth'] && caFile === undefined) {
     throw new ConfigError(

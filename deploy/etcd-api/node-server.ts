@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import type { RunningNode } from '../../actors/node.js';
 import type { Logger, NodeSettings } from '../../actors/ports.js';
+import type { HttpSettings } from '../../transport/etcd-api/json/gateway.js';
 import type { ConnectionOptions } from '../../transport/nats/credentials.js';
 import type { OwnNode } from '../../transport/ports/own-node.js';
 import { etcdApiInbox } from '../../transport/subjects.js';
@@ -19,6 +20,7 @@ export interface NodeEtcdApi extends Listener {
 /** Listens before the node starts; `answer` sets the handler for pages once it has. */
 export async function openNodeEtcdApi(
   listeners: readonly EtcdApiListener[],
+  http: HttpSettings,
   access: ConnectionOptions,
   { name, cluster_name, request_bytes_max }: NodeSettings,
   logger: Logger,
@@ -39,6 +41,7 @@ export async function openNodeEtcdApi(
   const started = new Promise<void>((resolve) => (start = resolve));
   const api = await openEtcdApi({
     listeners,
+    http,
     // A node may subscribe here anyway, so it only needs permission to send requests. The name is random because other
     // nodes reply there to any sender: a client that guessed it could have unrequested replies sent to this node.
     access: { ...access, inbox_prefix: `${etcdApiInbox(cluster_name)}.${randomBytes(12).toString('hex')}` },

@@ -1,13 +1,34 @@
-/** The flags of the etcd API, with etcd's names: listen addresses, advertised URLs and TLS. */
+/** The flags of the etcd API, with etcd's names: listen addresses, advertised URLs, TLS, and who may use HTTP. */
+import { isIPv6 } from 'node:net';
 import { limits } from '../../machines/common/limits.js';
 import type { Options, Values } from '../options/config.js';
-import { clientUrl, listOf, nodeUrl, path, yesOrNo } from '../options/flag-types.js';
+import { clientUrl, type Kind, listOf, nodeUrl, path, yesOrNo } from '../options/flag-types.js';
+import { bare } from '../options/spellings.js';
 
 const clientUrls = listOf(nodeUrl(clientUrl), limits.client_urls_max);
 const gatewayUrls = listOf(clientUrl, limits.client_urls_max);
 
+const host: Kind<string> = {
+  takes: 'a host name or IP address without a port, or *',
+  read: (text) => {
+    const name = bare(text)
+      .toLowerCase()
+      .replace(/^\[(.*)\]$/, '$1');
+    if (isIPv6(name)) return `[${name}]`;
+    return /^([\w.-]+|\*)$/.test(name) ? name : undefined;
+  },
+};
+
+export const origin: Kind<string> = {
+  takes: 'one origin such as https://app.example:8443',
+  read: (text) => {
+    const url = bare(text);
+    return /^https?:\/\/[^/?#@*]+\/?$/i.test(url) && URL.canParse(url) ? new URL(url).origin : undefined;
+  },
+};
+
 /** The same for all nodes that `quorate up` starts. */
-export const etcdApiTlsOptions = {
+export const etcdApiAccessOptions = {
   'cert-file': { help: 'certificate of the https:// URLs of --listen-client-urls', kind: path },
   'key-file': { help: 'private key file of --cert-file', kind: path },
   'trusted-ca-file': {
@@ -24,6 +45,12 @@ export const etcdApiTlsOptions = {
     kind: yesOrNo,
     preset: false,
   },
+  'enable-grpc-gateway': { help: "serve etcd's JSON API beside gRPC", kind: yesOrNo, preset: true },
+  'host-whitelist': {
+    help: 'the only hosts that HTTP requests without TLS may name (default: any)',
+    kind: listOf(host, 256, true),
+  },
+  cors: { help: 'web sites whose pages may use the JSON API (default: none)', kind: listOf(origin, 256, true) },
 } satisfies Options;
 
 export const etcdApiOptions = {
@@ -31,11 +58,15 @@ export const etcdApiOptions = {
     help: 'URLs at which to serve the etcd API, gRPC and JSON on one port (docs/etcd-api.md); default: none',
     kind: clientUrls,
   },
+  'listen-client-http-urls': {
+    help: 'further URLs, which serve the JSON API and pages such as /health, but no gRPC (default: none)',
+    kind: clientUrls,
+  },
   'advertise-client-urls': {
     help: 'where etcd clients reach this node, as shown in the member list (default: --listen-client-urls)',
     kind: clientUrls,
   },
-  ...etcdApiTlsOptions,
+  ...etcdApiAccessOptions,
 } satisfies Options;
 
 /** The same for a gateway, which is no member. */
@@ -50,9 +81,10 @@ export const gatewayApiOptions = {
       'where etcd clients reach this gateway: the member list shows only these URLs (default: what the ' +
       'nodes advertise; where none does, --listen-client-urls)',
   },
-  ...etcdApiTlsOptions,
+  ...etcdApiAccessOptions,
 } satisfies Options;
 
-export type EtcdApiValues = Values<typeof etcdApiOptions> & {
+export type EtcdApiValues = Values<typeof gatewayApiOptions> & {
+  readonly 'listen-client-http-urls'?: readonly string[] | undefined;
   readonly 'listen-metrics-urls'?: readonly string[] | undefined;
 };

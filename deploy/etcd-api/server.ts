@@ -7,6 +7,7 @@ import type { ClusterClient } from '../../client/etcd-api/cluster-client.js';
 import { openEtcdServer } from '../../transport/etcd-api/server.js';
 import type { ConnectionOptions } from '../../transport/nats/credentials.js';
 import { connectLink } from '../../transport/nats/link.js';
+import type { HttpSettings } from '../../transport/etcd-api/json/gateway.js';
 import type { HttpListener } from '../../transport/etcd-api/json/http-types.js';
 import type { TlsRefusal } from '../../transport/http2/tls-refusals.js';
 import type { OwnNode } from '../../transport/ports/own-node.js';
@@ -16,7 +17,7 @@ import { requestMemoryBytesMax } from '../heap.js';
 import { inListeningOrder, listenAtUrl } from '../listen.js';
 import { etcdVersion } from '../version.js';
 import { linkNowOrLater } from './late-link.js';
-import type { EtcdApiListener } from './listeners.js';
+import { type EtcdApiListener, listenFlag } from './listeners.js';
 import { keepTlsCurrent, TLS_CHECK_MS, tlsOptions } from './tls-files.js';
 
 /** The time that open calls get when the server closes; streams never end by themselves. */
@@ -24,6 +25,7 @@ const GRACE_MS = 5_000;
 
 export interface EtcdApiSettings {
   readonly listeners: readonly EtcdApiListener[];
+  readonly http: HttpSettings;
   readonly access: ConnectionOptions;
   readonly clusterName: string;
   /** The member that hosts the server; null: a gateway. */
@@ -40,7 +42,7 @@ export interface EtcdApiSettings {
 }
 
 export interface EtcdApi {
-  /** Where it listens, in the order of the settings, with the ports that it got for 0. */
+  /** Where it serves gRPC, in the order of the settings, with the ports that it got for 0. */
   readonly urls: readonly string[];
   /** Takes no more calls, and resolves when those that were open are answered, or were given enough time. */
   close(): Promise<void>;
@@ -74,6 +76,7 @@ export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi> {
     request_memory_bytes_max: requestMemoryBytesMax(),
     clock: realClock,
     ...(settings.started === undefined ? {} : { started: settings.started }),
+    http: settings.http,
     otherwise: settings.otherwise(cluster),
     onError: (error) => logger.error('serving an etcd client failed', { reason: errorText(error) }),
     onRefusal: (refusal) => refusals.note(`${refusal.address.replace(/:\d+$/, '')} ${refusal.reason}`, refusal),
@@ -83,7 +86,7 @@ export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi> {
     keepTlsCurrent(tls, (renewed) => api.renew(renewed), logger);
     every(TLS_CHECK_MS, () => refusals.tick());
   }
-  const servers = listeners.map(({ tls }) => api.listener(tls === null ? null : tlsOptions(tls)));
+  const servers = listeners.map(({ tls, isHttpOnly }) => api.listener(tls && tlsOptions(tls), isHttpOnly));
   const end = async (): Promise<void> => {
     const closed = servers.filter(({ listening }) => listening).map((server) => once(server, 'close'));
     api.close(GRACE_MS);
@@ -92,17 +95,17 @@ export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi> {
   };
   let ended: Promise<void> | undefined;
   const close = (): Promise<void> => (ended ??= end());
-  const bound = new Map<string, string>();
+  const bound = new Map<EtcdApiListener, string>();
   try {
-    for (const [address, { url }] of listeners.entries()) {
+    for (const [address, each] of listeners.entries()) {
       const server = servers[address];
-      if (server !== undefined) bound.set(url, await listenAtUrl(server, url, 'listen-client-urls'));
+      if (server !== undefined) bound.set(each, await listenAtUrl(server, each.url, listenFlag(each.isHttpOnly)));
     }
   } catch (error) {
     await close();
     throw error;
   }
-  const urls = settings.listeners.map(({ url }) => bound.get(url) ?? url);
+  const urls = settings.listeners.map((each) => bound.get(each) ?? each.url);
   logger.info('etcd clients are answered', { urls });
-  return { urls, close };
+  return { urls: urls.filter((_, at) => !settings.listeners[at]?.isHttpOnly), close };
 }

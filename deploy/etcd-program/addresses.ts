@@ -1,5 +1,6 @@
 /** Gives the URLs and TLS flags etcd's defaults, and settles what etcd takes and `quorate serve` refuses. */
 import { hostname } from 'node:os';
+import { origin } from '../etcd-api/options.js';
 import { hasTls } from '../listen.js';
 import { ConfigError } from '../options/config.js';
 import { bare } from '../options/spellings.js';
@@ -24,9 +25,11 @@ const asGoListens = (url: string): string =>
 export function settleClients(draft: Draft): void {
   const { etcd, flags } = draft;
   const listened = urlsIn(flags['listen-client-urls'] ?? 'http://localhost:2379');
-  const all = [...listened, ...urlsIn(etcd.get('listen-client-http-urls')?.text)];
+  const http = urlsIn(flags['listen-client-http-urls']).map(asGoListens);
   const metrics = urlsIn(flags['listen-metrics-urls']);
-  flags['listen-client-urls'] = joined(all.map(asGoListens));
+  flags['listen-client-urls'] = joined(listened.map(asGoListens));
+  const isApart = (url: string): boolean => hasFreePort(url) || !listened.map(asGoListens).includes(url);
+  if (http.length > 0) flags['listen-client-http-urls'] = joined(http.filter(isApart));
   if (metrics.length > 0) flags['listen-metrics-urls'] = joined(metrics.map(asGoListens));
   flags['insecure-listen'] ??= 'true';
 
@@ -37,13 +40,22 @@ export function settleClients(draft: Draft): void {
   if (advertised.length > 0)
     flags['advertise-client-urls'] = joined(advertised.map((url) => url.replace(WILDCARD, host)));
 
-  if (![...all, ...metrics].some(hasTls)) {
+  if (![...listened, ...http, ...metrics].some(hasTls)) {
     drop(draft, ['cert-file', 'key-file', 'trusted-ca-file', 'client-cert-auth'], 'no client URL has TLS');
   } else if (isOn(etcd, 'auto-tls') && flags['cert-file'] === undefined) {
     throw new ConfigError(
       '--auto-tls is not supported: no certificate is made for clients. Give --cert-file and --key-file',
     );
   }
+}
+
+/** [safety] Many files repeat etcd's default, `*`, which would let every web site write. */
+export function settleOrigins({ flags, notes }: Draft): void {
+  const given = urlsIn(flags['cors']);
+  const ignored = given.filter((each) => origin.read(each) === undefined);
+  if (ignored.length === 0) return;
+  flags['cors'] = joined(given.filter((each) => !ignored.includes(each)));
+  notes.push(['warn', 'items of --cors are ignored', { ignored, because: `each must be ${origin.takes}` }]);
 }
 
 /** No client can dial 0.0.0.0. The host at which peers reach this member is the best guess. */
@@ -66,8 +78,12 @@ export function settlePeers(draft: Draft): void {
   if (flags['initial-cluster'] === undefined && !listened.some((url) => WILDCARD.test(url) || hasFreePort(url))) {
     flags['initial-advertise-peer-urls'] ??= joined(listened);
   }
-  if (!listened.some(hasTls)) drop(draft, PEER_TLS, 'no peer URL begins with https://');
-  else if (isOn(etcd, 'peer-client-cert-auth') && flags['peer-trusted-ca-file'] === undefined) {
+  const wantsCertificates = isOn(etcd, 'peer-client-cert-auth');
+  if (!listened.some(hasTls)) {
+    const because = 'no peer URL begins with https://';
+    drop(draft, PEER_TLS, because);
+    if (wantsCertificates) draft.notes.push(['warn', '--peer-client-cert-auth is ignored', { because }]);
+  } else if (wantsCertificates && flags['peer-trusted-ca-file'] === undefined) {
     throw new ConfigError('--peer-client-cert-auth needs --peer-trusted-ca-file, --peer-cert-file and --peer-key-file');
   }
 }

@@ -1,11 +1,12 @@
-/** Every flag of etcd 3.4 to 3.6, and what becomes of it here. */
+/** Every flag of etcd 3.4 to 3.7, and what becomes of it here. */
 
 export type Fate =
   /** It becomes the flag `to` of `quorate serve`. */
   | { readonly is: 'passed'; readonly to: string }
   /** The translation reads it, and `how` says to what end. */
   | { readonly is: 'read'; readonly how: string }
-  | { readonly is: 'ignored'; readonly why: string }
+  /** The log says so at `level`: a warning where etcd would do something that an operator may rely on. */
+  | { readonly is: 'ignored'; readonly why: string; readonly level: 'info' | 'warn' }
   /** [safety] Passing over it would drop a protection, or found a cluster of one. `harmless` values are taken. */
   | { readonly is: 'refused'; readonly why: string; readonly harmless: readonly string[] };
 
@@ -24,7 +25,8 @@ const group = (names: string, fate: (name: string) => Fate): readonly (readonly 
 
 const renamed = (name: string, to: string) => group(name, () => ({ is: 'passed', to }));
 const read = (names: string, how: string) => group(names, () => ({ is: 'read', how }));
-const ignored = (why: string, names: string) => group(names, () => ({ is: 'ignored', why }));
+const ignored = (why: string, names: string, level: 'info' | 'warn' = 'info') =>
+  group(names, () => ({ is: 'ignored', why, level }));
 const refused = (names: string, why: string, ...harmless: string[]) =>
   group(names, () => ({ is: 'refused', why, harmless }));
 
@@ -38,7 +40,7 @@ export const etcdFlags: ReadonlyMap<string, EtcdFlag> = new Map([
     quota-backend-bytes max-txn-ops max-request-bytes max-learners auto-compaction-mode auto-compaction-retention
     watch-progress-notify-interval corrupt-check-time cert-file key-file trusted-ca-file client-cert-auth?
     peer-cert-file peer-trusted-ca-file auth-token auth-token-ttl bcrypt-cost log-level log-format log-outputs
-    force-new-cluster?`,
+    force-new-cluster? listen-client-http-urls enable-grpc-gateway? host-whitelist cors`,
     (to) => ({ is: 'passed', to }),
   ),
   // [safety] Under its own name it would be the secret that the members share.
@@ -49,7 +51,6 @@ export const etcdFlags: ReadonlyMap<string, EtcdFlag> = new Map([
   ...renamed('log-output', 'log-outputs'),
 
   ...read('config-file', "etcd's YAML file; with it, other flags and ETCD_ variables are ignored"),
-  ...read('listen-client-http-urls', 'added to --listen-client-urls'),
   ...read('peer-client-cert-auth?', 'always on; true needs --peer-trusted-ca-file'),
   ...read('auto-tls?', 'refused where a certificate would have to be made: give --cert-file and --key-file'),
   ...read('debug?', 'the same as --log-level debug'),
@@ -57,28 +58,35 @@ export const etcdFlags: ReadonlyMap<string, EtcdFlag> = new Map([
   ...read('help? h?', 'print this list'),
 
   ...ignored('a cluster is told from others by a random id and its peer key', 'initial-cluster-token'),
-  ...ignored('members without certificates always make their own', 'peer-auto-tls? self-signed-cert-validity'),
+  ...ignored('members without certificates always make their own', 'peer-auto-tls?'),
+  ...ignored('the certificates that members make do not expire', 'self-signed-cert-validity', 'warn'),
   ...ignored('a member does not dial its own client URLs', 'client-cert-file client-key-file'),
   ...ignored(
     "a peer's certificate is not compared with the address that it dials from",
     alsoExperimental('peer-skip-client-san-verification?'),
+    'warn',
   ),
   ...ignored('writes are always flushed', 'unsafe-no-fsync?'),
-  ...ignored('the log is kept in the data directory', 'wal-dir max-wals max-snapshots'),
+  ...ignored('the log is kept in the data directory', 'wal-dir', 'warn'),
+  ...ignored(
+    'connections have fixed limits (docs/LIMITS.md)',
+    'max-concurrent-streams grpc-keepalive-min-time',
+    'warn',
+  ),
   ...ignored(
     "it tunes etcd's storage",
-    `backend-batch-interval backend-batch-limit experimental-txn-mode-write-with-shared-buffer?
+    `max-wals max-snapshots backend-batch-interval backend-batch-limit experimental-txn-mode-write-with-shared-buffer?
     experimental-stop-grpc-service-on-defrag? ${alsoExperimental(`backend-bbolt-freelist-type memory-mlock?
     compaction-batch-limit compaction-sleep-interval bootstrap-defrag-threshold-megabytes snapshot-catchup-entries`)}`,
   ),
   ...ignored(
     "it tunes etcd's connections",
-    `max-concurrent-streams grpc-keepalive-min-time grpc-keepalive-interval grpc-keepalive-timeout
+    `grpc-keepalive-interval grpc-keepalive-timeout
     socket-reuse-port? socket-reuse-address? raft-read-timeout raft-write-timeout`,
   ),
   ...ignored(
     'it cannot be changed here',
-    `initial-election-tick-advance? pre-vote? strict-reconfig-check? enable-grpc-gateway? metrics feature-gates
+    `initial-election-tick-advance? pre-vote? strict-reconfig-check? metrics feature-gates
     experimental-enable-lease-checkpoint? experimental-enable-lease-checkpoint-persist?
     experimental-wait-cluster-ready-timeout ${alsoExperimental('downgrade-check-time')}`,
   ),
@@ -97,7 +105,6 @@ export const etcdFlags: ReadonlyMap<string, EtcdFlag> = new Map([
     `enable-pprof? ${alsoExperimental(`enable-distributed-tracing? distributed-tracing-address
     distributed-tracing-service-name distributed-tracing-instance-id distributed-tracing-sampling-rate`)}`,
   ),
-  ...ignored('no CORS headers are sent', 'cors'),
   ...ignored('only the v3 API is served', 'enable-v2? experimental-enable-v2v3 v2-deprecation'),
   ...ignored(
     'there is no discovery and no proxy',
@@ -125,5 +132,4 @@ export const etcdFlags: ReadonlyMap<string, EtcdFlag> = new Map([
   ...refused('cipher-suites', 'the ciphers cannot be limited: they are the defaults of Node.js and of NATS'),
   ...refused('tls-min-version', 'TLS 1.2 and 1.3 are both taken', 'TLS1.2'),
   ...refused('tls-max-version', 'TLS 1.2 and 1.3 are both taken', 'TLS1.3'),
-  ...refused('host-whitelist', 'there is no list of hosts: use TLS with client certificates', '*'),
 ]);

@@ -8,7 +8,7 @@ import { nameInFile } from '../../store/member-file-name.js';
 import { collectTexts, ConfigError, type Given } from '../options/config.js';
 import { serveOptions } from '../options/node-options.js';
 import { bare, readDuration_ms, readPath, readWhole } from '../options/spellings.js';
-import { settleClients, settlePeers } from './addresses.js';
+import { settleClients, settleOrigins, settlePeers } from './addresses.js';
 import { etcdFlags } from './flags.js';
 import { collectSettings, isOn } from './settings.js';
 import type { Draft, Note, Settings } from './types.js';
@@ -32,6 +32,7 @@ export function translate(commandLine: Settings, variables: Given['environment']
   settleMember(draft);
   settlePeers(draft);
   settleClients(draft);
+  settleOrigins(draft);
   settleLimits(draft);
   settleLog(draft);
   // What a QUORATE_ variable set stays with it, so that errors name the variable.
@@ -48,7 +49,7 @@ function passOn({ etcd, flags, notes }: Draft): Translation['sources'] {
     const { source } = setting;
     const text = isSwitch ? String(isOn(etcd, name)) : setting.text;
     // Values are never shown: some are secrets.
-    if (fate.is === 'ignored') notes.push(['info', 'a setting is ignored', { setting: source, because: fate.why }]);
+    if (fate.is === 'ignored') notes.push([fate.level, 'a setting is ignored', { setting: source, because: fate.why }]);
     if (fate.is === 'refused' && !fate.harmless.includes(bare(text))) {
       refusals.push(
         `${source} is not supported${fate.harmless.map((each) => `, except as ${each}`).join('')}: ${fate.why}`,

@@ -4,6 +4,7 @@ import type { Server } from 'node:http';
 import { createServer as createSecureServer } from 'node:https';
 import type { Logger } from '../../actors/ports.js';
 import { answeringHalfClosed } from '../../transport/etcd-api/json/half-close.js';
+import { admitHost, type HttpAccess, namesOwnHost } from '../../transport/etcd-api/json/http-access.js';
 import type { HttpListener } from '../../transport/etcd-api/json/http-types.js';
 import { keepTlsCurrent, type ListenerTls, tlsOptions } from '../etcd-api/tls-files.js';
 import { closeServer, hasTls, inListeningOrder, listenAtUrl } from '../listen.js';
@@ -24,16 +25,25 @@ export function startingPages(): { readonly listener: HttpListener; answer(by: H
 }
 
 /** Throws a ConfigError that names what cannot be listened on. */
-export async function listen(urls: readonly string[], tls: ListenerTls | null, logger: Logger): Promise<Listener> {
+export async function listen(
+  urls: readonly string[],
+  tls: ListenerTls | null,
+  access: HttpAccess,
+  logger: Logger,
+): Promise<Listener> {
   const pages = startingPages();
+  const answer: HttpListener = (request, response) => {
+    // Probes name a pod's address, which no whitelist can know.
+    if (namesOwnHost(access, request) || admitHost(access, request, response)) pages.listener(request, response);
+  };
   const servers: Server[] = [];
   const close = async (): Promise<void> => {
     await Promise.all(servers.map(closeServer));
   };
   const options = { requestTimeout: REQUEST_MAX_MS };
   const serverFor = (url: string): Server => {
-    if (tls === null || !hasTls(url)) return createServer(options, pages.listener);
-    const server = createSecureServer({ ...options, ...tlsOptions(tls) }, pages.listener);
+    if (tls === null || !hasTls(url)) return createServer(options, answer);
+    const server = createSecureServer({ ...options, ...tlsOptions(tls) }, answer);
     keepTlsCurrent(tls, (renewed) => server.setSecureContext(renewed), logger);
     return server;
   };

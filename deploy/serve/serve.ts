@@ -8,7 +8,7 @@ import { within } from '../clock.js';
 import { composeNode, type NodeSetup } from '../container.js';
 import { defaultDirectory, prepareDirectory, refuseEtcdDirectory } from '../options/data-directory.js';
 import { openNodeEtcdApi } from '../etcd-api/node-server.js';
-import { etcdApiListeners, metricsTls } from '../etcd-api/listeners.js';
+import { etcdApiListeners, httpSettings, listenUrls, metricsTls } from '../etcd-api/listeners.js';
 import { exitCodeOf, exitCodes } from '../exit-codes.js';
 import { listen } from '../metrics/listener.js';
 import { isOpenToOthers, natsAccess } from '../options/nats-options.js';
@@ -79,7 +79,7 @@ export async function serve(given: Given, compose: typeof composeNode = composeN
 
 /** A certificate that no https:// URL needs is refused, but the node's own NATS server may need it. */
 function withoutNatsCertificate(values: ServeValues): ServeValues {
-  const urls = [...(values['listen-client-urls'] ?? []), ...(values['listen-metrics-urls'] ?? [])];
+  const urls = listenUrls(values);
   if (urls.some((url) => url.startsWith('https:')) || !/^tls/i.test(values['listen-nats-urls'] ?? '')) return values;
   return { ...values, 'cert-file': undefined, 'key-file': undefined };
 }
@@ -100,8 +100,9 @@ async function runNode(
   const urls = values['listen-metrics-urls'];
   // Loaded only if pages are served: it would slow every start.
   const monitor = urls === undefined && apiListeners === null ? null : await import('../metrics/monitor.js');
-  const listener = await listen(urls ?? [], metricsTls(withoutNatsCertificate(values), apiListeners), logger);
-  const api = apiListeners === null ? null : await openNodeEtcdApi(apiListeners, access, settings, logger);
+  const http = httpSettings(values);
+  const listener = await listen(urls ?? [], metricsTls(withoutNatsCertificate(values), apiListeners), http, logger);
+  const api = apiListeners === null ? null : await openNodeEtcdApi(apiListeners, http, access, settings, logger);
   const node = startNode(ports, { ...settings, client_urls: values['advertise-client-urls'] ?? api?.urls ?? [] });
   own?.follow(node);
   api?.begin(node);

@@ -53,6 +53,7 @@ export async function openEndpoint(
     clock: realClock,
     clusterClock: awaited.state.clock,
     intercept: (service) => leases.follow(service),
+    http: { servesJson: true, ownHosts: [new URL(port.url).hostname] },
     otherwise: gatewayPages(remote),
     onError,
   });

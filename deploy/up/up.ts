@@ -14,7 +14,7 @@ import type { NatsServer } from './nats-server.js';
 import { natsAccess } from '../options/nats-options.js';
 import { clusterOptions } from '../options/node-options.js';
 import type { NodeFlags } from './node-process.js';
-import { etcdApiOptions, etcdApiTlsOptions } from '../etcd-api/options.js';
+import { etcdApiOptions, etcdApiAccessOptions } from '../etcd-api/options.js';
 import { advertisedUrls, etcdApiListeners } from '../etcd-api/listeners.js';
 import { report, UpCluster } from './cluster.js';
 import { awaitLeftNodes, claimDirectory } from './directory-lock.js';
@@ -51,7 +51,7 @@ export const upOptions = {
       '(default: --listen-client-urls)',
     kind: listOf(clientUrl, 31, true),
   },
-  ...etcdApiTlsOptions,
+  ...etcdApiAccessOptions,
   ...clusterOptions,
   servers: {
     ...clusterOptions.servers,
@@ -203,7 +203,7 @@ function stopOnSignals(cluster: UpCluster): void {
 
 /** The given flags that are the same for every node, as they were written. */
 function forwardedTexts(given: Given): ReadonlyMap<string, string> {
-  const shared = { ...clusterOptions, ...etcdApiTlsOptions };
+  const shared = { ...clusterOptions, ...etcdApiAccessOptions };
   const texts = [...collectTexts(upOptions, given)].filter(([flag]) => flag in shared && flag !== 'servers');
   return new Map(texts.map(([flag, { text }]) => [flag, text]));
 }

@@ -4,6 +4,7 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import http from 'node:http';
+import http2 from 'node:http2';
 import https from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -51,10 +52,17 @@ function launch({ directory }: users.Place, { words, variables }: users.Start, p
 
 const at = (port: number) => ({ host: '127.0.0.1', port });
 
-async function call(to: https.RequestOptions, path: string, body?: object): Promise<string> {
+async function send(to: https.RequestOptions, path: string, body?: object): Promise<http.IncomingMessage> {
   const method = body === undefined ? 'GET' : 'POST';
-  const request = (to.ca === undefined ? http : https).request({ ...to, path, method, agent: false });
+  const request = (to.ca === undefined ? http : https).request({ method, ...to, path, agent: false });
   const [response] = (await once(request.end(JSON.stringify(body)), 'response')) as [http.IncomingMessage];
+  return response;
+}
+
+const statusOf = async (...request: Parameters<typeof send>) => (await send(...request)).resume().statusCode;
+
+async function call(to: https.RequestOptions, path: string, body?: object): Promise<string> {
+  const response = await send(to, path, body);
   const text = await textOf(response);
   assert.equal(response.statusCode, 200, text);
   return text;
@@ -92,6 +100,70 @@ test("Kubernetes' tests: a socket in the data directory, and nothing is left aft
   await hasKey(to);
   await second.stop();
   assert.deepEqual([second.child.exitCode, processesIn(place.directory), existsSync(to.socketPath)], [0, [], false]);
+});
+
+async function headOverHttp2(port: number, headers: http2.OutgoingHttpHeaders) {
+  const session = http2.connect(`http://127.0.0.1:${port}`);
+  const stream = session.request({ ':method': 'POST', ...headers }).end();
+  const [head] = (await once(stream, 'response')) as [http2.IncomingHttpHeaders];
+  session.destroy();
+  return head;
+}
+
+test('a web page needs a name of the server or a listed origin, and other clients may use any name', async () => {
+  const place = await newPlace();
+  const more = ['--advertise-client-urls=http://etcd.example:1', '--cors=*,http://app.example', '--host-whitelist=*'];
+  const node = launch(place, { words: [...users.envtest(place).words, ...more] });
+  await node.ready;
+  const cases = [
+    ['other.example', 'http://other.example', 403],
+    ['127.0.0.1.other.example:1', 'http://127.0.0.1.other.example:1', 403],
+    ['localhost', 'http://other.example', 403],
+    ['other.example', 'null', 403],
+    ['other.example', undefined, 200],
+    ['proxy.example', 'https://proxy.example', 200],
+    ['etcd.example:2', 'http://etcd.example:2', 200],
+    ['[::1]:2', 'http://[::1]:2', 200],
+    ['app.example', 'http://app.example', 200],
+    ['localhost', 'http://app.example', 200],
+  ] as const;
+  const path = '/v3/cluster/member/list';
+  for (const [host, origin, status] of cases) {
+    const first = (
+      await send({ ...at(place.client), headers: { host, ...(origin && { origin }) } }, path, {})
+    ).resume();
+    const second = await headOverHttp2(place.client, { ':path': path, ':authority': host, origin });
+    assert.deepEqual([first.statusCode, second[':status']], [status, status], `${host} ${origin}`);
+    for (const headers of [first.headers, second]) {
+      assert.equal(headers['access-control-allow-origin'], origin === 'http://app.example' ? origin : undefined);
+    }
+  }
+  await call({ ...at(place.client), method: 'OPTIONS', headers: { origin: 'http://app.example' } }, path);
+  await node.stop();
+});
+
+test('without the gateway an HTTP URL has only pages, and those only for the listed hosts', async () => {
+  const [place, { client: pages }] = [await newPlace(), await newPlace()];
+  const more = [
+    `--listen-client-http-urls=http://127.0.0.1:${pages}`,
+    '--enable-grpc-gateway=false',
+    '--host-whitelist=Listed.example',
+  ];
+  const node = launch(place, { words: [...users.kubeadm(place).words, ...more] });
+  await node.ready;
+  const named = (port: number, host: string) => ({ ...at(port), headers: { host } });
+  const [ca, cert, key] = ['ca.crt', 'a.crt', 'a.key'].map((name) => readFileSync(join(place.directory, name)));
+  for (const to of [named(pages, 'listed.example:1'), { ...at(place.client), ca, cert, key }]) {
+    await call(to, '/health');
+    for (const path of ['/v3/kv/put', '/v3beta/kv/put']) assert.equal(await statusOf(to, path, { key: 'aw==' }), 404);
+  }
+  const grpc = { ':path': '/etcdserverpb.KV/Put', ':authority': 'listed.example', 'content-type': 'application/grpc' };
+  assert.equal((await headOverHttp2(pages, grpc))[':status'], 404);
+  for (const to of [at(pages), named(pages, 'other.example'), named(place.metrics, 'other.example')]) {
+    assert.equal(await statusOf(to, '/metrics'), 421);
+  }
+  await call(at(place.metrics), '/health');
+  await node.stop();
 });
 
 test('kubeadm, with TLS also on a socket and for metrics, a free port, and a log file', async () => {

@@ -65,7 +65,8 @@ describe("etcd's users", () => {
   });
   test('k3s', () => {
     gives(users.k3s(place), {
-      'listen-client-urls': ['https://127.0.0.1:1001', 'https://127.0.0.1:0'],
+      'listen-client-urls': ['https://127.0.0.1:1001'],
+      'listen-client-http-urls': ['https://127.0.0.1:0'],
       'client-cert-auth': true,
       'peer-trusted-ca-file': join(directory, 'ca.crt'),
       'peer-key-file': undefined,
@@ -124,6 +125,38 @@ describe('sources', () => {
   });
 });
 
+describe('the file is read as by etcd', () => {
+  const anchors = 'x: &x {name: x}\ny: &y {name: y}\n';
+  const names = {
+    'name: a\nname: b': 'b',
+    '<<: *x\nname: a': 'a',
+    'name: a\n<<: *x': 'x',
+    '<<: [*x, *y]': 'x',
+    '<<: *x\n<<: *y': 'y',
+    '!!merge <<: {<<: *y}': 'y',
+    '# a comment\u2028name: a': 'a',
+    'discovery-config: {token: "", client: {endpoints: [], max-request-bytes: 0}}': 'default',
+    'ClientTLSInfo: {CRLFile: ""}\nHostWhitelist: {"*": {}}': 'default',
+  };
+  for (const [text, name] of Object.entries(names)) {
+    test(JSON.stringify(text), () => void gives(file(anchors + text), { name }));
+  }
+
+  test('client certificates behind a merge key, in a section that replaces an empty one', () => {
+    const { ca, cert, key } = users.writeCertificates(directory);
+    const start = file(`listen-client-urls: https://127.0.0.1:1
+tls: &tls {client-cert-auth: true, trusted-ca-file: ${ca}}
+client-transport-security: {cert-file: , auto-tls: false}
+client-transport-security: {<<: *tls, cert-file: ${cert}, key-file: ${key}}`);
+    assert.match(gives(start, { 'client-cert-auth': true, 'trusted-ca-file': ca }), /given twice/);
+  });
+
+  test('an empty flag does not hide the file of the variable', () => {
+    file('name: a');
+    gives(line('--config-file=', { ETCD_CONFIG_FILE: join(directory, 'etcd.yaml') }), { name: 'a' });
+  });
+});
+
 describe('values that only etcd takes', () => {
   const cases: readonly (readonly [string, Partial<Outcome>])[] = [
     ['--log-level=fatal --log-outputs=default,stdout', { 'log-level': 'error', 'log-outputs': ['stderr', 'stdout'] }],
@@ -135,6 +168,7 @@ describe('values that only etcd takes', () => {
       '--listen-client-urls=http://:1 --proxy=off --tls-min-version=TLS1.2',
       { 'listen-client-urls': ['http://0.0.0.0:1'] },
     ],
+    ['--cors=*,https://App.example:443/', { cors: ['https://app.example'] }],
     ['--force-new-cluster', { force_new_cluster: undefined }],
   ];
   for (const [text, expected] of cases) test(text, () => void gives(line(text), expected));
@@ -145,6 +179,8 @@ describe('refused', () => {
     ['--nmae=a', /not defined: -nmae/],
     ['--name', /needs an argument: -name/],
     ['--client-cert-auth false', /argument 2 is not a flag/],
+    ['--client-cert-auth=', /--client-cert-auth is empty/],
+    ['--host-whitelist=a:2379', /without a port/],
     ['--client-cert-auth=perhaps', /--client-cert-auth: "perhaps"/],
     ['--client-crl-file=a --cipher-suites=b', /--client-crl-file is not supported.*\n--cipher-suites is not/],
     ['--peer-cert-allowed-cn=a', /--peer-cert-allowed-cn is not supported/],
@@ -154,6 +190,23 @@ describe('refused', () => {
     ['--peer-client-cert-auth --listen-peer-urls=https://127.0.0.1:1', /needs --peer-trusted-ca-file/],
   ];
   for (const [text, error] of cases) test(text, () => assert.throws(() => outcome(line(text)), error));
+
+  const files = {
+    'discovery-config: {token: a}': /discovery-config.token in .* is not supported/,
+    'discovery-config: {discovery-token: a}': /is not supported/,
+    'discovery-config: {client: {endpoints: [a]}}': /client.endpoints in .* is not supported/,
+    'ClientTLSInfo: {CRLFile: a}': /CRLFile in .*use client-transport-security/,
+    'HostWhitelist: {a: {}}': /use host-whitelist/,
+    'client-transport-security: {client-cert-auth: true}\nclient-transport-security: {cert-file: a}':
+      /client-cert-auth in .* would be dropped/,
+    'cipher-suites: {a: b}': /takes one value/,
+    'client-transport-security: [{client-cert-auth: true}]': /takes indented keys/,
+    '<<: a': /takes a section/,
+    'a: &a {<<: *a}': /that it is part of/,
+  };
+  for (const [text, error] of Object.entries(files)) {
+    test(JSON.stringify(text), () => assert.throws(() => outcome(file(text)), error));
+  }
 
   test('also in a variable or a file', () => {
     assert.throws(() => outcome(line('', { ETCD_PEER_CRL_FILE: 'a' })), /ETCD_PEER_CRL_FILE is not supported/);

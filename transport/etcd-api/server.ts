@@ -1,5 +1,5 @@
 /** The etcd API server: gRPC and JSON over HTTP on one port, in front of a cluster that it reaches over NATS. */
-import type { Server as PlainServer } from 'node:net';
+import type { Server as PlainServer, Socket } from 'node:net';
 import type { TlsOptions } from 'node:tls';
 import { errorOf } from '../../machines/common/api/errors.js';
 import type { Clock } from '../../machines/common/base/clock.js';
@@ -18,7 +18,7 @@ import { clusterService } from './services/cluster.js';
 import { certifiedUser, newConnection } from './connections.js';
 import { createServiceContext, type ServiceContext } from './service-context.js';
 import { electionService } from './services/election.js';
-import { createGateway } from './json/gateway.js';
+import { createGateway, type HttpSettings } from './json/gateway.js';
 import { grpcMethods } from './grpc-methods.js';
 import { healthService } from './services/health.js';
 import { kvService } from './services/kv.js';
@@ -59,6 +59,7 @@ export interface EtcdServerOptions extends Pick<AcceptorOptions, 'onRefusal'> {
   readonly intercept?: (service: Service) => Service;
   /** Resolves when this server's node first knows a leader. If omitted, the cluster counts as started. */
   readonly started?: Promise<void>;
+  readonly http?: HttpSettings;
   /** Answers HTTP requests that are no part of etcd's gateway. */
   readonly otherwise: HttpListener;
   /** Receives an unforeseen exception that has ended a call or a connection. */
@@ -67,7 +68,7 @@ export interface EtcdServerOptions extends Pick<AcceptorOptions, 'onRefusal'> {
 
 export interface EtcdServer extends Pick<Acceptor, 'renew'> {
   /** Creates a server that is not listening yet. With `tls` it accepts TLS only. */
-  listener(tls: TlsOptions | null): PlainServer;
+  listener(tls: TlsOptions | null, isHttpOnly?: boolean): PlainServer;
   /** Takes no more calls, answers those that are open for up to `grace_ms`, and closes. */
   close(grace_ms: number): void;
 }
@@ -86,21 +87,28 @@ export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
     streams.follow(intercept(guard(guardLogins(service, started)))),
   );
   const grpc = createGrpcServer({ clock, message_bytes_max, onError, methods: grpcMethods(services, pacer, logins) });
-  const routes = createGateway({ pacer, logins, services, body_bytes_max: 2 * message_bytes_max, otherwise });
+  const { http = { servesJson: true, ownHosts: [] } } = options;
+  const routes = createGateway({ http, pacer, logins, services, body_bytes_max: 2 * message_bytes_max, otherwise });
   const http1 = createHttp1Server(routes);
   const http2 = createHttp2Server({ clock, onError });
+  const httpOnly = new WeakSet<Socket>();
   const detector = createProtocolDetector({
     http1: (socket) => http1.serve(socket),
     http2: (socket) => {
       const connection = options.hasCertifiedUsers ? newConnection(certifiedUser(socket)) : newConnection();
+      const hasGrpc = !httpOnly.has(socket);
       http2.serve(socket, (stream) =>
-        isGrpc(stream.head) ? grpc(stream, connection) : routeStream(routes, stream, connection),
+        hasGrpc && isGrpc(stream.head) ? grpc(stream, connection) : routeStream(routes, stream, socket, connection),
       );
     },
   });
   const acceptor = createAcceptor({ clock, onRefusal: options.onRefusal });
   return {
-    listener: (tls) => acceptor.listener(tls, detector.accept),
+    listener: (tls, isHttpOnly = false) =>
+      acceptor.listener(tls, (socket) => {
+        if (isHttpOnly) httpOnly.add(socket);
+        detector.accept(socket);
+      }),
     renew: (tls) => acceptor.renew(tls),
     close: (grace_ms) => {
       acceptor.close();

@@ -8,6 +8,7 @@ import type { Caller, Service, Streaming, UnaryMethod } from '../service-types.j
 import type { Logins } from '../auth/logins.js';
 import type { Connection } from '../connections.js';
 import { isGatewayPath, type Route, routes } from './gateway-routes.js';
+import { addCorsHeaders, admitHost, type HttpAccess, isForeignOrigin, refuse } from './http-access.js';
 import { fromJson, toJson } from './json-codec.js';
 import { createJsonCutter, parse } from './json-stream.js';
 import { lineWriter } from './json-lines.js';
@@ -16,7 +17,13 @@ import { isLong } from '../long-responses.js';
 import type { Pacer } from '../pacer.js';
 import { asQuorateError } from '../status-codes.js';
 
+export interface HttpSettings extends HttpAccess {
+  /** Without it, only the pages are served. */
+  readonly servesJson: boolean;
+}
+
 export interface Gateway {
+  readonly http: HttpSettings;
   /** A body is base64, a third longer than what it holds. */
   readonly body_bytes_max: number;
   readonly services: readonly Service[];
@@ -29,17 +36,19 @@ export interface Gateway {
 const WITH_PASSWORD: ReadonlySet<string> = new Set(['Authenticate', 'UserAdd', 'UserChangePassword']);
 
 export function createGateway(gateway: Gateway): HttpRoutes {
-  const byPath = new Map(routes().map((route) => [route.path, route]));
+  const { http } = gateway;
+  const byPath = new Map(http.servesJson ? routes().map((route) => [route.path, route]) : []);
   return (request, response, connection) => {
+    if (!admitHost(http, request, response)) return;
+    if (addCorsHeaders(http, request, response) && request.method === 'OPTIONS') return void response.end();
     // An endpoint that ends with a slash makes paths begin with two. etcd redirects those requests.
     request.url = (request.url ?? '').replace(/^[^?]+/, (given) => given.replace(/\/{2,}/g, '/'));
     const [path = ''] = request.url.split('?');
     if (!isGatewayPath(path)) return answerPage(gateway, request, response);
     const route = byPath.get(path);
-    const origin = request.headers.origin;
     if (route === undefined) return refuse(response, 404, 'Not Found');
     // A page of another site must not write here with the reader's browser.
-    if (origin !== undefined && !isOwn(origin, request)) return refuse(response, 403, 'quorate: foreign origin');
+    if (isForeignOrigin(http, request)) return refuse(response, 403, 'quorate: foreign origin');
     if (request.method !== 'POST') return refuse(response, 405, 'Method Not Allowed');
     const service = gateway.services.find(({ name }) => name === route.service);
     const unary = service?.unary[route.method];
@@ -59,15 +68,6 @@ export function createGateway(gateway: Gateway): HttpRoutes {
 function answerPage({ otherwise }: Gateway, request: HttpRequest, response: HttpResponse): void {
   if (request.http2 === undefined) otherwise(request, response);
   else request.resume().once('end', () => otherwise(request, response));
-}
-
-function isOwn(origin: string, request: HttpRequest): boolean {
-  return URL.canParse(origin) && new URL(origin).host === (request.headers[':authority'] ?? request.headers.host);
-}
-
-function refuse(response: HttpResponse, code: number, text: string): void {
-  // What is still to come of the request is not read.
-  response.writeHead(code, { 'content-type': 'text/plain; charset=utf-8', connection: 'close' }).end(text);
 }
 
 async function answerOnce(

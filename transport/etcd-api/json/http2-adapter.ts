@@ -1,13 +1,19 @@
 /** Serves the HTTP routes over HTTP/2, by presenting a stream as a request and a response. */
 import type { IncomingHttpHeaders } from 'node:http';
+import type { Socket } from 'node:net';
 import { Readable, Writable } from 'node:stream';
 import { encodeHeaders } from '../../http2/hpack/encoder.js';
 import type { Http2Stream, StreamHandler } from '../../http2/types.js';
 import type { Connection } from '../connections.js';
 import type { HttpRequest, HttpResponse, HttpRoutes } from './http-types.js';
 
-export function routeStream(routes: HttpRoutes, stream: Http2Stream, connection: Connection): StreamHandler {
-  const [request, response] = [new StreamRequest(stream), new StreamResponse(stream)];
+export function routeStream(
+  routes: HttpRoutes,
+  stream: Http2Stream,
+  socket: Socket,
+  connection: Connection,
+): StreamHandler {
+  const [request, response] = [new StreamRequest(stream, socket), new StreamResponse(stream)];
   response.on('error', () => stream.abort());
   // [safety] A body that was cut off has no end, so it is never taken for a whole request.
   response.on('close', () => request.destroy());
@@ -27,7 +33,10 @@ class StreamRequest extends Readable implements HttpRequest {
   readonly method: string;
   readonly headers = Object.create(null) as IncomingHttpHeaders;
 
-  constructor(readonly http2: Http2Stream) {
+  constructor(
+    readonly http2: Http2Stream,
+    readonly socket: Socket,
+  ) {
     // What waits in the stream is counted there; here it would not be.
     super({ highWaterMark: 1 });
     this.url = http2.head.path;
@@ -42,6 +51,7 @@ class StreamRequest extends Readable implements HttpRequest {
 
 class StreamResponse extends Writable implements HttpResponse {
   headersSent = false;
+  private readonly headers: Record<string, string> = {};
   /** Completes the write that the stream took last, if it was full then. */
   private blocked: (() => void) | null = null;
 
@@ -49,8 +59,12 @@ class StreamResponse extends Writable implements HttpResponse {
     super();
   }
 
+  setHeader(name: string, value: string): void {
+    this.headers[name] = value;
+  }
+
   writeHead(status: number, headers: Readonly<Record<string, string | number>> = {}): this {
-    const fields = Object.entries({ ':status': status, ...headers })
+    const fields = Object.entries({ ':status': status, ...this.headers, ...headers })
       .map(([name, value]) => [name.toLowerCase(), String(value)] as const)
       // HTTP/2 forbids this header.
       .filter(([name]) => name !== 'connection');
