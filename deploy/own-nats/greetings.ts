@@ -16,8 +16,10 @@ export interface Greeting {
   readonly wants_key: boolean;
   /** Tells which key it has drawn or was handed. */
   readonly key_id: string | null;
-  /** It is the only member of its cluster. */
+  /** Always true. Otherwise a lone member of an earlier version ends when another cluster greets it. */
   readonly is_alone: boolean;
+  /** The ids of the nodes without a key that have dialled it. Versions whose routes take no password leave it out. */
+  readonly callers?: readonly string[];
   /** It asks the others to greet at once. */
   readonly wants_reply: boolean;
   /** The peer key, and the name of the node that it is meant for. */
@@ -62,10 +64,12 @@ export async function openGreetings(
 function greetingIn(bytes: Uint8Array): Greeting | undefined {
   try {
     const greeting = JSON.parse(toText(bytes) ?? '') as Greeting;
-    const { name, urls, key } = greeting;
+    const { name, urls, key, callers = [] } = greeting;
     const hasUrls = urls.length <= limits.client_urls_max && urls.every((url) => typeof url === 'string');
     const isKey = key === undefined || /^[\da-f]{64}$/.test(key.secret);
-    return typeof name === 'string' && isMemberName(name) && hasUrls && isKey ? greeting : undefined;
+    return typeof name === 'string' && isMemberName(name) && hasUrls && isKey && Array.isArray(callers)
+      ? greeting
+      : undefined;
   } catch {
     return undefined;
   }

@@ -1,14 +1,8 @@
-/** Starts a node's own NATS server, and keeps its routes in step with the members. */
+/** Starts a node's own NATS server: its ports, certificates and files. */
 import { randomBytes } from 'node:crypto';
-import { postIfOpen } from '../../actors/dispatch.js';
-import type { RunningNode } from '../../actors/node.js';
 import type { Logger, NodeSettings } from '../../actors/ports.js';
-import { raftNow } from '../../actors/raft/raft.js';
-import { membersOf } from '../../machines/common/api/members.js';
-import { activeConfiguration } from '../../machines/raft/membership.js';
 import { SocketLock } from '../../store/engine/directory-lock.js';
 import type { ConnectionOptions } from '../../transport/nats/credentials.js';
-import { every, pause } from '../clock.js';
 import { checkListenable, type ListenAddress, listenAddressOf } from '../listen.js';
 import { errorText } from '../error-text.js';
 import { findNatsServer } from '../nats-program.js';
@@ -17,13 +11,12 @@ import { endLeftover, freePorts } from '../up/nats-server.js';
 import { routeCertificates } from './certificate.js';
 import { openClientPort } from './client-port.js';
 import { type ClientAccess, filesIn, type OwnNatsFiles, readDirectPassword, writePrivate } from './files.js';
-import { type Greeting, type Greetings, openGreetings } from './greetings.js';
-import { Neighbours } from './neighbours.js';
 import { defaultPeerUrl, hostAndPort, isLoopback, isWildcard, type OwnNatsPlan } from './options.js';
+import type { RouteLogin } from './route-login.js';
 import { Routes } from './routes.js';
+import { type Routing, startRouting } from './routing.js';
 import { Secrets } from './secrets.js';
 import { APP_INBOX, type ServerConfig, serverConfig } from './server-config.js';
-import { runServer } from './server-process.js';
 
 interface OwnNatsSetup {
   readonly plan: OwnNatsPlan;
@@ -36,21 +29,11 @@ interface OwnNatsSetup {
   readonly peerKey: Uint8Array | null;
 }
 
-export interface OwnNats {
+export interface OwnNats extends Routing {
   readonly access: ConnectionOptions;
   /** With the peer URLs that this node advertises. */
   readonly settings: NodeSettings;
-  /** Resolves with the peer key once that is known, and the server has tried its routes. */
-  readonly ready: Promise<Uint8Array>;
-  /** Resolves when the node cannot go on. */
-  readonly failed: Promise<Error>;
-  /** From now on the routes follow this node's members. */
-  follow(node: RunningNode): void;
-  stop(): Promise<void>;
 }
-
-const GREET_EVERY_MS = 2_000;
-const CONNECT_EVERY_MS = 10;
 
 /** Resolves when the server's process has been started. Throws ConfigError. */
 export async function startOwnNats(setup: OwnNatsSetup): Promise<OwnNats> {
@@ -60,64 +43,28 @@ export async function startOwnNats(setup: OwnNatsSetup): Promise<OwnNats> {
   await takeOver(files);
   const secrets = new Secrets(setup.peerKey, files.peerKey, setup.settings.cluster_name);
   const { config, settings } = await layOut(setup, files, secrets);
-  const routes = new Routes(files.routes, { name: settings.name, urls: settings.peer_urls }, setup.initial);
+  const { name, peer_urls: urls, initial_members } = settings;
+  const routes = new Routes(files.routes, { name, urls }, setup.initial, initial_members);
+  // A lone founder has nobody to ask, so its server is never without a password.
+  if (secrets.key === null && routes.isEmpty && initial_members.join() === name) secrets.draw();
   const access = {
     servers: [localUrl(config.direct)],
     user: 'node',
     password: config.node_password,
     refusal_retries: 3,
   };
-  const write = configWriter(files, config, secrets, routes);
-  write();
+  const writeConfig = configWriter(files, config, secrets, routes);
+  // Certificates that are made from the key prove as much as the password, and earlier versions have them too.
+  const needsLogin = setup.peerKey === null || setup.plan.routeTls !== null;
+  const write = (login: RouteLogin): boolean => writeConfig(needsLogin ? login : null);
   const clientPort = await openClientPort(config, () => secrets.appPassword, logger);
   logger.info('starting a NATS server', {
     ...program,
     peers: hostAndPort(config.listen),
     clients: localUrl(config.clients),
   });
-  const server = runServer(program.path, files, logger);
-  process.on('SIGHUP', () => server.reload());
-
-  let node: RunningNode | undefined;
-  let greetings: Greetings | undefined;
-  let fail!: (error: Error) => void;
-  const failed = Promise.race([server.failed, new Promise<Error>((resolve) => (fail = resolve))]);
-  const send = (greeting: Greeting): void => greetings?.send(greeting);
-  const routeUp = (): void => void (node && postIfOpen(node.system, 'members', { type: 'routeUp' }));
-  const neighbours = new Neighbours({ settings, logger, routes, secrets, send, routeUp, fail });
-  const update = (): void => {
-    const raft = node && raftNow(node.system)?.context;
-    if (raft !== undefined) routes.membersChanged(membersOf(activeConfiguration(raft)), raft.self);
-    try {
-      if (write()) server.reload();
-    } catch (error) {
-      logger.error("the NATS server's routes cannot be written", { error });
-    }
-  };
-  every(GREET_EVERY_MS, () => neighbours.greet());
-  every((settings.election_ticks * settings.tick_ms) / 2, () => {
-    server.pinged();
-    void greetings?.ping().then((isAnswered) => isAnswered && server.answered());
-    update();
-  });
-  const untilReady = async (): Promise<Uint8Array> => {
-    while (greetings === undefined) {
-      await pause(CONNECT_EVERY_MS);
-      const opening = openGreetings(access, settings.cluster_name, (greeting) => neighbours.receive(greeting));
-      greetings = await opening.catch(() => undefined);
-    }
-    server.answered();
-    await neighbours.untilRoutesSettle(routes.urls());
-    return neighbours.untilKeyIsKnown().finally(update);
-  };
-  return {
-    access,
-    settings,
-    ready: untilReady(),
-    failed,
-    follow: (running) => void (node = running),
-    stop: async () => void (await Promise.all([greetings?.close(), server.stop()]).finally(() => clientPort.close())),
-  };
+  const routing = startRouting({ program: program.path, files, access, settings, logger, routes, secrets, write });
+  return { ...routing, access, settings, stop: () => routing.stop().finally(() => clientPort.close()) };
 }
 
 /** [safety] Only the lock's holder may take a running server for one that was left behind. It never releases it. */
@@ -175,11 +122,11 @@ const localUrl = ({ host, port }: ListenAddress): string =>
   `nats://${hostAndPort({ host: isWildcard(host) ? '127.0.0.1' : host, port })}`;
 
 /** The function that it returns brings the files up to date, and tells whether they have changed. */
-function configWriter(files: OwnNatsFiles, config: ServerConfig, secrets: Secrets, routes: Routes): () => boolean {
+function configWriter(files: OwnNatsFiles, config: ServerConfig, secrets: Secrets, routes: Routes) {
   let written = '';
-  return () => {
-    const text = serverConfig(config, routes.urls());
-    if (text + secrets.appPassword === written) return false;
+  return (login: RouteLogin | null): boolean => {
+    const text = serverConfig(config, routes.urls(), login);
+    if (text === written) return false;
     const { cluster_name } = config;
     const client: ClientAccess = {
       url: localUrl(config.clients),
@@ -192,7 +139,7 @@ function configWriter(files: OwnNatsFiles, config: ServerConfig, secrets: Secret
     writePrivate(files.config, text);
     writePrivate(files.direct, `${JSON.stringify({ password: config.direct_password })}\n`);
     writePrivate(files.client, `${JSON.stringify(client, null, 2)}\n`);
-    written = text + secrets.appPassword;
+    written = text;
     return true;
   };
 }

@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import { type ListenAddress, listenAddressOf } from '../listen.js';
 import { commonSettings, natsString as quoted } from '../up/nats-config.js';
 import { hostAndPort, type TlsFiles } from './options.js';
+import type { RouteLogin } from './route-login.js';
 
 export interface ServerConfig {
   readonly server_name: string;
@@ -55,9 +56,10 @@ function users({ cluster_name: cluster, node_password, direct_password }: Server
 }
 
 /** NATS verifies the certificates of a route both ways. The server tells its clients of no other. */
-export function serverConfig(config: ServerConfig, peerUrls: readonly string[]): string {
+export function serverConfig(config: ServerConfig, peerUrls: readonly string[], login: RouteLogin | null): string {
   const { clients } = config;
   const addressOf = (url: string): string => hostAndPort(listenAddressOf(url));
+  const credentials = login === null ? '' : `${login.user}:${login.password}@`;
   const lines = [
     '# Written by the node at each start, and when the members change.',
     `server_name: ${quoted(config.server_name)}`,
@@ -73,7 +75,8 @@ export function serverConfig(config: ServerConfig, peerUrls: readonly string[]):
     `  advertise: ${quoted(addressOf(config.advertised))}`,
     '  no_advertise: true',
     `  ${tlsBlock(config.routeTls)}`,
-    `  routes: ${listed([...new Set(peerUrls.map((url) => `nats-route://${addressOf(url)}`))])}`,
+    ...(login?.isRequired ? [`  authorization { user: "${login.user}", password: "${login.password}" }`] : []),
+    `  routes: ${listed([...new Set(peerUrls.map((url) => `nats-route://${credentials}${addressOf(url)}`))])}`,
     '}',
   ];
   return `${lines.join('\n')}\n`;

@@ -2,6 +2,7 @@
 import type { Logger } from '../../actors/ports.js';
 import { createLogThrottle } from '../../actors/stats/log-throttle.js';
 import type { Clock } from '../../machines/common/base/clock.js';
+import { type Caller, callerIn } from './route-login.js';
 
 const LINES_KEPT = 8;
 const KINDS_MAX = 64;
@@ -18,7 +19,13 @@ export interface ServerLog {
   last(): string;
 }
 
-export function serverLog(logger: Logger, clock: Clock): ServerLog {
+interface Logins {
+  /** Until then it is no trouble that members refuse this node. */
+  hasKey(): boolean;
+  called(caller: Caller): void;
+}
+
+export function serverLog(logger: Logger, clock: Clock, logins: Logins): ServerLog {
   const lines: string[] = [];
   const firstRefused_ms = new Map<string, number>();
   const complaints = createLogThrottle<Complaint>(
@@ -36,6 +43,9 @@ export function serverLog(logger: Logger, clock: Clock): ServerLog {
   return {
     last: () => lines.join('\n'),
     add(raw) {
+      const caller = callerIn(raw);
+      if (caller !== undefined) return logins.called(caller);
+      if (!logins.hasKey() && LOGIN_FAILED.test(raw)) return;
       // An error about the configuration file may quote a password.
       const line = raw.replace(/[\da-f]{64}/g, '…');
       if (lines.push(line) > LINES_KEPT) lines.shift();
@@ -44,12 +54,15 @@ export function serverLog(logger: Logger, clock: Clock): ServerLog {
       complaints.tick();
       // Ports, connection ids and the count differ at each attempt.
       const kind = said.replace(/:\d+|attempt \d+/g, '');
-      if (complaint !== null && (complaint[0] !== REFUSED || isRefusedAgain(kind))) complaints.note(kind, complaint);
+      if (complaint === null || ([REFUSED, FOREIGN].includes(complaint[0]) && !isRefusedAgain(kind))) return;
+      complaints.note(kind, complaint);
     },
   };
 }
 
 const REFUSED = 'a peer has another key, or a certificate that is not accepted';
+const FOREIGN = 'a peer has another key, so it is in another cluster and gets no route';
+const LOGIN_FAILED = /(\S+) - rid:\d+ .*(?:Authorization Violation|authentication error)/;
 
 function complaintOf(said: string): Complaint | null {
   // The passwords are in a file that only the node's user reads.
@@ -61,6 +74,15 @@ function complaintOf(said: string): Complaint | null {
     if (!/certificate|x509/.test(reason)) return ['the TLS handshake with a peer failed', { address, reason }];
     const advice = 'give all members the same peer key and cluster name, or certificates of one CA for their peer URLs';
     return [REFUSED, { address, reason, do: advice }];
+  }
+  const peer = LOGIN_FAILED.exec(said)?.[1];
+  if (peer !== undefined) {
+    // An earlier version gives no login. If it is a member, this server dials it.
+    if (!/Violation|User "member"/.test(said)) return null;
+    const advice =
+      'if one cluster lists an address of the other, correct that with `member update` or `member remove`. ' +
+      'If they should be one cluster, see "Two clusters" in docs/own-nats.md';
+    return [FOREIGN, { address: peer, do: advice }];
   }
   const dial = /^Error trying to connect to route[^:]*: (.*)/.exec(said)?.[1];
   if (dial !== undefined) return ['a peer cannot be reached', { reason: dial }];

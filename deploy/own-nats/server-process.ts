@@ -3,10 +3,11 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type { Logger } from '../../actors/ports.js';
 import { realClock } from '../clock.js';
+import { hasEnded } from '../process-control.js';
 import { serverEnvironment } from '../up/nats-server.js';
 import { supervise } from '../up/supervisor.js';
 import { type OwnNatsFiles, writePrivate } from './files.js';
-import { serverLog } from './server-log.js';
+import type { ServerLog } from './server-log.js';
 
 const FAILED_STARTS_MAX = 5;
 const SECOND_PAUSE_MS = 250;
@@ -24,11 +25,13 @@ export interface ServerProcess {
   answered(): void;
   /** Has the server read its configuration file and certificates again. */
   reload(): void;
+  /** Replaces the process, because a reload leaves routes open. Resolves when the former one has ended. */
+  restart(): Promise<void>;
   stop(): Promise<void>;
 }
 
-export function runServer(program: string, files: OwnNatsFiles, logger: Logger): ServerProcess {
-  const log = serverLog(logger, realClock);
+export function runServer(program: string, files: OwnNatsFiles, logger: Logger, log: ServerLog): ServerProcess {
+  let replaced: ChildProcess | undefined;
   let child: ChildProcess;
   let [isUp, mustReload, failedStarts, missed, launched_ms] = [false, false, 0, 0, 0];
   let fail: (error: Error) => void;
@@ -46,6 +49,7 @@ export function runServer(program: string, files: OwnNatsFiles, logger: Logger):
     },
     pause_ms: () => (failedStarts === 0 ? 0 : SECOND_PAUSE_MS * 2 ** (failedStarts - 1)),
     ended: ({ code, signal, error }) => {
+      if (child === replaced) return true;
       failedStarts = isUp ? 0 : failedStarts + 1;
       isUp = false;
       const how = error?.message ?? (signal === null ? `exit code ${code}` : `killed by ${signal}`);
@@ -71,6 +75,10 @@ export function runServer(program: string, files: OwnNatsFiles, logger: Logger):
       if (mustReload) reload();
     },
     reload,
+    async restart() {
+      [replaced, isUp] = [child, false];
+      if (!hasEnded(child) && child.kill('SIGKILL')) await new Promise((ended) => child.once('exit', ended));
+    },
     stop: () => supervised.stop(STOP_MS),
   };
 }

@@ -101,7 +101,7 @@ const member = (id: number, name: string, ...peer_urls: string[]) => ({
 });
 const self = member(1, 'n1', 'https://a:1');
 const routesIn = (path: string, initial: Record<string, string[]> = {}) =>
-  new Routes(path, { name: 'n1', urls: ['https://a:1'] }, new Map(Object.entries(initial)));
+  new Routes(path, { name: 'n1', urls: ['https://a:1'] }, new Map(Object.entries(initial)), ['n2']);
 
 test('routes follow the members, announced ones too, and are there at the next start', () => {
   const path = file('damaged');
@@ -132,10 +132,26 @@ test('a member and its successor both keep their routes, until one falls silent'
 
 test('the flags admit a node only until the members are known', () => {
   const routes = routesIn(file());
-  const admitted = () => ['n2', 'n3', 'd', 'e'].filter((name) => routes.admits(name, [`https://${name}:1`], ['n2']));
+  const admitted = () => ['n2', 'n3', 'd', 'e'].filter((name) => routes.admits(name, [`https://${name}:1`]));
   assert.deepEqual(admitted(), ['n2']);
-  routes.membersChanged([self, member(3, 'n3'), member(4, '', 'https://d:1')], self.id);
+  routes.membersChanged(
+    [self, member(2, 'n2'), { ...member(3, 'n3'), unstarted: true }, member(4, '', 'https://d:1')],
+    self.id,
+  );
   assert.deepEqual(admitted(), ['n3', 'd']);
+});
+
+test('a caller is dialled back only once it is announced, and another cluster not until it is gone', () => {
+  const routes = routesIn(file());
+  const members = [self, member(2, 'n2', 'http://b:1')];
+  routes.membersChanged(members, self.id);
+  routes.called({ id: '1', name: 'n2', url: 'https://next:1' });
+  assert.deepEqual(routes.urls(), ['http://b:1']);
+  routes.membersChanged([...members, { ...member(3, 'n2'), unstarted: true }], self.id);
+  assert.deepEqual([routes.avoid(['https://b:1']), routes.avoid(['https://b:1'])], [true, false]);
+  assert.deepEqual(routes.urls(), ['https://next:1']);
+  routes.heard('n2', ['http://b:1'], 0);
+  assert.deepEqual(routes.urls(), ['http://b:1', 'https://next:1']);
 });
 
 test('a node waits for the greeting of a peer whose port is open', async (t) => {
@@ -152,6 +168,7 @@ test('a node waits for the greeting of a peer whose port is open', async (t) => 
     secrets: new Secrets(randomBytes(32), file(), 'quorate'),
     send: () => void (++asked === 3 && neighbours.receive(greeting)),
     routeUp: () => undefined,
+    dropRoutes: () => undefined,
     fail: (error) => assert.fail(error),
   });
   await neighbours.untilRoutesSettle(urls);
@@ -162,7 +179,11 @@ test('only a certificate that is refused again gets advice about keys, and no li
   let now_ms = 0;
   const warnings: string[] = [];
   const logger = { ...silentLogger, warn: (...words: unknown[]) => void warnings.push(JSON.stringify(words)) };
-  const log = serverLog(logger, { ...realClock, now_ms: () => now_ms });
+  const log = serverLog(
+    logger,
+    { ...realClock, now_ms: () => now_ms },
+    { hasKey: () => true, called: () => undefined },
+  );
   const handshake = (reason: string) => {
     log.add(`[7] [ERR] 10.0.0.2:${40_000 + now_ms} - rid:${now_ms} - TLS route handshake error: ${reason}`);
     return warnings.splice(0).join();

@@ -3,10 +3,8 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { exitCodes } from '../../../../deploy/exit-codes.js';
-import { isRunning, listOf, type OwnNode, OwnNodes, startAll } from './nodes.js';
+import { drawing, existing, FOREIGN, isRunning, listOf, type OwnNode, OwnNodes, startAll } from './nodes.js';
 
-const drawing = { 'peer-key-file': undefined, 'auto-peer-key': 'true' };
-const existing = { 'initial-cluster-state': 'existing' };
 const keyOf = (node: OwnNode): string => readFileSync(node.files.peerKey, 'utf8').trim();
 
 test('the first members agree on a key, and a wiped founder draws no second one', async (t) => {
@@ -24,15 +22,21 @@ test('the first members agree on a key, and a wiped founder draws no second one'
   n1.wipe();
   await n1.launch().logged(/the peer key was handed over/);
   assert.equal(keyOf(n1), key);
+
+  // No member knows this address, so it has to be dialled back.
+  await n1.stop('SIGKILL');
+  const next = await nodes.add('n1', { ...drawing, ...existing, 'initial-cluster': listOf(n2) });
+  await (await nodes.connect(n2)).cluster.memberReplace('n1');
+  await startAll(next);
   for (const { output } of [n1, n2, n3]) assert.ok(!output.includes(key));
 });
 
-test('a lone founder hands its key only to an announced node, and yields once it has lost it', async (t) => {
+test('a lone founder hands its key only to an announced node, and is another cluster once it has lost it', async (t) => {
   const nodes = new OwnNodes(t);
   const n1 = await nodes.add('n1', drawing);
   const n2 = await nodes.add('n2', { ...drawing, ...existing, 'initial-cluster': listOf(n1) });
   await startAll(n1);
-  await n2.launch().logged(/waiting for the peer key.*n1.*member add/);
+  await n2.launch().logged(/waiting for the peer key.*member add/);
   assert.ok(!existsSync(n2.files.peerKey));
 
   const server = n2.serverPid();
@@ -49,8 +53,8 @@ test('a lone founder hands its key only to an announced node, and yields once it
   await startAll(n1);
   assert.notEqual(keyOf(n1), keyOf(n2));
   n2.launch();
-  await n1.logged(/has founded a cluster of its own, but n2 at https:/);
-  assert.equal(await n1.exitCode(), exitCodes.badConfiguration);
+  await n1.logged(FOREIGN);
+  assert.equal(await n1.stop(), exitCodes.stopped);
 
   n1.wipe();
   await n1.launch(existing).logged(/the peer key was handed over/);

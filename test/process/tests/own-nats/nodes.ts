@@ -17,6 +17,10 @@ import { shortLivedFlags } from '../../support/with-cluster.js';
 /** `undefined` leaves a flag out. */
 export type Flags = Record<string, string | undefined>;
 
+export const drawing = { 'peer-key-file': undefined, 'auto-peer-key': 'true' };
+export const existing = { 'initial-cluster-state': 'existing' };
+export const FOREIGN = /is in another cluster and gets no route/;
+
 const WAIT_MS_MAX = 45_000;
 
 export async function until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
@@ -48,7 +52,7 @@ export class OwnNode {
     this.files = filesIn(directory);
   }
 
-  launch(more: Flags = {}): this {
+  launch(more: Flags = {}, entry = program): this {
     const flags: Flags = {
       name: this.name,
       'log-format': 'console',
@@ -57,7 +61,7 @@ export class OwnNode {
       ...more,
     };
     const args = Object.entries(flags).flatMap(([flag, text]) => (text === undefined ? [] : `--${flag}=${text}`));
-    const [command = '', ...words] = [...this.prefix, process.execPath, ...shortLivedFlags, program, 'serve', ...args];
+    const [command = '', ...words] = [...this.prefix, process.execPath, ...shortLivedFlags, entry, 'serve', ...args];
     // The channel ends the node when the test's process is gone.
     const child = (this.#child = spawn(command, words, { stdio: ['ignore', 'pipe', 'pipe', 'ipc'] }));
     this.output = '';
