@@ -231,7 +231,7 @@ test('where others share the account, nodes answer without a permission for inbo
 });
 
 test('a client that may not publish to sessions sends a large request whole, where the server allows', async () => {
-  const narrow = config.replace('allow: ["quorate.>"]', 'allow: ["quorate.batch"]');
+  const narrow = config.replace('allow: ["quorate.>"', 'allow: ["quorate.batch"');
   assert.notEqual(narrow, config);
   await nats.restart({ config: narrow, max_payload: 4 * 1024 * 1024 });
   await using(optionsOf('app'), (client) => client.kv.put('whole', new Uint8Array(1_400_000)));

@@ -1,4 +1,4 @@
-/** The recipe of docs/access.md, block by block as it is printed, and then its way back in. */
+/** The recipe of docs/access.md, block by block as it is printed, each of our tools in it, and its way back in. */
 import assert from 'node:assert/strict';
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { connect } from 'nats';
 import { endChild } from '../../deploy/process-control.js';
 import { findNatsServer } from '../../deploy/nats-program.js';
 import { freePorts } from '../../deploy/up/nats-server.js';
@@ -13,7 +14,7 @@ import { whatIsMissing } from '../interop/etcd-process.js';
 import { makeRealDirectory } from '../process/support/real-directory.js';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
-const [natsPort, etcdPort] = await freePorts(2);
+const [natsPort, etcdPort, pagePort, gatewayPort] = await freePorts(4);
 const document = readFileSync(join(root, 'docs/access.md'), 'utf8')
   .replaceAll(':4222', `:${natsPort}`)
   .replaceAll(':2379', `:${etcdPort}`);
@@ -41,12 +42,13 @@ test('three services share a cluster', { skip: whatIsMissing(), timeout: 240_000
       child.stdout.on('data', (text: Buffer) => ready.test((output += text.toString())) && resolve());
       child.once('close', () => reject(new Error(output)));
     });
-  const [secrets = '', nats = '', up = '', users = '', stock = '', check = '', , wayBack = ''] = blocks('sh');
+  const [secrets = '', nats = '', up = '', users = '', stock = '', check = '', inspect = '', , wayBack = ''] =
+    blocks('sh');
 
   await shell(secrets);
   writeFileSync(join(cwd, 'nats.conf'), blocks('conf')[0] ?? '');
   await start(nats, /Server is ready/);
-  await start(up, /^ready: /m);
+  await start(`QUORATE_EVENT_FEED=true QUORATE_BCRYPT_COST=4 ${up}`, /^ready: /m);
   const enabled = await inShell(users);
   assert.match(enabled.stdout, /Authentication Enabled\n$/);
   assert.equal(enabled.stderr, 'Users with the role root, who may do everything: root\n');
@@ -62,6 +64,61 @@ test('three services share a cluster', { skip: whatIsMissing(), timeout: 240_000
     'QUORATECTL_NATS_PASSWORD=$NATS_BILLING_PASSWORD quoratectl --nats-user billing --as-nats-user billing';
   const billing = await inShell(`${asBilling} --servers 127.0.0.1:${natsPort} get /billing/1`);
   assert.equal(billing.stdout, '/billing/1\npaid\n');
+
+  const asOrders = `export QUORATECTL_NATS_USER=orders QUORATECTL_NATS_PASSWORD=$NATS_ORDERS_PASSWORD
+    export QUORATECTL_INBOX_PREFIX=_INBOX.orders QUORATECTL_USER=orders QUORATECTL_PASSWORD=$ORDERS_PASSWORD`;
+  await t.test('quoratectl serves the admin and the teams', async () => {
+    const admin = await asAdmin(`quoratectl doctor || [ $? = 1 ]; quoratectl endpoint health --cluster
+      quoratectl member list; quoratectl snapshot save saved.db
+      quorate restore saved.db --name n1 --initial-members n1 --data-dir restored --peer-key-file data/peer.key`);
+    const orders = await asAdmin(`${asOrders}
+      quoratectl doctor || [ $? = 1 ]; quoratectl log /orders/1; quoratectl lock /orders/lock true`);
+    const byName = await inShell(`export QUORATECTL_SERVERS=127.0.0.1:${natsPort}
+      ${asBilling} doctor || [ $? = 1 ]; ${asBilling} endpoint health; ${asBilling} lock /billing/lock true`);
+    for (const { stdout, stderr } of [admin, orders, byName])
+      assert.doesNotMatch(stdout + stderr, /not allow|denied|does not serve/i);
+  });
+
+  await t.test("the admin's inspector hears the member", async () => {
+    await start(`${inspect.trim()} --port ${pagePort}`, /browse its keys/);
+    const feed = await fetch(`http://127.0.0.1:${pagePort}/feed`, { headers: { 'Sec-Fetch-Site': 'same-origin' } });
+    let heard = '';
+    for await (const text of feed.body?.pipeThrough(new TextDecoderStream()) ?? [])
+      if (/quorate\.standing|does not allow/.test((heard += text))) break;
+    assert.match(heard, /quorate\.standing/);
+  });
+
+  await t.test('a gateway serves an etcd client', async () => {
+    const flags = `--servers nats://127.0.0.1:${natsPort} --nats-user admin --inbox-prefix _INBOX.admin`;
+    const gateway = `quorate gateway ${flags} --listen-client-urls http://127.0.0.1:${gatewayPort}`;
+    await start(`QUORATE_NATS_PASSWORD=$NATS_ADMIN_PASSWORD ${gateway}`, /^ready: /m);
+    assert.equal((await inShell(stock.replace(`:${etcdPort}`, `:${gatewayPort}`))).stdout, 'OK\nrefused\n');
+  });
+
+  await t.test('a team gets its own events, publishes none, and hears nothing of others', async (t) => {
+    const as = async (user: string) => {
+      const { stdout: pass } = await inShell(`printf %s $NATS_${user.toUpperCase()}_PASSWORD`);
+      const connection = await connect({ servers: `127.0.0.1:${natsPort}`, user, pass });
+      t.after(() => connection.close());
+      return connection;
+    };
+    const [admin, orders, billing] = [await as('admin'), await as('orders'), await as('billing')];
+    const seen: string[] = [];
+    for (const subject of ['quorate.events.>', 'quorate.beat'])
+      admin.subscribe(subject, { callback: (error, message) => void seen.push(error?.message ?? message.string()) });
+    await admin.flush();
+    const own = orders.subscribe('quorate.events.%.orders.>')[Symbol.asyncIterator]().next();
+    for (const team of [orders, billing]) {
+      for (const subject of ['quorate.events.%.stock.apples', 'quorate.beat']) team.publish(subject, 'false');
+      for (const subject of ['_INBOX.*.>', '_INBOX.admin.>', 'quorate.batch', 'quorate.events.>', '_quorate.>'])
+        await assert.rejects(team.subscribe(subject)[Symbol.asyncIterator]().next(), /Permissions Violation/);
+    }
+    await asAdmin(`quoratectl role add quorate:events; quoratectl role grant-permission quorate:events read / --prefix
+      quoratectl put /orders/1 pears`);
+    assert.equal((await own).done, false);
+    await admin.flush();
+    assert.ok(seen.some((text) => text.includes('pears')) && !seen.includes('false'));
+  });
 
   await assert.rejects(
     asAdmin(
