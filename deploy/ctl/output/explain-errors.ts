@@ -1,5 +1,6 @@
 /** Explanations for etcd's error texts. The original text comes first, since programs match it. */
 import { errors, QuorateError } from '../../../machines/common/api/errors.js';
+import { quoted } from '../../options/spellings.js';
 import { formatDuration } from '../go-format/numbers.js';
 import { loginOf, shownServers } from '../globals.js';
 import type { Globals } from '../globals.js';
@@ -57,7 +58,7 @@ function deniedMeaning(globals: Globals): string {
   const name = globals.asNatsUser || loginOf(globals).name;
   if (name === '') return 'name a user who has the right with --user';
   const role = globals.asNatsUser === '' ? '' : ', and --as-nats-user needs the role quorate:nats';
-  return `quoratectl user get ${name} --detail shows what the user may do${role}`;
+  return `quoratectl user get ${quoted(name)} --detail shows what the user may do${role}`;
 }
 
 /** Empty if the text needs no explanation. */

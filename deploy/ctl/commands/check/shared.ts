@@ -1,6 +1,7 @@
 /** Shared by both checks: choosing a load, refusing a prefix that has keys, cleaning up and reporting errors. */
 import type { Client } from '../../../../client/types.js';
 import { fromText } from '../../../../machines/common/base/bytes.js';
+import { quoted } from '../../../options/spellings.js';
 import { quoteText } from '../../go-format/quote.js';
 import { CommandFailure, exitCodes } from '../../support/command-error.js';
 import type { LoadReport } from '../../support/load-generator.js';
@@ -31,7 +32,7 @@ export async function refuseKeys(client: Client, prefix: string): Promise<void> 
   if (kvs.length === 0) return;
   throw new CommandFailure(
     exitCodes.invalidInput,
-    `prefix ${quoteText(prefix)} has keys. Delete with quoratectl del --prefix ${prefix} first`,
+    `prefix ${quoteText(prefix)} has keys. Delete with quoratectl del --prefix ${quoted(prefix)} first`,
   );
 }
 

@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import type { Client, Member, MemberAddResponse } from '../../../../client/types.js';
 import { isPeerUrl, tidyPeerUrl } from '../../../../machines/members/peer-urls.js';
+import { quoted } from '../../../options/spellings.js';
 import { quoteText } from '../../go-format/quote.js';
 import { type Globals, namesIn, shownServers } from '../../globals.js';
 import type { Output } from '../../output/printer.js';
@@ -104,7 +105,7 @@ function startCommand({ member, members }: MemberAddResponse, globals: Globals, 
   const urls = name === '' || ownNats ? ['--initial-advertise-peer-urls', member.peerUrls.join(',')] : [];
   const way = ownNats ? peerFlags(member, members) : ['--servers', shownServers(globals.servers)];
   const words = ['quorate', 'serve', '--name', name || 'NAME', ...urls, '--cluster-name', globals.clusterName, ...way];
-  return [...words, '--initial-cluster-state', 'existing'].map(shellWord).join(' ');
+  return [...words, '--initial-cluster-state', 'existing'].map(quoted).join(' ');
 }
 
 function peerFlags({ name, peerUrls }: Member, members: readonly Member[]): readonly string[] {
@@ -120,5 +121,3 @@ function peerFlags({ name, peerUrls }: Member, members: readonly Member[]): read
     'peer.key',
   ];
 }
-
-const shellWord = (word: string): string => (/^[\w.,:/@=-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);

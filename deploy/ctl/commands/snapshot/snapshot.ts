@@ -1,5 +1,6 @@
 /** `snapshot`: the commands for etcd snapshot files. Their code is loaded on demand. */
 import type { Command } from 'commander';
+import { quoted } from '../../../options/spellings.js';
 import { defineCommand, defineGroup } from '../../support/command-context.js';
 import type { Run } from '../../support/command-context.js';
 import { CommandFailure, exitCodes, wrongWords } from '../../support/command-error.js';
@@ -55,6 +56,6 @@ const restore: Run<unknown> = (_context, [path = 'FILE']) => {
   throw new CommandFailure(
     exitCodes.error,
     'a snapshot is restored by the server program, once for each member, for example: ' +
-      `quorate restore ${path} --name n1 --initial-members n1,n2,n3 --data-dir DIR`,
+      `quorate restore ${quoted(path)} --name n1 --initial-members n1,n2,n3 --data-dir DIR`,
   );
 };
