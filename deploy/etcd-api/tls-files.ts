@@ -5,7 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { createSecureContext } from 'node:tls';
 import type { TlsOptions } from 'node:tls';
 import type { Logger } from '../../actors/ports.js';
-import { pemOf } from '../../transport/nats/access-files.js';
+import { pemOf, whyUnreadable } from '../../transport/nats/access-files.js';
 import { every, realClock } from '../clock.js';
 import { errorText } from '../error-text.js';
 import { ConfigError } from '../options/config.js';
@@ -48,7 +48,7 @@ function readPem(flag: string, file: string, check: (pem: Buffer) => void): Buff
   try {
     pem = Buffer.from(pemOf(readFileSync(file)));
   } catch (error) {
-    throw new ConfigError(`--${flag}: "${file}" cannot be read: ${errorText(error)}`);
+    throw new ConfigError(`--${flag}: ${whyUnreadable(file, error)}`);
   }
   try {
     check(pem);

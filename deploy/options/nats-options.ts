@@ -1,6 +1,7 @@
 /** Turns the NATS flags into the transport's connection settings. */
 import { readFileSync } from 'node:fs';
 import { textOfFile } from '../../machines/common/base/file-text.js';
+import { whyUnreadable } from '../../transport/nats/access-files.js';
 import { readAddress, secretsIn } from '../../transport/nats/server-urls.js';
 import { type AccessNames, type ConnectionOptions, wrongAccess } from '../../transport/nats/credentials.js';
 import { ConfigError } from './config.js';
@@ -61,6 +62,6 @@ export function readSeed(file: string | undefined, refusal: (text: string) => Er
   try {
     return textOfFile(readFileSync(file)).trim();
   } catch (error) {
-    throw refusal(`--nats-nkey: "${file}" cannot be read: ${(error as Error).message}`);
+    throw refusal(`--nats-nkey: ${whyUnreadable(file, error)}`);
   }
 }

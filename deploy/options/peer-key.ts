@@ -2,6 +2,7 @@
 import { hkdfSync } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { Logger, NodeSettings } from '../../actors/ports.js';
+import { whyUnreadable } from '../../transport/nats/access-files.js';
 import { ConfigError } from './config.js';
 
 const shortest = 16;
@@ -48,7 +49,7 @@ function readSecret(file: string): string {
   try {
     content = readFileSync(file, 'utf8').trim();
   } catch (error) {
-    throw new ConfigError(`--peer-key-file: ${JSON.stringify(file)} cannot be read: ${(error as Error).message}`);
+    throw new ConfigError(`--peer-key-file: ${whyUnreadable(file, error)}`);
   }
   if (content.length >= shortest) return content;
   throw new ConfigError(

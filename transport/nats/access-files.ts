@@ -32,3 +32,15 @@ export const credentialsOf = (bytes: Uint8Array): Uint8Array =>
 
 /** The seed in what `nk` prints, which may have a public key or a comment beside it. */
 export const seedIn = (text: string): string => /^\s*(SU\w+)\s*$/m.exec(text)?.[1] ?? text.trim();
+
+/** Lines of PEM or of a credentials file, a JWT, or a key or seed in base64, base32 or hex. */
+const CONTENT = /\n.|-----|^\s*eyJ|^\s*(?=.*[^/]{16})[A-Za-z\d+/=]{32,}\s*$/;
+
+/** Says why a file with a secret cannot be read. The secret itself may have been given in place of the path. */
+export function whyUnreadable(file: unknown, error: unknown): string {
+  const isPath = file instanceof URL || (typeof file === 'string' && !CONTENT.test(file));
+  const { code, message } = error as NodeJS.ErrnoException;
+  return isPath
+    ? `"${String(file)}" cannot be read: ${message}`
+    : `what is given cannot be read (${code}) and may be a secret: it takes the path of a file, not its content`;
+}

@@ -6,7 +6,7 @@ import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { Authenticator, ConnectionOptions as NatsOptions } from 'nats';
 import { isNatsUserName } from '../subjects.js';
-import { credentialsOf, pemOf, seedIn } from './access-files.js';
+import { credentialsOf, pemOf, seedIn, whyUnreadable } from './access-files.js';
 import { credsAuthenticator, nkeyAuthenticator } from './nkey.js';
 import { isAddress, readAddress, secretsIn, withoutSecrets } from './server-urls.js';
 
@@ -39,6 +39,10 @@ export type AccessNames = Readonly<
 >;
 
 function wrongAddresses(servers: readonly string[], name: string): readonly string[] {
+  // A list is split at commas, also at one in a password. No "@" then marks the first part as secret.
+  const isCut = (server: string, at: number): boolean =>
+    !isAddress(server) && !server.includes('@') && servers.slice(at).some((later) => /^(?!\w+:\/\/).*@/.test(later));
+  if (servers.some(isCut)) return [`${name}: one is no NATS address; a comma in a password must be written as %2C`];
   const wrong = servers
     .filter((server) => !isAddress(server))
     .map(
@@ -128,7 +132,7 @@ function contentOf(file: string, name: string): { readonly bytes: Uint8Array } |
   try {
     return { bytes: readFileSync(file) };
   } catch (error) {
-    return { wrong: `${name}: "${file}" cannot be read: ${(error as Error).message}` };
+    return { wrong: `${name}: ${whyUnreadable(file, error)}` };
   }
 }
 

@@ -37,7 +37,7 @@ export const isAddress = (server: string): boolean => readAddress(server) !== un
 
 /** `nats://user:secret@host:4222` → `nats://host:4222`; works on invalid URLs too. */
 export const withoutSecrets = (server: string): string =>
-  readAddress(server)?.bare ?? server.replace(/^([a-z]+:\/\/)?.*@/is, '$1');
+  readAddress(server)?.bare ?? server.replace(/^([a-z]+:\/\/)?.*@/is, '$1').replace(/\?.+/s, '?…');
 
 type Secrets = { readonly user: string; readonly password: string } | { readonly token: string };
 
