@@ -18,6 +18,8 @@ export type { HeldLock, Lock, RecipeOptions } from './recipes/locks/mutex.js';
 export { exclusively } from './recipes/locks/exclusively.js';
 export type { Exclusive, ExclusivelyOptions } from './recipes/locks/exclusively.js';
 export { LockHeldError } from './recipes/locks/lock-held.js';
+export { oncePerTick } from './recipes/locks/once-per-tick.js';
+export type { Tick, TickOptions } from './recipes/locks/once-per-tick.js';
 export { LockLostError } from './recipes/locks/lock-lost.js';
 export type { WaitOptions } from './recipes/wait.js';
 export type { Presence, PresenceOptions } from './recipes/presence.js';
