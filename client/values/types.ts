@@ -1,7 +1,7 @@
 /** The public types of `client.text` and `client.json()`. */
 import type { Bytes, CallOptions, ResponseHeader } from '../base-types.js';
 import type { Closing } from '../disposable.js';
-import type { GetOptions, PutOptions, PutResponse } from '../kv-types.js';
+import type { DeleteOptions, DeleteResponse, GetOptions, PutOptions, PutResponse } from '../kv-types.js';
 import type { EventCause, WatchOptions } from '../watch-types.js';
 import type { InvalidValueError } from './errors.js';
 
@@ -21,6 +21,12 @@ export type ValueGetOptions = Pick<GetOptions, 'revision' | 'serializable'> & Ca
 
 /** Options of `put`. */
 export type ValuePutOptions = Omit<PutOptions, 'ignoreValue'> & CallOptions;
+
+/** The result of `compareAndSet`. */
+export interface CompareAndSetResponse extends PutResponse {
+  /** False if the key had another revision; nothing was written then. */
+  readonly succeeded: boolean;
+}
 
 /** Options of `list`. */
 export interface ListOptions
@@ -102,6 +108,15 @@ export interface Values<T, Input = T> {
    * on reading. Rejects with `InvalidValueError`, without writing, if the value is not valid.
    */
   put(key: Bytes, value: Input, options?: ValuePutOptions): Promise<PutResponse>;
+  /** Like `put`, but only if the key's `modRevision` is still the one that `entry` gave. 0: only if it is missing. */
+  compareAndSet(
+    key: Bytes,
+    modRevision: number,
+    value: Input,
+    options?: ValuePutOptions,
+  ): Promise<CompareAndSetResponse>;
+  /** Deletes a key, or with `prefix: true` all that begin with it, whether their values are valid or not. */
+  delete(key: Bytes, options?: DeleteOptions & CallOptions): Promise<DeleteResponse>;
   /** Watches a key, or with `prefix: true` all that begin with it. An invalid value is an event, not the end. */
   watch(key: Bytes, options?: ValueWatchOptions): ValueWatcher<T>;
 }

@@ -1,14 +1,16 @@
-/** Gets, lists, puts and watches with typed values, over a client's calls with bytes. */
+/** Reads, writes and watches with typed values, over a client's calls with bytes. */
 import { badRequest } from '../../machines/common/api/errors.js';
 import { compareBytes, concatBytes, NUL, prefixEnd } from '../../machines/common/base/bytes.js';
+import { describe } from '../arguments/kinds.js';
 import { toBytes } from '../convert/requests.js';
 import { disposable } from '../disposable.js';
+import { compare, op } from '../txn.js';
 import type { Bytes, Client, GetOptions, Kv } from '../types.js';
 import type { Watcher, WatchEvent } from '../watch-types.js';
 import { all, type Codec, type Decode, decodeEntry, isInvalid, jsonCodec, keyText, textCodec } from './codec.js';
 import { InvalidValueError } from './errors.js';
 import type { Schema } from './schema.js';
-import type { Entry, ValueEvent, ValueGetOptions, Values } from './types.js';
+import type { Entry, ValueEvent, ValueGetOptions, ValuePutOptions, Values } from './types.js';
 
 type Untyped = Pick<Client, 'kv' | 'watch'>;
 
@@ -29,6 +31,13 @@ function valuesOf<T>({ kv, watch }: Untyped, { decode, encode }: Codec<T>): Valu
     if (decoded !== undefined && isInvalid(decoded)) throw decoded;
     return decoded;
   };
+  const write = async <Result>(key: Bytes, value: unknown, send: (text: string) => Promise<Result>) => {
+    const encoding = encode(value);
+    // Without an await, the write keeps its place among the calls of this turn.
+    const encoded = encoding instanceof Promise ? await encoding : encoding;
+    if ('value' in encoded) return send(encoded.value);
+    throw new InvalidValueError(keyText(toBytes('the key', key)), 0, encoded);
+  };
   return {
     entry,
     get: async (key, options) => (await entry(key, options))?.value,
@@ -45,13 +54,10 @@ function valuesOf<T>({ kv, watch }: Untyped, { decode, encode }: Codec<T>): Valu
       const next = more ? kvs.at(-1)?.key : undefined;
       return { header, entries, invalid, more, count, ...(next && { next }) };
     },
-    put: async (key, value, options) => {
-      const encoding = encode(value);
-      // Without an await, the put keeps its place among the calls of this turn.
-      const encoded = encoding instanceof Promise ? await encoding : encoding;
-      if ('value' in encoded) return kv.put(key, encoded.value, options);
-      throw new InvalidValueError(keyText(toBytes('the key', key)), 0, encoded);
-    },
+    put: (key, value, options) => write(key, value, (text) => kv.put(key, text, options)),
+    compareAndSet: (key, modRevision, value, options) =>
+      write(key, value, (text) => putIf(kv, key, modRevision, text, options)),
+    delete: (key, options) => kv.delete(key, options),
     watch: (key, options) => {
       const watcher = watch(key, options);
       const events = eventsOf(watcher, decode);
@@ -59,6 +65,21 @@ function valuesOf<T>({ kv, watch }: Untyped, { decode, encode }: Codec<T>): Valu
       return disposable({ created: watcher.created, cancel, [Symbol.asyncIterator]: () => events }, cancel);
     },
   };
+}
+
+async function putIf(kv: Kv, key: Bytes, modRevision: number, text: string, options: ValuePutOptions | undefined) {
+  if (!Number.isSafeInteger(modRevision) || modRevision < 0) {
+    const given = typeof modRevision === 'number' ? modRevision : describe(modRevision);
+    throw badRequest(`client: modRevision is ${given}; it must be that of the key's entry, or 0 for a missing key`);
+  }
+  const { timeoutMs, signal, member, ...put } = options ?? {};
+  const { header, succeeded, responses } = await kv
+    .txn()
+    .if(compare.modRevision(key).equals(modRevision))
+    .then(op.put(key, text, put))
+    .commit({ timeoutMs, signal, member });
+  const { lease, prevKv } = responses.find((response) => response.type === 'put') ?? {};
+  return { header, succeeded, ...(lease !== undefined && { lease }), ...(prevKv && { prevKv }) };
 }
 
 /** The types exclude these options. Passed on from JavaScript, they would give a wrong answer without an error. */

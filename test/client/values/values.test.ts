@@ -167,3 +167,15 @@ test('await using ends a watcher and a client, but not the client of a namespace
   await client[Symbol.asyncDispose]();
   await assert.rejects(client.text.get('k'), /the client is closed/);
 });
+
+test('compareAndSet writes only a valid value, and only over the revision given', async () => {
+  await using own = await testCluster({ members: 1 });
+  const counts = (await own.client()).namespace('n/').json(z.number().min(0));
+  const { header, lease } = await counts.compareAndSet('k', 0, 1, { ttlMs: 60_000, timeoutMs: 1_000 });
+  assert.equal((await counts.entry('k'))?.lease, lease);
+  await assert.rejects(counts.compareAndSet('k', header.revision, -1), /was not stored/);
+  const rivals = await Promise.all(
+    [0, header.revision, header.revision].map((revision, at) => counts.compareAndSet('k', revision, 10 + at)),
+  );
+  assert.deepEqual([rivals.map(({ succeeded }) => succeeded), await counts.get('k')], [[false, true, false], 11]);
+});
