@@ -57,7 +57,7 @@ export interface ConnectOptions {
   readonly tls?: TlsOptions | undefined;
   /** Answers come to subjects below it; default `_INBOX.<natsUser>`, or that of `nats`, or `_INBOX`. */
   readonly inboxPrefix?: string | undefined;
-  /** A connection made elsewhere (tests, one process); the client closes it when it is closed. */
+  /** Quorate's own transport, for simulations; the client closes it. A NATS connection goes in `nats`. */
   readonly link?: ClientLink | undefined;
   /** Time for tests and simulations; the real one by default. */
   readonly clock?: Clock | undefined;
@@ -216,16 +216,15 @@ export interface MoveLeaderResponse {
 
 /* ---- the client ------------------------------------------------------------------------------------------------ */
 
-declare const operation: unique symbol;
 /** One operation of a transaction; made by `op`. */
 export interface Op {
-  readonly [operation]: true;
+  /** Exists only in the type. A symbol would differ between `quorate` and `quorate-client`. */
+  readonly '~operation': true;
 }
 
-declare const comparison: unique symbol;
 /** One comparison of a transaction; made by `compare`, `keyExists` or `keyMissing`. */
 export interface Comparison {
-  readonly [comparison]: true;
+  readonly '~comparison': true;
   /** The comparison must hold for every key from its key to `end`, exclusive. */
   withRange(end: Bytes): Comparison;
   /** The comparison must hold for every key that begins with its key. */

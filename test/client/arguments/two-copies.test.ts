@@ -7,12 +7,13 @@ import { after, test, type TestContext } from 'node:test';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import * as first from '../../../client/index.js';
 import { testCluster } from '../../../deploy/testing/index.js';
+import { compile } from '../../examples/documents.js';
 
 const root = fileURLToPath(new URL('../../../../', import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'quorate-copy-'));
 after(() => rmSync(folder, { recursive: true, force: true }));
 for (const part of ['package.json', 'dist/client', 'dist/machines', 'dist/transport'])
-  cpSync(join(root, part), join(folder, part), { recursive: true, filter: (path) => !/\.(map|ts)$/.test(path) });
+  cpSync(join(root, part), join(folder, part), { recursive: true, filter: (path) => !path.endsWith('.map') });
 symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'));
 const second = (await import(pathToFileURL(join(folder, 'dist/client/index.js')).href)) as typeof first;
 
@@ -61,12 +62,15 @@ test('every error class knows its instances in both copies, and no others', asyn
     await cluster.until(() => signal.aborted);
     signal.throwIfAborted();
   };
+  const session = await first.openSession(client);
+  await first.createMutex(session, 'held').lock();
   const made: readonly (readonly [string, unknown])[] = [
     ['QuorateError', await failureOf(client.kv.get('k', { revision: 99 }))],
     ['QuorateError', await failureOf(second.leaderOf(client, 'nobody'))],
     ['CompactedWatchError', await failureOf(firstOf(client.watch('k', { startRevision: 1 })))],
     ['InvalidValueError', await failureOf(client.json().get('k'))],
     ['LockLostError', await failureOf(second.exclusively(client, 'lost', loseLock))],
+    ['LockHeldError', await failureOf(second.createMutex(session, 'held').tryLock())],
     ['ViewTooLargeError', await failureOf(second.openView(client, 'k', { maxBytes: 1 }))],
     ['ArgumentTypeError', await failureOf(second.createTaskScheduler(client, 't').schedule('a', 1n))],
     ['ConnectError', await failureOf(first.connect({ user: 'without a password' }))],
@@ -159,4 +163,12 @@ test('the recipes on leases and watches work, also through the loss of every mem
   await cluster.until(() => registration.here);
   await cluster.advance('5s');
   assert.deepEqual([(await registry.list()).length, await probe.alive()], [1, ['a']]);
+});
+
+test('the types of every export fit those of the other copy', () => {
+  const source = `
+    import * as first from 'quorate';
+    import * as second from ${JSON.stringify(join(folder, 'dist/client/index.js'))};
+    export const swapped: [typeof first, typeof second] = [second, first];`;
+  compile('two-copies', new Map([['swapped.ts', source]]));
 });
