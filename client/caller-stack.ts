@@ -11,8 +11,7 @@ export async function rejectAtCaller(error: unknown): Promise<never> {
   if (!(error instanceof QuorateError)) throw error;
   // One error may fail the calls of many callers, so each gets a copy.
   const { stack: _, ...fields } = Object.getOwnPropertyDescriptors(error);
-  const copy = Object.setPrototypeOf(new Error(), Object.getPrototypeOf(error) as object) as Error;
-  Object.defineProperties(copy, fields);
-  Error.captureStackTrace?.(copy);
+  const copy = Object.defineProperties(new QuorateError(error.code, error.message), fields);
+  Object.setPrototypeOf(copy, Object.getPrototypeOf(error) as object);
   throw copy;
 }

@@ -34,11 +34,24 @@ export function connectOptionsOf(target: unknown, more?: ConnectOptions): Connec
   const options = named === undefined ? (target as ConnectOptions) : { ...more, ...named };
   checkOptions('connect', named === undefined ? options : more, CONNECT_OPTIONS);
   if (typeof options.tls === 'object') checkOptions("connect's tls", options.tls, TLS_OPTIONS);
+  checkParts(options);
   const { servers } = options;
   if (servers === undefined || typeof servers === 'string') return options;
   const addresses = addressesOf(servers);
   // Options may have inherited fields, which a copy would lose.
   return Object.create(options, { servers: { value: addresses, enumerable: true } }) as ConnectOptions;
+}
+
+/** Anything else in their place would fail only at the first call. */
+function checkParts({ link, clock, random }: ConnectOptions): void {
+  if (link !== undefined && (!hasMethods(link, 'requestMany') || !('connected' in link)))
+    throw badRequest(
+      "client: link takes Quorate's own transport; pass a NATS connection as nats, or addresses as servers",
+    );
+  if (clock && !hasMethods(clock, 'now_ms', 'setTimeout', 'soon'))
+    throw badRequest(`client: clock is ${describe(clock)}; it must be a Clock, with now_ms(), setTimeout() and soon()`);
+  if (random && !hasMethods(random, 'below', 'bytes'))
+    throw badRequest(`client: random is ${describe(random)}; it must be an object with below() and bytes()`);
 }
 
 /** Undefined if `target` is the options. */

@@ -1,4 +1,5 @@
 /** A watcher's unread responses: bounded in bytes, and read as an async iterator. */
+import { rejectAtCaller } from '../caller-stack.js';
 import type { WatchResponse } from '../watch-types.js';
 import { pairBytes } from '../../machines/common/api/sizes.js';
 
@@ -6,7 +7,7 @@ type Result = IteratorResult<WatchResponse, undefined>;
 
 /** A pending `next()` call, in a linked list. */
 interface Reader {
-  readonly resolve: (result: Result) => void;
+  readonly resolve: (result: Result | Promise<never>) => void;
   readonly reject: (error: Error) => void;
   next: Reader | null;
 }
@@ -106,6 +107,8 @@ function endOf(over: { error: Error | null }, reader: Reader): void {
   const { error } = over;
   over.error = null;
   if (error === null) reader.resolve({ done: true, value: undefined });
+  // Finding the caller takes a moment, in which a later reader would be answered first.
+  else if (reader.next === null) reader.resolve(rejectAtCaller(error));
   else reader.reject(error);
 }
 

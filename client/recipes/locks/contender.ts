@@ -4,6 +4,7 @@ import type { Claim, OwnKey, QueuePosition } from '../../../machines/client/cont
 import { contenderMachine } from '../../../machines/client/contender.machine.js';
 import { errorOf, errors, QuorateError } from '../../../machines/common/api/errors.js';
 import { optionsOf } from '../../arguments/options.js';
+import { rejectAtCaller } from '../../caller-stack.js';
 import { clockOf } from '../../clock.js';
 import { onAbort } from '../../connection/abort-signals.js';
 import { LockHeldError } from './lock-held.js';
@@ -208,7 +209,7 @@ export function createContender(parts: ContenderParts): Contender {
     },
     leave: () => {
       const isBusy = pending.leaving !== undefined || pending.contending !== undefined;
-      return isBusy ? Promise.reject(busy(parts.id)) : leave();
+      return isBusy ? Promise.reject(busy(parts.id)) : leave().catch(rejectAtCaller);
     },
     release: async () => {
       giveUp?.(canceledError(undefined));

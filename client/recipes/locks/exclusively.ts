@@ -32,7 +32,7 @@ export interface ExclusivelyOptions {
   /** How long the lock outlives a process that died; default 15,000. Work survives an outage of a third of it. */
   readonly ttlMs?: number | undefined;
   /**
-   * Limits each wait for the lock, not the work. By default the wait has no limit, and outlasts outages and restores. With 0, the
+   * Limits each wait for the lock, not the work. By default the wait has no limit, and outlasts outages. With 0, the
    * work runs if the lock is free, and the call rejects with `LockHeldError` if it is not.
    */
   readonly timeoutMs?: number | undefined;

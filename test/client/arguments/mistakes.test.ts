@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
+import { inspect } from 'node:util';
 import * as quorate from '../../../client/index.js';
 import { testCluster } from '../../../deploy/testing/index.js';
 
@@ -188,6 +189,8 @@ const refused: readonly (readonly [RegExp, () => unknown])[] = [
   [/connect was given a promise/, () => quorate.connect(untyped(Promise.resolve({})))],
   [/connect was given an empty list/, () => quorate.connect([])],
   [/a server is undefined/, () => quorate.connect([untyped(undefined)])],
+  [/pass a NATS connection as nats/, () => quorate.connect({ link: untyped({ requestMany() {}, subscribe() {} }) })],
+  [/modRevision is a string/, () => client.text.compareAndSet('refused', untyped('old'), 'new')],
   [/a server is a number/, () => quorate.connect({ servers: untyped(4222) })],
   [/creds: .* cannot be read/, () => quorate.connect({ creds: '/no/such/file' })],
   [/createMutex was given a client; it takes a session/, () => quorate.createMutex(untyped(client), 'm')],
@@ -219,3 +222,42 @@ for (const [message, call] of refused) {
     assert.equal(await client.text.get('refused'), undefined);
   });
 }
+
+test('a secret in the wrong place is in no error', async () => {
+  const secret = 'SUAB3'.repeat(11);
+  const pem = `-----BEGIN PRIVATE KEY-----\n${secret}\n-----END PRIVATE KEY-----\n`;
+  const keys = [pem, pem.replaceAll('\n', '\\n'), Buffer.from(pem), [pem], btoa(pem), secret].map(untyped);
+  const mistakes: readonly quorate.ConnectOptions[] = [
+    ...keys.flatMap((key) => [{ tls: { cert: key, key } }, { creds: key }]),
+    { servers: `nats://app:${secret},rest@127.0.0.1` },
+    { servers: `nats://127.0.0.1?token=${secret}` },
+  ];
+  for (const options of mistakes) {
+    await assert.rejects(quorate.connect(options), (error: quorate.QuorateError) => {
+      assert.doesNotMatch(inspect(error), /SUAB3|LS0t/);
+      return error.code === 'InvalidArgument';
+    });
+  }
+});
+
+test('the stack of a failure names the caller', async () => {
+  await kv.compact((await kv.put('stack', '')).header.revision);
+  await quorate.createMutex(session, 'stack').lock();
+  const calls = [
+    () => client.text.put('stack', '', { lease: 123n }),
+    () =>
+      kv
+        .txn()
+        .then(quorate.op.get('stack', { revision: 1 }))
+        .commit(),
+    () => client.watch('stack', { startRevision: 1 })[Symbol.asyncIterator]().next(),
+    () => quorate.openSession(client, { lease: 123n }),
+    () => quorate.openView(client, 'stack', { maxBytes: 1 }),
+    () => quorate.createQueue(client, 'empty').dequeue({ timeoutMs: 10 }),
+    () => quorate.createMutex(session, 'stack').lock({ timeoutMs: 10 }),
+  ];
+  for (const call of calls) {
+    const saveOrder = async (): Promise<void> => void (await call());
+    await assert.rejects(saveOrder, { stack: /^QuorateError: .+[^]*saveOrder/ }, String(call));
+  }
+});
