@@ -24,6 +24,16 @@ const releases: Readonly<Record<string, Readonly<Record<string, RegExp>>>> = {
     'test/examples/campaigner.test.ts': / pass 1$/m,
     'test/examples/settings.test.ts': / pass 1$/m,
   },
+  '9a41aaf1': {
+    'README.md': /^nobody was faster: true$/m,
+    'docs/client.md': /^NotFound false$/m,
+    'docs/locks.md': /^10.0.0.1:81\ntrue$/m,
+    'docs/recipes.md': /^70 30$/m,
+    'docs/client-in-production.md': /^\[ 'grocer' \]$/m,
+    'docs/history.md': /path: '.replicas', before: '3', after: '30'/,
+    'test/examples/campaigner.test.ts': / pass 1$/m,
+    'test/examples/settings.test.ts': / pass 1$/m,
+  },
 };
 
 const examplesOf = (commit: string): readonly string[] =>
@@ -55,8 +65,9 @@ describe('the released programs', { skip: releasedIsMissing, concurrency: true }
 
       const expected = git('show', `${commit}:test/examples/examples.test.ts`);
       const runExample = async (path: string): Promise<void> => {
-        const program = startProgram(cluster, built(path), ...(path.includes('election') ? ['a'] : []));
-        if (path.includes('election')) await program.prints(/^a leads$/).then(() => program.child.kill('SIGTERM'));
+        const runsForEver = /election|schedule/.test(path);
+        const program = startProgram(cluster, built(path), ...(runsForEver ? ['a'] : []));
+        if (runsForEver) await program.prints(/^a leads$/).then(() => program.child.kill('SIGTERM'));
         assert.equal(await program.ended, 0, path);
         // The lines of the others depend on timing.
         if (!/keys|lease|lock|configuration|liveness/.test(path)) return;
