@@ -119,3 +119,55 @@ test('a configuration takes async validators and schemas, and is current after s
   await cluster.settle();
   assert.deepEqual([await client.text.get('c'), changes], ['{"workers":4}', [6, 8]]);
 });
+
+test('an attempt whose outcome cannot be stored fails, and the worker goes on', async () => {
+  const { cluster, client } = await stage();
+  const scheduler = quorate.createTaskScheduler(client, 't');
+  const huge = 'x'.repeat(4 * 2 ** 20);
+  const cases: readonly (readonly [() => unknown, RegExp])[] = [
+    [() => ({ rows: 1n }), /result cannot be stored: .*BigInt/],
+    [() => huge, /result cannot be stored: .*too large/],
+    [() => Promise.reject(new Error(huge)), /error cannot be stored/],
+    [() => Promise.reject(Object.create(null) as Error), /has no text/],
+  ];
+  void scheduler.work(await quorate.openSession(client), { name: 'w', run: ({ name }) => cases[Number(name)]?.[0]() });
+  for (const [at, [, reason]] of cases.entries()) {
+    await scheduler.schedule(String(at), null, { attemptsMax: 1 });
+    const failure = await cluster.until(async () => (await scheduler.task(String(at)))?.failures[0]);
+    assert.match(failure.error, reason);
+  }
+});
+
+test('a worker that cannot write the record at all rejects, and gives up its claim', async () => {
+  const { cluster, client } = await stage();
+  const { auth } = client;
+  await auth.roleAdd('w');
+  await auth.roleGrantPermission('w', 't/', 'read', { prefix: true });
+  for (const keys of ['t/task/', 't/claim/']) await auth.roleGrantPermission('w', keys, 'write', { prefix: true });
+  const login = async (username: string) => {
+    await auth.userAdd(username, 'secret');
+    await auth.userGrantRole(username, username);
+    return cluster.client({ username, userPassword: 'secret' });
+  };
+  const [root, worker] = [await login('root'), await login('w')];
+  await auth.enable();
+  const scheduler = quorate.createTaskScheduler(worker, 't');
+  await scheduler.schedule('a', null);
+  const run = () => root.auth.roleRevokePermission('w', 't/task/', { prefix: true });
+  await assert.rejects(cluster.until(scheduler.work(await quorate.openSession(worker), { name: 'w', run })), {
+    code: 'PermissionDenied',
+  });
+  assert.deepEqual([(await scheduler.task('a'))?.state, await root.text.get('t/claim/a')], ['Running', undefined]);
+});
+
+test('with keepLastValid, a view treats an invalid value as a configuration does', async () => {
+  const { cluster, client, invalid, options } = await stage();
+  await client.json().put('k', 1);
+  const view = await quorate.openView(client, 'k', { schema: z.number(), keepLastValid: true, ...options });
+  const config = await quorate.openConfig(client, 'k', z.number(), options);
+  await client.json().put('k', 'no number');
+  await cluster.settle();
+  assert.deepEqual([view.get('k'), config.current, invalid, view.invalid.size], [1, 1, ['k', 'k'], 1]);
+  await view.reached(await client.json().delete('k'));
+  assert.deepEqual([view.size, view.invalid.size], [0, 0]);
+});
