@@ -1,8 +1,10 @@
 /** `quorate inspect`: the inspector of a running cluster, as a web page on this machine, until Ctrl-C. */
+import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { clientOn, connectionOver } from '../../client/client.js';
 import { isError } from '../../machines/common/api/errors.js';
 import { connectLink } from '../../transport/nats/link.js';
+import { secretsIn } from '../../transport/nats/server-urls.js';
 import { shownServers } from '../../deploy/ctl/globals.js';
 import { realClock } from '../clock.js';
 import { loginOf } from '../ctl/globals.js';
@@ -10,7 +12,7 @@ import { examine } from '../doctor/examine.js';
 import { ConfigError, type Given, type Options, resolveOptions, type Values } from '../options/config.js';
 import { isLoopback } from '../etcd-api/listeners.js';
 import { exitCodes } from '../exit-codes.js';
-import { natsAccess } from '../options/nats-options.js';
+import { hasCredentials, natsAccess } from '../options/nats-options.js';
 import { clusterOptions, inboxOptions, natsOptions, serveOptions } from '../options/node-options.js';
 import { openLogger } from '../logger.js';
 import { onStop } from '../process-control.js';
@@ -53,7 +55,8 @@ export const inspectOptions = {
 
 /** Runs until it is stopped, and returns the exit code. */
 export async function inspect(given: Given): Promise<number> {
-  const values = resolveOptions(inspectOptions, withOwnServer(inspectOptions, given));
+  const completed = withOwnServer(inspectOptions, given);
+  const values = resolveOptions(inspectOptions, completed);
   const known = Object.keys({ ...serveOptions, ...inspectOptions });
   const logger = openLogger('inspect', 'warn', undefined);
   warnOfVariables(given.environment, known, logger);
@@ -66,7 +69,11 @@ export async function inspect(given: Given): Promise<number> {
   const { login } = connection.state;
   const readable = new Readable(client, () => (login?.principal.token ? login.name : undefined));
   const onLoopback = isLoopback(values.host) || values.host === '::1';
-  const keys = keyAccess({ mode: values.keys, onLoopback, hasUser: login !== null }, given.environment);
+  const identity = identityOf(values, completed !== given);
+  const keys = keyAccess(
+    { mode: values.keys, onLoopback, hasUser: login !== null, hasNatsCredentials: hasCredentials(access), identity },
+    given.environment,
+  );
   if (!onLoopback && login !== null) {
     logger.warn("the Cluster view has no login: everybody who reaches it uses it with the user's rights", {
       host: values.host,
@@ -102,6 +109,17 @@ export async function inspect(given: Given): Promise<number> {
   await page.close();
   await client.close();
   return exitCodes.stopped;
+}
+
+/** A node's own server may get another port at each start, so its directory stands for it. */
+function identityOf(values: Values<typeof inspectOptions>, isOwnServer: boolean): object {
+  return {
+    cluster: values['cluster-name'],
+    servers: isOwnServer ? resolve(values['data-dir'] ?? '') : values.servers,
+    login: credentialsIn(values),
+    nats: [values['nats-user'], values['nats-token'], secretsIn(values.servers)],
+    files: [values['nats-nkey'], values['nats-creds'], values.cert].map((file) => file && resolve(file)),
+  };
 }
 
 function credentialsIn({ user = '', password = '' }: Values<typeof inspectOptions>) {

@@ -2,7 +2,7 @@
  * Decides who may read and change keys. Without `--keys`, reading takes a token even on loopback: a proxy or tunnel in
  * front of the inspector cannot be told from a local browser, and its users were never meant to see values.
  */
-import { createHash, timingSafeEqual } from 'node:crypto';
+import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { dirname, join } from 'node:path';
@@ -18,6 +18,8 @@ export interface KeyAccess {
   readonly mode: (typeof KEY_MODES)[number];
   /** What a request must present, if anything. */
   readonly token?: string;
+  /** Also accepted: the token that earlier versions printed, which is the same for all inspectors of an account. */
+  readonly sharedToken?: string;
   /** The inspector has a `--user`, so no flag waives the token. */
   readonly hasUser?: boolean;
 }
@@ -27,30 +29,44 @@ interface Given {
   readonly mode: KeyAccess['mode'] | undefined;
   readonly onLoopback: boolean;
   readonly hasUser: boolean;
+  readonly hasNatsCredentials: boolean;
+  /** The cluster and the credentials: all that decides which keys the inspector can reach. */
+  readonly identity: object;
 }
 
-/** [safety] A user's rights are lent only to a browser that has the token, whatever `--keys` says. */
-export function keyAccess({ mode, onLoopback, hasUser }: Given, environment: Environment): KeyAccess {
-  const chosen = mode ?? (onLoopback ? 'read' : 'off');
-  const needsToken = chosen !== 'off' && (mode === undefined || hasUser);
-  return needsToken ? { mode: chosen, token: lastingToken(configDirectory(environment)), hasUser } : { mode: chosen };
+/**
+ * [safety] A user's rights are lent only to a browser that has the token, whatever `--keys` says. The token opens no
+ * inspector with other rights, and is derived from a secret that no link has ever held.
+ */
+export function keyAccess(given: Given, environment: Environment): KeyAccess {
+  const { onLoopback, hasUser, hasNatsCredentials, identity } = given;
+  const mode = given.mode ?? (onLoopback ? 'read' : 'off');
+  if (mode === 'off' || (given.mode !== undefined && !hasUser)) return { mode };
+  const directory = configDirectory(environment);
+  const sharedToken = lastingSecret(directory, 'inspector-token');
+  // With the shared token in it, deleting either file ends all links.
+  const token = createHmac('sha256', lastingSecret(directory, 'inspector-secret'))
+    .update(JSON.stringify([sharedToken, mode, identity]))
+    .digest('hex')
+    .slice(0, 32);
+  return hasUser || hasNatsCredentials ? { mode, token, hasUser } : { mode, token, sharedToken };
 }
 
 /** Kept in a file if possible, so that open pages and bookmarks outlast a restart. */
-function lastingToken(directory: string | undefined): string {
+function lastingSecret(directory: string | undefined, name: string): string {
   const fresh = toHex(realRandom.bytes(16));
   if (directory === undefined) return fresh;
-  const file = join(directory, 'quorate', 'inspector-token');
+  const file = join(directory, 'quorate', name);
   try {
     mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
     writeFileSync(file, `${fresh}\n`, { flag: 'wx', mode: 0o600 });
     return fresh;
   } catch {
-    return savedToken(file) ?? fresh;
+    return savedSecret(file) ?? fresh;
   }
 }
 
-function savedToken(file: string): string | undefined {
+function savedSecret(file: string): string | undefined {
   try {
     return /^[\da-f]{32}$/.exec(readFileSync(file, 'utf8').trim())?.[0];
   } catch {
@@ -60,7 +76,7 @@ function savedToken(file: string): string | undefined {
 
 /** Why a request is refused, or undefined if it is allowed. */
 export function refusalOf(
-  { mode, token, hasUser }: KeyAccess,
+  { mode, token, sharedToken, hasUser }: KeyAccess,
   request: IncomingMessage,
   writes: boolean,
 ): string | undefined {
@@ -68,7 +84,9 @@ export function refusalOf(
   if (mode === 'off') {
     return 'This inspector shows no keys. Start it with --keys to show them to everybody who can reach this page.';
   }
-  if (token !== undefined && !timingSafeEqual(digest(token), digest(String(request.headers['x-quorate-token'])))) {
+  const presented = digest(String(request.headers['x-quorate-token']));
+  const matches = (right?: string): boolean => right !== undefined && timingSafeEqual(digest(right), presented);
+  if (token !== undefined && !matches(token) && !matches(sharedToken)) {
     const open = 'Open the “browse its keys” link that quorate inspect printed, once in this browser.';
     return hasUser ? open : `${open} Or start it with --keys to show them to everybody who can reach this page.`;
   }

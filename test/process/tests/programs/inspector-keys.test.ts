@@ -1,6 +1,6 @@
 /** The key browser's server: its pages of keys, its guards, and who may use it. */
 import assert from 'node:assert/strict';
-import { statSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import { type IncomingMessage, request } from 'node:http';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
@@ -120,6 +120,24 @@ test('without --keys, reading takes the printed token, and nothing can be writte
   assert.equal(statSync(join(cluster.directory, 'quorate', 'inspector-token')).mode & 0o777, 0o600);
   // This spelling of 127.0.0.1 counts as any other host, so the test opens no port to the network.
   await assert.rejects(call(await inspector('--host', '127.1'), 'status', {}, headers), /shows no keys/);
+});
+
+test('a link outlasts a restart, and opens no inspector with other rights', async () => {
+  const tokenOf = async (page: Inspecting) => (await page.keysUrl()).split('token=')[1];
+  const open = (page: Inspecting, token = '') => call(page, 'findings', {}, { 'x-quorate-token': token });
+  const [team, again, anonymous, ...others] = await Promise.all([
+    inspector('--user', 'team:t'),
+    inspector('--user', 'team', '--password', 't'),
+    inspector(),
+    inspector('--user', 'root:t'),
+    inspector('--user', 'team:t', '--keys', 'edit'),
+    inspector('--nats-user', 'reader', '--nats-password', 'p'),
+  ]);
+  const released = readFileSync(join(cluster.directory, 'quorate', 'inspector-token'), 'utf8').trim();
+  const tokens = [await tokenOf(team), await tokenOf(anonymous), released];
+  await open(again, tokens[0]);
+  await open(anonymous, released);
+  for (const other of others) for (const token of tokens) await assert.rejects(open(other, token), /Open the/);
 });
 
 test('a NATS user that may not read keys gets the reason, and still inspects', async () => {
