@@ -1,5 +1,5 @@
 /** Builds the inspector's page into dist/deploy/inspector/page/: plain files, which one server hands out by itself. */
-import { rmSync } from 'node:fs';
+import { appendFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import react from '@vitejs/plugin-react';
@@ -21,6 +21,7 @@ await build({
   build: {
     outDir,
     emptyOutDir: false,
+    license: { fileName: 'LICENSES.md' },
     target: 'es2022',
     rolldownOptions: { input: ['index.html', 'stately.html'].map((name) => join(here, 'page', name)) },
     // The page's policy allows files of its own origin alone: nothing inline, nothing as data.
@@ -30,3 +31,10 @@ await build({
     chunkSizeWarningLimit: 2000,
   },
 });
+
+// The licence of elkjs asks that whoever gets the built code is told where its sources are.
+appendFileSync(
+  join(outDir, 'LICENSES.md'),
+  '\n# Sources\n\nThe source code of elkjs is available under the EPL-2.0 at https://github.com/kieler/elkjs, ' +
+    'and that of the Eclipse Layout Kernel in it at https://github.com/eclipse/elk.\n',
+);

@@ -43,6 +43,9 @@ export function Page({ store }: { readonly store: PageStore }) {
               </Lazy>
             </>
           )}
+          <a className="hint licences" href="LICENSES.md" target="_blank">
+            Licences of the libraries in this page
+          </a>
         </main>
         {opened !== null && <OpenedMessage key={opened.key} message={opened} close={() => open(null)} />}
       </div>

@@ -122,6 +122,13 @@ test('without --keys, reading takes the printed token, and nothing can be writte
   await assert.rejects(call(await inspector('--host', '127.1'), 'status', {}, headers), /shows no keys/);
 });
 
+test('the page comes with the licences of its libraries', async () => {
+  const text = await (await fetch(`${editing.url}/LICENSES.md`)).text();
+  for (const name of ['elkjs', 'react', 'react-dom', '@statelyai/inspect'])
+    assert.ok(text.includes(`## ${name} - `), name);
+  assert.match(text, /Eclipse Public License.*source code of elkjs/s);
+});
+
 test('a link outlasts a restart, and opens no inspector with other rights', async () => {
   const tokenOf = async (page: Inspecting) => (await page.keysUrl()).split('token=')[1];
   const open = (page: Inspecting, token = '') => call(page, 'findings', {}, { 'x-quorate-token': token });
