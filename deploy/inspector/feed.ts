@@ -24,14 +24,33 @@ export interface DiagnosisMessage {
   readonly age_ms: number;
 }
 
+/** As whom the inspector asks. A name is absent if none was given. */
+export interface Caller {
+  readonly user?: string | undefined;
+  readonly natsUser?: string | undefined;
+}
+
+/** Why members cannot be inspected. */
+export interface Trouble {
+  /** Empty: the trouble has ended. */
+  readonly text: string;
+  /** Absent if it passes by itself, or if the diagnosis has the remedy. */
+  readonly remedy?: string;
+}
+
 export type FeedMessage =
   /** Also twice a second where nothing has changed: a page that receives none of these has lost its server. */
-  | { readonly kind: 'members'; readonly cluster: string; readonly members: readonly MemberShown[] }
+  | {
+      readonly kind: 'members';
+      readonly cluster: string;
+      readonly caller?: Caller;
+      readonly members: readonly MemberShown[];
+    }
   | { readonly kind: 'frame'; readonly frame: InspectionFrame }
   /** The page was too slow, and so many frames were not sent to it. */
   | { readonly kind: 'skipped'; readonly frames: number }
   | DiagnosisMessage
-  | { readonly kind: 'trouble'; readonly text: string };
+  | ({ readonly kind: 'trouble' } & Trouble);
 
 export type DrillAnswer = { readonly ok: true; readonly said: string } | { readonly ok: false; readonly error: string };
 

@@ -86,14 +86,15 @@ export async function inspect(given: Given): Promise<number> {
   const servers = shownServers(values.servers.join(','));
   const examineNow = () => examine(connection.state.link, { cluster, servers, token: login?.principal.token });
   const examiner = new Examiner(examineNow, realClock, broadcast);
+  const link = userLink(connection.state, values['nats-user']);
   const page = await servePage({
     host: values.host,
     port: values.port,
     directory: fileURLToPath(new URL('page', import.meta.url)),
     framed: values.stately === undefined ? [] : [new URL(values.stately).origin],
-    keys: keyRoutes(client, readable, cluster, keys, examiner),
+    keys: keyRoutes(client, readable, { cluster, caller: link.caller }, keys, examiner),
   });
-  const relay = openRelay(userLink(connection.state), cluster, realClock, examiner, broadcast);
+  const relay = openRelay(link, cluster, realClock, examiner, broadcast);
   page.open(relay);
   process.stdout.write(`inspecting cluster ${cluster}: open ${page.url}\n`);
   if (values.stately !== undefined) {

@@ -2,7 +2,7 @@
  * Merges all members' inspections into one stream: it finds the members, starts an inspection at each, restarts those
  * that end, and reports how long a member has been silent.
  */
-import type { ActorReport, Drill, InspectionFrame, MemberSummaryReport } from '../../machines/common/api/inspection.js';
+import type { Drill, InspectionFrame } from '../../machines/common/api/inspection.js';
 import { fromText, toText } from '../../machines/common/base/bytes.js';
 import type { Clock } from '../../machines/common/base/clock.js';
 import { LinkError } from '../../transport/ports/link.js';
@@ -10,7 +10,8 @@ import { DISCOVERY_SUBJECT, readMemberInfo } from '../../transport/wire/member-i
 import { memberSubject } from '../../transport/subjects.js';
 import { errorText } from '../error-text.js';
 import type { Examiner } from './examiner.js';
-import type { FeedMessage, PutAnswer } from './feed.js';
+import type { FeedMessage, PutAnswer, Trouble } from './feed.js';
+import { frameOf, type Known, remember } from './known-actors.js';
 import type { UserLink } from './login.js';
 import { requestDrill, putHello } from './orders.js';
 
@@ -31,6 +32,7 @@ const ANSWERS_WITHIN_MS = 500;
 const SILENT_AFTER_MS = 1_500;
 const INSPECT_FOR_MS = 600_000;
 const NO_HEADERS: ReadonlyMap<string, string> = new Map();
+const NO_TROUBLE: Trouble = { text: '' };
 
 interface TrackedMember {
   readonly name: string;
@@ -41,14 +43,8 @@ interface TrackedMember {
   stop: (() => void) | null;
   requested_ms: number;
   known: Known | null;
-}
-
-/** The current actors of one run of a member. */
-interface Known {
-  readonly life: string;
-  at_ms: number;
-  readonly actors: Map<string, ActorReport>;
-  summary: MemberSummaryReport | null;
+  /** Why it, or NATS, refused its last inspection. */
+  refusal: Trouble | null;
 }
 
 interface Watch {
@@ -57,9 +53,7 @@ interface Watch {
   readonly clock: Clock;
   readonly trackedMembers: Map<string, TrackedMember>;
   readonly broadcast: (message: FeedMessage) => void;
-  trouble: string;
-  /** Why the members refuse their inspections; empty: they do not. */
-  refusal: string;
+  trouble: Trouble;
   watched: boolean;
   closed: boolean;
 }
@@ -77,8 +71,7 @@ export function openRelay(
     clock,
     trackedMembers: new Map(),
     broadcast,
-    trouble: '',
-    refusal: '',
+    trouble: NO_TROUBLE,
     watched: false,
     closed: false,
   };
@@ -86,7 +79,7 @@ export function openRelay(
   let beating: unknown;
   const look = (): void => {
     void findMembers(watch)
-      .catch((error: unknown) => reportTrouble(watch, errorText(error)))
+      .catch((error: unknown) => reportTrouble(watch, denialOf(watch, error) ?? { text: errorText(error) }))
       .then(() => {
         if (watch.closed) return;
         if (watch.watched) for (const tracked of watch.trackedMembers.values()) keepInspecting(watch, tracked);
@@ -126,27 +119,20 @@ export function openRelay(
   };
 }
 
-function membersOf({ cluster, trackedMembers, clock }: Watch): FeedMessage {
+function membersOf({ link, cluster, trackedMembers, clock }: Watch): FeedMessage {
   const members = [...trackedMembers.values()].map(({ name, reported_ms, drill }) => {
     const silent_ms = clock.now_ms() - reported_ms;
     return { name, heard: silent_ms <= SILENT_AFTER_MS, silent_ms: silent_ms === Infinity ? null : silent_ms, drill };
   });
   members.sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
-  return { kind: 'members', cluster, members };
+  return { kind: 'members', cluster, caller: link.caller, members };
 }
 
 const troubleOf = ({ trouble }: Watch): readonly FeedMessage[] =>
-  trouble === '' ? [] : [{ kind: 'trouble', text: trouble }];
+  trouble.text === '' ? [] : [{ kind: 'trouble', ...trouble }];
 
-/** As one frame, numbered before all others. */
-function knownOf({ name, drill, known }: TrackedMember): readonly FeedMessage[] {
-  if (known === null) return [];
-  const { life: runId, at_ms, actors, summary } = known;
-  const events = [...actors.values(), ...(summary === null ? [] : [summary])];
-  return [
-    { kind: 'frame', frame: { number: 0, member: name, life: runId, at_ms, events, untold: 0, drill, ended: '' } },
-  ];
-}
+const knownOf = ({ name, drill, known }: TrackedMember): readonly FeedMessage[] =>
+  known === null ? [] : [{ kind: 'frame', frame: frameOf(known, name, drill) }];
 
 function forget(tracked: TrackedMember): void {
   tracked.stop?.();
@@ -154,10 +140,21 @@ function forget(tracked: TrackedMember): void {
   tracked.known = null;
 }
 
-function reportTrouble(watch: Watch, text: string): void {
-  if (watch.closed || watch.trouble === text) return;
-  watch.trouble = text;
-  watch.broadcast({ kind: 'trouble', text });
+function reportTrouble(watch: Watch, trouble: Trouble): void {
+  if (watch.closed || watch.trouble.text === trouble.text) return;
+  watch.trouble = trouble;
+  watch.broadcast({ kind: 'trouble', ...trouble });
+}
+
+const firstRefusal = ({ trackedMembers }: Watch): Trouble =>
+  [...trackedMembers.values()].find(({ refusal }) => refusal !== null)?.refusal ?? NO_TROUBLE;
+
+function denialOf({ cluster }: Watch, error: unknown): Trouble | null {
+  if (!(error instanceof LinkError) || error.reason !== 'denied') return null;
+  const remedy =
+    `let the inspector's NATS user publish to ${DISCOVERY_SUBJECT} and ${cluster}.member.*.inspect.start, ` +
+    'and subscribe below its --inbox-prefix (docs/access.md); then reload NATS';
+  return { text: errorText(error), remedy };
 }
 
 /** Finds members by NATS service discovery. A member that was found stays in the list. */
@@ -174,6 +171,7 @@ async function findMembers(watch: Watch): Promise<void> {
       stop: null,
       requested_ms: -Infinity,
       known: null,
+      refusal: null,
     });
   };
   try {
@@ -185,11 +183,11 @@ async function findMembers(watch: Watch): Promise<void> {
   } catch (error) {
     // Discovery always ends by timing out.
     if (!(error instanceof LinkError) || error.reason === 'denied') throw error;
-    if (error.reason === 'disconnected') return reportTrouble(watch, 'no connection to the NATS servers');
+    if (error.reason === 'disconnected') return reportTrouble(watch, { text: 'no connection to the NATS servers' });
   }
   if (trackedMembers.size === 0)
-    return reportTrouble(watch, `no member of a cluster ${JSON.stringify(cluster)} answers`);
-  reportTrouble(watch, watch.refusal);
+    return reportTrouble(watch, { text: `no member of a cluster ${JSON.stringify(cluster)} answers` });
+  reportTrouble(watch, firstRefusal(watch));
   if (trackedMembers.size > before) watch.broadcast(membersOf(watch));
 }
 
@@ -198,12 +196,17 @@ function keepInspecting(watch: Watch, tracked: TrackedMember): void {
   const now_ms = watch.clock.now_ms();
   const silent = now_ms - Math.max(tracked.reported_ms, tracked.requested_ms) > SILENT_AFTER_MS;
   if (tracked.stop !== null && !silent) return;
+  // An inspection that is still open was not refused.
+  if (tracked.stop !== null) tracked.refusal = null;
   tracked.stop?.();
   tracked.requested_ms = now_ms;
   const body = fromText(JSON.stringify({ for_ms: INSPECT_FOR_MS }));
   const stream = watch.link.stream(memberSubject(watch.cluster, tracked.name, 'inspect.start'), body, NO_HEADERS, {
     message: (message) => receiveFrame(watch, tracked, message.body),
-    ended: () => (tracked.stop = null),
+    ended: (error) => {
+      tracked.stop = null;
+      tracked.refusal = denialOf(watch, error);
+    },
   });
   tracked.stop = () => {
     tracked.stop = null;
@@ -213,32 +216,15 @@ function keepInspecting(watch: Watch, tracked: TrackedMember): void {
 
 function receiveFrame(watch: Watch, tracked: TrackedMember, body: Uint8Array): void {
   const frame = JSON.parse(toText(body) ?? '{}') as InspectionFrame | { readonly error: { readonly message: string } };
-  watch.refusal = watch.link.refused('error' in frame ? frame.error.message : frame.ended);
-  if (watch.refusal !== '') reportTrouble(watch, watch.refusal);
+  tracked.refusal = watch.link.refused('error' in frame ? frame.error.message : frame.ended);
+  if (tracked.refusal !== null) reportTrouble(watch, firstRefusal(watch));
   if ('error' in frame) return tracked.stop?.();
   const now_ms = watch.clock.now_ms();
   const changed = now_ms - tracked.reported_ms > SILENT_AFTER_MS || tracked.drill !== frame.drill;
   tracked.reported_ms = now_ms;
   tracked.drill = frame.drill;
-  remember(tracked, frame);
+  tracked.known = remember(tracked.known, frame);
   if (changed) watch.broadcast(membersOf(watch));
   watch.broadcast({ kind: 'frame', frame });
   if (frame.ended !== '') tracked.stop?.();
-}
-
-function remember(tracked: TrackedMember, { life: runId, at_ms, events }: InspectionFrame): void {
-  const known =
-    tracked.known?.life === runId
-      ? tracked.known
-      : { life: runId, at_ms, actors: new Map<string, ActorReport>(), summary: null };
-  tracked.known = known;
-  known.at_ms = at_ms;
-  for (const event of events) {
-    if (event.type === '@xstate.actor') known.actors.set(event.sessionId, event);
-    else if (event.type === 'quorate.standing') known.summary = event;
-    else if (event.type === '@xstate.snapshot') {
-      const actor = known.actors.get(event.sessionId);
-      if (actor !== undefined) known.actors.set(event.sessionId, { ...actor, snapshot: event.snapshot });
-    }
-  }
 }

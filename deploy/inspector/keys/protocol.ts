@@ -3,6 +3,7 @@
  * values as base64.
  */
 import type { Finding } from '../../../machines/doctor/examination.js';
+import type { Caller } from '../feed.js';
 
 export interface KeyCalls {
   /** Those of the last diagnosis, with the key prefixes that the feed leaves out. */
@@ -48,6 +49,7 @@ interface Guarded extends OfKey {
 
 export interface StoreStatus extends Consistency {
   readonly cluster: string;
+  readonly caller: Caller;
   readonly clusterId: string;
   readonly revision: number;
   readonly count: number;

@@ -17,7 +17,7 @@ const getter = (client: Client, body: JsonBody) => (key: Uint8Array, options?: G
   client.kv.get(key, { ...options, serializable: body['stale'] === true });
 
 /** Without a leader, any member's state is better than none. */
-export async function readStatus(readable: Readable): Promise<Omit<StoreStatus, 'cluster' | 'editable'>> {
+export async function readStatus(readable: Readable): Promise<Omit<StoreStatus, 'cluster' | 'caller' | 'editable'>> {
   const read = async (stale: boolean) => {
     if (!stale) await readable.refresh(LEADER_WITHIN_MS);
     const options = { rangeEnd: NUL, countOnly: true, serializable: stale, timeoutMs: LEADER_WITHIN_MS };

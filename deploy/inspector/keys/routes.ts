@@ -6,7 +6,7 @@ import { isError } from '../../../machines/common/api/errors.js';
 import type { Examiner } from '../examiner.js';
 import { type JsonBody, readJson, respond } from '../json-http.js';
 import { type KeyAccess, refusalOf } from './access.js';
-import type { CallName, ResultOf } from './protocol.js';
+import type { CallName, ResultOf, StoreStatus } from './protocol.js';
 import type { Readable } from './readable.js';
 import { readDifference, readFacts, readHistory, readListing, readOldValue, readStatus, readValue } from './reads.js';
 import { deleteKey, putKey, undoKey } from './writes.js';
@@ -24,12 +24,12 @@ const needsUser = (error: QuorateError): boolean => needsLogin(error) || isError
 export function keyRoutes(
   client: Client,
   readable: Readable,
-  cluster: string,
+  names: Pick<StoreStatus, 'cluster' | 'caller'>,
   access: KeyAccess,
   examiner: Examiner,
 ): KeyRoutes {
   const handlers: Handlers = {
-    status: async () => ({ ...(await readStatus(readable)), cluster, editable: access.mode === 'edit' }),
+    status: async () => ({ ...(await readStatus(readable)), ...names, editable: access.mode === 'edit' }),
     findings: () => Promise.resolve(examiner.findings()),
     list: (_, body) => readListing(readable, body),
     facts: readFacts,

@@ -38,9 +38,10 @@ export interface DrawnChart {
 let engine: InstanceType<typeof ELK> | undefined;
 const drawn = new Map<string, Promise<DrawnChart | null>>();
 
-/** Laid out once for each text of a definition. */
-export function drawChart(definition: string): Promise<DrawnChart | null> {
-  const known = drawn.get(definition);
+/** Laid out once for each text of a definition, and each state that is unfolded alone. */
+export function drawChart(definition: string, unfolded: string | undefined): Promise<DrawnChart | null> {
+  const key = `${unfolded} ${definition}`;
+  const known = drawn.get(key);
   if (known !== undefined) return known;
   engine ??= new ELK({ workerUrl: layoutWorker });
   const chart = readChart(definition);
@@ -48,9 +49,9 @@ export function drawChart(definition: string): Promise<DrawnChart | null> {
     chart === null
       ? Promise.resolve(null)
       : engine
-          .layout(layoutInput(chart) as Parameters<typeof engine.layout>[0])
+          .layout(layoutInput(chart, unfolded) as Parameters<typeof engine.layout>[0])
           .then((laid) => ({ chart, drawing: drawingOf(chart, laid as ElkBox) }));
-  drawn.set(definition, drawing);
+  drawn.set(key, drawing);
   return drawing;
 }
 

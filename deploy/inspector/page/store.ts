@@ -30,7 +30,6 @@ export interface PageStore {
   readonly drill: (member: string, drill: Drill, for_ms: number) => Promise<DrillAnswer>;
   /** Writes the inspector's own key. */
   readonly put: () => Promise<PutAnswer>;
-  readonly dismissTrouble: () => void;
 }
 
 /** After this many frames, the event log is trimmed to the span of the recording. */
@@ -42,9 +41,10 @@ const nothing = (): Known => ({
   freshness: createFreshnessTracker(),
   file: null,
   cluster: '',
+  caller: undefined,
   heard: [],
   at_ms: null,
-  trouble: '',
+  trouble: undefined,
   examined: null,
   selected: null,
   frames: 0,
@@ -70,11 +70,13 @@ export function createPageStore(fetcher: typeof fetch): PageStore {
       else if (message.kind === 'frame') add(live, message.frame, bytes);
       else if (message.kind === 'skipped') live.recording.skip(message.frames);
       else if (message.kind === 'diagnosis') live.examined = { ...message, at_ms: performance.now() - message.age_ms };
-      else live.trouble = message.text;
+      else live.trouble = message;
       if (known === live) screen.changed();
     },
     connected(isConnected) {
       live.freshness.connected(isConnected);
+      // A new feed tells of a trouble that lasts, but not of one that has ended meanwhile.
+      if (isConnected) live.trouble = undefined;
       if (known === live) screen.changed();
     },
     suspend() {
@@ -113,10 +115,6 @@ export function createPageStore(fetcher: typeof fetch): PageStore {
       return answer;
     },
     put: () => requestPut(fetcher),
-    dismissTrouble() {
-      known.trouble = '';
-      screen.show();
-    },
   };
 }
 
@@ -140,6 +138,7 @@ async function readFile(name: string, lines: AsyncIterable<string>): Promise<Kno
 
 function receiveInto(known: Known, message: Extract<FeedMessage, { readonly kind: 'members' }>): void {
   known.cluster = message.cluster;
+  known.caller = message.caller;
   known.heard = message.members;
   const { to_ms } = known.recording.span;
   if (to_ms === 0) return;

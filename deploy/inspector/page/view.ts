@@ -1,5 +1,5 @@
 /** The view: everything to draw for one point in time, rebuilt at most ten times a second. */
-import type { MemberShown } from '../feed.js';
+import type { Caller, MemberShown, Trouble } from '../feed.js';
 import type { Freshness, FreshnessTracker } from './model/freshness.js';
 import { type Examined, type Health, healthOf } from './model/health.js';
 import type { Member } from './model/member.js';
@@ -18,6 +18,7 @@ export interface View {
   /** Of the cluster now, whatever time is selected. Unknown for a file. */
   readonly health: Health;
   readonly cluster: string;
+  readonly caller: Caller | undefined;
   readonly heard: readonly MemberShown[];
   /** The view follows the feed, instead of showing a past time. */
   readonly isLive: boolean;
@@ -30,7 +31,6 @@ export interface View {
   readonly ages_ms: ReadonlyMap<string, number>;
   readonly missing: Missing;
   readonly bytes: number;
-  readonly trouble: string;
   readonly selected: { readonly member: string; readonly sessionId: string } | null;
 }
 
@@ -41,10 +41,11 @@ export interface Known {
   freshness: FreshnessTracker;
   file: string | null;
   cluster: string;
+  caller: Caller | undefined;
   heard: readonly MemberShown[];
   /** Null: live. */
   at_ms: number | null;
-  trouble: string;
+  trouble: Trouble | undefined;
   examined: Examined | null;
   selected: View['selected'];
   frames: number;
@@ -99,8 +100,9 @@ function lookAt(known: Known, version: number, before: View | undefined): View {
     recording,
     file: known.file,
     freshness,
-    health: healthOf(known.examined, freshness, known.eventLog.membershipAt(Infinity), now_ms),
+    health: healthOf(known.examined, freshness, known.eventLog.membershipAt(Infinity), now_ms, known.trouble),
     cluster: known.cluster,
+    caller: known.caller,
     heard: known.heard,
     isLive: at_ms === null,
     at_ms: at_ms ?? span.to_ms,
@@ -110,7 +112,6 @@ function lookAt(known: Known, version: number, before: View | undefined): View {
     ages_ms: at_ms === null && known.file === null ? freshness.ages_ms : agesAt(at_ms ?? span.to_ms, members),
     missing: recording.missing,
     bytes: recording.size.bytes,
-    trouble: known.trouble,
     selected: known.selected,
   };
 }

@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as settled } from 'node:timers/promises';
 import { Examiner } from '../../../deploy/inspector/examiner.js';
-import type { DiagnosisMessage } from '../../../deploy/inspector/feed.js';
+import type { DiagnosisMessage, Trouble } from '../../../deploy/inspector/feed.js';
 import type { Freshness } from '../../../deploy/inspector/page/model/freshness.js';
 import { healthOf } from '../../../deploy/inspector/page/model/health.js';
 import { realClock } from '../../../deploy/clock.js';
 import { diagnose } from '../../../machines/doctor/diagnose.js';
 import type { Examination } from '../../../machines/doctor/examination.js';
-import { examined } from '../../machines/doctor/examined.js';
+import { type Changes, examined } from '../../machines/doctor/examined.js';
 
 /** An examiner whose examinations and pauses end when the test says so. */
 function startExaminer() {
@@ -52,17 +52,42 @@ test('key prefixes stay out of the feed', async () => {
   assert.match(JSON.stringify(examiner.findings()), /payroll/);
 });
 
-test('a verdict holds until it is old, the server is lost, or the majority falls silent after it', () => {
+interface Seen {
+  readonly now_ms?: number;
+  /** Of the members' last reports. */
+  readonly ages?: readonly number[];
+  readonly feed?: Freshness['state'];
+  readonly trouble?: Trouble;
+}
+
+function healthAt(changes: Changes, { now_ms = 3_000, ages = [0, 0, 0], feed = 'live', trouble }: Seen) {
   const message = { kind: 'diagnosis', error: '', isRedacted: false, age_ms: 0 } as const;
-  const last = { ...message, diagnosis: diagnose(examined({})), at_ms: 0 };
+  const last = { ...message, diagnosis: diagnose(examined(changes)), at_ms: 0 };
   const voters = ['n1', 'n2', 'n3'].map((name) => ({ name, state: 'voter' as const }));
-  const stateAt = (now_ms: number, ages: readonly number[], state: Freshness['state'] = 'live') => {
-    const ages_ms = new Map(ages.map((age_ms, i) => [`n${i + 1}`, age_ms]));
-    return healthOf(last, { state, since_ms: 0, ages_ms }, voters, now_ms).state;
-  };
-  assert.equal(stateAt(3_000, [0, 0, 2_000]), 'healthy');
-  assert.equal(stateAt(3_000, [0, 9_000, 2_000]), 'unknown');
-  assert.equal(stateAt(3_000, [9_000, 9_000, 9_000], 'silent'), 'healthy', 'the user may no longer inspect');
-  assert.equal(stateAt(3_000, [0, 0, 0], 'broken'), 'unknown');
-  assert.equal(stateAt(11_000, [0, 0, 0]), 'unknown');
+  const ages_ms = new Map(ages.map((age_ms, i) => [`n${i + 1}`, age_ms]));
+  return healthOf(last, { state: feed, since_ms: 0, ages_ms }, voters, now_ms, trouble);
+}
+
+test('a verdict holds until it is old, the server is lost, or a silence contradicts it', () => {
+  assert.equal(healthAt({}, {}).state, 'healthy');
+  const doubts: Seen[] = [
+    { ages: [0, 0, 2_000] },
+    { ages: [], feed: 'silent' },
+    { feed: 'broken' },
+    { now_ms: 11_000 },
+  ];
+  for (const seen of doubts) assert.equal(healthAt({}, seen).state, 'unknown', JSON.stringify(seen));
+  const nearQuota = { statuses: { n1: { db_size_in_use: 90 * 2 ** 20 } } };
+  assert.equal(healthAt(nearQuota, { ages: [0, 0, 2_000] }).state, 'warning');
+  assert.equal(healthAt(nearQuota, { ages: [0, 9_000, 2_000] }).state, 'unknown');
+});
+
+test('what the page may not do is part of the one verdict, and is not taken for an outage', () => {
+  const denied: Seen = { ages: [], feed: 'silent', trouble: { text: 'denied', remedy: 'allow it' } };
+  const { state, verdict, obstacle } = healthAt({}, denied);
+  assert.deepEqual([state, obstacle?.evidence, obstacle?.remedy], ['warning', ['denied'], ['allow it']]);
+  assert.match(verdict, /serves, but this page may not inspect/);
+  assert.equal(healthAt({ down: ['n1', 'n2'], top: { has_read: false } }, denied).state, 'down');
+  const unexamined = { down: ['n1', 'n2', 'n3'], top: { has_read: false, denied: ['publish to q.x'] } };
+  assert.equal(healthAt(unexamined, {}).state, 'unknown');
 });

@@ -1,13 +1,15 @@
 /** The key browser's layout: the header, the search and tree, and the selected key. */
 import { useEffect, useRef, useState } from 'react';
 import { manyText } from '../model/format.js';
-import { ThemeButton, Title } from '../parts/title.js';
+import { Names, ThemeButton, Title } from '../parts/title.js';
 import { navigate, useRoute } from '../route.js';
 import { KeyPanel } from './key-panel.js';
 import { type Live, LiveContext, type Reading, useLive, usePolling } from './live.js';
 import { NewKey } from './new-key.js';
 import { focusTree } from './tree-keyboard.js';
 import { Tree } from './tree.js';
+
+const verdictLink = <a href="#cluster">See the verdict and the next step</a>;
 
 export function KeysPage() {
   const reading = usePolling();
@@ -21,6 +23,7 @@ export function KeysPage() {
           <section className="nobody" role="status">
             <h2>{isDenied ? 'Keys are not shown here' : 'Looking for the cluster …'}</h2>
             <p>{failure?.error}</p>
+            {failure !== undefined && !isDenied && verdictLink}
           </section>
         </main>
       ) : (
@@ -45,7 +48,7 @@ function KeysHeader({ result: live, failure }: Reading<Live>) {
         <Title current="keys" />
         {live !== undefined && (
           <>
-            <span className="cluster">cluster “{live.cluster}”</span>
+            <Names cluster={live.cluster} caller={live.caller} />
             <span className={notice === '' ? 'moment live' : 'moment broken'} role="status">
               {state}
             </span>
@@ -60,7 +63,7 @@ function KeysHeader({ result: live, failure }: Reading<Live>) {
       </div>
       {live !== undefined && notice !== '' && (
         <p className="notices trouble" role="alert">
-          {notice}
+          {notice} {verdictLink}
         </p>
       )}
     </header>

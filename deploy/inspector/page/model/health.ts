@@ -1,6 +1,6 @@
-/** Decides whether the last diagnosis may be shown as the cluster's present health. */
-import type { Diagnosis } from '../../../../machines/doctor/examination.js';
-import type { DiagnosisMessage } from '../../feed.js';
+/** The page's one verdict: the last diagnosis while it holds, together with what keeps the page from seeing. */
+import type { Diagnosis, Finding } from '../../../../machines/doctor/examination.js';
+import type { DiagnosisMessage, Trouble } from '../../feed.js';
 import { type Freshness, member_silent_ms } from './freshness.js';
 import type { ListedMember } from './membership.js';
 
@@ -12,37 +12,75 @@ export interface Examined extends DiagnosisMessage {
   readonly at_ms: number;
 }
 
-export type Health =
-  | { readonly state: 'unknown'; readonly reason: string }
-  | { readonly state: Diagnosis['health']; readonly diagnosis: Diagnosis; readonly isRedacted: boolean };
+export interface Health extends Omit<Diagnosis, 'health'> {
+  readonly state: Diagnosis['health'] | 'unknown';
+  /** The findings lack key prefixes. */
+  readonly isRedacted: boolean;
+  /** What is wrong with the inspector, and not with the cluster. */
+  readonly obstacle: Finding | null;
+}
 
-const unknown = (reason: string): Health => ({ state: 'unknown', reason });
+const obstacleOf = (what: string, remedy: string, ...evidence: string[]): Finding => ({
+  kind: 'inspector',
+  severity: 'warning',
+  members: [],
+  what,
+  evidence,
+  remedy: [remedy],
+});
+
+const unknown = (reason: string, remedy?: string): Health => ({
+  state: 'unknown',
+  verdict: `Health unknown: ${reason}`,
+  findings: [],
+  facts: [],
+  isRedacted: false,
+  obstacle: remedy === undefined ? null : obstacleOf(reason, remedy),
+});
+
+const ask_doctor = 'if this lasts, run quoratectl doctor with the same connection flags';
 
 export function healthOf(
   examined: Examined | null,
   freshness: Freshness,
   membership: readonly Pick<ListedMember, 'name' | 'state'>[],
   now_ms: number,
+  trouble?: Trouble,
 ): Health {
-  if (freshness.state === 'broken') return unknown('quorate inspect does not answer');
+  if (freshness.state === 'broken') {
+    const remedy = 'start quorate inspect again; this page connects by itself, and until then shows what it heard last';
+    return unknown('quorate inspect does not answer', remedy);
+  }
   if (examined === null || freshness.state === 'connecting') return unknown('examining the cluster …');
   const { diagnosis, error, isRedacted, at_ms } = examined;
   const age_ms = now_ms - at_ms;
-  if (age_ms > outdated_ms) return unknown(`the last examination was ${Math.round(age_ms / 1000)} s ago`);
-  if (diagnosis === null) return unknown(error);
-  const voters = membership.filter(({ state }) => state === 'voter');
-  const ages_ms = voters.map(({ name }) => freshness.ages_ms.get(name) ?? Infinity);
-  if (diagnosis.health !== 'down' && hasLostMajorityWithin(age_ms, ages_ms)) {
-    return unknown('too many members have fallen silent; examining again …');
+  if (age_ms > outdated_ms) return unknown(`the last examination was ${Math.round(age_ms / 1000)} s ago`, ask_doctor);
+  if (diagnosis === null) return unknown(error, ask_doctor);
+  const obstacle =
+    trouble?.remedy === undefined
+      ? null
+      : obstacleOf('this page may not inspect its members', trouble.remedy, trouble.text);
+  const health = { ...diagnosis, state: diagnosis.health, isRedacted, obstacle };
+  if (health.state === 'down') {
+    const [first] = health.findings;
+    // The members report, so it is only the examination that NATS keeps out.
+    const isKeptOut = first?.kind === 'missing-permission' && first.members.length === 0 && freshness.state === 'live';
+    return isKeptOut ? { ...unknown('NATS does not let this page examine the cluster'), findings: [first] } : health;
   }
-  return { state: diagnosis.health, diagnosis, isRedacted };
-}
-
-/**
- * The feed shows a loss seconds before the next examination does. An earlier silence does not count: the
- * examination knows better then, as when the user may not inspect the members.
- */
-function hasLostMajorityWithin(span_ms: number, ages_ms: readonly number[]): boolean {
-  const silent = ages_ms.filter((age_ms) => age_ms > member_silent_ms);
-  return silent.length * 2 >= ages_ms.length && silent.some((age_ms) => age_ms < span_ms);
+  if (obstacle !== null) {
+    return health.state === 'healthy'
+      ? { ...health, state: 'warning', verdict: `The cluster serves, but ${obstacle.what}` }
+      : health;
+  }
+  const voters = membership.filter(({ state }) => state === 'voter');
+  const silent = voters
+    .map(({ name }) => freshness.ages_ms.get(name) ?? Infinity)
+    .filter((ms) => ms > member_silent_ms);
+  // The feed shows a loss seconds before the next examination does. Of an earlier silence the examination knows more.
+  const isNew = silent.some((ms) => ms - member_silent_ms < age_ms);
+  if (isNew && (health.state === 'healthy' || silent.length * 2 >= voters.length)) {
+    return unknown('a member has fallen silent; examining again …');
+  }
+  const isUnheard = health.state === 'healthy' && freshness.state === 'silent';
+  return isUnheard ? unknown('the members answer, but none reports to this page', ask_doctor) : health;
 }

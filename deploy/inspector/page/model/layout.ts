@@ -33,6 +33,8 @@ export interface DrawnState extends Point {
   readonly height: number;
   /** How many boxes are around it. */
   readonly depth: number;
+  /** Other states are drawn inside it. */
+  readonly isBox: boolean;
 }
 export interface DrawnEdge {
   readonly id: string;
@@ -49,26 +51,31 @@ export interface Drawing {
 }
 
 const character_px = 8.3;
-const state_height_px = 34;
-const title_px = 26;
+const state_height_px = 26;
+const title_px = 20;
 
 /** The states follow each other in the order of `inOrder`: the first one is on top. */
 const options = {
   'elk.algorithm': 'layered',
+  'elk.direction': 'DOWN',
   'elk.edgeRouting': 'ORTHOGONAL',
-  'elk.spacing.nodeNode': '20',
+  'elk.spacing.nodeNode': '12',
   'elk.spacing.edgeNode': '12',
   'elk.spacing.edgeEdge': '9',
-  'elk.layered.spacing.nodeNodeBetweenLayers': '24',
-  'elk.layered.spacing.edgeNodeBetweenLayers': '11',
-  'elk.layered.spacing.edgeEdgeBetweenLayers': '8',
+  'elk.layered.spacing.nodeNodeBetweenLayers': '18',
+  'elk.layered.spacing.edgeNodeBetweenLayers': '9',
+  'elk.layered.spacing.edgeEdgeBetweenLayers': '6',
   'elk.layered.considerModelOrder.strategy': 'NODES_AND_EDGES',
   'elk.layered.nodePlacement.strategy': 'NETWORK_SIMPLEX',
   'elk.layered.cycleBreaking.strategy': 'MODEL_ORDER',
 };
 
-export function layoutInput(chart: Chart): ElkBox {
-  return boxOf(chart, chart.root, true);
+/** With `unfolded`, only the outermost state of that key shows its inner ones. */
+export function layoutInput(chart: Chart, unfolded?: string): ElkBox {
+  const states = chart.root.states.map((state) =>
+    unfolded === undefined || unfolded === state.key ? state : { ...state, states: [] },
+  );
+  return boxOf(chart, { ...chart.root, states }, true);
 }
 
 function boxOf(chart: Chart, state: ChartState, isRoot: boolean): ElkBox {
@@ -78,8 +85,6 @@ function boxOf(chart: Chart, state: ChartState, isRoot: boolean): ElkBox {
     id: state.id,
     layoutOptions: {
       ...options,
-      // Down the page; what is inside a box goes across it, so that a chart is about as wide as it is high.
-      'elk.direction': isRoot ? 'DOWN' : 'RIGHT',
       'elk.padding': isRoot ? '[top=6,left=6,bottom=6,right=6]' : `[top=${title_px + 8},left=12,bottom=12,right=12]`,
       'elk.nodeSize.constraints': 'MINIMUM_SIZE',
       'elk.nodeSize.minimum': `(${name_px}, ${state_height_px})`,
@@ -131,7 +136,8 @@ export function drawingOf(chart: Chart, laid: ElkBox): Drawing {
       const corner = { x: at.x + (inner.x ?? 0), y: at.y + (inner.y ?? 0) };
       const state = chart.byId.get(inner.id);
       if (state === undefined) continue;
-      states.push({ state, ...corner, width: inner.width ?? 0, height: inner.height ?? 0, depth });
+      const isBox = inner.children !== undefined;
+      states.push({ state, ...corner, width: inner.width ?? 0, height: inner.height ?? 0, depth, isBox });
       walk(inner, corner, depth + 1);
     }
   };

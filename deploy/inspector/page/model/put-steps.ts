@@ -10,7 +10,7 @@ export interface PutStep {
 }
 
 /** The majority of this many voters. */
-export const majorityOf = (voters: number): number => Math.floor(voters / 2) + 1;
+const majorityOf = (voters: number): number => Math.floor(voters / 2) + 1;
 
 /** The members on whose disks the entry had to be before it counted. */
 export function majorityIn({ kept }: PutTrace, voters: readonly string[]): PutTrace['kept'] {

@@ -1,5 +1,5 @@
 /** The static parts of a chart's picture: states, arrowheads and an edge's label. */
-import { memo, useMemo } from 'react';
+import { memo } from 'react';
 import type { Drawing, DrawnState, DrawnEdge } from '../model/layout.js';
 
 export const Heads = memo(function Heads({ id }: { readonly id: string }) {
@@ -33,9 +33,8 @@ export const States = memo(function States({
   readonly active: string;
 }) {
   const lit = new Set(active.split(' '));
-  return states.map(({ state, x, y, width, height, depth }) => {
+  return states.map(({ state, x, y, width, height, depth, isBox }) => {
     const isActive = lit.has(state.id);
-    const isBox = state.states.length > 0;
     const role = depth === 0 ? state.key : state.id.split('.')[1];
     return (
       <g
@@ -55,8 +54,6 @@ export const States = memo(function States({
   });
 });
 
-const line_px = 18;
-const character_px = 7.2;
 const lines_max = 7;
 
 export function Label({
@@ -68,29 +65,13 @@ export function Label({
   readonly lines: readonly string[];
   readonly drawing: Drawing;
 }) {
-  const shown = useMemo(
-    () =>
-      lines.length > lines_max ? [...lines.slice(0, lines_max - 1), `and ${lines.length - lines_max + 1} more`] : lines,
-    [lines],
-  );
-  const width = Math.min(drawing.width - 4, Math.max(...shown.map((line) => line.length)) * character_px + 18);
-  const height = shown.length * line_px + 8;
-  const x = Math.max(2, Math.min(drawing.width - width - 2, drawn.middle.x - width / 2));
-  const y = Math.max(2, Math.min(drawing.height - height - 2, drawn.middle.y - height / 2));
+  const shown =
+    lines.length > lines_max ? [...lines.slice(0, lines_max - 1), `and ${lines.length - lines_max + 1} more`] : lines;
   return (
-    <g className="label" pointerEvents="none">
-      <rect x={x} y={y} width={width} height={height} rx={5} />
-      {shown.map((line, i) => (
-        <text
-          key={line}
-          x={x + 9}
-          y={y + 17 + i * line_px}
-          textLength={line.length * character_px > width - 18 ? width - 18 : undefined}
-          lengthAdjust="spacingAndGlyphs"
-        >
-          {line}
-        </text>
+    <ul className="edge-label" style={{ top: `${(drawn.middle.y / drawing.height) * 100}%` }}>
+      {shown.map((line) => (
+        <li key={line}>{line}</li>
       ))}
-    </g>
+    </ul>
   );
 }

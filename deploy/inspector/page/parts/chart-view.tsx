@@ -12,9 +12,13 @@ interface Props {
   readonly at_ms: number;
   /** Arrows can be reached with the keyboard. */
   readonly isLarge?: boolean;
+  /** The one outermost state whose inner states are drawn, where all would be too small to read. */
+  readonly unfolded?: string;
 }
 /** How long an edge stays lit. */
 const lit_ms = 2_500;
+/** Keeps the names of states at 12 px or more. A chart that is too wide then scrolls. */
+const scale_min = 0.8;
 
 interface Lit {
   readonly taken: Taken;
@@ -22,8 +26,8 @@ interface Lit {
   readonly strength: number;
 }
 
-export function ChartView({ actor, at_ms, isLarge = false }: Props) {
-  const drawn = useDrawn(actor.definition);
+export function ChartView({ actor, at_ms, isLarge = false, unfolded }: Props) {
+  const drawn = useDrawn(actor.definition, unfolded);
   if (drawn === undefined) return <p className="quiet">Drawing …</p>;
   if (drawn === null) return <p className="quiet">This actor is no statechart: it has no states to draw.</p>;
   const active = activeStates(drawn.chart.root.id, actor.value);
@@ -59,17 +63,17 @@ function LastStep({ taken }: { readonly taken: Taken | undefined }) {
 
 const lastOf = (id: string): string => id.slice(id.lastIndexOf('.') + 1);
 
-function useDrawn(definition: string | undefined): DrawnChart | null | undefined {
+function useDrawn(definition: string | undefined, unfolded: string | undefined): DrawnChart | null | undefined {
   const [drawn, setDrawn] = useState<{ readonly of: string; readonly chart: DrawnChart | null }>();
   useEffect(() => {
     if (definition === undefined) return undefined;
     let isWanted = true;
-    drawChart(definition).then(
+    drawChart(definition, unfolded).then(
       (chart) => isWanted && setDrawn({ of: definition, chart }),
       () => isWanted && setDrawn({ of: definition, chart: null }),
     );
     return () => void (isWanted = false);
-  }, [definition]);
+  }, [definition, unfolded]);
   if (definition === undefined) return null;
   return drawn?.of === definition ? drawn.chart : undefined;
 }
@@ -101,33 +105,41 @@ function Picture({ drawn: { chart, drawing }, active, lit, isLarge }: PicturePro
   const lines = edge?.labels.map(labelText);
   const drawn = drawing.edges.find(({ id }) => id === pointed);
   return (
-    <svg
-      viewBox={`0 0 ${drawing.width} ${drawing.height}`}
-      className={isLarge ? 'picture large' : 'picture'}
-      style={{ maxWidth: `${drawing.width * (isLarge ? 1.15 : 1.1)}px` }}
-      role="img"
-      aria-label={`Statechart ${chart.root.key}; active: ${active
-        .slice(1)
-        .map((id) => chart.byId.get(id)?.key ?? id)
-        .join(', ')}`}
-      onPointerLeave={() => point(null)}
-    >
-      <Heads id={arrow} />
-      <States states={drawing.states} active={active.join(' ')} />
-      {drawing.edges.map((drawnEdge) => (
-        <EdgeLine
-          key={drawnEdge.id}
-          edge={drawnEdge}
-          meaning={chart.edges.find(({ id }) => id === drawnEdge.id)}
-          lit={lit.get(drawnEdge.id)}
-          arrow={arrow}
-          isPointed={pointed === drawnEdge.id}
-          point={point}
-          isLarge={isLarge}
-        />
-      ))}
+    <div className="canvas">
+      <div className="sideways">
+        <svg
+          viewBox={`0 0 ${drawing.width} ${drawing.height}`}
+          className="picture"
+          style={{
+            minWidth: drawing.width * scale_min,
+            maxWidth: drawing.width,
+            minHeight: drawing.height * scale_min,
+          }}
+          role="img"
+          aria-label={`Statechart ${chart.root.key}; active: ${active
+            .slice(1)
+            .map((id) => chart.byId.get(id)?.key ?? id)
+            .join(', ')}`}
+          onPointerLeave={() => point(null)}
+        >
+          <Heads id={arrow} />
+          <States states={drawing.states} active={active.join(' ')} />
+          {drawing.edges.map((drawnEdge) => (
+            <EdgeLine
+              key={drawnEdge.id}
+              edge={drawnEdge}
+              meaning={chart.edges.find(({ id }) => id === drawnEdge.id)}
+              lit={lit.get(drawnEdge.id)}
+              arrow={arrow}
+              isPointed={pointed === drawnEdge.id}
+              point={point}
+              isLarge={isLarge}
+            />
+          ))}
+        </svg>
+      </div>
       {drawn !== undefined && lines !== undefined && <Label drawn={drawn} lines={lines} drawing={drawing} />}
-    </svg>
+    </div>
   );
 }
 

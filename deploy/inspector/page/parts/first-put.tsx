@@ -3,8 +3,7 @@ import { useRef, useState } from 'react';
 import type { PutAnswer, PutDone } from '../../feed.js';
 import { prefersReducedMotion } from '../browser.js';
 import type { PageStore } from '../store.js';
-import { member_silent_ms } from '../model/freshness.js';
-import { majorityOf, type PutStep, stepsOfPut } from '../model/put-steps.js';
+import { type PutStep, stepsOfPut } from '../model/put-steps.js';
 import { type PutTrace, traceOfPut } from '../model/put-trace.js';
 import type { View } from '../view.js';
 import { PutPicture } from './put-picture.js';
@@ -26,10 +25,17 @@ export function FirstPut({ store, view, names }: Props) {
       sendPut(false);
     });
   };
+  if (view.health.state === 'down') return null;
   return (
     <section className={answer === null ? 'first' : 'first panel'} aria-label="Put a key and follow it">
       <div className="first-line">
-        <button type="button" className="strong" disabled={isPending} onClick={put} data-put="hello">
+        <button
+          type="button"
+          className={view.health.state === 'healthy' ? 'strong' : ''}
+          disabled={isPending}
+          onClick={put}
+          data-put="hello"
+        >
           Put a key and follow it
         </button>
         <p className="hint">
@@ -43,7 +49,7 @@ export function FirstPut({ store, view, names }: Props) {
       </div>
       {answer?.ok === false && (
         <p className="refused" role="alert">
-          The put failed: {answer.error}. {absentText(view, names)}
+          The put failed: {answer.error}.
         </p>
       )}
       {answer?.ok === true && (
@@ -51,13 +57,6 @@ export function FirstPut({ store, view, names }: Props) {
       )}
     </section>
   );
-}
-
-/** Explains a failure if too many members are silent. */
-function absentText({ freshness }: View, names: readonly string[]): string {
-  const reporting = names.filter((name) => (freshness.ages_ms.get(name) ?? Infinity) <= member_silent_ms).length;
-  const needed = majorityOf(names.length);
-  return reporting >= needed ? '' : `Heard now: ${reporting} of ${names.length} members; a leader needs ${needed}.`;
 }
 
 /** A busy leader may not report this put; after this long its steps are shown without times. */

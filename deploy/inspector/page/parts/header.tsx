@@ -5,7 +5,7 @@ import type { PageStore } from '../store.js';
 import type { View } from '../view.js';
 import type { Freshness } from '../model/freshness.js';
 import { agoText, bytesText, clockText, missingTexts, timeText } from '../model/format.js';
-import { ThemeButton, Title } from './title.js';
+import { Names, ThemeButton, Title } from './title.js';
 import { Verdict } from './verdict.js';
 
 interface Props {
@@ -18,14 +18,14 @@ export function Header({ store, view }: Props) {
     <header>
       <div className="head">
         <Title current="cluster" />
-        {view.cluster !== '' && <span className="cluster">cluster “{view.file ?? view.cluster}”</span>}
+        {view.cluster !== '' && <Names cluster={view.file ?? view.cluster} caller={view.caller} />}
         <Moment store={store} view={view} />
         <span className="space" />
         <Files store={store} view={view} />
         <ThemeButton />
       </div>
       <Verdict view={view} />
-      <Notices store={store} view={view} />
+      <Gaps view={view} />
     </header>
   );
 }
@@ -42,12 +42,14 @@ function Moment({ store, view }: Props) {
     const { state } = view.freshness;
     return (
       <>
-        <span className={state === 'live' ? 'moment live' : 'moment broken'} role="status" data-moment={state}>
+        <span className={state === 'live' ? 'moment live' : 'moment quiet'} role="status" data-moment={state}>
           {state === 'live' ? '● live' : `○ ${missingText(view.freshness)}`}
         </span>
-        <button type="button" onClick={() => store.goTo(view.at_ms)}>
-          Pause the view
-        </button>
+        {state === 'live' && (
+          <button type="button" onClick={() => store.goTo(view.at_ms)}>
+            Pause the view
+          </button>
+        )}
       </>
     );
   }
@@ -66,7 +68,7 @@ function Moment({ store, view }: Props) {
 /** Says whether the server or the members are silent, and since when. */
 function missingText({ state, since_ms }: Freshness): string {
   if (state === 'connecting') return 'connecting …';
-  const what = state === 'broken' ? 'no connection' : 'no member heard';
+  const what = state === 'broken' ? 'no connection' : 'no reports';
   return since_ms === null ? `${what} yet` : `${what} since ${clockText(performance.timeOrigin + since_ms)}`;
 }
 
@@ -115,25 +117,11 @@ function Files({ store, view }: Props) {
   );
 }
 
-function Notices({ store, view }: Props) {
+function Gaps({ view }: Pick<Props, 'view'>) {
   const missing = missingTexts(view.missing);
-  const isBroken = view.freshness.state === 'broken' && view.file === null;
-  if (missing.length === 0 && view.trouble === '' && !isBroken) return null;
+  if (missing.length === 0) return null;
   return (
     <div className="notices" role="status" aria-live="polite">
-      {isBroken && (
-        <span className="trouble">
-          <code>quorate inspect</code> does not answer; trying again. What is shown is what was heard last.
-        </span>
-      )}
-      {view.trouble !== '' && (
-        <span className="trouble">
-          {view.trouble}{' '}
-          <button type="button" className="small" onClick={store.dismissTrouble} aria-label="Dismiss this message">
-            ✕
-          </button>
-        </span>
-      )}
       {missing.map((text) => (
         <span key={text}>{text}</span>
       ))}

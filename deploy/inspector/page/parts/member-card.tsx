@@ -44,7 +44,7 @@ export function MemberCard({ store, view, name }: Props) {
       {takesDrills && view.isLive && view.file === null && <Drills store={store} name={name} />}
       {member !== undefined && raft !== undefined ? (
         <>
-          <ChartView actor={raft} at_ms={view.at_ms} />
+          <ChartView actor={raft} at_ms={view.at_ms} unfolded={status.role} />
           <Trail member={member} />
         </>
       ) : (

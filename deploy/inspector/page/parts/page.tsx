@@ -19,14 +19,19 @@ export function Page({ store }: { readonly store: PageStore }) {
   const view = useSyncExternalStore(store.subscribe, store.view);
   const names = namesOf(view);
   const current = names.filter((name) => !hasLeft(view.membership, name));
+  const isEmpty = view.bytes === 0;
   const [opened, open] = useState<Message | null>(null);
   return (
-    <div className="cluster-view" data-health={view.health.state}>
+    <div
+      className="cluster-view"
+      data-health={view.health.state}
+      data-feed={view.isLive ? view.freshness.state : 'past'}
+    >
       <Header store={store} view={view} />
       <div className="middle">
         <main>
-          {names.length === 0 ? (
-            <Nobody view={view} />
+          {isEmpty ? (
+            <Nobody />
           ) : (
             <>
               {view.file === null && <FirstPut store={store} view={view} names={current} />}
@@ -49,7 +54,7 @@ export function Page({ store }: { readonly store: PageStore }) {
         </main>
         {opened !== null && <OpenedMessage key={opened.key} message={opened} close={() => open(null)} />}
       </div>
-      {names.length > 0 && <Timeline store={store} view={view} names={names} />}
+      {!isEmpty && <Timeline store={store} view={view} names={names} />}
     </div>
   );
 }
@@ -70,7 +75,7 @@ function Cards({ store, view, names }: CardsProps) {
       </div>
       <p className="hint">
         The members, each with the chart of its Raft protocol as it runs: the lit state is where it is now, a lit arrow
-        was just taken. Point at an arrow to read what takes it.
+        was just taken. Point at an arrow to read what takes it. “Inside a member” has the states of all roles.
       </p>
     </section>
   );
@@ -87,20 +92,11 @@ function namesOf(view: View): readonly string[] {
   );
 }
 
-function Nobody({ view }: { readonly view: View }) {
-  const what = {
-    connecting: 'Looking for the inspector …',
-    live: 'No member of the cluster is heard yet.',
-    silent: 'No member of the cluster is heard yet.',
-    broken: 'The inspector does not answer; trying again.',
-  }[view.freshness.state];
+/** Why that is so, and what to do, is for the verdict to say. */
+function Nobody() {
   return (
-    <section className="nobody" aria-label="Nothing to show yet">
-      <h2>{what}</h2>
-      <p>
-        This page shows a running Quorate cluster. Start one with <code>npm start</code> (or <code>quorate up</code>),
-        and keep <code>quorate inspect</code> running: members appear here by themselves.
-      </p>
+    <section className="nobody quiet" aria-label="Nothing to show yet">
+      <p>The members appear here as soon as they report to this page.</p>
       <p>To look at something that was recorded, press “Open a recording” above.</p>
     </section>
   );

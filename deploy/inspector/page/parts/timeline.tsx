@@ -63,8 +63,11 @@ export function Timeline({ store, view, names }: Props) {
       </div>
       <div className="ends">
         <span>{timeText(stretch.from_ms)}</span>
-        <span>{view.isLive ? 'now' : `looking at ${timeText(view.at_ms)}, ${pastText(view)}`}</span>
-        <span>{timeText(stretch.to_ms)}</span>
+        {!view.isLive && <span>{`looking at ${timeText(view.at_ms)}, ${pastText(view)}`}</span>}
+        <span>
+          {view.isLive && <b>{view.freshness.state === 'live' ? 'now' : 'last report'}, </b>}
+          {timeText(stretch.to_ms)}
+        </span>
       </div>
     </footer>
   );

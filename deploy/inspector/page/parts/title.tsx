@@ -1,5 +1,6 @@
-/** What the headers of both views share: the title, the links between the views, and the choice of theme. */
+/** What the headers of both views share: the title, the links between the views, the names, and the theme. */
 import { useEffect, useState } from 'react';
+import type { Caller } from '../../feed.js';
 import { applyTheme, themeNow } from '../browser.js';
 import { linkTo, type Route, useRoute } from '../route.js';
 
@@ -19,6 +20,16 @@ export function Title({ current }: { readonly current: Route['view'] }) {
         </a>
       </nav>
     </>
+  );
+}
+
+/** Which cluster is shown, and with whose rights. A recording has no caller. */
+export function Names({ cluster, caller }: { readonly cluster: string; readonly caller: Caller | undefined }) {
+  const users = [caller?.user && `user “${caller.user}”`, caller?.natsUser && `NATS user “${caller.natsUser}”`];
+  return (
+    <span className="cluster">
+      cluster “{cluster}”{caller !== undefined && ` · ${users.filter(Boolean).join(' · ') || 'no login'}`}
+    </span>
   );
 }
 

@@ -1,28 +1,30 @@
-/** The banner with the verdict of `quoratectl doctor`. It unfolds to the findings. */
+/** The banner with the verdict of `quoratectl doctor`. A trouble has its next step and its evidence in sight. */
 import { useEffect, useState } from 'react';
-import type { Diagnosis, Finding } from '../../../../machines/doctor/examination.js';
+import type { Finding } from '../../../../machines/doctor/examination.js';
 import { call } from '../keys/live.js';
+import type { Health } from '../model/health.js';
 import type { View } from '../view.js';
 
 export function Verdict({ view: { file, isLive, health } }: { readonly view: View }) {
-  // Kept here, so that the findings stay unfolded while the health is unknown for a moment.
-  const [isOpen, setOpen] = useState(false);
+  // The user's choice holds only for the troubles that it was made at.
+  const [choice, choose] = useState({ troubles: '', isOpen: false });
   if (file !== null) return <NoVerdict text="A recording has no verdict." />;
   if (!isLive) return <NoVerdict text="This is an earlier moment. Go back to live for the verdict." />;
-  if (health.state === 'unknown') return <NoVerdict text={`Health unknown: ${health.reason}`} />;
-  const { verdict, findings } = health.diagnosis;
+  const troubles = [...health.findings, health.obstacle].flatMap((finding) => finding?.kind ?? []).join();
+  if (health.state === 'unknown' && troubles === '') return <NoVerdict text={health.verdict} />;
+  const isOpen = choice.troubles === troubles ? choice.isOpen : troubles !== '';
   return (
-    <details
-      className="verdict"
-      data-verdict={health.state}
-      open={isOpen}
-      onToggle={({ currentTarget }) => setOpen(currentTarget.open)}
-    >
-      <summary className="verdict-line">
-        <b aria-live="polite">{verdict}</b>{' '}
-        <span className="hint">{findings.length === 0 ? 'Details' : 'Evidence and remedy'}</span>
+    <details className="verdict" data-verdict={health.state} open={isOpen}>
+      <summary
+        className="verdict-line"
+        onClick={(event) => {
+          event.preventDefault();
+          choose({ troubles, isOpen: !isOpen });
+        }}
+      >
+        <b aria-live="polite">{health.verdict}</b> <span className="hint">{isOpen ? 'Hide' : 'Details'}</span>
       </summary>
-      {isOpen && <Findings diagnosis={health.diagnosis} isRedacted={health.isRedacted} />}
+      {isOpen && <Findings health={health} />}
     </details>
   );
 }
@@ -35,38 +37,45 @@ function NoVerdict({ text }: { readonly text: string }) {
   );
 }
 
-function Findings({ diagnosis, isRedacted }: { readonly diagnosis: Diagnosis; readonly isRedacted: boolean }) {
+function Findings({ health: { findings, obstacle, facts, isRedacted } }: { readonly health: Health }) {
   const [withPrefixes, setWithPrefixes] = useState<readonly Finding[] | null>(null);
   useEffect(() => {
     if (!isRedacted) return undefined;
     let isWanted = true;
     void call('findings', {}).then((answer) => isWanted && setWithPrefixes(answer.ok ? answer.result : null));
     return () => void (isWanted = false);
-  }, [diagnosis, isRedacted]);
-  const findings = (isRedacted ? withPrefixes : null) ?? diagnosis.findings;
+  }, [findings, isRedacted]);
+  const shown = [...((isRedacted ? withPrefixes : null) ?? findings), ...(obstacle === null ? [] : [obstacle])];
   return (
     <div className="findings" role="group" aria-label="Findings" tabIndex={0}>
-      {findings.map(({ kind, severity, what, evidence, remedy }, i) => (
-        <article key={i} className="panel" data-finding={kind} data-severity={severity}>
-          <h3>{what}</h3>
-          <dl>
-            <Lines name="Evidence" lines={evidence} />
-            <Lines name="Remedy" lines={remedy} />
-          </dl>
+      {shown.map(({ kind, what, evidence, remedy }, i) => (
+        <article key={i} className="panel" data-finding={kind}>
+          {i > 0 && <h3>Also: {what}</h3>}
+          <Lines kind="remedy" name="Next step" lines={remedy} />
+          <Lines kind="evidence" name="Evidence" lines={evidence} />
         </article>
       ))}
-      <p className="hint">{diagnosis.facts.join('; ')}</p>
+      {facts.length > 0 && <p className="hint">{facts.join('; ')}</p>}
     </div>
   );
 }
 
-function Lines({ name, lines }: { readonly name: string; readonly lines: readonly string[] }) {
+function Lines({
+  kind,
+  name,
+  lines,
+}: {
+  readonly kind: string;
+  readonly name: string;
+  readonly lines: readonly string[];
+}) {
+  if (lines.length === 0) return null;
   return (
-    <>
-      {lines.length > 0 && <dt>{name}</dt>}
+    <dl className={kind}>
+      <dt>{name}</dt>
       {lines.map((line, i) => (
         <dd key={i}>{line}</dd>
       ))}
-    </>
+    </dl>
   );
 }

@@ -1,8 +1,9 @@
 /** The key browser's server: its pages of keys, its guards, and who may use it. */
 import assert from 'node:assert/strict';
 import { readFileSync, statSync } from 'node:fs';
-import { type IncomingMessage, request } from 'node:http';
+import { get, type IncomingMessage, request } from 'node:http';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { json } from 'node:stream/consumers';
 import { after, test } from 'node:test';
 import { listFolder } from '../../../../deploy/inspector/keys/listing.js';
@@ -16,6 +17,8 @@ const nats = await startNatsServer({
     authorization { users: [
       { user: all, password: p }
       { user: inspector, password: p, permissions: { publish: ["$SRV.INFO.quorate", "*.member.*.inspect.start"] } }
+      { user: blind, password: p, permissions: { publish: { deny: "$SRV.>" } } }
+      { user: deaf, password: p, permissions: { publish: { deny: "*.member.*.inspect.start" } } }
       { user: reader, password: p, permissions: { publish: ["*.kv.range", "*.kv.history", "*.batch.read"] } }
     ] }`,
 });
@@ -124,8 +127,7 @@ test('without --keys, reading takes the printed token, and nothing can be writte
 
 test('the page comes with the licences of its libraries', async () => {
   const text = await (await fetch(`${editing.url}/LICENSES.md`)).text();
-  for (const name of ['elkjs', 'react', 'react-dom', '@statelyai/inspect'])
-    assert.ok(text.includes(`## ${name} - `), name);
+  for (const name of ['elkjs', 'react', 'react-dom']) assert.ok(text.includes(`## ${name} - `), name);
   assert.match(text, /Eclipse Public License.*source code of elkjs/s);
 });
 
@@ -154,6 +156,16 @@ test('a NATS user that may not read keys gets the reason, and still inspects', a
     if (Buffer.from(part as Uint8Array).includes('"frame"')) return;
   }
   assert.fail('the feed ended without a frame');
+});
+
+test('the feed names a subject that NATS denies the inspector, with the remedy', { timeout: 120_000 }, async () => {
+  for (const [user, subject] of Object.entries({ blind: 'SRV.INFO.quorate', deaf: 'member.n1.inspect.start' })) {
+    const { url } = await inspector('--nats-user', user, '--nats-password', 'p');
+    const feed = await new Promise<IncomingMessage>((resolve) => get(`${url}/feed`, resolve));
+    let line = '';
+    for await (line of createInterface(feed)) if (/"kind":"trouble".*does not allow/.test(line)) break;
+    assert.match(line, new RegExp(`${subject}.*"remedy":"let the inspector's NATS user publish`));
+  }
 });
 
 test('a NATS user that may only read browses, and cannot write whatever the flag', async () => {
