@@ -44,7 +44,7 @@ export function keyAccess(given: Given, environment: Environment): KeyAccess {
   if (mode === 'off' || (given.mode !== undefined && !hasUser)) return { mode };
   const directory = configDirectory(environment);
   const sharedToken = lastingSecret(directory, 'inspector-token');
-  // With the shared token in it, deleting either file ends all links.
+  // With the shared token in it, deleting that token's file ends all links.
   const token = createHmac('sha256', lastingSecret(directory, 'inspector-secret'))
     .update(JSON.stringify([sharedToken, mode, identity]))
     .digest('hex')

@@ -12,7 +12,8 @@ export function Verdict({ view: { file, isLive, health } }: { readonly view: Vie
   if (!isLive) return <NoVerdict text="This is an earlier moment. Go back to live for the verdict." />;
   const troubles = [...health.findings, health.obstacle].flatMap((finding) => finding?.kind ?? []).join();
   if (health.state === 'unknown' && troubles === '') return <NoVerdict text={health.verdict} />;
-  const isOpen = choice.troubles === troubles ? choice.isOpen : troubles !== '';
+  if (choice.troubles !== troubles) choose({ troubles, isOpen: troubles !== '' });
+  const { isOpen } = choice;
   return (
     <details className="verdict" data-verdict={health.state} open={isOpen}>
       <summary
