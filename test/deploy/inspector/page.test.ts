@@ -33,7 +33,8 @@ const hiddenOf = (selector: string): string => `(() => {
 
 /** What is wider than the window, but for what scrolls by itself, or is shortened until it is pressed. */
 const tooWide = `[...document.querySelectorAll('#page *')]
-  .filter((each) => each.closest('.scroll, .sideways, .fold') === null && each.getBoundingClientRect().right > innerWidth + 0.5)
+  .filter((each) => each.closest('.scroll, .sideways, .fold') === null)
+  .filter((each) => each.getBoundingClientRect().right > innerWidth + 0.5)
   .map((each) => each.tagName + ' ' + (each.getAttribute('class') ?? ''))`;
 
 /** Texts that an element of fixed width cuts off. */

@@ -38,7 +38,7 @@ const unknown = (reason: string, remedy?: string): Health => ({
   obstacle: remedy === undefined ? null : obstacleOf(reason, remedy),
 });
 
-const ask_doctor = 'if this lasts, run quoratectl doctor with the same connection flags';
+const run_doctor = 'if this lasts, run quoratectl doctor with the same connection flags';
 
 export function healthOf(
   examined: Examined | null,
@@ -54,8 +54,8 @@ export function healthOf(
   if (examined === null || freshness.state === 'connecting') return unknown('examining the cluster …');
   const { diagnosis, error, isRedacted, at_ms } = examined;
   const age_ms = now_ms - at_ms;
-  if (age_ms > outdated_ms) return unknown(`the last examination was ${Math.round(age_ms / 1000)} s ago`, ask_doctor);
-  if (diagnosis === null) return unknown(error, ask_doctor);
+  if (age_ms > outdated_ms) return unknown(`the last examination was ${Math.round(age_ms / 1000)} s ago`, run_doctor);
+  if (diagnosis === null) return unknown(error, run_doctor);
   const obstacle =
     trouble?.remedy === undefined
       ? null
@@ -82,5 +82,5 @@ export function healthOf(
     return unknown('a member has fallen silent; examining again …');
   }
   const isUnheard = health.state === 'healthy' && freshness.state === 'silent';
-  return isUnheard ? unknown('the members answer, but none reports to this page', ask_doctor) : health;
+  return isUnheard ? unknown('the members answer, but none reports to this page', run_doctor) : health;
 }
