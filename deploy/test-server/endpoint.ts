@@ -1,6 +1,6 @@
 /** The etcd API on one port. It is a host of its own in the cluster's network, so a fault can hit its clients alone. */
 import type { Connection } from '../../client/connection/connection.js';
-import { deadlineError } from '../../client/connection/retry-policy.js';
+import { awaitsOutcome, deadlineError } from '../../client/connection/retry-policy.js';
 import { fail } from '../../client/connection/state.js';
 import { type ClusterClient, clusterClientOn } from '../../client/etcd-api/cluster-client.js';
 import { leasesOf } from '../../client/lease.js';
@@ -94,7 +94,7 @@ const withRealDeadlines = (connection: Connection): Connection => ({
     const call = state.calls.get(number);
     if (call === undefined) return outcome;
     const timer = realClock.setTimeout(() => {
-      if (!call.settled) fail(state, call, deadlineError(call, state.publishing, undefined));
+      if (!call.settled && !awaitsOutcome(call)) fail(state, call, deadlineError(call, state.publishing, undefined));
     }, call.budget_ms);
     return outcome.finally(() => realClock.clearTimeout(timer));
   },
