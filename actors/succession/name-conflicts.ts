@@ -87,8 +87,8 @@ export function guardName(
         logger.info('the other cluster of this name no longer serves: all requests are accepted again');
       }
       const hasGainedLeader = !own.has_leader && unsettled_ticks === 1;
-      // Every conflict that ends a member involves a lone cluster or a successor, so only those keep looking.
-      const isDue = ticks++ % election_ticks === 0 && (own.lone || isSuccessor);
+      // Every conflict that ends a member involves a lone cluster or a successor, so others look only during a contest.
+      const isDue = ticks++ % election_ticks === 0 && (own.lone || isSuccessor || contested_ticks > 0);
       if (hasGainedLeader || isDue) claim();
     },
     receive(from, other) {

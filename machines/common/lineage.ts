@@ -62,7 +62,8 @@ export function reasonToYield(own: NameClaim, other: NameClaim, idle: boolean): 
 
 /** Whether `other` keeps serving under the name, so that a request without a cluster id could reach either. */
 export const contestsName = (own: NameClaim, other: NameClaim): boolean =>
-  other.has_leader && (own.lineage.restored === true || other.lineage.restored === true);
+  other.has_leader &&
+  (own.lineage.restored === true || other.lineage.restored === true || reasonToYield(other, own, false) === null);
 
 const isRestoredAfter = (a: Lineage, b: Lineage): boolean => a.restored === true && b.founded_ms < a.founded_ms;
 

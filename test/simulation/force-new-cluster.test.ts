@@ -26,6 +26,25 @@ for (const variant of successionVariants) {
   });
 }
 
+play('unrelated clusters of one name and key refuse a request that both would apply', async (s) => {
+  const initial_members = ['b1', 'b2'];
+  const others = initial_members.map((name) => s.cluster.add(name, {}));
+  await s.pass(4_000);
+  s.apart([s.first, s.survivor, s.third], others);
+  s.cluster.switchboard.serving.clear();
+  const leader = await s.leader(others.map((member) => s.start(member, { initial_members })));
+  await s.pass(4_000);
+  s.cluster.network.heal();
+  // A member claims the name when it starts.
+  const follower = others.find((member) => member !== leader) ?? assert.fail();
+  s.cluster.stop(follower, false);
+  s.cluster.switchboard.serving.clear();
+  s.start(follower, { initial_members });
+  await s.pass(10_000);
+  assert.match(await s.done((await s.connect()).kv.put('either', 'v').then(() => 'applied', String)), /two clusters/);
+  await s.done(s.client.kv.put('old', 'goes on'));
+});
+
 play('history counts as compacted, and a lease keeps its keys under a new id until it expires', async (s) => {
   const { id } = await s.done(s.client.lease.grant(3_000));
   for (const key of ['held', 'held', 'freed']) await s.done(s.client.kv.put(key, 'v', { lease: id }));
