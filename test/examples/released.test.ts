@@ -25,7 +25,7 @@ const releases: Readonly<Record<string, Readonly<Record<string, RegExp>>>> = {
     'test/examples/settings.test.ts': / pass 1$/m,
   },
   '9a41aaf1': {
-    'README.md': /^nobody was faster: true$/m,
+    'README.md': /^only one process runs this at a time$/m,
     'docs/client.md': /^NotFound false$/m,
     'docs/locks.md': /^10.0.0.1:81\ntrue$/m,
     'docs/recipes.md': /^70 30$/m,

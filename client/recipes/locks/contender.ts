@@ -187,6 +187,8 @@ export function createContender(parts: ContenderParts): Contender {
       await Promise.race([promise, ready]);
       if (!isOver) actor.send({ type: 'contend', patient });
       return await promise;
+    } catch (error) {
+      return rejectAtCaller(error);
     } finally {
       pending.contending = giveUp = undefined;
       unhook();
