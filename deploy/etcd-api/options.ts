@@ -1,22 +1,15 @@
 /** The flags of the etcd API, with etcd's names: listen addresses, advertised URLs, TLS, and who may use HTTP. */
-import { isIPv6 } from 'node:net';
 import { limits } from '../../machines/common/limits.js';
 import type { Options, Values } from '../options/config.js';
-import { clientUrl, type Kind, listOf, nodeUrl, path, yesOrNo } from '../options/flag-types.js';
+import { clientUrl, host, type Kind, listOf, nodeUrl, path, yesOrNo } from '../options/flag-types.js';
 import { bare } from '../options/spellings.js';
 
 const clientUrls = listOf(nodeUrl(clientUrl), limits.client_urls_max);
 const gatewayUrls = listOf(clientUrl, limits.client_urls_max);
 
-const host: Kind<string> = {
-  takes: 'a host name or IP address without a port, or *',
-  read: (text) => {
-    const name = bare(text)
-      .toLowerCase()
-      .replace(/^\[(.*)\]$/, '$1');
-    if (isIPv6(name)) return `[${name}]`;
-    return /^([\w.-]+|\*)$/.test(name) ? name : undefined;
-  },
+const hostOrAny: Kind<string> = {
+  takes: `${host.takes}, or *`,
+  read: (text) => (bare(text) === '*' ? '*' : host.read(text)),
 };
 
 export const origin: Kind<string> = {
@@ -48,7 +41,7 @@ export const etcdApiAccessOptions = {
   'enable-grpc-gateway': { help: "serve etcd's JSON API beside gRPC", kind: yesOrNo, preset: true },
   'host-whitelist': {
     help: 'the only hosts that HTTP requests without TLS may name (default: any)',
-    kind: listOf(host, 256, true),
+    kind: listOf(hostOrAny, 256, true),
   },
   cors: { help: 'web sites whose pages may use the JSON API (default: none)', kind: listOf(origin, 256, true) },
 } satisfies Options;

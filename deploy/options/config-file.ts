@@ -74,7 +74,7 @@ export function parseConfigFile(
     throw refusal(`${what}: ${JSON.stringify(fileName)} cannot be read: ${(error as Error).message}`);
   }
   // [safety] Editors and etcd end a comment at these characters too, so what follows one is a setting.
-  text = text.replace(/^[ \t]*#[^\n]*/gm, (line) => line.replace(/[\u0085\u2028\u2029]/g, '\n'));
+  text = text.replace(/(^|\s)#[^\n]*/g, (comment) => comment.replace(/[\u0085\u2028\u2029]/g, '\n'));
   const { LineCounter, parseDocument } = loadYaml();
   const lineCounter = new LineCounter();
   // Every value stays text (a password 0123 is not the number 123), and null means unset.

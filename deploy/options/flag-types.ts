@@ -1,5 +1,6 @@
 /** The types of flag values: how each is parsed, and how errors describe it. */
 
+import { isIP, isIPv6 } from 'node:net';
 import { limits } from '../../machines/common/limits.js';
 import { isMemberName, MEMBER_NAME_RULE } from '../../machines/common/api/members.js';
 import { isAddress } from '../../transport/nats/server-urls.js';
@@ -81,6 +82,16 @@ export const listOf = (item: Kind<string>, longest: number, repeats = false): Ki
     return valid > 0 && valid === items.length && valid <= longest ? read : undefined;
   },
 });
+
+/** Read as it stands in a URL, so an IPv6 address has brackets. */
+export const host: Kind<string> = {
+  takes: 'a host name or an IP address, without a port',
+  read: (text) => {
+    const name = bare(text).replace(/^\[(.*)\]$/, '$1');
+    const url = `http://${isIPv6(name) ? `[${name}]` : name}`;
+    return (isIP(name) !== 0 || /^[\w.-]+$/.test(name)) && URL.canParse(url) ? new URL(url).hostname : undefined;
+  },
+};
 
 /** Lowercases the scheme, which defaults to `scheme`. */
 const urlIn = (text: string, scheme: string): string =>

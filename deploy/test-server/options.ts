@@ -1,21 +1,10 @@
 /** The flags of `quorate test-server`. */
-import { isIP, isIPv6 } from 'node:net';
 import { isLoopback, isUnspecified } from '../etcd-api/listeners.js';
 import { ConfigError, type Given, type Options, resolveOptions, type Values } from '../options/config.js';
-import { type Kind, wholeNumber, yesOrNo } from '../options/flag-types.js';
-import { bare } from '../options/spellings.js';
+import { host, wholeNumber, yesOrNo } from '../options/flag-types.js';
 import { MEMBERS_MAX } from '../testing/memory-cluster.js';
 import { SEED_MAX } from '../testing/seed.js';
 
-/** Read as it stands in a URL, so an IPv6 address has brackets. */
-const host: Kind<string> = {
-  takes: 'a host name or an IP address, without a port',
-  read: (text) => {
-    const name = bare(text).replace(/^\[(.*)\]$/, '$1');
-    const url = `http://${isIPv6(name) ? `[${name}]` : name}`;
-    return (isIP(name) !== 0 || /^[\w.-]+$/.test(name)) && URL.canParse(url) ? new URL(url).hostname : undefined;
-  },
-};
 const port = wholeNumber(0, 65_535);
 
 export const testServerOptions = {
