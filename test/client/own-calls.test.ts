@@ -114,7 +114,7 @@ test('a read goes to the cluster if the node cannot serve it; an outcome and a t
   }
 });
 
-test('serializable reads wait for a forwarded write only just after it, and once while the node is behind', async () => {
+test('serializable reads wait for a forwarded write just after it, and once while the node is behind', async () => {
   const follower = { ...leading, isLeader: false };
   const { link, clock, own, call } = await apiOf(follower);
   const forward = async (at: number): Promise<void> => {
