@@ -11,7 +11,7 @@ import type { Decode } from '../values/codec.js';
 import { messageOf } from '../values/json.js';
 import { mirror } from '../values/mirror.js';
 import type { Entry } from '../values/types.js';
-import { OUTCOME_MS, remove } from './locks/lock-queue.js';
+import { remove } from './locks/lock-queue.js';
 import { kvsOf, textOf } from './reads.js';
 import { type RecordOptions, validOnly } from './records.js';
 import { actorOptions, type Inspect, type Session } from './session.js';
@@ -27,6 +27,12 @@ import {
   writeAs,
 } from './task-records.js';
 import { retryAcrossRestores } from './wait.js';
+
+/**
+ * How long one request is resent before a new one replaces it. Nodes recognize a resent request, so it does not mistake
+ * its own key for another call's.
+ */
+const OUTCOME_MS = 60_000;
 
 /** Options of `work`. */
 export interface WorkerOptions {

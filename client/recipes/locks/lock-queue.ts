@@ -67,12 +67,6 @@ export async function claim<Key extends Bytes>(
   }
 }
 
-/**
- * How long one request is resent before a new one replaces it. Nodes recognize a resent request, so it does not mistake
- * its own key for another call's.
- */
-export const OUTCOME_MS = 60_000;
-
 function putOrFind<Key extends Bytes>(
   { client, lease, counts }: Contestant,
   queue: Bytes,
