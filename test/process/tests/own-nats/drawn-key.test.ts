@@ -31,7 +31,7 @@ test('the first members agree on a key, and a wiped founder draws no second one'
   for (const { output } of [n1, n2, n3]) assert.ok(!output.includes(key));
 });
 
-test('a lone founder hands its key only to an announced node, and is another cluster once it has lost it', async (t) => {
+test('a lone founder hands its key only to an announced node, and stays apart once it has lost it', async (t) => {
   const nodes = new OwnNodes(t);
   const n1 = await nodes.add('n1', drawing);
   const n2 = await nodes.add('n2', { ...drawing, ...existing, 'initial-cluster': listOf(n1) });
