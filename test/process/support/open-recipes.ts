@@ -90,6 +90,7 @@ export const recipes: Readonly<Record<string, (stage: Stage) => Promise<Pending>
     await begun;
     return { repeating };
   },
+  oncePerTick: async ({ client, key }) => ({ job: quorate.oncePerTick(client, key, () => 0, { everyMs: 600_000 }) }),
   createPriorityQueue: async ({ client, key }) => ({ dequeue: quorate.createPriorityQueue(client, key).dequeue() }),
   createQueue: async ({ client, key }) => ({
     dequeue: quorate.createQueue(client, key).dequeue({ timeoutMs: 600_000 }),

@@ -58,6 +58,7 @@ const outcomesWhere = (sessionEnd: string): Outcomes => ({
   'createLivenessProbe watch': closedClient,
   'createMutex lock': `mutex: session is expired (${sessionEnd})`,
   'exclusively repeating': closedClient,
+  'oncePerTick job': closedClient,
   'createPriorityQueue dequeue': closedClient,
   'createQueue dequeue': closedClient,
   'createRwMutex read': `mutex: session is expired (${sessionEnd})`,
