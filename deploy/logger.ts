@@ -13,7 +13,7 @@ export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 
 function descriptorOf(output: string): number {
   try {
-    return output === 'stdout' ? 1 : output === 'stderr' ? 2 : openSync(output, 'a');
+    return output === 'stdout' ? 1 : output === 'stderr' ? 2 : openSync(output, 'a', 0o640);
   } catch (error) {
     throw new ConfigError(`--log-outputs: ${JSON.stringify(output)} cannot be written: ${errorText(error)}`);
   }

@@ -1,4 +1,4 @@
-/** Creates the directory of `--data-dir` if it is missing, and checks that it is writable. */
+/** Creates the directory of `--data-dir` if it is missing, checks that it is writable, and makes it private. */
 import { accessSync, constants, existsSync, mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { NodeSettings } from '../../actors/ports.js';
@@ -7,8 +7,9 @@ import { nameInFile } from '../../store/member-file-name.js';
 import { ConfigError } from './config.js';
 import { quoted } from './spellings.js';
 import { errorText } from '../error-text.js';
+import { makePrivate } from './private-directory.js';
 
-export function prepareDirectory(given: string): string {
+export function prepareDirectory(given: string, warn: (text: string) => void): string {
   const directory = resolve(given);
   try {
     mkdirSync(directory, { recursive: true });
@@ -16,6 +17,7 @@ export function prepareDirectory(given: string): string {
   } catch (error) {
     throw new ConfigError(`--data-dir: ${JSON.stringify(given)} is not a directory to write in: ${errorText(error)}`);
   }
+  makePrivate(directory, warn);
   return directory;
 }
 

@@ -22,6 +22,7 @@ import { loadRocksdb } from '../serve/rocksdb-package.js';
 import { restoreOptions, type RestoreValues } from './options.js';
 import { printReport, type RestoreReport } from './report.js';
 import { checkSource } from './source-checks.js';
+import { makePrivate } from '../options/private-directory.js';
 
 const SPACE_ADVICE = "keep twice the file's size free, or for a packed file three times its unpacked size";
 
@@ -59,6 +60,7 @@ async function whileLocked<T>(directory: string, { disk }: RestoreTarget, work: 
   const lock = new SocketLock(directory);
   try {
     await disk.makeDirectory('.');
+    makePrivate(directory, (text) => process.stderr.write(`quorate restore: ${text}\n`));
     await lock.acquire();
     return await work().finally(() => lock.release());
   } catch (error) {

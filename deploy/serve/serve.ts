@@ -46,7 +46,7 @@ export async function serve(given: Given, compose: typeof composeNode = composeN
   const outside = natsAccess(values, values.servers);
   const keyFile = values['peer-key-file'];
   const givenKey = plan !== null && keyFile === undefined ? null : readPeerKey(keyFile, flagged, logger);
-  const directory = prepareDirectory(values['data-dir'] ?? defaultDirectory(flagged.name));
+  const directory = prepareDirectory(values['data-dir'] ?? defaultDirectory(flagged.name), (text) => logger.warn(text));
   refuseEtcdDirectory(directory, flagged);
   if (plan === null && isOpenToOthers(outside)) {
     logger.warn('the NATS servers ask for no credentials: whoever reaches them can read and write', {

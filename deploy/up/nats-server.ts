@@ -41,7 +41,7 @@ export async function startNatsServers(
   request_bytes_max: number | null = limits.request_bytes_max,
   program = findNatsServer().path,
 ): Promise<readonly NatsServer[]> {
-  await mkdir(directory, { recursive: true });
+  await mkdir(directory, { recursive: true, mode: 0o700 });
   for (let index = 0; index < count; index++) {
     const files = filesOf(directory, index);
     await endLeftover(files.pid, files.config);

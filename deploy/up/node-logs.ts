@@ -25,7 +25,7 @@ export class NodeLog {
     private readonly show = (text: string): void => void process.stderr.write(text),
     private readonly bytes_max = FILE_BYTES_MAX,
   ) {
-    mkdirSync(dirname(file), { recursive: true });
+    mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
     this.size_bytes = statSync(file, { throwIfNoEntry: false })?.size ?? 0;
   }
 
@@ -49,7 +49,7 @@ export class NodeLog {
         renameSync(this.file, `${this.file}.1`);
         this.size_bytes = 0;
       }
-      appendFileSync(this.file, text);
+      appendFileSync(this.file, text, { mode: 0o600 });
       this.size_bytes += Buffer.byteLength(text);
       return true;
     } catch {

@@ -76,7 +76,7 @@ export async function up(given: Given): Promise<number> {
   const plan = planNodes(readNodes(directory), values.nodes);
   const { names } = plan;
   await checkUrls(values, names.length);
-  prepareDirectory(directory);
+  prepareDirectory(directory, report);
   const release = await claimDirectory(directory);
   const logs = join(directory, 'logs');
   const showLogs = values['log-format'] !== undefined;

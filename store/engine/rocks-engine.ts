@@ -86,7 +86,7 @@ export class RocksEngineFactory implements EngineFactory {
 
   async open(directory: string): Promise<Engine> {
     const path = join(this.root, directory);
-    await mkdir(path, { recursive: true });
+    await mkdir(path, { recursive: true, mode: 0o700 });
     const checksums = await openChecksums(path);
     const db = await call('open', () => this.rocksdb.open(path));
     void checksums.update();
@@ -132,7 +132,7 @@ export class RocksEngineFactory implements EngineFactory {
 /** Data files are never written to once they are made: a second name for one is as good as a copy. */
 async function copyFiles(from: string, to: string): Promise<void> {
   await rm(to, { recursive: true, force: true });
-  await mkdir(to, { recursive: true });
+  await mkdir(to, { recursive: true, mode: 0o700 });
   for (const entry of await readdir(from, { withFileTypes: true })) {
     if (!entry.isFile()) continue;
     const [source, copy] = [join(from, entry.name), join(to, entry.name)];
