@@ -46,6 +46,16 @@ export interface Secrets {
   compare(password: string, hash: string): Promise<boolean>;
   /** Null without a peer key. */
   signerFor(cluster: ClusterId): Sign | null;
+  /** With `--auth-token jwt`. */
+  readonly jwt?: Jwt | undefined;
+}
+
+export interface Jwt {
+  readonly ttl_ms: number;
+  /** Null with only a public key. */
+  readonly sign: ((claims: Record<string, unknown>) => string) | null;
+  /** Its claims. Null unless the method, the signature and its times are right. */
+  verify(token: string): Readonly<Record<string, unknown>> | null;
 }
 
 /** The faults that a drill can inject. */

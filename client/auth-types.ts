@@ -38,6 +38,8 @@ export interface AuthenticateResponse extends AuthResponse {
   readonly token: string;
   /** The token is valid for so long, and at a member that receives it for so long after each use. */
   readonly ttlMs: number;
+  /** The same login as a JWT, if the members have `--auth-token jwt`. Then no use extends either token. */
+  readonly jwt?: string;
 }
 
 /** The result of `auth.userGet`. */

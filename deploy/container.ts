@@ -4,7 +4,7 @@
  */
 import 'reflect-metadata';
 import { container, type DependencyContainer, instanceCachingFactory } from 'tsyringe';
-import type { Logger, NodePorts, NodeSettings } from '../actors/ports.js';
+import type { Jwt, Logger, NodePorts, NodeSettings } from '../actors/ports.js';
 import { CLOCK, RANDOM } from '../machines/common/base/clock.js';
 import type { Clock, Random } from '../machines/common/base/clock.js';
 import { copyFilesIn } from '../store/backup/copy-file.js';
@@ -38,6 +38,7 @@ export interface NodeSetup {
   readonly access: ConnectionOptions;
   /** Null: peer frames are not authenticated. */
   readonly peerKey: Uint8Array | null;
+  readonly jwt?: Jwt | undefined;
   readonly settings: NodeSettings;
   readonly logger: Logger;
   /** Allows fault injection (`--drill`). */
@@ -60,7 +61,7 @@ const injected = <Parts extends unknown[], T>(
  * adapters.
  */
 export function composeNode(
-  { directory, rocksdb, access, peerKey, settings, logger, drill = false }: NodeSetup,
+  { directory, rocksdb, access, peerKey, jwt, settings, logger, drill = false }: NodeSetup,
   adapt: (node: DependencyContainer) => void = () => undefined,
 ): NodePorts {
   const node = container.createChildContainer();
@@ -102,7 +103,7 @@ export function composeNode(
     random: realRandom,
     logger,
     vitals: openRuntimeStats(),
-    secrets: openSecrets(peerKey, settings.bcrypt_cost),
+    secrets: { ...openSecrets(peerKey, settings.bcrypt_cost), jwt },
     drill: drill ? { pause, kill, isolate: (for_ms) => peers.isolate(for_ms) } : null,
     backupDirectory:
       settings.backup_schedule && new FileBackupDirectory(settings.backup_schedule.directory, settings.name),

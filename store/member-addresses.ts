@@ -14,11 +14,12 @@ export const formatAddresses = (addresses: readonly ClientAddresses[]): string =
 export function parseAddresses(bytes: Uint8Array | undefined): readonly ClientAddresses[] {
   try {
     const entries = JSON.parse((bytes && toText(bytes)) ?? '[]') as readonly Readonly<Record<string, unknown>>[];
-    return entries.map(({ member, epoch, urls, format, peer_urls }) => ({
+    return entries.map(({ member, epoch, urls, format, jwt, peer_urls }) => ({
       member: BigInt(`0x${String(member)}`) as MemberId,
       epoch: countOf(epoch) as Epoch,
       urls: urlsOf(urls),
       ...(format !== undefined && { format: countOf(format) }),
+      ...(jwt === true && { jwt }),
       ...(peer_urls !== undefined && { peer_urls: urlsOf(peer_urls) }),
     }));
   } catch {

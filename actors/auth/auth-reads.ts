@@ -1,5 +1,6 @@
 /** Logins, and the reads of users and roles. */
 import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
+import { membersOf } from '../../machines/common/api/members.js';
 import type { RequestBody, ResultBody } from '../../machines/common/api/operations/registry.js';
 import type { Principal } from '../../machines/common/api/principal.js';
 import { type Accounts, ROOT } from '../../machines/common/auth/accounts.js';
@@ -8,19 +9,26 @@ import { EMPTY, NUL } from '../../machines/common/base/bytes.js';
 import { limits } from '../../machines/common/limits.js';
 import type { NodePorts } from '../ports.js';
 import { type Tokens, withoutPeerKey } from './tokens.js';
+import type { MemberState } from '../requests/member-state.js';
 
 interface Node {
   readonly ports: Pick<NodePorts, 'kv' | 'secrets'>;
   readonly tokens: Tokens;
+  readonly memberState: Pick<MemberState, 'raftStatus' | 'reports'>;
 }
+
+/** Until then, as in a rolling upgrade, a JWT would be refused by some, and etcd's clients get our own token. */
+const allVerifyJwts = ({ raftStatus, reports }: Node['memberState']): boolean =>
+  raftStatus !== null &&
+  membersOf(raftStatus.configuration).every(({ id }) => reports.some(({ member, jwt }) => member === id && jwt));
 
 /** `index` is one at which the state has the user. */
 export async function authenticate(
   { name, password }: RequestBody<'auth.authenticate'>,
-  { ports, tokens }: Node,
+  { ports, tokens, memberState }: Node,
   index: number,
 ): Promise<ResultBody<'auth.authenticate'>> {
-  const { enabled, users } = ports.kv.auth;
+  const { enabled, users, revision } = ports.kv.auth;
   if (!enabled) throw errorOf('AuthNotEnabled');
   if (!tokens.canSign) throw withoutPeerKey();
   const user = users.get(name);
@@ -30,16 +38,14 @@ export async function authenticate(
   if (!isPossible || !(await ports.secrets.compare(password, user.hash))) throw errorOf('AuthFailed');
   // If the password has changed meanwhile, the token is void from the start.
   const { password_revision } = user;
-  return {
-    token: tokens.issue({ type: 'user', name, proof: 'password', password_revision, index }),
-    ttl_ms: tokens.ttl_ms,
-  };
+  const principal = { type: 'user', name, proof: 'password', password_revision, index } as const;
+  return tokens.logIn(principal, revision, allVerifyJwts(memberState));
 }
 
 /** [safety] A NATS user gets no token, with which it could leave its subject. */
 export function renew({ ports, tokens }: Node, principal: Principal): ResultBody<'auth.renew'> {
   const hasToken = ports.kv.auth.enabled && principal.type === 'user' && principal.proof !== 'nats';
-  return { token: hasToken ? tokens.issue(principal) : '', ttl_ms: tokens.ttl_ms };
+  return { token: hasToken && tokens.canExtend ? tokens.issue(principal) : '', ttl_ms: tokens.ttl_ms };
 }
 
 export function rolesOf({ users }: Accounts, name: string): ResultBody<'auth.userget'> {

@@ -1,7 +1,8 @@
 /** Signs tokens, and recognises those that clients send. */
 import { QuorateError } from '../../machines/common/api/errors.js';
-import type { Principal, UserPrincipal } from '../../machines/common/api/principal.js';
-import { readToken, type Sign, writeToken } from '../../machines/common/auth/tokens.js';
+import type { ResultBody } from '../../machines/common/api/operations/registry.js';
+import { type Principal, userBy, type UserPrincipal } from '../../machines/common/api/principal.js';
+import { type Claims, isJwt, readToken, type Sign, writeToken } from '../../machines/common/auth/tokens.js';
 import { limits } from '../../machines/common/limits.js';
 import type { ClusterId } from '../../machines/common/raft-types.js';
 import type { OwnNode } from '../../transport/ports/own-node.js';
@@ -32,29 +33,54 @@ export class Tokens {
   }
 
   /** Throws without a peer key. */
-  issue(user: UserPrincipal): string {
+  issue(user: UserPrincipal, ttl_ms = this.ttl_ms): string {
     if (this.#sign === null) throw withoutPeerKey();
-    return writeToken({ user, expires_ms: this.ports.clock.wall_ms() + this.ttl_ms }, this.#sign);
+    return writeToken({ user, expires_ms: this.ports.clock.wall_ms() + ttl_ms }, this.#sign);
+  }
+
+  /** With `--auth-token jwt`, every token ends at its signed expiry. */
+  get canExtend(): boolean {
+    return this.ports.secrets.jwt === undefined;
+  }
+
+  /** A JWT has etcd's claims, and our own token, so that it ends whenever that does. */
+  logIn(user: UserPrincipal, revision: number, withJwt: boolean): ResultBody<'auth.authenticate'> {
+    const { sign, ttl_ms = this.ttl_ms } = this.ports.secrets.jwt ?? {};
+    if (sign === null) throw new QuorateError('Unknown', 'auth: token signing attempted with verify-only key');
+    const token = this.issue(user, ttl_ms);
+    const exp = Math.floor((this.ports.clock.wall_ms() + ttl_ms) / 1_000);
+    return { token, ttl_ms, jwt: sign && withJwt ? sign({ username: user.name, revision, exp, quorate: token }) : '' };
   }
 
   readonly vouchFor: OwnNode['vouchFor'] = (user) =>
     this.canSign && this.ports.kv.auth.isInUse ? { token: this.issue(user), ttl_ms: this.ttl_ms } : null;
 
-  /** Replaces a valid token by its user. As in etcd, each use extends it. Any other principal stays as it is. */
+  /** Replaces a valid token by its user. As in etcd, a use may extend it. Any other principal stays as it is. */
   readonly identify = (principal: Principal): Principal => {
     if (principal.type !== 'token' || this.#sign === null) return principal;
     const { token } = principal;
     const now_ms = this.ports.clock.wall_ms();
     const known = this.#used.get(token);
-    const use = known ?? readToken(token, this.#sign);
+    const use = known ?? (isJwt(token) ? this.#readJwt(token, this.#sign) : readToken(token, this.#sign));
     if (use === null || use.expires_ms <= now_ms) return principal;
-    const expires_ms = Math.max(use.expires_ms, now_ms + this.ttl_ms);
+    const expires_ms = this.canExtend ? Math.max(use.expires_ms, now_ms + this.ttl_ms) : use.expires_ms;
     if (known !== undefined) known.expires_ms = expires_ms;
     else this.#remember(token, { user: use.user, expires_ms });
     return use.user;
   };
 
-  /** When the table is full, the half that was used last stays. */
+  #readJwt(token: string, sign: Sign): Claims | null {
+    const { username, revision, exp = Infinity, quorate } = this.ports.secrets.jwt?.verify(token) ?? {};
+    if (typeof username !== 'string' || typeof revision !== 'number' || typeof exp !== 'number') return null;
+    const user =
+      typeof quorate === 'string'
+        ? readToken(quorate, sign)?.user
+        : { ...userBy('certificate', username), jwt_revision: revision };
+    // A name with half a surrogate pair could not be logged.
+    return user?.name === username && !/\p{Cs}/u.test(username) ? { user, expires_ms: exp * 1_000 } : null;
+  }
+
+  /** When the table is full, the half that ends last stays. */
   #remember(token: string, use: { readonly user: UserPrincipal; expires_ms: number }): void {
     if (this.#used.size >= limits.tokens_remembered_max) {
       const byExpiry = [...this.#used].sort(([, a], [, b]) => a.expires_ms - b.expires_ms);

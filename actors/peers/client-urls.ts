@@ -17,7 +17,7 @@ export interface ClientUrls {
 }
 
 export interface ClientUrlsInput {
-  readonly ports: Pick<NodePorts, 'peers' | 'clock' | 'identity' | 'logger'>;
+  readonly ports: Pick<NodePorts, 'peers' | 'clock' | 'identity' | 'logger' | 'secrets'>;
   readonly settings: Pick<NodeSettings, 'client_urls' | 'peer_urls'>;
   readonly self: Pick<Self, 'member' | 'epoch'>;
   readonly configuration: Configuration;
@@ -39,12 +39,12 @@ export function gossipClientUrls({ ports, settings, self, changed, ...input }: C
     const others = [...members].filter((member) => member !== own);
     if (others.length > 0) ports.peers.sendClientUrls(others, [...byMember.values()]);
   };
-  const isNews = ({ member, epoch, format }: ClientAddresses): boolean => {
+  const isNews = ({ member, epoch, format, jwt }: ClientAddresses): boolean => {
     const known = byMember.get(member);
     if (member === own || !members.has(member)) return false;
     if (known === undefined || epoch > known.epoch) return true;
-    // Members of earlier versions pass a report on without its format.
-    return epoch === known.epoch && known.format === undefined && format !== undefined;
+    // Members of earlier versions pass a report on without the fields that they do not know.
+    return epoch === known.epoch && ((!known.format && !!format) || (!known.jwt && !!jwt));
   };
 
   const keep = (): void => {
@@ -63,6 +63,7 @@ export function gossipClientUrls({ ports, settings, self, changed, ...input }: C
     epoch: self.epoch,
     urls: settings.client_urls,
     format: LOG_FORMAT,
+    ...(ports.secrets.jwt && { jwt: true }),
     ...(settings.peer_urls.length > 0 && { peer_urls: settings.peer_urls }),
   });
   publish();

@@ -12,6 +12,7 @@ import { withoutPeerKey } from '../auth/tokens.js';
 import { postIfOpen } from '../dispatch.js';
 import { addRead } from './reads.js';
 import { type RequestsState, statusOf } from './state.js';
+import { hasTokenEnded } from '../../machines/guard.js';
 
 const rightsIndex = (state: RequestsState, { principal }: PendingRequest): number =>
   Math.max(indexOf(principal), state.memberState.serving === null ? (statusOf(state)?.commit ?? 0) : state.servingFrom);
@@ -33,18 +34,21 @@ export function admitWhenApplied(state: RequestsState, pending: PendingRequest, 
   addRead(state.reads, wait, 'local', now_ms, { last: null });
 }
 
-/** What applying cannot check, because it reads no clock and no flag. */
+/** What applying cannot check, because it reads no clock, no flag and no notes. */
 export function errorOnArrival(
   { ports, reads }: RequestsState,
   { principal, request }: PendingRequest,
 ): QuorateError | null {
-  if (principal.type === 'token' && ports.kv.auth.enabled) return errorOf('InvalidAuthToken');
+  const { auth } = ports.kv;
+  if (auth.enabled && (principal.type === 'token' || hasTokenEnded(auth, principal)))
+    return errorOf('InvalidAuthToken');
   return request.op === 'auth.enable' && !reads.of.tokens.canSign ? withoutPeerKey() : null;
 }
 
 /** [safety] A lease does not expire while its renewal or revocation is under way, so a denied one must not count. */
 export function leaseDenial({ ports }: RequestsState, { principal, request }: PendingRequest): ErrorName | null {
   if (request.op !== 'lease.keepalive' && request.op !== 'lease.revoke') return null;
+  if (hasTokenEnded(ports.kv.auth, principal)) return 'InvalidAuthToken';
   const ids = request.op === 'lease.revoke' ? [request.body.id] : request.body.ids;
   return deny(ports.kv, principal, mayWriteLeases, { ids });
 }

@@ -6,7 +6,7 @@ import { routeOf, validate } from '../../machines/common/api/operations/registry
 import { formatOf, toCommand } from '../../machines/common/api/commands.js';
 import { AUTH_FORMAT } from '../../machines/common/auth/accounts.js';
 import { deny } from '../../machines/common/auth/rights.js';
-import { denial } from '../../machines/guard.js';
+import { denial, takesOverLease } from '../../machines/guard.js';
 import type { AppliedEntry } from '../../store/ports.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
 import { toAnswer } from './responses.js';
@@ -83,6 +83,8 @@ function propose(
   const { failures } = state.reads.of;
   if (forbidden !== null && pending.id === null) throw errorOf(forbidden);
   const operation = toCommand(pending.request, state.leaderChoices);
+  // Logged even without a request id, like any put that lacks a right.
+  if (takesOverLease(ports.kv, pending.principal, operation)) forbidden = 'PermissionDenied';
   const unknown = errorInFormat(state, operation);
   if (unknown !== null) throw unknown;
   state.hasProposedAuth ||= formatOf(operation) >= AUTH_FORMAT;

@@ -14,7 +14,7 @@ import {
   takeOutbox,
   type WatcherRecord,
 } from './session.js';
-import { denial } from '../../machines/guard.js';
+import { denialOfOpen } from '../../machines/guard.js';
 
 export function sendEvents(hub: Hub, session: Session, create: Bundle['create'], response: WatchResponse): void {
   const { length } = response.watch_ids;
@@ -86,7 +86,7 @@ export function cancelDenied(hub: Hub): void {
   hub.generation = kv.auth.generation;
   for (const session of [...hub.sessions.values()]) {
     for (const watcher of [...session.watchers.values()]) {
-      const denied = denial(kv, watcher.principal, { op: 'watch.create', body: watcher.bundle });
+      const denied = denialOfOpen(kv, watcher.principal, { op: 'watch.create', body: watcher.bundle });
       if (denied !== null) cancelWatcher(hub, watcher, { cancel_reason: denied.message });
     }
     flushOrEnd(hub, session);

@@ -1,12 +1,12 @@
 /** The token that is sent for a principal, and the errors that ask for another one. */
 import { errorOf, isError, type QuorateError } from '../../machines/common/api/errors.js';
 import type { Principal } from '../../machines/common/api/principal.js';
-import { isOwnToken } from '../../machines/common/auth/tokens.js';
+import { isJwt, isOwnToken } from '../../machines/common/auth/tokens.js';
 
-/** Empty: none. Only a node with users makes tokens of our form, so a node without them never sees the field. */
+/** Empty: none. A token that no member could accept is not sent, because versions without users refuse the field. */
 export function tokenToSend(principal: Principal): string {
   const token = principal.type === 'token' ? principal.token : '';
-  return token !== '' && isOwnToken(token) ? token : '';
+  return token !== '' && (isOwnToken(token) || isJwt(token)) ? token : '';
 }
 
 export const needsLogin = (error: unknown): boolean =>

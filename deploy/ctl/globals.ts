@@ -119,7 +119,7 @@ export const refusedFlags: ReadonlyMap<string, string> = new Map([
   ['keepalive-timeout', pings],
   ['max-request-bytes', sizes],
   ['max-recv-bytes', sizes],
-  ['auth-jwt-token', 'the members accept only their own tokens; give --user'],
+  ['auth-jwt-token', 'give --user, or use etcdctl at the etcd API'],
   ['dest-insecure-transport', tlsThere],
   ['auto-defrag', 'the store gives its room back by itself; leave it out'],
 ]);

@@ -17,7 +17,7 @@ export const authOptions = {
     preset: 10,
   },
   'auth-token': {
-    help: 'accepted as in etcd, and ignored: there is one kind of token',
+    help: 'simple (the default), or jwt,sign-method=METHOD,priv-key=FILE,pub-key=FILE,ttl=5m (docs/access.md)',
     kind: { ...anyText, secret: () => true },
   },
 } satisfies Options;

@@ -24,6 +24,7 @@ import { loadRocksdb } from './rocksdb-package.js';
 import { etcdVersion } from '../version.js';
 import { warnOfEmptyConfig, warnOfUnprotectedAccess, warnOfSetting, warnOfVariables } from './startup-warnings.js';
 import { RemovedError } from '../../store/errors.js';
+import { openJwt } from '../auth/jwt.js';
 
 /** Settings that only `quorate up` takes, but whose variables its nodes inherit. */
 const upOnly = ['nodes', 'nats-port', 'nats-nodes', 'restart'];
@@ -44,6 +45,7 @@ export async function serve(given: Given, compose: typeof composeNode = composeN
   const logger = openLogger(flagged.name, values['log-level'], values['log-format'], values['log-outputs']);
   const plan = planOwnNats(values, flagged.peer_urls, collectTexts(serveOptions, given).has('servers'));
   const outside = natsAccess(values, values.servers);
+  const jwt = openJwt(values['auth-token'], logger);
   const keyFile = values['peer-key-file'];
   const givenKey = plan !== null && keyFile === undefined ? null : readPeerKey(keyFile, flagged, logger);
   const directory = prepareDirectory(values['data-dir'] ?? defaultDirectory(flagged.name), (text) => logger.warn(text));
@@ -68,7 +70,7 @@ export async function serve(given: Given, compose: typeof composeNode = composeN
     if (peerKey === undefined) return exitCodes.stopped;
     if (peerKey instanceof Error) return endedBy(peerKey, logger);
     const [access, settings] = [own?.access ?? outside, own?.settings ?? flagged];
-    const setup = { directory, rocksdb, access, peerKey, settings, logger, drill: values.drill };
+    const setup = { directory, rocksdb, access, peerKey, jwt, settings, logger, drill: values.drill };
     const host = hostFacts(directory, values, apiListeners ?? []);
     return await runNode({ ...compose(setup), host }, setup, { values, apiListeners, own, stopped });
   } finally {

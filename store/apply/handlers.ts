@@ -54,14 +54,25 @@ const handlers: { readonly [Type in CommandType]: Handler<Type> } = {
   'auth.rolerevokepermission': onAccounts(auth.revokePermission),
 };
 
+function takeNotes({ state }: Applying, author: Command['principal'], wasEnabled: boolean): void {
+  const { auth, leases, notes } = state;
+  if (wasEnabled && !auth.enabled) notes.setDisabled({ index: state.applied_index + 1, revision: auth.revision });
+  for (const { id, before, after } of leases.changes) {
+    if (after === null) notes.setGrantor(id, undefined);
+    else if (before === null) notes.setGrantor(id, author?.type === 'user' ? author.name : undefined);
+  }
+}
+
 /**
  * The leader logs a refusal with the command, so that every member reaches the same result. [safety] Rights are checked
  * here, in the order of the log.
  */
 export async function execute(applying: Applying, { refused, operation, principal }: Command): Promise<CommandResult> {
   const { type } = operation;
+  const wasEnabled = applying.state.auth.enabled;
   const denied = deny(applying.state, principal ?? ANONYMOUS, commandOf(type).needs, operation);
   const body = denied ?? refused ?? (await (handlers[type] as Handler<CommandType>)(applying, operation));
+  if (applying.state.auth.isInUse) takeNotes(applying, principal, wasEnabled);
   if (typeof body !== 'string') return { type, body } as CommandResult;
   return { type: 'error', error: body, revision: applying.state.overlay.revision as Revision };
 }

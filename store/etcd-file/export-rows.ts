@@ -30,6 +30,7 @@ const AUTH_BUCKETS = [
 /** As flushed now. etcd has no place for request records. */
 export const bucketsOf = ({ leases, auth }: Tables): Record<keyof Tables, readonly TableBucket[]> => ({
   requests: [],
+  notes: [],
   auth: AUTH_BUCKETS.map(([name, kind]) => ({
     name,
     range: [Buffer.from(`${authPrefix}${kind}`), Buffer.from(`${authPrefix}${kind}\xff`, 'latin1')],

@@ -12,6 +12,7 @@ import type { WritableAccounts } from '../../machines/common/auth/accounts.js';
 import type { Engine, EngineWrite } from '../engine/ports.js';
 import { authPrefix, fromLatin1, prefixRange, toLatin1 } from './keys.js';
 import { PAGE_BYTES, type Pages, type ReplicatedTable, ROW_BYTES, type TableFlush } from './replicated-table.js';
+import { AuthNotesTable } from './auth-notes.js';
 
 type Status = Pick<WritableAccounts, 'enabled' | 'revision'>;
 /** By kind and name. Null: deleted. */
@@ -24,6 +25,8 @@ export class AuthTable implements ReplicatedTable, WritableAccounts {
   generation = {};
   readonly users = new Map<string, User>();
   readonly roles = new Map<string, Role>();
+  /** A table of its own. */
+  readonly notes = new AuthNotesTable();
   bytes = 0;
   /** The rows that a flush has taken. */
   readonly #stored = new Map<string, { readonly bytes: number; readonly checksum: number }>();

@@ -8,6 +8,7 @@
  *     k <generation:8> <n:4>    page: a piece of the key index, which replaces older journal rows (index-checkpoint.ts)
  *     l <lease:8>               lease: its TTL and what remained of it (lease-table.ts)
  *     m <name>                  single rows: start of the chain, membership, finished compaction (store-state.ts)
+ *     n <kind> <name>           notes about callers, outside the state's hash (auth-notes.ts)
  *     q <to:8>                  request records of one batch (store/apply/request-dedup.ts)
  *     r <main:8> <sub:4>        revision: the record of one change of one key (revision-record.ts)
  *     u <kind> <name>           users and roles (auth-table.ts)
@@ -19,10 +20,11 @@ export const journalPrefix = 'j';
 export const pagePrefix = 'k';
 export const leasePrefix = 'l';
 const namePrefix = 'm';
+export const notesPrefix = 'n';
 export const requestsPrefix = 'q';
 export const revisionPrefix = 'r';
 export const authPrefix = 'u';
-type Prefix = 'a' | 'j' | 'k' | 'l' | 'm' | 'q' | 'r' | 'u';
+type Prefix = 'a' | 'j' | 'k' | 'l' | 'm' | 'n' | 'q' | 'r' | 'u';
 
 const UINT32 = 2 ** 32;
 

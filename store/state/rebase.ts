@@ -38,6 +38,7 @@ export async function rebaseState(
     await reattachKeys(state, renamed);
     for (const [id, lease] of renamed) {
       state.leases.set(id, null);
+      state.notes.setGrantor(id, undefined);
       state.leases.set(lease.id, lease);
     }
   }

@@ -43,11 +43,11 @@ export const EMPTY_BASE: Base = {
 };
 
 /** The replicated tables. [safety] The state's hash takes them in this order, so a new one goes last. */
-export const newTables = () =>
-  ({ requests: new RequestTable(), leases: new LeaseTable(), auth: new AuthTable() }) as const satisfies Record<
-    string,
-    ReplicatedTable
-  >;
+export function newTables() {
+  const auth = new AuthTable();
+  const tables = { requests: new RequestTable(), leases: new LeaseTable(), auth, notes: auth.notes } as const;
+  return tables satisfies Record<string, ReplicatedTable>;
+}
 
 export type Tables = ReturnType<typeof newTables>;
 

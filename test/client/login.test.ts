@@ -23,7 +23,7 @@ async function loggedIn(...replies: (ErrorName | 'noResponders' | 'ok')[]) {
     const ops = sent.requests.map(({ request }) => request.op);
     if (ops.includes('cluster.list') || ops.includes('kv.range')) return sent.answerAll();
     if (!ops.includes('auth.authenticate')) return void calls.push(sent);
-    const result = { op: 'auth.authenticate', body: { token: tokenNumber(++logins), ttl_ms: 9 } } as const;
+    const result = { op: 'auth.authenticate', body: { token: tokenNumber(++logins), ttl_ms: 9, jwt: '' } } as const;
     const reply = replies.shift() ?? 'ok';
     if (reply === 'noResponders') return sent.fail(reply);
     sent.answerAll((request) => (reply === 'ok' ? ({ ...okAnswer(request), result } as Answer) : noAnswer(reply)));

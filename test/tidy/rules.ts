@@ -91,6 +91,7 @@ export const layers: readonly Layer[] = [
       tsyringe: all,
       'reflect-metadata': all,
       bcryptjs: all,
+      'fast-jwt': all,
       commander: all,
       yaml: all,
       pino: all,

@@ -174,6 +174,7 @@ export const readAddresses = (value: Value): readonly ClientAddresses[] =>
       epoch: countOf(entry['epoch']) as Epoch,
       urls: listOf(entry['urls'], urlOf, limits.client_urls_max),
       ...(entry['format'] !== undefined && { format: countOf(entry['format']) }),
+      ...(entry['jwt'] === true && { jwt: true as const }),
       ...(entry['peer_urls'] !== undefined && { peer_urls: listOf(entry['peer_urls'], urlOf, limits.client_urls_max) }),
     };
   });

@@ -39,6 +39,8 @@ export interface ClientAddresses {
   readonly urls: readonly string[];
   /** The newest format of log entries that it knows. Earlier versions neither report it nor pass it on. */
   readonly format?: number;
+  /** It verifies JWTs. Earlier versions do not pass this on. */
+  readonly jwt?: true;
   /** Its --initial-advertise-peer-urls. The first configuration has no place for them. */
   readonly peer_urls?: readonly string[];
 }

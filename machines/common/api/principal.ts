@@ -11,6 +11,8 @@ export interface UserPrincipal {
   readonly password_revision: number;
   /** The log index of its login. A member whose state is older cannot judge it yet. */
   readonly index: number;
+  /** The auth revision in a JWT from elsewhere. Its signer vouches for the name, as that of a certificate does. */
+  readonly jwt_revision?: number;
 }
 
 export type Principal =

@@ -36,6 +36,14 @@ export const AUTH_FORMAT = 3;
 /** etcd's auth revision before any change. */
 export const FIRST_AUTH_REVISION = 1;
 
+/** [safety] Not for applying: a member lacks the notes of entries that it applied with an earlier version. */
+export interface AuthNotes {
+  /** The log index of the last `auth disable`, and the auth revision after it. 0 if there was none. */
+  readonly disabled: { readonly index: number; readonly revision: number };
+  /** The user who granted a lease. */
+  grantorOf(lease: bigint): string | undefined;
+}
+
 /** As applied. Users and roles are immutable: a change replaces them. */
 export interface Accounts {
   readonly enabled: boolean;
@@ -44,6 +52,7 @@ export interface Accounts {
   readonly isInUse: boolean;
   readonly users: ReadonlyMap<string, User>;
   readonly roles: ReadonlyMap<string, Role>;
+  readonly notes: AuthNotes;
   /** A new object after every change. */
   readonly generation: object;
 }

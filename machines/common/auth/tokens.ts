@@ -12,7 +12,11 @@ export type Sign = (text: string) => string;
 
 const TOKEN = /^(q1\.([a-z]+)\.(\d{1,15})\.(\d{1,15})\.(\d{1,15})\.([\w%!~*'()-]{1,3072}))\.([\w-]{1,64})$/;
 
-/** Whether it has the form of our tokens. Others, such as those of an etcd, are not passed on. */
+const JWT = /^e[\w-]{1,1024}\.[\w-]{1,8192}\.[\w-]{1,2048}$/;
+
+export const isJwt = (token: string): boolean => JWT.test(token);
+
+/** Whether it has the form of our tokens. */
 export const isOwnToken = (token: string): boolean => TOKEN.test(token);
 
 /** Of a token of our form. The signature is not checked. */

@@ -193,6 +193,8 @@ test("a lease expires after root's password has changed, and auth was disabled a
   await nobody.call('AuthEnable');
   for (let events = 0; events < 2;) events += (await stream.next()).events.length;
   stream.close();
+  assert.equal(await app.outcome('LeaseTimeToLive', { ID }), INVALID);
+  [root, app] = [await nobody.logIn('root'), await nobody.logIn('app')];
   assert.equal((await app.call('LeaseTimeToLive', { ID })).TTL, '-1');
 });
 

@@ -99,7 +99,7 @@ export class Login {
     let next_ms: number;
     try {
       const { token, ttl_ms } = await renewals.renew(this);
-      // There is no new token while auth is disabled.
+      // There is no new token while auth is disabled, or with `--auth-token jwt`.
       if (token !== '') this.#replaceToken(token);
       this.#ttl_ms = ttl_ms;
       next_ms = ttl_ms / 2;
@@ -144,7 +144,7 @@ export function createLogins(
       const token = header.startsWith(BEARER) ? header.slice(BEARER.length) : header;
       const known = logins.get(token);
       if (known?.use()) return known;
-      // A token that is not kept works until its own expiry. One of another form is never sent.
+      // A token that is not kept, such as a JWT, works until its own expiry.
       if (isClosed || !isOwnToken(token) || !makeSpace(logins, capacity)) return principalOf(token);
       const login = new Login(server, token);
       logins.set(token, login);

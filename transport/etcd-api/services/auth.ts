@@ -1,8 +1,9 @@
 /** etcd's Auth service: users, roles and logins. */
 import { detailedError, errorOf, QuorateError } from '../../../machines/common/api/errors.js';
+import { readRequest } from '../../wire/requests.js';
 import type { CallerChecks } from '../auth/caller-checks.js';
 import type { Service, UnaryMethod } from '../service-types.js';
-import { type ServiceContext, withoutDetails } from '../service-context.js';
+import { resultOf, type ServiceContext, withoutDetails } from '../service-context.js';
 import { declaredMethods } from './declared-methods.js';
 
 /** etcd's auth revision before any user or role is changed. */
@@ -23,7 +24,10 @@ export function authService(context: ServiceContext, checks: CallerChecks): Serv
   const Authenticate: UnaryMethod = async (message, caller) => {
     // A client that brings a name and a password learns that none is wanted, and goes on without.
     if (await checks.isOpenToAll(caller)) throw errorOf('AuthNotEnabled');
-    return (declared['Authenticate'] as UnaryMethod)(message, caller);
+    const { name, password } = message as { readonly name: string; readonly password: string };
+    const answered = await request(readRequest('auth.authenticate', { name, password }), caller);
+    const { jwt, token } = resultOf(answered, 'auth.authenticate');
+    return { header: context.header(answered.header), token: jwt || token };
   };
   const AuthStatus: UnaryMethod = (message, caller) =>
     (declared['AuthStatus'] as UnaryMethod)(message, caller).catch((error: unknown) => {

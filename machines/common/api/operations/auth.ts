@@ -26,15 +26,15 @@ const token = {
 export const authOperations = [
   operation('auth.authenticate', {
     request: { name: text, password: text },
-    response: token,
+    // `jwt` is the same login as a JWT, or empty. Clients of earlier versions can send only `token`.
+    response: { ...token, jwt: text },
     servedBy: 'member',
     route: 'readIndex',
     effect: 'read',
     needs: 'nothing',
     attempt_ms: 5_000,
-    grpc: grpc('Authenticate'),
   }),
-  // A new token for the caller's valid one. It is empty while auth is disabled, and for a NATS user.
+  // A new token for the caller's valid one. It is empty while auth is disabled, with JWTs, and for a NATS user.
   operation('auth.renew', {
     request: {},
     response: token,

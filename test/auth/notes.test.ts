@@ -1,0 +1,54 @@
+/** What rests on a member's notes: the end of tokens at `auth disable`, and whose lease is whose. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { userBy } from '../../machines/common/api/principal.js';
+import { testCluster } from '../../deploy/testing/index.js';
+import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
+import { MvccStore } from '../../store/mvcc.js';
+import { Driver, eagerClock } from '../store/kv-steps.js';
+import { enableAuth, OWNER } from './accounts.js';
+
+test("notes outlast a restart, and a lease's note ends with it", async () => {
+  const store = new MvccStore(new MemoryEngineFactory(), eagerClock);
+  await store.open('store/0');
+  const { revision } = enableAuth(store.auth);
+  await new Driver(store).run(
+    { operation: { type: 'lease.grant', id: 1n, ttl_ms: 9 }, principal: OWNER },
+    { operation: { type: 'lease.grant', id: 2n, ttl_ms: 9 }, principal: OWNER },
+    { operation: { type: 'auth.disable' }, principal: userBy('certificate', 'root') },
+    { type: 'lease.revoke', id: 2n, expired: true },
+    { type: 'auth.disable' },
+  );
+  await store.close();
+  await store.open('store/0');
+  const { notes } = store.auth;
+  assert.deepEqual(notes.disabled, { index: 3, revision: revision + 1 });
+  assert.deepEqual([notes.grantorOf(1n), notes.grantorOf(2n)], ['owner', undefined]);
+  await store.close();
+});
+
+test('a lease can be handed on, but another team cannot give it its first key', async (t) => {
+  const cluster = await testCluster({ seed: 1 });
+  t.after(() => cluster.close());
+  const logIn = (name: string) => cluster.client({ name, username: name, userPassword: 'p' });
+  const root = await logIn('root');
+  for (const role of ['a', 'b']) {
+    await root.auth.roleAdd(role);
+    await root.auth.roleGrantPermission(role, role, 'readwrite', { prefix: true });
+  }
+  for (const [name, role] of Object.entries({ root: 'root', anna: 'a', arne: 'a', bert: 'b' })) {
+    await root.auth.userAdd(name, 'p');
+    await root.auth.userGrantRole(name, role);
+  }
+  await root.auth.enable();
+  const [anna, arne, bert] = await Promise.all([logIn('anna'), logIn('arne'), logIn('bert')]);
+  const leaseOf = async (user: typeof root) => ({ lease: (await user.lease.grant(600_000)).id });
+  const annas = await leaseOf(anna);
+  cluster.kill('leader');
+  await assert.rejects(bert.kv.put('b', '', annas), /permission denied/);
+  await arne.kv.put('a', '', annas);
+  await anna.kv.delete('a');
+  await assert.rejects(bert.kv.put('b', '', annas), /permission denied/);
+  await root.kv.put('b', '', annas);
+  await bert.kv.put('b', '', await leaseOf(root));
+});
