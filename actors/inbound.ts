@@ -45,6 +45,8 @@ export interface InboundHandlers {
   readonly misdirected: LogThrottle<Misdirected>;
   /** Unforeseen errors in decoding or answering a request. */
   readonly failed: LogThrottle<unknown>;
+  /** A large write is refused before the quota counts as full. */
+  readonly overQuota: LogThrottle<Record<string, number>>;
 }
 
 interface Misdirected {
@@ -79,6 +81,11 @@ export const newInboundHandlers = ({ clock, logger, drill }: NodePorts, leaderKn
     { quiet_ms: 60_000, kinds_max: 1 },
   ),
   failed: createLogThrottle<unknown>(clock, (error, times) => logger.error('a request failed', { error, times })),
+  overQuota: createLogThrottle<Record<string, number>>(
+    clock,
+    (figures, times) => logger.warn('a write is refused: the quota has no space for it', { ...figures, times }),
+    { quiet_ms: 60_000, kinds_max: 1 },
+  ),
 });
 
 /** The most characters to log of a subject that a client chose. */

@@ -1,4 +1,5 @@
 /** The ports and settings of a node. Each node has its own, so several nodes can run in one process. */
+import type { LoggedWarning } from '../machines/doctor/examination.js';
 import type { AutoCompaction } from '../machines/auto-compaction.js';
 import type { Buckets } from '../machines/common/base/histogram.js';
 import type { VitalSigns } from '../machines/common/api/status.js';
@@ -38,6 +39,8 @@ export interface HostFacts {
   diskSpace(): Promise<{ readonly free_bytes: number; readonly total_bytes: number } | undefined>;
   /** As the files are now. One that cannot be read is left out. */
   certificates(): Promise<readonly { readonly flag: string; readonly file: string; readonly left_ms: number }[]>;
+  /** The latest warnings and errors of this process's log. */
+  readonly warnings?: () => readonly LoggedWarning[];
 }
 
 /** The cryptography of passwords and tokens. Both promises reject with a QuorateError if too many wait. */

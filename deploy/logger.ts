@@ -55,7 +55,7 @@ export function openLogger(
 }
 
 /** Ids are 64-bit and print as 16 hex digits; an error prints its text and its cause. */
-function plain(fields: Record<string, unknown> = {}): Record<string, unknown> {
+export function plain(fields: Record<string, unknown> = {}): Record<string, unknown> {
   return Object.fromEntries(Object.entries(fields).map(([key, value]) => [key, plainValue(value)]));
 }
 

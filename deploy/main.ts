@@ -1,6 +1,7 @@
 /** The entry point of `quorate`: its commands and their exit codes. */
 import { Command, CommanderError, type Option } from 'commander';
 import type { Given, Options } from './options/config.js';
+import { errorText } from './error-text.js';
 import { exitCodeOf, exitCodes, failureText } from './exit-codes.js';
 import { version } from './version.js';
 
@@ -116,7 +117,11 @@ async function main(): Promise<void> {
   try {
     await runProgram(process.argv.slice(2));
   } catch (error) {
-    process.exitCode = report(error);
+    const code = (process.exitCode = report(error));
+    if (process.argv[2] === 'serve' && code !== exitCodes.stopped) {
+      const { recordFailure } = await import('./serve/run-record.js');
+      await recordFailure({ words: process.argv, variable: process.env['QUORATE_DATA_DIR'] }, code, errorText(error));
+    }
   }
   // Leftover timers and sockets must not keep the process alive.
   process.exit();

@@ -54,6 +54,10 @@ export class Observer {
 
   received(message: PeerMessage): void {
     this.#members.received(message);
+    if (this.#wrongKeys.size > 0 && this.#status !== null) {
+      // The sender has the right key now.
+      this.#wrongKeys.delete(membersOf(this.#status.configuration).find(({ id }) => id === message.from)?.name ?? '');
+    }
     if (message.type === 'timeoutNow' || (message.type === 'requestVote' && message.leaderTransfer)) {
       this.#departures.noteHandOver();
     }

@@ -41,6 +41,7 @@ export async function reportOf(
     certificates: certificates ?? [],
     settings: Object.entries(sharedSettings(settings)).map(([flag, value]) => ({ flag, value: String(value) })),
     election_timeout_ms: settings.election_ticks * settings.tick_ms,
+    warnings: host?.warnings?.() ?? [],
   };
 }
 

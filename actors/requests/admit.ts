@@ -64,6 +64,10 @@ function admit(
   if (isBeyondLog(state, pending)) return refuseBeyondLog(state, pending, now_ms);
   if (!setsPassword(pending.request)) {
     const forbidden = leaseDenial(state, pending) ?? (overQuota(admission, pending.request) ? 'NoSpace' : null);
+    if (forbidden === 'NoSpace') {
+      const { db_size_in_use, quota_bytes } = admission;
+      state.inbound.overQuota.note('write', { db_size_in_use, quota_bytes });
+    }
     return propose(state, pending, forbidden, now_ms, group);
   }
   // Only root may have a member spend time on a hash.

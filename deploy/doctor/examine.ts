@@ -2,7 +2,10 @@
 import type { Examination } from '../../machines/doctor/examination.js';
 import { readAddress } from '../../transport/nats/server-urls.js';
 import type { ClientLink } from '../../transport/ports/link.js';
+import { clusterSubject } from '../../transport/subjects.js';
 import { realClock, within } from '../clock.js';
+import { localNode } from './local-node.js';
+import { Questions } from './questions.js';
 import { Survey, type SurveyOptions } from './survey.js';
 
 export interface ExamineOptions extends SurveyOptions {
@@ -10,7 +13,17 @@ export interface ExamineOptions extends SurveyOptions {
   readonly servers: string;
   /** How long it waits for members that do not answer. */
   readonly timeout_ms?: number | undefined;
+  /** Also tries the subjects that clients use. NATS logs each that it denies, so this is not for repeated use. */
+  readonly probes?: boolean;
 }
+
+const PROBED = [
+  { endpoint: 'batch', is_write: true, is_needed: true },
+  { endpoint: 'kv.put', is_write: true, is_needed: false },
+  { endpoint: 'lease.keepalive', is_write: true, is_needed: false },
+  { endpoint: 'batch.read', is_write: false, is_needed: true },
+  { endpoint: 'watch.create', is_write: false, is_needed: true },
+] as const;
 
 const EXAMINATION_MS = 1_800;
 /** The share of the time for which service discovery is awaited if no member list says who there is. */
@@ -19,12 +32,20 @@ const DISCOVERY_PART = 0.25;
 /** Never rejects, and leaves nothing open on the link. */
 export async function examine(link: ClientLink, options: ExamineOptions): Promise<Examination> {
   const { servers, timeout_ms = EXAMINATION_MS } = options;
+  // NATS denies in order, so these are decided before the survey has its first answer.
+  const probing = new Questions(link);
+  const probed = (options.probes ? PROBED : []).map(({ endpoint, ...use }) => ({
+    subject: clusterSubject(options.root ?? options.cluster, endpoint),
+    ...use,
+  }));
+  for (const { subject } of probed) probing.probe(subject);
   const survey = new Survey(link, options);
   const done = survey.run(timeout_ms * DISCOVERY_PART);
   await within(timeout_ms, done);
   // If this process was held up, answers may have arrived that it has not read yet.
   await new Promise<void>((resolve) => realClock.soon(resolve));
   survey.end();
+  probing.end();
   await done;
   const found = survey.result();
   if (found.answers.length === 0 && !link.connected) {
@@ -40,7 +61,15 @@ export async function examine(link: ClientLink, options: ExamineOptions): Promis
     is_local: servers.split(',').every((server) => readAddress(server.trim())?.isLocal === true),
     is_open: link.isOpenToAll === true,
   };
-  return { ...unconnected(options, null), nats, ...found };
+  const probes = probed.map((probe) => ({ ...probe, is_denied: probing.denied.has(probe.subject) }));
+  return { ...unconnected(options, null), nats, probes, ...found };
+}
+
+/** Adds what a data directory shows of its node, if one is given. */
+export async function withLocalNode(examination: Examination, directory = ''): Promise<Examination> {
+  if (directory === '') return examination;
+  const answered = examination.answers.map(({ status }) => status.name);
+  return { ...examination, local: await localNode(directory, examination.cluster_name, answered) };
 }
 
 /** The examination of a caller that has no connection to NATS. */

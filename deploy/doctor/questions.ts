@@ -57,6 +57,11 @@ export class Questions {
     return this.send<never>(subject, EMPTY, new Map(), () => undefined);
   }
 
+  /** Tries whether NATS lets this client publish there. A member answers a probe without reading it. */
+  probe(subject: string): void {
+    void this.send(subject, EMPTY, new Map([[headerNames.probe, '1']]), () => true);
+  }
+
   /** Fails the open requests, and all later ones. */
   end(): void {
     this.ended = new LinkError('timeout', 'no answer in time');

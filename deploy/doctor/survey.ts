@@ -71,14 +71,14 @@ export class Survey {
     const discovered = within(discovery_ms, this.discover());
     const checked = this.isNatsAnswering().then((is) => (this.isNatsSilent = !is));
     const searched = Promise.all([discovered, checked, this.enter()]);
-    const read = this.read({ subject: clusterSubject(this.root, 'kv.range') }).then(() => {
+    void this.read((op) => ({ subject: clusterSubject(this.root, op) })).then(() => {
       this.firstRead.resolve();
       if (!this.hasRead) this.token.resolve('');
     });
     await Promise.race([this.firstFound.promise, searched]);
     await this.visited();
     if (this.list.members.length === 0) await discovered;
-    await read;
+    await this.firstRead.promise;
     await this.visited();
     if (this.visits.size === 0 && !this.hasSubscribers && this.questions.denied.size === 0)
       await this.findWaitingNodes();
@@ -144,16 +144,17 @@ export class Survey {
 
   /**
    * Finds a first member where service discovery is denied, or does not pass an account's import. Nobody serves these
-   * subjects during an election, so without discovery it asks again.
+   * subjects during an election, and NATS may pass a request to a paused member, so it asks again.
    */
   private async enter(): Promise<void> {
     const subjects = [clusterSubject(this.root, 'maintenance.status'), leaderlessSubject(this.root)];
     const { denied } = this.questions;
     do {
-      await Promise.all(subjects.map((subject) => this.enterAt(subject)));
+      const asked = Promise.all(subjects.map((subject) => this.enterAt(subject)));
+      if ((await within(AGAIN_MS, asked)) === undefined) continue;
       if (this.visits.size > 0 || !denied.has(DISCOVERY_SUBJECT) || denied.size > 1) return;
       await pause(AGAIN_MS);
-    } while (!this.questions.hasEnded);
+    } while (!this.questions.hasEnded && this.visits.size === 0);
   }
 
   private async enterAt(subject: string): Promise<void> {
@@ -163,9 +164,13 @@ export class Survey {
     else this.hasSubscribers ||= failedFor(error, 'timeout') && realClock.now_ms() - sent_ms >= AGAIN_MS;
   }
 
-  private async read(to: Addressed): Promise<void> {
-    const { error } = await this.questions.request('kv.range', HEADER_READ, to);
-    this.hasRead ||= error === undefined || isAboutRights(error);
+  /** Where a read is answered there is a quorum, so the login goes the same way. */
+  private async read(at: At): Promise<void> {
+    const { error } = await this.questions.request('kv.range', HEADER_READ, at('kv.range'));
+    if (this.hasRead || (error !== undefined && !isAboutRights(error))) return;
+    this.hasRead = true;
+    await this.logIn(at);
+    this.firstRead.resolve();
   }
 
   /** Also waits for the visits that begin meanwhile. */
@@ -189,7 +194,7 @@ export class Survey {
     } = await this.questions.request('maintenance.status', {}, at('maintenance.status'));
     if (error !== undefined) return void this.failures.set(name, error);
     const { member_id: id, cluster_id } = header;
-    const asLeader = status.role === 'leader' ? Promise.all([this.readAgain(at), this.logIn(at)]) : undefined;
+    const asLeader = status.role === 'leader' ? this.readAgain(at) : undefined;
     const token = await this.token.promise;
     const [reported] = await Promise.all([
       this.requestReport(at('maintenance.report', token)),
@@ -199,16 +204,16 @@ export class Survey {
     this.answers.push({ id, cluster_id, status, ...reported });
   }
 
-  /** The first read may have met a change of leader, or two clusters of one name. */
+  /** The first read may have met a change of leader, a paused member, or two clusters of one name. */
   private async readAgain(atLeader: At): Promise<void> {
-    await this.firstRead.promise;
-    if (!this.hasRead) await this.read(atLeader('kv.range'));
+    await within(AGAIN_MS, this.firstRead.promise);
+    if (!this.hasRead) await this.read(atLeader);
   }
 
-  private async logIn(atLeader: At): Promise<void> {
+  private async logIn(at: At): Promise<void> {
     const { login } = this.options;
     if (login === undefined) return;
-    const { body, error } = await this.questions.request('auth.authenticate', login, atLeader('auth.authenticate'));
+    const { body, error } = await this.questions.request('auth.authenticate', login, at('auth.authenticate'));
     if (error !== undefined && isError(error, 'AuthFailed')) this.loginFailure = error.message;
     this.token.resolve(body?.token ?? '');
   }

@@ -5,6 +5,7 @@ import { exitCodeOf, exitCodes, failureText } from '../exit-codes.js';
 import { openLogger } from '../logger.js';
 import { resolveOptions } from '../options/config.js';
 import { nodeSettings, serveOptions } from '../options/node-options.js';
+import { recordFailure } from '../serve/run-record.js';
 import { isOn, readCommandLine } from './settings.js';
 import { translate, type Translation } from './translate.js';
 import { helpText, versionText } from './usage.js';
@@ -55,8 +56,10 @@ const inUsersWords = (text: string): string =>
 try {
   process.exitCode = await run(process.argv.slice(2));
 } catch (error) {
-  process.stderr.write(`${program}: ${inUsersWords(failureText(error))}\n`);
+  const text = inUsersWords(failureText(error));
+  process.stderr.write(`${program}: ${text}\n`);
   process.exitCode = exitCodeOf(error);
+  await recordFailure({ words: process.argv, variable: process.env['ETCD_DATA_DIR'] }, exitCodeOf(error), text);
 }
 // Leftover timers and sockets must not keep the process alive.
 process.exit();

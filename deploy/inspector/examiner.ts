@@ -1,7 +1,7 @@
 /** Examines the cluster again and again while a page is open, and sends each diagnosis to the feed. */
 import type { Clock } from '../../machines/common/base/clock.js';
 import { diagnose } from '../../machines/doctor/diagnose.js';
-import type { Examination, Finding } from '../../machines/doctor/examination.js';
+import type { Examination, Finding, LoggedWarning } from '../../machines/doctor/examination.js';
 import { errorText } from '../error-text.js';
 import type { DiagnosisMessage } from './feed.js';
 
@@ -53,17 +53,24 @@ export class Examiner {
   }
 }
 
-/** The prefixes are removed before the rules run, so that no rule can pass one on to the feed. */
+/** What may name a key is removed before the rules run, so that no rule can pass it on to the feed. */
 function outcomeOf(examination: Examination): Outcome {
   const answers = examination.answers.map((answer) => ({
     ...answer,
-    report: answer.report && { ...answer.report, prefixes: [] },
+    report: answer.report && { ...answer.report, prefixes: [], warnings: withoutDetails(answer.report.warnings) },
   }));
-  const diagnosis = diagnose({ ...examination, answers });
+  const local = examination.local && {
+    ...examination.local,
+    end: examination.local.end && { ...examination.local.end, error: '' },
+    warnings: withoutDetails(examination.local.warnings),
+  };
+  const diagnosis = diagnose({ ...examination, answers, local });
   const { findings } = diagnose(examination);
   const isRedacted = JSON.stringify(findings) !== JSON.stringify(diagnosis.findings);
   return { diagnosis, error: '', isRedacted, findings };
 }
+
+const withoutDetails = (warnings: readonly LoggedWarning[]) => warnings.map((each) => ({ ...each, details: '' }));
 
 const failureOf = (error: unknown): Outcome => ({
   diagnosis: null,

@@ -8,7 +8,7 @@ import { secretsIn } from '../../transport/nats/server-urls.js';
 import { shownServers } from '../../deploy/ctl/globals.js';
 import { realClock } from '../clock.js';
 import { loginOf } from '../ctl/globals.js';
-import { examine } from '../doctor/examine.js';
+import { examine, withLocalNode } from '../doctor/examine.js';
 import { ConfigError, type Given, type Options, resolveOptions, type Values } from '../options/config.js';
 import { isLoopback } from '../etcd-api/listeners.js';
 import { exitCodes } from '../exit-codes.js';
@@ -84,7 +84,11 @@ export async function inspect(given: Given): Promise<number> {
   const cluster = values['cluster-name'];
   const broadcast = (message: FeedMessage): void => page.broadcast(message);
   const servers = shownServers(values.servers.join(','));
-  const examineNow = () => examine(connection.state.link, { cluster, servers, token: login?.principal.token });
+  const examineNow = async () =>
+    withLocalNode(
+      await examine(connection.state.link, { cluster, servers, token: login?.principal.token }),
+      values['data-dir'],
+    );
   const examiner = new Examiner(examineNow, realClock, broadcast);
   const link = userLink(connection.state, values['nats-user']);
   const page = await servePage({

@@ -2,6 +2,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { startNode } from '../../actors/node.js';
 import type { Logger, NodePorts } from '../../actors/ports.js';
+import { withoutSecrets } from '../../transport/nats/server-urls.js';
 import { collectTexts, resolveOptions } from '../options/config.js';
 import type { Given } from '../options/config.js';
 import { within } from '../clock.js';
@@ -9,6 +10,7 @@ import { composeNode, type NodeSetup } from '../container.js';
 import { defaultDirectory, prepareDirectory, refuseEtcdDirectory } from '../options/data-directory.js';
 import { openNodeEtcdApi } from '../etcd-api/node-server.js';
 import { etcdApiListeners, httpSettings, listenUrls, metricsTls } from '../etcd-api/listeners.js';
+import { errorText } from '../error-text.js';
 import { exitCodeOf, exitCodes } from '../exit-codes.js';
 import { listen } from '../metrics/listener.js';
 import { isOpenToOthers, natsAccess } from '../options/nats-options.js';
@@ -20,6 +22,7 @@ import { type OwnNats, startOwnNats } from '../own-nats/own-nats.js';
 import { onStop, surviveHangup } from '../process-control.js';
 import { hostFacts } from './host-facts.js';
 import { untilCaughtUp } from './readiness.js';
+import { recordEnd, recordStart } from './run-record.js';
 import { loadRocksdb } from './rocksdb-package.js';
 import { etcdVersion } from '../version.js';
 import { warnOfEmptyConfig, warnOfUnprotectedAccess, warnOfSetting, warnOfVariables } from './startup-warnings.js';
@@ -42,7 +45,7 @@ export async function serve(given: Given, compose: typeof composeNode = composeN
   const values = resolveOptions(serveOptions, given);
   const apiListeners = etcdApiListeners(withoutNatsCertificate(values));
   const flagged = nodeSettings(values);
-  const logger = openLogger(flagged.name, values['log-level'], values['log-format'], values['log-outputs']);
+  let logger = openLogger(flagged.name, values['log-level'], values['log-format'], values['log-outputs']);
   const plan = planOwnNats(values, flagged.peer_urls, collectTexts(serveOptions, given).has('servers'));
   const outside = natsAccess(values, values.servers);
   const jwt = openJwt(values['auth-token'], logger);
@@ -61,17 +64,21 @@ export async function serve(given: Given, compose: typeof composeNode = composeN
   warnOfEmptyConfig(values['config-file'], Object.keys(serveOptions), logger);
   warnOfVariables(given.environment, [...Object.keys(serveOptions), ...upOnly], logger);
   const stopped = new Promise<string>(onStop).then((why) => logger.info('stopping', { why }));
+  const servers = plan === null ? outside.servers.map(withoutSecrets).join() : '';
+  const record = await recordStart(directory, { name: flagged.name, cluster_name: flagged.cluster_name, servers });
+  // The warnings above come at every start, and explain no trouble.
+  logger = record.recording(logger);
   const [program, initial] = [values['nats-server-path'], values['initial-cluster'] ?? new Map<string, string[]>()];
   const own =
     plan && (await startOwnNats({ plan, settings: flagged, directory, logger, program, initial, peerKey: givenKey }));
   try {
     const rocksdb = await loadRocksdb(values['rocksdb-package']);
     const peerKey = own === null ? givenKey : await Promise.race([stopped, own.failed, own.ready]);
-    if (peerKey === undefined) return exitCodes.stopped;
+    if (peerKey === undefined) return recordEnd(exitCodes.stopped);
     if (peerKey instanceof Error) return endedBy(peerKey, logger);
     const [access, settings] = [own?.access ?? outside, own?.settings ?? flagged];
     const setup = { directory, rocksdb, access, peerKey, jwt, settings, logger, drill: values.drill };
-    const host = hostFacts(directory, values, apiListeners ?? []);
+    const host = { ...hostFacts(directory, values, apiListeners ?? []), warnings: record.warnings };
     return await runNode({ ...compose(setup), host }, setup, { values, apiListeners, own, stopped });
   } finally {
     // Last, because the node needs it to hand over.
@@ -126,12 +133,12 @@ async function runNode(
   await Promise.all([listener.close(), api?.close()]);
   if (!outcome.ok) return endedBy(outcome.error, logger);
   if (outcome.retired) logger.warn(new RemovedError().message);
-  return outcome.retired ? exitCodes.removed : exitCodes.stopped;
+  return recordEnd(outcome.retired ? exitCodes.removed : exitCodes.stopped);
 }
 
 function endedBy(error: unknown, logger: Logger): number {
   logger.error('the node has ended', { error });
-  return exitCodeOf(error);
+  return recordEnd(exitCodeOf(error), errorText(error));
 }
 
 const failure = (error: Error) => ({ ok: false, error }) as const;
@@ -140,7 +147,7 @@ const failure = (error: Error) => ({ ok: false, error }) as const;
 function endOnFault(logger: Logger): void {
   const end = (error: unknown) => {
     logger.error('fault', { error: error instanceof Error ? (error.stack ?? error.message) : error });
-    process.exit(exitCodeOf(error));
+    process.exit(recordEnd(exitCodeOf(error), errorText(error)));
   };
   process.on('uncaughtException', end);
   process.on('unhandledRejection', end);

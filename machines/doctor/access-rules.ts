@@ -1,33 +1,25 @@
 /** Rules about the way to the cluster: NATS, the cluster's name, permissions, and who else could get in. */
 import { hex16 } from '../common/base/bytes.js';
-import { down, type Rule, warning } from './cluster-view.js';
-import { duration, namesOf } from './words.js';
+import { type ClusterView, down, type Rule, warning } from './cluster-view.js';
+import { LONGER_TIMEOUTS, noConnection } from './connection-rules.js';
+import { refusedPeer, stoppedNode, waitingNode } from './node-rules.js';
+import { duration, listed, namesOf } from './words.js';
 
 const CERTIFICATE_WARNING_MS = 14 * 86_400_000;
-const LONGER_TIMEOUTS = 'over a slow link, or on a busy machine: give a longer --dial-timeout and --command-timeout';
 
-/** If this finds something, no member has answered, and no other rule has anything to go by. */
+/** For when no member has answered, and no other rule has anything to go by. It always finds something. */
 export const unreached: Rule = (view) => {
-  const { no_connection, servers, denied, answers, mute } = view;
-  if (no_connection !== null) {
-    const evidence = [no_connection.reason];
-    if (no_connection.is_refused) {
-      const remedy = [
-        'give the credentials (--nats-user, --nats-creds, --nats-token, --nats-nkey) or TLS files (--cacert, ' +
-          '--cert, --key) that it asks for',
-      ];
-      return [down('nats-refuses', `NATS at ${servers} refuses this client`, { evidence, remedy })];
-    }
-    const remedy = [
-      'start a NATS server there, or name the right ones with --servers',
-      'for a node with a server of its own: start the node, and give --data-dir',
-      ...(/no answer|silent/.test(no_connection.reason)
-        ? ['if the server runs: see that it is not paused, and that no firewall is in the way', LONGER_TIMEOUTS]
-        : []),
-    ];
-    return [down('nats-unreachable', `no NATS server answers at ${servers}`, { evidence, remedy })];
+  const waiting = waitingNode(view);
+  return [...stoppedNode(view), ...(waiting.length > 0 ? waiting : noAnswer(view)), ...refusedPeer(view)];
+};
+
+const noAnswer: Rule = (view) => {
+  const { no_connection, denied, mute, has_read } = view;
+  if (no_connection !== null) return noConnection(view);
+  if (has_read) {
+    const what = 'no member gave its status, so nothing else was examined';
+    return denied.length > 0 ? callerDenied(view) : [warning('mute-node', what, { remedy: [LONGER_TIMEOUTS] })];
   }
-  if (answers.length > 0) return [];
   if (denied.length > 0)
     return [down('missing-permission', 'NATS does not let this client reach the members', permissionFor(denied))];
   return mute.length > 0 || view.has_subscribers ? muteCluster(view) : noCluster(view);
@@ -52,8 +44,8 @@ const noCluster: Rule = ({ has_waiting_nodes, cluster_name, servers, other_clust
   if (has_waiting_nodes) {
     const remedy = [
       'start all nodes of --initial-members, each with the same list and the same peer key',
-      "if they all run: each one's log says what it waits for; if their data are lost, restore a backup " +
-        '(docs/disaster-recovery.md)',
+      "if they all run: each one's log says what it waits for, and so does doctor with its --data-dir",
+      'if they were members before: see that each has its old --data-dir, and that its volume is mounted',
     ];
     const evidence = ['they listen for each other, and none serves as a member'];
     return [down('not-formed', `nodes of "${cluster_name}" run, but have formed no cluster`, { evidence, remedy })];
@@ -73,6 +65,7 @@ const noCluster: Rule = ({ has_waiting_nodes, cluster_name, servers, other_clust
       remedy: [
         ...(other === undefined ? [] : [`if one of those is meant: quoratectl doctor --cluster-name ${other}`]),
         'start the nodes; if they run, see that they use these NATS servers, this account and this --cluster-name',
+        'if a node ends or waits: its last log line says why, and so does doctor with its --data-dir',
       ],
     }),
   ];
@@ -86,10 +79,22 @@ const permissionFor = (denied: readonly string[]) => ({
   ],
 });
 
-const callerDenied: Rule = ({ denied }) =>
-  denied.length === 0
+/** Denials that look meant: of all writes and no read, as for the `reader` of docs/access.md, or of nothing needed. */
+export function restrictionOf({ probes = [] }: ClusterView): readonly string[] {
+  const denied = probes.filter(({ is_denied }) => is_denied);
+  if (denied.length === 0) return [];
+  const text = `NATS denies this client ${listed(denied.map(({ subject }) => subject))}`;
+  if (probes.every(({ is_write, is_denied }) => is_write === is_denied)) return [`${text}: it may only read`];
+  return denied.some(({ is_needed }) => is_needed) ? [] : [text];
+}
+
+const callerDenied: Rule = (view) => {
+  const probes = restrictionOf(view).length > 0 ? [] : (view.probes ?? []).filter(({ is_denied }) => is_denied);
+  const denied = [...view.denied, ...probes.map(({ subject }) => `publish to ${subject}`)];
+  return denied.length === 0
     ? []
     : [warning('missing-permission', 'NATS denies this client a request', permissionFor(denied))];
+};
 
 const loginFailed: Rule = ({ login_failure }) =>
   login_failure === ''

@@ -1,10 +1,11 @@
 /** Applies all rules to an examination. `quoratectl doctor` and the inspector both show what this returns. */
-import { accessRules, unreached } from './access-rules.js';
+import { accessRules, restrictionOf, unreached } from './access-rules.js';
 import { type ClusterView, viewOf } from './cluster-view.js';
 import type { Diagnosis, Examination, Finding } from './examination.js';
 import { differenceRules } from './difference-rules.js';
 import { leaderChanges } from './leader-changes.js';
-import { memberRules } from './member-rules.js';
+import { hasOneServer, memberRules } from './member-rules.js';
+import { loggedLines } from './node-rules.js';
 import { resourceRules } from './resource-rules.js';
 import { bytes, counted, duration, listed, printable } from './words.js';
 
@@ -12,14 +13,18 @@ const rules = [...memberRules, ...resourceRules, leaderChanges, ...differenceRul
 
 export function diagnose(examination: Examination): Diagnosis {
   const view = viewOf(examination);
-  const blocked = unreached(view);
-  const all = blocked.length > 0 ? blocked : rules.flatMap((rule) => rule(view));
+  const hasAnswers = view.answers.length > 0;
+  const all = hasAnswers ? rules.flatMap((rule) => rule(view)) : unreached(view);
   const findings = all
     .map(printableFinding)
     .sort((a, b) => Number(b.severity === 'down') - Number(a.severity === 'down'));
   const health = findings[0]?.severity ?? 'healthy';
-  const facts = blocked.length > 0 ? [] : factsOf(view).map(printable);
-  return { health, verdict: printable(verdictOf(view, findings)), findings, facts };
+  const facts = factsOf(view).map(printable);
+  const logged = loggedLines(view)
+    .filter((line) => !all.some(({ evidence }) => evidence.includes(line)))
+    .map(printable);
+  const is_unreached = !hasAnswers && !view.has_read;
+  return { health, verdict: printable(verdictOf(view, findings)), findings, facts, logged, is_unreached };
 }
 
 const printableFinding = (finding: Finding): Finding => ({
@@ -30,10 +35,19 @@ const printableFinding = (finding: Finding): Finding => ({
   remedy: finding.remedy.map(printable),
 });
 
-function verdictOf({ cluster_name, members, leader, own }: ClusterView, findings: readonly Finding[]): string {
+/** [safety] It says no more than was seen: an operator who gives a cluster up may force a new one. */
+function outageOf(view: ClusterView, { kind }: Finding): string {
+  if (view.own.length === 0) return 'cannot be reached from here';
+  if (kind === 'quota') return 'serves only reads and deletes';
+  if (kind === 'states-differ' || hasOneServer(view)) return 'does not serve';
+  return `cannot serve through ${listed(view.own.map(({ status }) => status.name))}`;
+}
+
+function verdictOf(view: ClusterView, findings: readonly Finding[]): string {
+  const { cluster_name, members, leader, own } = view;
   const [first] = findings;
   const more = findings.length > 1 ? ` (and ${findings.length - 1} more)` : '';
-  if (first?.severity === 'down') return `${cluster_name} does not serve: ${first.what}${more}`;
+  if (first?.severity === 'down') return `${cluster_name} ${outageOf(view, first)}: ${first.what}${more}`;
   if (first !== undefined) return `${cluster_name} serves, but ${first.what}${more}`;
   const leads = leader === undefined ? '' : `, ${leader.status.name} leads`;
   if (members.length > 0) return `${cluster_name} is healthy: ${counted(members.length, 'member')}${leads}`;
@@ -41,7 +55,8 @@ function verdictOf({ cluster_name, members, leader, own }: ClusterView, findings
   return `${cluster_name} serves: it answers at ${listed(own.map(({ status }) => status.name))}${leads}`;
 }
 
-function factsOf({ leader, own, reports, nats, is_limited }: ClusterView): readonly string[] {
+function factsOf(view: ClusterView): readonly string[] {
+  const { leader, own, reports, nats, is_limited } = view;
   const status = (leader ?? own[0])?.status;
   if (status === undefined) return [];
   const quota = status.db_size_quota > 0 ? ` of ${bytes(status.db_size_quota)}` : '';
@@ -62,6 +77,7 @@ function factsOf({ leader, own, reports, nats, is_limited }: ClusterView): reado
     `version ${status.version}, term ${status.raft_term}, revision ${status.revision}, ` +
       `${bytes(status.db_size_in_use)}${quota} used`,
     setUp.join(', '),
+    ...restrictionOf(view),
     ...(is_limited ? ['not all was examined: that takes the role root (--user), and a login takes a quorum'] : []),
   ];
 }

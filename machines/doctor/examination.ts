@@ -5,6 +5,29 @@ import type { ClusterId, MemberId } from '../common/raft-types.js';
 
 export type MemberReport = ResultBody<'maintenance.report'>;
 export type Peer = MemberReport['members'][number];
+export type LoggedWarning = MemberReport['warnings'][number];
+
+/** What a data directory on the caller's machine shows of its node. */
+export interface LocalNode {
+  readonly name: string;
+  readonly is_running: boolean;
+  readonly has_own_nats: boolean;
+  /** It has founded or joined a cluster. */
+  readonly is_member: boolean;
+  readonly start_ages_ms: readonly number[];
+  /** The last end that it has noted. */
+  readonly end: { readonly age_ms: number; readonly exit_code: number; readonly error: string } | null;
+  /** It does not run, and has noted no end since its last start. */
+  readonly was_killed: boolean;
+  readonly warnings: readonly LoggedWarning[];
+  readonly disk_free_bytes: number | null;
+  /** The peer URLs of those that gave no answer, and what a dial found. */
+  readonly peers: readonly {
+    readonly name: string;
+    readonly url: string;
+    readonly port: 'open' | 'closed' | 'silent' | 'unresolved';
+  }[];
+}
 
 export interface MemberAnswer {
   readonly id: MemberId;
@@ -47,6 +70,15 @@ export interface Examination {
   readonly is_limited: boolean;
   /** Why the cluster refused the caller's name and password; empty if it did not. */
   readonly login_failure: string;
+  /** Subjects that clients use and the examination does not, if they were tried. */
+  readonly probes?: readonly {
+    readonly subject: string;
+    readonly is_write: boolean;
+    /** `quoratectl` and the client use it; the others are for plain NATS clients. */
+    readonly is_needed: boolean;
+    readonly is_denied: boolean;
+  }[];
+  readonly local?: LocalNode | undefined;
 }
 
 /** `down`: requests fail. `warning`: they work, but somebody should act. */
@@ -71,4 +103,8 @@ export interface Diagnosis {
   readonly findings: readonly Finding[];
   /** What is worth knowing and calls for nothing: a line or two. */
   readonly facts: readonly string[];
+  /** The members' recent warnings that no finding quotes. */
+  readonly logged?: readonly string[];
+  /** No member has answered, so whether the cluster serves others was not seen. */
+  readonly is_unreached?: boolean;
 }

@@ -2,12 +2,53 @@
 import { isCorrupt } from '../common/api/status.js';
 import { hex16 } from '../common/base/bytes.js';
 import { type ClusterView, down, highest, type Rule, warning } from './cluster-view.js';
+import { peerPorts, refusedPeer, stoppedNode, waitingNode } from './node-rules.js';
 import { counted, duration, listed, namesOf } from './words.js';
 
 const BEHIND_MS = 10_000;
 const RESTARTS_MIN = 3;
 
 const absentVoters = ({ absent }: ClusterView) => absent.filter(({ state }) => state === 'voter');
+
+/** Only then is no member out of the caller's sight. */
+export const hasOneServer = ({ nats, own }: ClusterView): boolean =>
+  !nats.is_clustered && !own.some(({ status }) => status.own_nats);
+
+/** Something shows that it still runs. */
+const seemsToRun = (view: ClusterView, name: string): boolean =>
+  !view.gone.includes(name) ||
+  wrongKeys(view).includes(name) ||
+  (view.local?.name === name && view.local.is_running) ||
+  (view.local?.peers ?? []).some((peer) => peer.name === name && peer.port === 'open');
+
+/**
+ * [safety] Whether the missing voters were seen to be out of service. That NATS does not know them proves it only
+ * where there is one server: beyond a broken route they may be a majority that serves.
+ */
+function isLossSeen(view: ClusterView): boolean {
+  const isClosed = (name: string): boolean => {
+    const urls = (view.local?.peers ?? []).filter((peer) => peer.name === name);
+    return urls.length > 0 && urls.every(({ port }) => port === 'closed');
+  };
+  const lost = namesOf(absentVoters(view)).filter(
+    (name) => !seemsToRun(view, name) && (hasOneServer(view) || isClosed(name)),
+  );
+  return lost.length > 0 && view.voters.length - lost.length < view.quorum;
+}
+
+const IF_IT_ENDS = 'its last log line and its exit code say why, and so does doctor with its --data-dir';
+const LOOK_THERE =
+  'those that run may be paused, or cut off from here and serve without this side: run doctor on their machines, ' +
+  'and see to the network, the routes between the NATS servers, the peer key and the peer certificates';
+const IF_MACHINES_ARE_LOST = 'if you find their machines or disks lost for good, read docs/disaster-recovery.md';
+
+function whyAbsent(view: ClusterView, name: string): string {
+  if (view.own.some(({ status }) => status.name === name))
+    return 'answers this client, but the leader does not hear it';
+  return view.gone.includes(name)
+    ? 'is not connected to NATS as a member, as seen from here'
+    : 'gives this client no status, and may be paused';
+}
 
 const noQuorum: Rule = (view) => {
   const { voters, quorum, own, has_read, denied } = view;
@@ -22,18 +63,21 @@ const noQuorum: Rule = (view) => {
     const names = own.map(({ status }) => status.name);
     const remedy = [
       `start the members other than ${listed(names)} again, on their old data directories: nothing is lost`,
-      'if all run: see that they have the same peer key, and that the NATS servers reach each other',
-      'only if most are gone for good: force a new cluster, or restore a backup (docs/disaster-recovery.md)',
+      LOOK_THERE,
+      IF_MACHINES_ARE_LOST,
     ];
     const what = `no leader, and only ${listed(names)} ${names.length === 1 ? 'answers' : 'answer'}`;
     return [
-      down('no-quorum', what, { evidence: [...present, 'the member list takes a login, and that a quorum'], remedy }),
+      down('no-quorum', what, {
+        evidence: [...present, ...peerPorts(view.local), 'the member list takes a login, and that a quorum'],
+        remedy,
+      }),
     ];
   }
   if (voters.length - missing.length >= quorum || voters.length === 0) {
     const remedy = [
-      'mend the other findings first',
-      'without any: run doctor again, as an election may be under way; then see that the NATS servers reach each other',
+      'ask again, as an election may be under way; if it lasts, mend any other finding',
+      'see that the NATS servers reach each other, and that the members have the same peer key',
     ];
     const what =
       view.leader === undefined ? 'no leader is elected' : `the leader ${view.leader.status.name} answers no read`;
@@ -41,17 +85,29 @@ const noQuorum: Rule = (view) => {
   }
   const needed = quorum - voters.length + missing.length;
   const survivor = highest(own, ({ status }) => status.raft_index)?.status.name ?? '';
+  const force =
+    `only if you have seen on their machines that those are gone for good: ` +
+    `stop all members, and start ${survivor} with --force-new-cluster ` +
+    `${hex16(own[0]?.cluster_id ?? 0n)}, which loses writes that it never received; or restore a backup ` +
+    `(docs/disaster-recovery.md)`;
+  const start = [
+    `start ${needed < missing.length ? `at least ${needed} of ` : ''}${listed(missing)} again, on the old data ` +
+      `directories: nothing is lost`,
+    `if one ends again, ${IF_IT_ENDS}`,
+  ];
+  const refusals = refusedPeer(view).flatMap(({ remedy }) => remedy.slice(0, 1));
+  const lastResort = isLossSeen(view) ? force : IF_MACHINES_ARE_LOST;
+  const seemAlive = !isLossSeen(view) && (refusals.length > 0 || missing.some((name) => seemsToRun(view, name)));
   return [
     down('no-quorum', `no quorum: ${listed(missing)} ${missing.length === 1 ? 'is' : 'are'} missing`, {
       members: missing,
-      evidence: [`${quorum} of ${counted(voters.length, 'voter')} are needed`, ...present],
-      remedy: [
-        `start ${needed < missing.length ? `at least ${needed} of ` : ''}${listed(missing)} again, on the old data ` +
-          `directories: nothing is lost`,
-        `only if those are gone for good: stop all members, and start ${survivor} with --force-new-cluster ` +
-          `${hex16(own[0]?.cluster_id ?? 0n)}, which loses writes that it never received; or restore a backup ` +
-          `(docs/disaster-recovery.md)`,
+      evidence: [
+        `${quorum} of ${counted(voters.length, 'voter')} are needed`,
+        ...present,
+        ...missing.map((name) => `${name} ${whyAbsent(view, name)}`),
+        ...peerPorts(view.local),
       ],
+      remedy: seemAlive ? [...refusals, LOOK_THERE, ...start] : [...start, LOOK_THERE, lastResort],
     }),
   ];
 };
@@ -61,25 +117,24 @@ const wrongKeys = ({ reports }: ClusterView): readonly string[] =>
 
 const silent: Rule = (view) => {
   const spare = view.voters.length - absentVoters(view).length - view.quorum;
-  if (spare < 0) return [];
-  const margin = spare === 0 ? 'one more loss stops writes' : `${spare} more may be lost before writes stop`;
+  if (spare < 0 && !view.has_read) return [];
+  const margin = spare <= 0 ? 'one more loss stops writes' : `${spare} more may be lost before writes stop`;
   return view.absent.map(({ id, name, state, silent_ms = 0 }) => {
     const since =
       silent_ms >= view.election_timeout_ms ? `has been silent for ${duration(silent_ms)}` : 'does not answer';
     const isRunning = view.answers.some((answer) => answer.id === id);
-    const unanswered = view.gone.includes(name)
-      ? 'it is not connected to NATS as a member'
-      : 'it gives this client no status, and may be paused';
     const check = `see that ${name} has the others' peer key, and that its NATS server reaches theirs`;
     return warning('silent-member', `${name} ${since}${state === 'voter' ? `; ${margin}` : ''}`, {
       members: [name],
-      evidence: [isRunning ? 'it answers this client, but the leader does not hear it' : unanswered],
+      evidence: [`it ${whyAbsent(view, name)}`, ...peerPorts(view.local, name)],
       remedy:
         isRunning || wrongKeys(view).includes(name)
           ? [check]
           : [
-              `start ${name} on its data directory; if it runs, its log says why it is cut off`,
-              `if its data are lost: quoratectl member replace ${name}`,
+              ...(seemsToRun(view, name) ? [`if the process of ${name} is paused or starved, let it go on`] : []),
+              `start ${name} on its data directory; if it runs, it is paused, or its log says why it is cut off`,
+              `if ${name} ends at each start, ${IF_IT_ENDS}`,
+              ...(seemsToRun(view, name) ? [] : [`only if its data are lost: quoratectl member replace ${name}`]),
             ],
     });
   });
@@ -159,4 +214,15 @@ const corrupt: Rule = ({ own }) => {
       ];
 };
 
-export const memberRules: readonly Rule[] = [noQuorum, corrupt, peerKey, restarting, silent, unstarted, behind];
+export const memberRules: readonly Rule[] = [
+  noQuorum,
+  corrupt,
+  stoppedNode,
+  waitingNode,
+  refusedPeer,
+  peerKey,
+  restarting,
+  silent,
+  unstarted,
+  behind,
+];

@@ -26,8 +26,8 @@ const { stateDirectory } = emptyContent();
 /** Throws unless the directory is empty, or holds only what an interrupted restore left. */
 export async function requireEmpty(disk: Disk): Promise<void> {
   const names = await disk.list('.');
-  // `nats` has the files of a node's own NATS server, and no data.
-  const ignored = ['lost+found', 'nats', ...(names.includes(RESTORING) ? [RESTORING, STORE] : [])];
+  // `nats` has the files of a node's own NATS server, and `last-run.json` is for `doctor`. Neither has data.
+  const ignored = ['lost+found', 'nats', 'last-run.json', ...(names.includes(RESTORING) ? [RESTORING, STORE] : [])];
   const others = names.filter((name) => !ignored.includes(name) && !/^lock\.[0-9a-f-]{36}$/.test(name));
   if (others.length === 0) return;
   const shown = others.slice(0, 3).join(', ') + (others.length > 3 ? ', …' : '');

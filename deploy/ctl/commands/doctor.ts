@@ -8,7 +8,8 @@ import { SilentFailure, wrongWords } from '../support/command-error.js';
 const description = `Asks every member that it can reach. It needs no leader and no quorum, and changes nothing.
 It prints a verdict, then each finding with its evidence and its remedy.
 
-The exit code is 0 for a healthy cluster, 1 for warnings, and 2 if the cluster does not serve.
+The exit code is 0 for a healthy cluster, 1 for warnings, and 2 if it does not serve or cannot be reached.
+With --data-dir it also says why that node has ended, or what it waits for.
 It answers within 3 s. Over a slow link, give a longer --dial-timeout and --command-timeout.
 While authentication is enabled, only the role root sees all findings.`;
 
@@ -38,9 +39,9 @@ const findingLines = ({ severity, kind, what, evidence, remedy }: Finding): read
 ];
 
 const diagnosisOutput = (hasSettings: boolean): Output<Diagnosis> => ({
-  simple: ({ verdict, findings, facts }) => {
+  simple: ({ verdict, findings, facts, logged = [] }) => {
     const hasCommand = findings.some(({ remedy }) => remedy.some((line) => line.includes('quoratectl ')));
-    const notes = [...facts, ...(hasCommand && hasSettings ? [SAME_FLAGS] : [])];
+    const notes = [...logged, ...facts, ...(hasCommand && hasSettings ? [SAME_FLAGS] : [])];
     return [verdict, ...findings.flatMap(findingLines), ...(findings.length * notes.length > 0 ? [''] : []), ...notes];
   },
   json: (diagnosis) => ({ ...diagnosis, findings: diagnosis.findings.map((finding) => ({ ...finding })) }),

@@ -2,12 +2,15 @@
  * Global settings from outside the command line. A flag overrides its variable, which overrides the context. The
  * context is the one that is named nearest to the command.
  */
+import { existsSync } from 'node:fs';
 import type { Command, Option } from 'commander';
 import { secretsIn } from '../../../transport/nats/server-urls.js';
+import { readLastRun } from '../../doctor/last-run.js';
 import { bare, readPath } from '../../options/spellings.js';
+import { filesIn } from '../../own-nats/files.js';
 import { pathOf } from './command-names.js';
 import { savedContexts } from './context-files.js';
-import { badArguments } from './command-error.js';
+import { badArguments, CommandFailure, exitCodes } from './command-error.js';
 import { whatIsWrong } from './flags.js';
 import { loginOf, namesIn, shownServers, variableOf } from '../globals.js';
 import type { Environment, Settings } from '../globals.js';
@@ -52,10 +55,26 @@ export function settingsBeside(
 ): Settings {
   const variables = variablesIn(program, environment, flags);
   if (command.commands.length > 0 || isOffline(pathOf(command))) return variables;
-  return new Map([...contextSettings(program, environment, flags, variables), ...variables]);
+  const readDirectory = command.name() === 'doctor' ? readAnyNode : readOwnServer;
+  return new Map([...contextSettings(program, environment, flags, variables, readDirectory), ...variables]);
 }
 
-function contextSettings(program: Command, environment: Environment, flags: Settings, variables: Settings): Settings {
+/** `doctor` also takes the directory of a node that has no server of its own, or has never got it started. */
+function readAnyNode(directory: string, given: Settings): Settings {
+  const run = readLastRun(directory);
+  if (run?.servers) return new Map(Object.entries({ servers: run.servers, 'cluster-name': run.cluster_name }));
+  if (run?.error && !existsSync(filesIn(directory).client))
+    throw new CommandFailure(exitCodes.badConnection, `the node of ${directory} has ended: ${run.error}`);
+  return readOwnServer(directory, given);
+}
+
+function contextSettings(
+  program: Command,
+  environment: Environment,
+  flags: Settings,
+  variables: Settings,
+  readDirectory: typeof readOwnServer,
+): Settings {
   const contexts = savedContexts(environment);
   const name = nameNearest(flags, variables, () => contexts.selected());
   const given = new Map([...variables, ...flags]);
@@ -65,7 +84,7 @@ function contextSettings(program: Command, environment: Environment, flags: Sett
   const nearer = new Map([...saved, ...given]);
   const borrowed = new Map([
     ...(natsName === '' ? [] : besides(readNatsContext(natsName, environment), nearer)),
-    ...(directory === '' ? [] : besides(readOwnServer(readPath(directory), nearer), nearer)),
+    ...(directory === '' ? [] : besides(readDirectory(readPath(directory), nearer), nearer)),
   ]);
   const settings = new Map([...borrowed, ...saved]);
   if (natsName !== '' && !settings.has('servers') && !given.has('servers')) {

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { diagnose } from '../../../machines/doctor/diagnose.js';
+import type { LocalNode } from '../../../machines/doctor/examination.js';
 import { examined, type Changes } from './examined.js';
 
 const MiB = 1024 * 1024;
@@ -11,16 +12,52 @@ const kindsOf = (changes: Changes): string[] => diagnose(examined(changes)).find
 const departed = (why: string, ...terms: number[]) =>
   terms.map((term) => ({ age_ms: 60_000, leader: 'n2', term, why }));
 
+const ALL = ['n1', 'n2', 'n3'];
+const ONE_SERVER = { is_clustered: false, is_local: true, is_open: false };
+const refusing = (reason: string): Changes => ({ down: ALL, top: { no_connection: { is_refused: true, reason } } });
+const logs = (text: string, details = '') => ({ warnings: [{ age_ms: 5_000, text, details, advice: '' }] });
+const localNode = (port: LocalNode['peers'][number]['port'], changes: Partial<LocalNode> = {}): LocalNode => ({
+  ...{ name: 'n3', is_running: true, has_own_nats: true, is_member: true, start_ages_ms: [], end: null },
+  ...{ was_killed: false, warnings: [], disk_free_bytes: null },
+  peers: ['n1', 'n2'].map((name) => ({ name, url: `http://${name}:2380`, port })),
+  ...changes,
+});
+const stopped = (changes: Partial<LocalNode>): Changes => ({
+  down: ALL,
+  top: {
+    no_connection: { is_refused: false, reason: 'refused' },
+    local: localNode('open', { is_running: false, ...changes }),
+  },
+});
+
 const troubles: readonly (readonly [kind: string, changes: Changes, text: RegExp])[] = [
-  ['nats-unreachable', { top: { no_connection: { is_refused: false, reason: 'refused' } } }, /nats:\/\/here:4222/],
-  ['nats-refuses', { top: { no_connection: { is_refused: true, reason: 'Authorization' } } }, /--nats-user/],
+  [
+    'nats-unreachable',
+    { down: ALL, top: { no_connection: { is_refused: false, reason: 'refused' } } },
+    /nats:\/\/here:4222/,
+  ],
+  ['nats-refuses', refusing('Authorization'), /--nats-user/],
+  ['nats-refuses', refusing('its certificate: certificate has expired'), /renew the NATS server's/],
+  ['nats-refuses', refusing('TLS: sslv3 alert certificate expired'), /renew the file of --cert/],
+  ['stopped-node', stopped({ was_killed: true }), /cannot be reached from here: n3.*killed.*may serve/],
+  [
+    'stopped-node',
+    stopped({ end: { age_ms: 9, exit_code: 3, error: 'ENOSPC' }, disk_free_bytes: 0 }),
+    /code 3: ENOSPC.*0 B left.*free space/,
+  ],
+  [
+    'not-formed',
+    { down: ALL, top: { local: localNode('unresolved', { is_member: false }) } },
+    /n1:2380, has a host name that does not resolve/,
+  ],
+  ['mute-node', { down: ALL, top: { has_read: true, has_subscribers: true } }, /serves, but no member gave/],
   ['no-such-cluster', { down: ['n1', 'n2', 'n3'], top: { other_clusters: ['orders'] } }, /--cluster-name orders/],
   ['missing-permission', { down: ['n1', 'n2', 'n3'], top: { denied: ['publish to q.x'] } }, /may not publish to q\.x/],
   ['missing-permission', { reports: { n2: { nats_refusals: ['subscription to q.>'] } } }, /refuses n2.*q\.>/],
   [
     'no-quorum',
-    { down: ['n1', 'n2'], top: { has_read: false } },
-    /n1 and n2 are missing.*start n3 with --force-new-cluster 0+7/,
+    { down: ['n1', 'n2'], top: { has_read: false, gone: ['n1', 'n2'], nats: ONE_SERVER } },
+    /does not serve.*n1 and n2 are missing.*start n3 with --force-new-cluster 0+7/,
   ],
   [
     'no-quorum',
@@ -28,7 +65,7 @@ const troubles: readonly (readonly [kind: string, changes: Changes, text: RegExp
     /only n3 answers/,
   ],
   ['not-formed', { down: ['n1', 'n2', 'n3'], top: { has_waiting_nodes: true } }, /--initial-members/],
-  ['mute-node', { down: ['n1', 'n2', 'n3'], top: { has_subscribers: true } }, /does not serve.*paused/],
+  ['mute-node', { down: ['n1', 'n2', 'n3'], top: { has_subscribers: true } }, /cannot be reached.*paused/],
   ['mute-node', { top: { mute: [{ name: 'n9', reason: 'no answer in time' }] } }, /serves, but n9 runs/],
   ['login-failed', { top: { login_failure: 'wrong password' } }, /--password/],
   ['versions-differ', { answers: { n3: { report: null, is_earlier: true } } }, /n3: 0\.1\.0, an earlier build/],
@@ -69,7 +106,7 @@ const troubles: readonly (readonly [kind: string, changes: Changes, text: RegExp
       statuses: { n1: { db_size_in_use: 99 * MiB, errors: ['memberID:1 alarm:NOSPACE'] } },
       reports: { n1: { prefixes: [{ prefix: Buffer.from('logs/'), bytes: 90 * MiB }] } },
     },
-    /does not serve.*logs\/.* 90 MiB.*delete keys/,
+    /serves only reads.*logs\/.* 90 MiB.*delete keys/,
   ],
   ['no-compaction', { statuses: { n1: { revision: 2_000_000 } } }, /--auto-compaction-retention/],
   ['little-disk', { reports: { n3: { disk_free_bytes: 50 * MiB } } }, /n3 has 50 MiB of disk left/],
@@ -110,6 +147,28 @@ test('the member with the odd peer key is named, not those that it complains of'
     findings.filter(({ kind }) => kind === 'wrong-peer-key').flatMap(({ members }) => members),
     ['n3'],
   );
+});
+
+test('[safety] a new cluster is advised only where the majority was seen to be gone', () => {
+  const isGivenUp = (top: Changes['top'], n3 = {}): boolean => {
+    const changes = { down: ['n1', 'n2'], reports: { n3 }, top: { has_read: false, gone: ['n1', 'n2'], ...top } };
+    return /force-new-cluster|restore a backup/.test(JSON.stringify(diagnose(examined(changes))));
+  };
+  assert.ok(isGivenUp({ local: localNode('closed') }));
+  assert.ok(!isGivenUp({}), 'a route between NATS servers may be broken');
+  assert.ok(!isGivenUp({ local: localNode('silent') }), 'the network may be split');
+  assert.ok(!isGivenUp({ local: localNode('open') }), 'they run');
+  assert.ok(!isGivenUp({ nats: ONE_SERVER, gone: ['n1'] }), 'n2 is paused');
+  assert.ok(!isGivenUp({ nats: ONE_SERVER }, { wrong_key_from: ['n2'] }), 'n2 has another key');
+});
+
+test('a refused peer is a finding while a member is missing, and afterwards only a line of the log', () => {
+  const reports = { n1: logs('a peer has a certificate that is not accepted', 'x509: certificate is valid for other') };
+  const [first] = diagnose(examined({ reports, down: ['n3'], top: { gone: ['n3'] } })).findings;
+  assert.match(JSON.stringify(first), /refused-peer.*valid for other.*--peer-cert-file/);
+  const { health, logged } = diagnose(examined({ reports }));
+  assert.equal(health, 'healthy');
+  assert.match(String(logged), /^n1 logged 5 s ago: a peer has/);
 });
 
 const harmless: Readonly<Record<string, Changes>> = {
@@ -156,7 +215,7 @@ test('what stops requests comes first, and makes the verdict', () => {
   const { health, verdict } = diagnose(examined(changes));
   assert.deepEqual(
     [health, verdict],
-    ['down', 'quorate does not serve: no quorum: n1 and n2 are missing (and 1 more)'],
+    ['down', 'quorate cannot serve through n3: no quorum: n1 and n2 are missing (and 1 more)'],
   );
 });
 

@@ -39,6 +39,7 @@ export function examined(changes: Changes): Examination {
     ...{ auth_enabled: false, compact_revision: -1, auto_compaction: false, history_bytes: 0, prefixes: [] },
     ...{ disk_free_bytes: 50 * GiB, disk_total_bytes: 100 * GiB, backup_interval_ms: 0, backup_age_ms: -1 },
     ...{ certificates: [], settings: [{ flag: 'max-txn-ops', value: '128' }], election_timeout_ms: 1_000 },
+    warnings: [],
     ...changes.reports?.[name],
   });
   const answers = names
@@ -63,7 +64,7 @@ export function examined(changes: Changes): Examination {
       login_failure: '',
     },
     ...{ nats: { is_clustered: true, is_local: false, is_open: false }, denied: [], other_clusters: [] },
-    ...{ listed: members, answers, mute: [], gone: [], has_read: true, is_limited: false },
+    ...{ listed: members, answers, mute: [], gone: [], has_read: answers.length > 0, is_limited: false },
     ...changes.top,
   } as unknown as Examination;
 }

@@ -69,4 +69,8 @@ export const report = message('report', {
   /** The flags that should be the same at all members, without their dashes. */
   settings: field.list(field.map('setting', { flag: field.text, value: field.text })),
   election_timeout_ms: field.number,
+  /** The latest warnings and errors of its log, without repeats. `advice` may be empty. */
+  warnings: field.list(
+    field.map('warning', { age_ms: field.number, text: field.text, details: field.text, advice: field.text }),
+  ),
 });

@@ -1,5 +1,6 @@
 /** The doctor where NATS has permissions and the cluster has users. Each test begins where the last one has ended. */
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { after, test } from 'node:test';
 import { startNatsServer } from '../../support/nats-server.js';
@@ -10,6 +11,8 @@ const config = (memberRights = ''): string => `authorization { users: [
   { user: member, password: secret ${memberRights} }
   { user: admin, password: secret }
   { user: app, password: secret, permissions: { publish: ["test.>"] } }
+  { user: unbatched, password: secret, permissions: { publish: { deny: ["test.batch"] } } }
+  { user: reader, password: secret, permissions: { publish: { deny: ["test.batch", "test.kv.put", "test.lease.*"] } } }
   { user: stranger, password: secret, permissions: { publish: ["other.>"] } }
   { user: deaf, password: secret, permissions: { subscribe: ["other.>"] } }
 ] }`;
@@ -23,12 +26,16 @@ after(() => nats.stop());
 const as = (user: string, ...flags: string[]) =>
   doctorOf(cluster, '--nats-user', user, '--nats-password', 'secret', ...flags);
 const root = as('admin', '--user', 'root:r00t');
+const atN1 = () => as('admin', '--data-dir', cluster.dataDirectory('n1'));
 const LIMITED = /not all was examined/;
 
 test('NATS refuses the caller, or denies it a subject', async () => {
   await doctorOf(cluster).finds('nats-refuses', /asks for credentials.*--nats-user/);
   await as('stranger').finds('missing-permission', /may not publish to test\.maintenance\.status/);
   await as('deaf').finds('missing-permission', /subscribe to "_INBOX.*--inbox-prefix/);
+  await as('unbatched').finds('missing-permission', /may not publish to test\.batch /);
+  const { facts } = await as('reader').clears('missing-permission');
+  assert.match(facts.join(), /test\.batch.*may only read/);
 });
 
 test('without service discovery the members are found by their lists', async () => {
@@ -74,4 +81,13 @@ test('a node that waits for the other first members is told from no cluster at a
   rmSync(cluster.dataDirectory('n1'), { recursive: true });
   cluster.launch('n1');
   await root.finds('not-formed', /--initial-members/);
+  await atN1().finds('not-formed', /^n1 runs.*waiting for all first members.*n2/);
+});
+
+test('the data directory tells why its node does not run, and keeps no secret', async () => {
+  await cluster.kill('n1');
+  await atN1().finds('stopped-node', /it was killed/);
+  const words = ['serve', '--data-dir', cluster.dataDirectory('n1'), '--nats-pasword=hidden'];
+  assert.equal(spawnSync('deploy/bin/quorate', words).status, 2);
+  await atN1().finds('stopped-node', /exit code 2: .*unknown option '--nats-pasword'/);
 });

@@ -7,6 +7,8 @@ import { realClock } from '../../../../deploy/clock.js';
 import { examine } from '../../../../deploy/doctor/examine.js';
 import { diagnose } from '../../../../machines/doctor/diagnose.js';
 import { connectLink } from '../../../../transport/nats/link.js';
+import type { ClientLink } from '../../../../transport/ports/link.js';
+import { DISCOVERY_SUBJECT } from '../../../../transport/wire/member-info.js';
 import { leaderOf } from '../../support/cluster.js';
 import { startLoad } from '../../support/load.js';
 import { withCluster } from '../../support/with-cluster.js';
@@ -32,6 +34,15 @@ test('a healthy cluster under load raises no alarm, and the doctor changes nothi
   const { revision } = (await client.kv.put('last', '')).header;
   await examined();
   assert.equal((await client.kv.get('last')).header.revision, revision);
+});
+
+test('without service discovery, first requests that a paused member swallows make no outage', async () => {
+  const swallowed = new Set([DISCOVERY_SUBJECT, 'test.maintenance.status', 'test.kv.range']);
+  const stream: ClientLink['stream'] = (subject, body, headers, listener) =>
+    link.stream(subject, body, headers, swallowed.delete(subject) ? { message() {}, ended() {} } : listener);
+  const lossy = Object.create(link, { stream: { value: stream } }) as ClientLink;
+  const { answers, has_read } = await examine(lossy, { cluster: 'test', servers: '', timeout_ms: 30_000 });
+  assert.deepEqual([answers.length, has_read], [3, true]);
 });
 
 test('one NATS server without credentials is a risk only beyond loopback', async () => {
