@@ -9,6 +9,7 @@ import { limits } from '../../machines/common/limits.js';
 import { pause, realRandom } from '../clock.js';
 import { findNatsServer } from '../nats-program.js';
 import { ConfigError } from '../options/config.js';
+import { quoted } from '../options/spellings.js';
 import { configuration, filesOf, host, serverName } from './nats-config.js';
 import { commandLineOf, endChild, endProcess, isAlive } from '../process-control.js';
 
@@ -102,7 +103,7 @@ async function launchServers(
     servers.push({
       name: files.name,
       url: `nats://${host}:${each}`,
-      command: `${program} -c ${files.config}`,
+      command: `${quoted(program)} -c ${quoted(files.config)}`,
       log: files.log,
       process: launch(),
       launch,

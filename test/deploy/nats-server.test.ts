@@ -1,6 +1,7 @@
 /** The NATS servers of `quorate up`: started, found again, and refused where a port is taken. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -37,6 +38,14 @@ test('one server listens on the port asked for, and accepts the largest request'
   const connection = await connect({ servers: server.url });
   assert.equal(connection.info?.max_payload, 4 * 1024 * 1024);
   await connection.close();
+});
+
+test("a folder's name stays text in the configuration, and in the command to start by hand", async () => {
+  const [port = 0] = await freePorts(1);
+  const folder = join(directory, 'a"b\\n \'$HOME\b\u0085é\nport: 1');
+  started.push(...(await startNatsServers(folder, 1, port)));
+  assert.ok(existsSync(join(folder, 'nats-1.log')));
+  assert.equal(spawnSync('sh', ['-c', `${started[0]?.command} -t`]).status, 0);
 });
 
 test('where larger requests are to be taken, the server takes larger messages', async () => {
