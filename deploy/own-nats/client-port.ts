@@ -39,7 +39,7 @@ function passOn(socket: Socket, server: Socket, passwords: Passwords, secureCont
   let isShakingHands = false;
   server.on('error', abort).on('close', () => (isShakingHands ? abort() : client.destroySoon()));
   // What the client sent last still goes to the server, whose answers nobody reads.
-  socket.on('close', () => setImmediate(() => (filter.writableEnded ? server.resume() : abort())));
+  socket.on('close', () => (filter.writableEnded ? server.unpipe().resume() : abort()));
   filter.pipe(server).pipe(socket);
   if (secureContext === undefined) return void socket.pipe(filter);
 
