@@ -64,7 +64,8 @@ export function healthOf(
   if (health.state === 'down') {
     const [first] = health.findings;
     // The members report, so it is only the examination that NATS keeps out.
-    const isKeptOut = first?.kind === 'missing-permission' && first.members.length === 0 && freshness.state === 'live';
+    const isKeptOut =
+      first?.kind === 'missing-permission' && health.is_unreached === true && freshness.state === 'live';
     return isKeptOut ? { ...unknown('NATS does not let this page examine the cluster'), findings: [first] } : health;
   }
   if (obstacle !== null) {

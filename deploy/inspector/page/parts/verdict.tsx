@@ -38,7 +38,7 @@ function NoVerdict({ text }: { readonly text: string }) {
   );
 }
 
-function Findings({ health: { findings, obstacle, facts, isRedacted } }: { readonly health: Health }) {
+function Findings({ health: { findings, obstacle, facts, logged = [], isRedacted } }: { readonly health: Health }) {
   const [withPrefixes, setWithPrefixes] = useState<readonly Finding[] | null>(null);
   useEffect(() => {
     if (!isRedacted) return undefined;
@@ -56,6 +56,7 @@ function Findings({ health: { findings, obstacle, facts, isRedacted } }: { reado
           <Lines kind="evidence" name="Evidence" lines={evidence} />
         </article>
       ))}
+      <Lines kind="hint" name="Logged" lines={logged} />
       {facts.length > 0 && <p className="hint">{facts.join('; ')}</p>}
     </div>
   );
