@@ -153,15 +153,24 @@ const oneServer: Rule = ({ nats, voters, own }) =>
       ];
 
 const openToAll: Rule = ({ nats, reports, servers }) => {
-  if (reports.length === 0 || reports.some(({ report }) => report.auth_enabled)) return [];
+  if (reports.length === 0) return [];
+  const openNats = nats.is_open && !nats.is_local ? [`NATS at ${servers} asks for no credentials`] : [];
+  if (reports.some(({ report }) => report.auth_enabled)) {
+    return openNats.map((line) =>
+      warning('open-to-everybody', "anybody on the network can read users' passwords, tokens and answers", {
+        evidence: [line],
+        remedy: ['give NATS users and permissions (docs/access.md), then change the passwords'],
+      }),
+    );
+  }
   const evidence = [
-    ...(nats.is_open && !nats.is_local ? [`NATS at ${servers} asks for no credentials`] : []),
+    ...openNats,
     ...reports.flatMap(({ name, report }) =>
       report.open_listeners.map((url) => `${name} listens at ${url} for any client`),
     ),
   ];
   const remedy = [
-    'give NATS users, and the etcd API --client-cert-auth; or add users and run quoratectl auth enable ' +
+    'give NATS users; give the etcd API --client-cert-auth, or add users and run quoratectl auth enable ' +
       '(docs/access.md)',
   ];
   return evidence.length === 0

@@ -131,6 +131,11 @@ const troubles: readonly (readonly [kind: string, changes: Changes, text: RegExp
     /three NATS servers/,
   ],
   ['open-to-everybody', { reports: { n1: { open_listeners: ['http://0.0.0.0:2379'] } } }, /n1 listens at http/],
+  [
+    'open-to-everybody',
+    { top: { nats: { is_clustered: true, is_local: false, is_open: true } }, reports: { n1: { auth_enabled: true } } },
+    /then change the passwords/,
+  ],
 ];
 
 for (const [kind, changes, text] of troubles) {
