@@ -127,6 +127,8 @@ async function runNode(
     else void within(API_DRAIN_MS, api.close()).then(() => node.stop());
   });
   void untilCaughtUp(node, ports, settings).then(() => {
+    // Tools that start etcd wait for these words.
+    logger.info('ready to serve client requests');
     process.stdout.write(`ready: node ${settings.name}, cluster ${settings.cluster_name}\n`);
   });
   const outcome = await Promise.race([node.closed, ...(own === null ? [] : [own.failed.then(failure)])]);
