@@ -11,7 +11,7 @@ import { findNatsServer } from '../nats-program.js';
 import { ownNatsOptions } from '../own-nats/options.js';
 import { greets, NATS_PORT, startNatsServers } from './nats-server.js';
 import type { NatsServer } from './nats-server.js';
-import { natsAccess } from '../options/nats-options.js';
+import { hasCredentials, natsAccess } from '../options/nats-options.js';
 import { clusterOptions } from '../options/node-options.js';
 import type { NodeFlags } from './node-process.js';
 import { etcdApiOptions, etcdApiAccessOptions } from '../etcd-api/options.js';
@@ -112,12 +112,16 @@ export async function up(given: Given): Promise<number> {
 
 /** The NATS servers that `up` starts take no credentials, and only local connections. */
 function checkAccess(values: UpValues): void {
-  natsAccess(values, values.servers ?? []);
+  const access = natsAccess(values, values.servers ?? []);
+  if (values.servers !== undefined) return;
   const tls = (['cacert', 'cert', 'key'] as const).find((flag) => values[flag] !== undefined);
-  if (values.servers !== undefined || tls === undefined) return;
-  throw new ConfigError(
-    `--${tls}: the NATS server that quorate up starts has no TLS: leave it out, or give --servers with running ones`,
-  );
+  if (tls !== undefined) {
+    throw new ConfigError(
+      `--${tls}: the NATS server that quorate up starts has no TLS: leave it out, or give --servers with running ones`,
+    );
+  }
+  if (hasCredentials(access))
+    report('the NATS credentials are only for --servers: this NATS server lets every local client in');
 }
 
 const urlFlags = ['listen-metrics-urls', 'listen-client-urls', 'advertise-client-urls'] as const;
