@@ -3,7 +3,7 @@ import { isIPv4 } from 'node:net';
 import { hostname } from 'node:os';
 import type { HttpSettings } from '../../transport/etcd-api/json/gateway.js';
 import { ConfigError } from '../options/config.js';
-import { hasTls, listenAddressOf, socketPathOf } from '../listen.js';
+import { hasTls, inListeningOrder, listenAddressOf, socketPathOf } from '../listen.js';
 import type { EtcdApiValues } from './options.js';
 import { readTlsFiles } from './tls-files.js';
 import type { ListenerTls } from './tls-files.js';
@@ -13,9 +13,9 @@ export interface EtcdApiListener {
   readonly tls: ListenerTls | null;
   /** The common name of a client's certificate is its user. */
   readonly namesUser: boolean;
-  /** It serves no gRPC, and is not advertised. */
-  readonly isHttpOnly?: boolean;
-  /** It serves no JSON either, and so gives no access to the store. */
+  /** It is not advertised, and gives only the access that the JSON API gives. */
+  readonly isForHttp?: boolean;
+  /** The JSON API is off, so it gives no access to the store. */
   readonly isPagesOnly?: boolean;
 }
 
@@ -24,8 +24,7 @@ const LISTEN_FLAGS = ['listen-client-urls', 'listen-client-http-urls', 'listen-m
 export const listenUrls = (values: EtcdApiValues): readonly string[] =>
   LISTEN_FLAGS.flatMap((flag) => values[flag] ?? []);
 
-export const listenFlag = (isHttpOnly = false): string =>
-  isHttpOnly ? 'listen-client-http-urls' : 'listen-client-urls';
+export const listenFlag = (isForHttp = false): string => (isForHttp ? 'listen-client-http-urls' : 'listen-client-urls');
 
 /** Null: the etcd API is off. Throws a ConfigError that says what would be right. */
 export function etcdApiListeners(values: EtcdApiValues): readonly EtcdApiListener[] | null {
@@ -33,11 +32,11 @@ export function etcdApiListeners(values: EtcdApiValues): readonly EtcdApiListene
   const tls = listenerTls(values);
   if (urls.length + httpUrls.length === 0) return null;
   return [...urls, ...httpUrls].map((url, at) => {
-    const [isSecure, isHttpOnly] = [hasTls(url), at >= urls.length];
-    const isPagesOnly = isHttpOnly && !values['enable-grpc-gateway'];
+    const [isSecure, isForHttp] = [hasTls(url), at >= urls.length];
+    const isPagesOnly = isForHttp && !values['enable-grpc-gateway'];
     if (!isSecure && !isPagesOnly && !isLocal(url) && !values['insecure-listen']) {
       throw new ConfigError(
-        `--${listenFlag(isHttpOnly)}: ${url} has no TLS and is not on loopback: ` +
+        `--${listenFlag(isForHttp)}: ${url} has no TLS and is not on loopback: ` +
           'whoever reaches it could read and write. ' +
           `Give https:// with --cert-file and --key-file, or http://127.0.0.1:${listenAddressOf(url).port}, or ` +
           '--insecure-listen where only those reach it who may',
@@ -47,9 +46,25 @@ export function etcdApiListeners(values: EtcdApiValues): readonly EtcdApiListene
       url,
       tls: isSecure ? tls : null,
       namesUser: isSecure && values['client-cert-auth'],
-      ...(isHttpOnly && { isHttpOnly, isPagesOnly }),
+      ...(isForHttp && { isForHttp, isPagesOnly }),
     };
   });
+}
+
+/** Whether its flag has the same address with the other scheme too. */
+export function hasTwin(one: EtcdApiListener, all: readonly EtcdApiListener[]): boolean {
+  if (socketPathOf(one.url) === undefined && listenAddressOf(one.url).port === 0) return false;
+  const addressOf = (url: string): string => socketPathOf(url) ?? JSON.stringify(listenAddressOf(url));
+  return all.some(
+    ({ url, isForHttp }) =>
+      isForHttp === one.isForHttp && hasTls(url) !== hasTls(one.url) && addressOf(url) === addressOf(one.url),
+  );
+}
+
+/** The listeners that get a socket, in order. Twins share that of the one with TLS. */
+export function socketsOf(all: readonly EtcdApiListener[]): readonly EtcdApiListener[] {
+  const owners = all.filter((each) => each.tls !== null || !hasTwin(each, all));
+  return inListeningOrder(owners, ({ url }) => url);
 }
 
 export function httpSettings(values: EtcdApiValues): HttpSettings {

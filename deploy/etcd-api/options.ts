@@ -52,7 +52,7 @@ export const etcdApiOptions = {
     kind: clientUrls,
   },
   'listen-client-http-urls': {
-    help: 'further URLs, which serve the JSON API and pages such as /health, but no gRPC (default: none)',
+    help: 'further client URLs, not advertised; only pages such as /health if the JSON API is off (default: none)',
     kind: clientUrls,
   },
   'advertise-client-urls': {

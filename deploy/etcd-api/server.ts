@@ -14,10 +14,10 @@ import type { OwnNode } from '../../transport/ports/own-node.js';
 import { every, realClock, within } from '../clock.js';
 import { errorText } from '../error-text.js';
 import { requestMemoryBytesMax } from '../heap.js';
-import { inListeningOrder, listenAtUrl } from '../listen.js';
+import { listenAtUrl } from '../listen.js';
 import { etcdVersion } from '../version.js';
 import { linkNowOrLater } from './late-link.js';
-import { type EtcdApiListener, listenFlag } from './listeners.js';
+import { type EtcdApiListener, listenFlag, socketsOf, hasTwin } from './listeners.js';
 import { keepTlsCurrent, TLS_CHECK_MS, tlsOptions } from './tls-files.js';
 
 /** The time that open calls get when the server closes; streams never end by themselves. */
@@ -42,7 +42,7 @@ export interface EtcdApiSettings {
 }
 
 export interface EtcdApi {
-  /** Where it serves gRPC, in the order of the settings, with the ports that it got for 0. */
+  /** Its client URLs, in the order of the settings, with the ports that it got for 0. */
   readonly urls: readonly string[];
   /** Takes no more calls, and resolves when those that were open are answered, or were given enough time. */
   close(): Promise<void>;
@@ -52,7 +52,7 @@ export interface EtcdApi {
 export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi> {
   const { clusterName, own, logger } = settings;
   const member = own?.name ?? null;
-  const listeners = inListeningOrder(settings.listeners, ({ url }) => url);
+  const listeners = socketsOf(settings.listeners);
   const owner = member ?? 'gateway';
   const dial = () => connectLink(settings.access, realClock, `${clusterName} ${owner} etcd door`);
   const logRefusal = ({ message }: Error) => logger.warn('etcd clients are not answered', { reason: message });
@@ -86,7 +86,9 @@ export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi> {
     keepTlsCurrent(tls, (renewed) => api.renew(renewed), logger);
     every(TLS_CHECK_MS, () => refusals.tick());
   }
-  const servers = listeners.map(({ tls, isHttpOnly }) => api.listener(tls && tlsOptions(tls), isHttpOnly));
+  const servers = listeners.map((each) =>
+    api.listener(each.tls && tlsOptions(each.tls), { ...each, isTlsOptional: hasTwin(each, settings.listeners) }),
+  );
   const end = async (): Promise<void> => {
     const closed = servers.filter(({ listening }) => listening).map((server) => once(server, 'close'));
     api.close(GRACE_MS);
@@ -99,7 +101,7 @@ export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi> {
   try {
     for (const [address, each] of listeners.entries()) {
       const server = servers[address];
-      if (server !== undefined) bound.set(each, await listenAtUrl(server, each.url, listenFlag(each.isHttpOnly)));
+      if (server !== undefined) bound.set(each, await listenAtUrl(server, each.url, listenFlag(each.isForHttp)));
     }
   } catch (error) {
     await close();
@@ -107,5 +109,5 @@ export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi> {
   }
   const urls = settings.listeners.map((each) => bound.get(each) ?? each.url);
   logger.info('etcd clients are answered', { urls });
-  return { urls: urls.filter((_, at) => !settings.listeners[at]?.isHttpOnly), close };
+  return { urls: urls.filter((_, at) => !settings.listeners[at]?.isForHttp), close };
 }

@@ -166,6 +166,27 @@ test('without the gateway an HTTP URL has only pages, and those only for the lis
   await node.stop();
 });
 
+test('one port serves with and without TLS, and an HTTP URL serves gRPC to the listed hosts', async () => {
+  const [place, { client: http }] = [await newPlace(), await newPlace()];
+  const more = [
+    `--listen-client-urls=http://127.0.0.1:${place.client},https://127.0.0.1:${place.client}`,
+    `--listen-client-http-urls=https://127.0.0.1:${http},http://127.0.0.1:${http}`,
+    '--host-whitelist=127.0.0.1',
+  ];
+  const node = launch(place, { words: [...users.kubeadm(place).words, ...more] });
+  await node.ready;
+  const [ca, cert, key] = ['ca.crt', 'a.crt', 'a.key'].map((name) => readFileSync(join(place.directory, name)));
+  const grpc = { ':path': '/etcdserverpb.KV/Put', 'content-type': 'application/grpc' };
+  for (const port of [place.client, http]) {
+    await put(at(port));
+    await hasKey({ ...at(port), ca, cert, key });
+    await assert.rejects(call({ ...at(port), ca }, '/health'));
+    assert.equal((await headOverHttp2(port, grpc))['content-type'], 'application/grpc');
+  }
+  assert.equal((await headOverHttp2(http, { ...grpc, ':authority': 'other.example' }))[':status'], 421);
+  await node.stop();
+});
+
 test('kubeadm, with TLS also on a socket and for metrics, a free port, and a log file', async () => {
   const place = await newPlace();
   const { words } = users.kubeadm(place);

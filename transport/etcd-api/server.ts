@@ -7,6 +7,7 @@ import type { HttpListener } from './json/http-types.js';
 import { createGrpcServer, isGrpc } from '../grpc/server.js';
 import { type Acceptor, type AcceptorOptions, createAcceptor } from '../http2/acceptor.js';
 import { createHttp2Server } from '../http2/server.js';
+import type { RequestHead } from '../http2/types.js';
 import { callerChecks } from './auth/caller-checks.js';
 import { guardLogins } from './auth/login-guard.js';
 import { createLogins } from './auth/logins.js';
@@ -19,6 +20,7 @@ import { certifiedUser, newConnection } from './connections.js';
 import { createServiceContext, type ServiceContext } from './service-context.js';
 import { electionService } from './services/election.js';
 import { createGateway, type HttpSettings } from './json/gateway.js';
+import { passesWhitelist } from './json/http-access.js';
 import { grpcMethods } from './grpc-methods.js';
 import { healthService } from './services/health.js';
 import { kvService } from './services/kv.js';
@@ -66,9 +68,16 @@ export interface EtcdServerOptions extends Pick<AcceptorOptions, 'onRefusal'> {
   readonly onError: (error: unknown) => void;
 }
 
+interface ListenerOptions {
+  /** [safety] gRPC gives no more access here than the JSON API does. */
+  readonly isForHttp?: boolean;
+  /** Clients without TLS are served on the same port. */
+  readonly isTlsOptional?: boolean;
+}
+
 export interface EtcdServer extends Pick<Acceptor, 'renew'> {
-  /** Creates a server that is not listening yet. With `tls` it accepts TLS only. */
-  listener(tls: TlsOptions | null, isHttpOnly?: boolean): PlainServer;
+  /** Creates a server that is not listening yet. */
+  listener(tls: TlsOptions | null, options?: ListenerOptions): PlainServer;
   /** Takes no more calls, answers those that are open for up to `grace_ms`, and closes. */
   close(grace_ms: number): void;
 }
@@ -91,24 +100,31 @@ export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
   const routes = createGateway({ http, pacer, logins, services, body_bytes_max: 2 * message_bytes_max, otherwise });
   const http1 = createHttp1Server(routes);
   const http2 = createHttp2Server({ clock, onError });
-  const httpOnly = new WeakSet<Socket>();
+  const forHttp = new WeakSet<Socket>();
   const detector = createProtocolDetector({
     http1: (socket) => http1.serve(socket),
     http2: (socket) => {
-      const connection = options.hasCertifiedUsers ? newConnection(certifiedUser(socket)) : newConnection();
-      const hasGrpc = !httpOnly.has(socket);
+      const isForHttp = forHttp.has(socket);
+      const connection =
+        options.hasCertifiedUsers && !isForHttp ? newConnection(certifiedUser(socket)) : newConnection();
+      const admitsGrpc = ({ authority }: RequestHead): boolean =>
+        !isForHttp || (http.servesJson && passesWhitelist(http, socket, authority));
       http2.serve(socket, (stream) =>
-        hasGrpc && isGrpc(stream.head) ? grpc(stream, connection) : routeStream(routes, stream, socket, connection),
+        isGrpc(stream.head) && admitsGrpc(stream.head)
+          ? grpc(stream, connection)
+          : routeStream(routes, stream, socket, connection),
       );
     },
   });
   const acceptor = createAcceptor({ clock, onRefusal: options.onRefusal });
   return {
-    listener: (tls, isHttpOnly = false) =>
-      acceptor.listener(tls, (socket) => {
-        if (isHttpOnly) httpOnly.add(socket);
+    listener: (tls, { isForHttp, isTlsOptional } = {}) => {
+      const accept = (socket: Socket): void => {
+        if (isForHttp) forHttp.add(socket);
         detector.accept(socket);
-      }),
+      };
+      return acceptor.listener(tls, accept, isTlsOptional);
+    },
     renew: (tls) => acceptor.renew(tls),
     close: (grace_ms) => {
       acceptor.close();

@@ -10,6 +10,8 @@ import { reportRefusals, type TlsRefusal } from './tls-refusals.js';
 const SOCKETS = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 30_000 };
 /** In order of preference. */
 const PROTOCOLS = ['h2', 'http/1.1'];
+/** The first byte that a TLS client sends. No HTTP request begins with it. */
+const TLS_HANDSHAKE = 0x16;
 /** Assumed where there is no /proc: macOS's OPEN_MAX. */
 const USUAL_DESCRIPTORS = 10_240;
 
@@ -22,8 +24,11 @@ export interface AcceptorOptions {
 type Accept = (socket: Socket) => void;
 
 export interface Acceptor {
-  /** Creates a server that is not listening yet. With `tls`, `accept` gets each socket after its handshake. */
-  listener(tls: TlsOptions | null, accept: Accept): Server;
+  /**
+   * Creates a server that is not listening yet. With `tls`, `accept` gets each socket after its handshake, and with
+   * `isTlsOptional` also those that begin none.
+   */
+  listener(tls: TlsOptions | null, accept: Accept, isTlsOptional?: boolean): Server;
   /** Gives all TLS listeners other certificates, for the connections from now on. */
   renew(tls: TlsOptions): void;
   /** Closes the listeners. No further socket is passed to `accept`. */
@@ -41,6 +46,12 @@ function descriptorsMax(): number {
   }
 }
 
+function peekByte(socket: Socket): number | undefined {
+  const bytes = socket.read() as Buffer;
+  socket.unshift(bytes);
+  return bytes[0];
+}
+
 class BoundedAcceptor implements Acceptor {
   private readonly servers: Server[] = [];
   private readonly tlsServers: TlsServer[] = [];
@@ -49,8 +60,8 @@ class BoundedAcceptor implements Acceptor {
   private isClosed = false;
   /** Sockets whose handshake has not begun, each with the timer that ends its wait. */
   private readonly waiting = new Map<Socket, unknown>();
-  /** Those of them that have sent their first bytes, each with its TLS server. */
-  private readonly ready = new Map<Socket, Server>();
+  /** Those of them that have sent their first bytes, each with what takes it over. */
+  private readonly ready = new Map<Socket, Accept>();
   private isTurnDue = false;
 
   constructor(
@@ -61,7 +72,7 @@ class BoundedAcceptor implements Acceptor {
     this.connections_max = Math.min(limits.connections_max, Math.floor(descriptorsMax() / 2));
   }
 
-  listener(tls: TlsOptions | null, accept: Accept): Server {
+  listener(tls: TlsOptions | null, accept: Accept, isTlsOptional = false): Server {
     const secure = tls === null ? null : this.tlsServer(tls, accept);
     const server = createServer(SOCKETS, (socket) => {
       if (this.connections >= this.connections_max) return void socket.destroy();
@@ -72,7 +83,7 @@ class BoundedAcceptor implements Acceptor {
         this.endWait(socket);
       });
       if (secure === null) accept(socket);
-      else this.awaitHandshake(socket, secure);
+      else this.awaitHandshake(socket, secure, isTlsOptional ? accept : null);
     });
     this.servers.push(server);
     return server;
@@ -103,12 +114,13 @@ class BoundedAcceptor implements Acceptor {
   }
 
   /** The work of a handshake begins with the client's first bytes, so those are what is paced. */
-  private awaitHandshake(socket: Socket, secure: Server): void {
+  private awaitHandshake(socket: Socket, secure: Server, acceptPlain: Accept | null): void {
     const timer = this.clock.setTimeout(() => socket.destroy(), this.limits.handshake_ms);
     this.waiting.set(socket, timer);
     socket.once('readable', () => {
       if (socket.readableLength === 0) return void socket.destroy();
-      this.ready.set(socket, secure);
+      const isPlain = acceptPlain !== null && peekByte(socket) !== TLS_HANDSHAKE;
+      this.ready.set(socket, isPlain ? acceptPlain : () => secure.emit('connection', socket));
       this.beginHandshakesSoon();
     });
   }
@@ -121,10 +133,10 @@ class BoundedAcceptor implements Acceptor {
   private beginHandshakes(): void {
     this.isTurnDue = false;
     let begun = 0;
-    for (const [socket, secure] of this.ready) {
+    for (const [socket, takeOver] of this.ready) {
       if (begun++ === this.limits.handshakes_per_turn) return this.beginHandshakesSoon();
       this.endWait(socket);
-      if (!socket.destroyed) secure.emit('connection', socket);
+      if (!socket.destroyed) takeOver(socket);
     }
   }
 

@@ -1,5 +1,5 @@
 /** Decides by `Host` and `Origin` which HTTP requests are answered, so that other web sites cannot use the server. */
-import { isIP } from 'node:net';
+import { isIP, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { HttpRequest, HttpResponse } from './http-types.js';
 
@@ -15,9 +15,14 @@ export interface HttpAccess {
 
 const authorityOf = ({ headers }: HttpRequest): string => String(headers[':authority'] ?? headers.host ?? '');
 
-const hostOf = (request: HttpRequest): string => authorityOf(request).replace(/:\d*$/, '').toLowerCase();
+const hostIn = (authority: string): string => authority.replace(/:\d*$/, '').toLowerCase();
+
+const hostOf = (request: HttpRequest): string => hostIn(authorityOf(request));
 
 const hasTls = ({ socket }: HttpRequest): boolean => socket instanceof TLSSocket;
+
+export const passesWhitelist = ({ whitelist }: HttpAccess, socket: Socket, authority: string): boolean =>
+  whitelist === undefined || socket instanceof TLSSocket || whitelist.includes(hostIn(authority));
 
 /** Whether the request names a host that no stranger can point at this machine. */
 export function namesOwnHost({ ownHosts }: HttpAccess, request: HttpRequest): boolean {
