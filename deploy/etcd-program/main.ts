@@ -1,6 +1,7 @@
 /** The entry point of `quorate-etcd`: `quorate serve` behind etcd's command line. */
 import { writeFileSync, writeSync } from 'node:fs';
 import { basename } from 'node:path';
+import { errorText } from '../error-text.js';
 import { exitCodeOf, exitCodes, failureText } from '../exit-codes.js';
 import { openLogger } from '../logger.js';
 import { resolveOptions } from '../options/config.js';
@@ -56,9 +57,9 @@ const inUsersWords = (text: string): string =>
 try {
   process.exitCode = await run(process.argv.slice(2));
 } catch (error) {
-  const text = inUsersWords(failureText(error));
-  process.stderr.write(`${program}: ${text}\n`);
+  process.stderr.write(`${program}: ${inUsersWords(failureText(error))}\n`);
   process.exitCode = exitCodeOf(error);
+  const text = inUsersWords(errorText(error));
   await recordFailure({ words: process.argv, variable: process.env['ETCD_DATA_DIR'] }, exitCodeOf(error), text);
 }
 // Leftover timers and sockets must not keep the process alive.

@@ -53,7 +53,7 @@ export const refusedPeer: Rule = (view) => {
   const mend = /expired|not yet valid/.test(evidence.join())
     ? ["renew the peer certificate that has ended, and send its node SIGHUP; if none has, see to the machines' clocks"]
     : /valid for|IP SANs/.test(evidence.join())
-      ? ['give that peer a --peer-cert-file that names the host of its peer URL, and send it SIGHUP']
+      ? ['give each member a --peer-cert-file that names the host of its peer URL, and send it SIGHUP']
       : adviceIn(refusals);
   const remedy = [...mend, 'keep all data directories: the members find each other again by themselves'];
   return [warning('refused-peer', `at ${listed(members)}, ${refusals[0]?.text}`, { members, evidence, remedy })];
@@ -76,7 +76,7 @@ function cureOf({ name, end, was_killed }: LocalNode): string {
     `start ${name} on its data directory; if it ends again, its last log line says why`,
     `mend what its error names, and start ${name} again`,
     `correct the setting that its error names, and start ${name} again`,
-    `free space on its disk, or repair the disk, and start ${name} again on the same directory`,
+    `once its disk has space and works, start ${name} again on the same directory`,
     `do not start it again on this directory; at a member that serves: quoratectl member replace ${name}`,
     'it is no longer a member, and this directory is not used again; to bring it back, add it anew (docs/members.md)',
   ] as const;
