@@ -119,7 +119,7 @@ function installPackages() {
   // npm leaves an optional package out, without a word, when its install script fails.
   if (isFresh && existsSync(bindingFolder)) return;
   report('installing packages (npm ci)');
-  // No install scripts: the only package with one brings its binary along, and would compile needlessly. "global" and
+  // No install scripts: the packages with one bring their binaries along, and may compile needlessly. "global" and
   // "dry run" are not inherited from the calling npm: this installs into this folder.
   npm(['ci', '--include=dev', '--ignore-scripts', '--no-audit', '--no-fund', '--no-global', '--no-dry-run']);
   if (!existsSync(installedStamp))

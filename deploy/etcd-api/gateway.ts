@@ -6,6 +6,7 @@ import { natsAccess } from '../options/nats-options.js';
 import { clusterOptions, inboxOptions, natsOptions } from '../options/node-options.js';
 import { openLogger } from '../logger.js';
 import { onStop, surviveHangup } from '../process-control.js';
+import { notifyReady } from '../systemd.js';
 import { path } from '../options/flag-types.js';
 import { warnOfEmptyConfig, warnOfUnprotectedAccess, warnOfVariables } from '../serve/startup-warnings.js';
 import { gatewayUrls, nameGateway } from './gateway-members.js';
@@ -58,6 +59,7 @@ export async function gateway(given: Given): Promise<number> {
     logger,
   });
   process.stdout.write(`ready: gateway, cluster ${clusterName}, ${urls.join(',')}\n`);
+  void notifyReady(logger);
   logger.info('stopping', { why: await new Promise<string>(onStop) });
   await api.close();
   return exitCodes.stopped;

@@ -24,6 +24,7 @@ import { hostFacts } from './host-facts.js';
 import { untilCaughtUp } from './readiness.js';
 import { recordEnd, recordStart } from './run-record.js';
 import { loadRocksdb } from './rocksdb-package.js';
+import { notifyReady } from '../systemd.js';
 import { etcdVersion } from '../version.js';
 import { warnOfEmptyConfig, warnOfUnprotectedAccess, warnOfSetting, warnOfVariables } from './startup-warnings.js';
 import { RemovedError } from '../../store/errors.js';
@@ -130,6 +131,7 @@ async function runNode(
     // Tools that start etcd wait for these words.
     logger.info('ready to serve client requests');
     process.stdout.write(`ready: node ${settings.name}, cluster ${settings.cluster_name}\n`);
+    return notifyReady(logger);
   });
   const outcome = await Promise.race([node.closed, ...(own === null ? [] : [own.failed.then(failure)])]);
   await Promise.all([listener.close(), api?.close()]);

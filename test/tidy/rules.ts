@@ -96,6 +96,7 @@ export const layers: readonly Layer[] = [
       yaml: all,
       pino: all,
       'pino-pretty': all,
+      koffi: /^deploy\/systemd\.ts$/,
       'cli-table3': /^deploy\/ctl\//,
       'prom-client': /^deploy\/metrics\//,
     },
