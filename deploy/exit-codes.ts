@@ -1,7 +1,7 @@
 /** The exit codes of `quorate serve`, and which error leads to which. */
 import { SupersededError } from '../actors/peers/warnings.js';
 import { LostDataError } from '../machines/common/base/invariant.js';
-import { DamagedError, DirectoryError, DiskError, RemovedError } from '../store/errors.js';
+import { DamagedError, DirectoryError, DiskError, isDiskFull, RemovedError } from '../store/errors.js';
 import { LinkError } from '../transport/ports/link.js';
 import { NameInUseError } from '../transport/ports/peers.js';
 import { errorText } from './error-text.js';
@@ -16,7 +16,7 @@ export function exitCodeOf(error: unknown): number {
   const kinds = withCauses(error);
   if (kinds.some((each) => each instanceof RemovedError || each instanceof ReplacedError)) return exitCodes.removed;
   if (kinds.some((each) => mustNotReturn(each))) return exitCodes.damaged;
-  if (kinds.some((each) => each instanceof DiskError)) return exitCodes.disk;
+  if (kinds.some((each) => each instanceof DiskError || isDiskFull(each))) return exitCodes.disk;
   if (kinds.some((each) => isConfiguration(each))) return exitCodes.badConfiguration;
   return exitCodes.failed;
 }
@@ -42,10 +42,13 @@ function withCauses(error: unknown): readonly unknown[] {
 }
 
 /** What a program prints as it ends. Only an error that nobody expected has its stack. */
-export const failureText = (error: unknown): string =>
-  error instanceof ConfigError || error instanceof LinkError || !(error instanceof Error)
+export function failureText(error: unknown): string {
+  if (withCauses(error).some(isDiskFull))
+    return `the disk is full: free some space, and start again (${errorText(error)})`;
+  return error instanceof ConfigError || error instanceof LinkError || !(error instanceof Error)
     ? errorText(error)
     : (error.stack ?? error.message);
+}
 
 /** For people, after "n2 ended: ". */
 export function describeEnd(code: number | null, signal: NodeJS.Signals | null): string {

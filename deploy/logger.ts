@@ -15,7 +15,9 @@ function descriptorOf(output: string): number {
   try {
     return output === 'stdout' ? 1 : output === 'stderr' ? 2 : openSync(output, 'a', 0o640);
   } catch (error) {
-    throw new ConfigError(`--log-outputs: ${JSON.stringify(output)} cannot be written: ${errorText(error)}`);
+    throw new ConfigError(`--log-outputs: ${JSON.stringify(output)} cannot be written: ${errorText(error)}`, {
+      cause: error,
+    });
   }
 }
 

@@ -17,6 +17,10 @@ export class DiskError extends Error {
   override readonly name = 'DiskError';
 }
 
+/** Whether a system call has failed because the disk, or the user's share of it, is full. */
+export const isDiskFull = (error: unknown): boolean =>
+  error instanceof Error && 'code' in error && (error.code === 'ENOSPC' || error.code === 'EDQUOT');
+
 /** The member that owns the data directory was removed from its cluster. */
 export class RemovedError extends Error {
   override readonly name = 'RemovedError';

@@ -2,7 +2,7 @@
 import { QuorateError } from '../../machines/common/api/errors.js';
 import { limits } from '../../machines/common/limits.js';
 import type { CopyFile, ExportProgress, ExportResult } from '../../store/ports.js';
-import { DamagedError } from '../../store/errors.js';
+import { DamagedError, isDiskFull } from '../../store/errors.js';
 import type { NodePorts } from '../ports.js';
 import { createPace } from './pace.js';
 
@@ -89,8 +89,7 @@ async function checkSpace(file: CopyFile, bytes: number, at: number): Promise<vo
 export function asCopyError(error: unknown): QuorateError {
   if (error instanceof QuorateError) return error;
   const text = `quorate: the snapshot failed: ${error instanceof Error ? error.message : String(error)}`;
-  const isFull = error instanceof Error && 'code' in error && (error.code === 'ENOSPC' || error.code === 'EDQUOT');
-  const code = isFull ? 'ResourceExhausted' : error instanceof DamagedError ? 'DataLoss' : 'Aborted';
+  const code = isDiskFull(error) ? 'ResourceExhausted' : error instanceof DamagedError ? 'DataLoss' : 'Aborted';
   return new QuorateError(code, text, false, { cause: error });
 }
 

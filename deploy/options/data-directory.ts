@@ -1,8 +1,8 @@
 /** Creates the directory of `--data-dir` if it is missing, checks that it is writable, and makes it private. */
-import { accessSync, constants, existsSync, mkdirSync } from 'node:fs';
+import { accessSync, constants, existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { NodeSettings } from '../../actors/ports.js';
-import { PATH } from '../../store/identity-format.js';
+import { parseIdentity, PATH, type StoredIdentity } from '../../store/identity-format.js';
 import { nameInFile } from '../../store/member-file-name.js';
 import { ConfigError } from './config.js';
 import { quoted } from './spellings.js';
@@ -15,7 +15,9 @@ export function prepareDirectory(given: string, warn: (text: string) => void): s
     mkdirSync(directory, { recursive: true });
     accessSync(directory, constants.R_OK | constants.W_OK | constants.X_OK);
   } catch (error) {
-    throw new ConfigError(`--data-dir: ${JSON.stringify(given)} is not a directory to write in: ${errorText(error)}`);
+    throw new ConfigError(`--data-dir: ${JSON.stringify(given)} is not a directory to write in: ${errorText(error)}`, {
+      cause: error,
+    });
   }
   makePrivate(directory, warn);
   return directory;
@@ -36,6 +38,15 @@ export function refuseEtcdDirectory(directory: string, { name, cluster_name, ini
       "Then start this node again. Several members must all restore one file, the last leader's " +
       '(docs/moving-from-etcd.md)',
   );
+}
+
+/** Null where there is none. What is wrong with a damaged one, the node says. */
+export function storedIdentity(directory: string): StoredIdentity | null {
+  try {
+    return parseIdentity(readFileSync(join(directory, PATH)));
+  } catch {
+    return null;
+  }
 }
 
 export const defaultDirectory = (member: string): string => `${nameInFile(member)}.quorate`;
