@@ -31,6 +31,8 @@ export interface JoinInput {
   readonly restored?: RestoredState | undefined;
 }
 
+export const START_ALL = 'start all first members: unlike in etcd, a majority of them does not found a cluster';
+
 const FIRST_WAIT_MS = 50;
 const LONGEST_WAIT_MS = 1_000;
 const ROUND_MS = 200;
@@ -156,7 +158,10 @@ function startRound(state: BootstrapState): void {
   inbound.nats.tick();
   const verdict = verdictOf(known);
   if (verdict.type === 'waiting' && verdict.missing.length > 0 && known.round % ROUNDS_BETWEEN_LOGS === 1) {
-    ports.logger.info('waiting for all first members before the cluster is born', { missing: verdict.missing });
+    ports.logger.info('waiting for all first members before the cluster is born', {
+      missing: verdict.missing,
+      do: START_ALL,
+    });
   }
   state.known = gathering(self.member, known.names, known.round + 1, known.restored);
   state.timer = ports.clock.setTimeout(() => startRound(state), ROUND_MS);

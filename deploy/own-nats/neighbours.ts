@@ -1,6 +1,7 @@
 /** A node's dealings with the other nodes that have servers of their own: it waits for routes, and for the peer key. */
 import { randomBytes } from 'node:crypto';
 import { connect } from 'node:net';
+import { START_ALL } from '../../actors/bootstrap.js';
 import type { Logger, NodeSettings } from '../../actors/ports.js';
 import { pause, realClock } from '../clock.js';
 import { listenAddressOf } from '../listen.js';
@@ -119,9 +120,15 @@ export class Neighbours {
       [...others, ...this.#heard.keys()].every((name) => this.#heard.get(name)?.wants_key === true);
     for (let waited_ms = 0; secrets.key === null; waited_ms += POLL_MS) {
       if (waited_ms % REMIND_EVERY_MS === ROUTE_MS_MAX) {
-        const advice = founder === undefined ? 'announce this node with `member add`' : 'start all first members';
+        const advice = founder === undefined ? 'announce this node with `member add`' : START_ALL;
         const unlisted = this.#strangers.size > 0 && { not_in_initial_cluster: [...this.#strangers] };
-        logger.warn('waiting for the peer key', { heard: [...this.#heard.keys()], ...unlisted, do: advice });
+        const missing = settings.initial_members.filter((name) => name !== settings.name && !this.#heard.has(name));
+        logger.warn('waiting for the peer key', {
+          heard: [...this.#heard.keys()],
+          ...(missing.length > 0 && { missing }),
+          ...unlisted,
+          do: advice,
+        });
       }
       if (founder === settings.name && nobodyHasOne()) {
         secrets.draw();
