@@ -1,11 +1,10 @@
 /** Turns etcd's settings into the flags of `quorate serve`, which checks their values. */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { hex16 } from '../../machines/common/base/bytes.js';
 import { limits } from '../../machines/common/limits.js';
-import { parseIdentity, PATH } from '../../store/identity-format.js';
+import type { StoredIdentity } from '../../store/identity-format.js';
 import { nameInFile } from '../../store/member-file-name.js';
 import { collectTexts, ConfigError, type Given } from '../options/config.js';
+import { storedIdentity } from '../options/data-directory.js';
 import { serveOptions } from '../options/node-options.js';
 import { bare, readDuration_ms, readPath, readWhole } from '../options/spellings.js';
 import { settleClients, settleOrigins, settlePeers } from './addresses.js';
@@ -64,14 +63,15 @@ function passOn({ etcd, flags, notes }: Draft): Translation['sources'] {
 }
 
 /** As in etcd, a directory that has data decides, and the `--initial-…` flags do not. */
-function settleMember({ flags, notes }: Draft): void {
+function settleMember(draft: Draft): void {
+  const { flags, notes } = draft;
   flags['data-dir'] ??= `${nameInFile(bare(flags['name'] ?? 'default'))}.etcd`;
   const stored = storedIdentity(readPath(flags['data-dir']));
+  if (stored !== null) keepStoredName(draft, stored);
   const name = bare((flags['name'] ??= stored?.name ?? 'default'));
   if (stored !== null) flags['cluster-name'] ??= stored.cluster_name;
   const cluster = stored?.cluster ?? null;
-  const listed = flags['initial-cluster']?.split(',').map((item) => bare(item.replace(/=.*/s, '')));
-  if (cluster !== null && listed?.includes(name) === false) flags['initial-cluster-state'] = 'existing';
+  if (cluster !== null && listedNames(flags)?.includes(name) === false) flags['initial-cluster-state'] = 'existing';
   // Restored members have yet to found their cluster.
   if (cluster === null && stored?.restored !== undefined) flags['initial-cluster-state'] = 'new';
 
@@ -81,13 +81,24 @@ function settleMember({ flags, notes }: Draft): void {
   notes.push(['warn', '--force-new-cluster is set', { do: advice }]);
 }
 
-/** Null where there is none. What is wrong with a damaged one, the node says. */
-function storedIdentity(directory: string) {
-  try {
-    return parseIdentity(readFileSync(join(directory, PATH)));
-  } catch {
-    return null;
-  }
+const nameIn = (item: string): string => bare(item.replace(/=.*/s, ''));
+const listedNames = ({ 'initial-cluster': list }: Draft['flags']) =>
+  list === undefined ? undefined : bare(list).split(',').map(nameIn);
+
+/** Units and containers name a member after its host, which may be renamed. Its cluster knows it by the first name. */
+function keepStoredName({ flags, notes }: Draft, { name, cluster, restored }: StoredIdentity): void {
+  const given = bare(flags['name'] ?? name);
+  const listed = new Set(listedNames(flags));
+  // [safety] With both names listed, the directory is another member's, or a copy of it. The node refuses that.
+  if (given === name || (listed.has(given) && listed.has(name))) return;
+  // First members find each other by the names in their flags.
+  if (cluster === null && (listed.size > 1 || restored?.members.length !== 1)) return;
+  flags['name'] = name;
+  flags['initial-cluster'] &&= bare(flags['initial-cluster'])
+    .split(',')
+    .map((item) => (nameIn(item) === given ? item.replace(/^[^=]*/, name) : item))
+    .join();
+  notes.push(['warn', 'the member keeps the name that its data directory has', { given, used: name }]);
 }
 
 /** etcd takes any number for these. */

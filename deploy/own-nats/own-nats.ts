@@ -1,13 +1,16 @@
 /** Starts a node's own NATS server: its ports, certificates and files. */
 import { randomBytes } from 'node:crypto';
 import type { Logger, NodeSettings } from '../../actors/ports.js';
+import { limits } from '../../machines/common/limits.js';
 import { SocketLock } from '../../store/engine/directory-lock.js';
 import type { ConnectionOptions } from '../../transport/nats/credentials.js';
 import { checkListenable, type ListenAddress, listenAddressOf } from '../listen.js';
 import { errorText } from '../error-text.js';
 import { findNatsServer } from '../nats-program.js';
 import { ConfigError } from '../options/config.js';
+import { storedIdentity } from '../options/data-directory.js';
 import { endLeftover, freePorts } from '../up/nats-server.js';
+import { aliasesOf } from './aliases.js';
 import { routeCertificates } from './certificate.js';
 import { openClientPort } from './client-port.js';
 import { type ClientAccess, filesIn, type OwnNatsFiles, readDirectPassword, writePrivate } from './files.js';
@@ -42,8 +45,11 @@ export async function startOwnNats(setup: OwnNatsSetup): Promise<OwnNats> {
   const program = findNatsServer(setup.program);
   await takeOver(files);
   const secrets = new Secrets(setup.peerKey, files.peerKey, setup.settings.cluster_name);
-  const { config, settings } = await layOut(setup, files, secrets);
-  const { name, peer_urls: urls, initial_members } = settings;
+  const { config, peer_urls } = await layOut(setup, files, secrets);
+  const { name, initial_members } = setup.settings;
+  const aliases = await aliasesOf(peer_urls, setup.initial.get(name) ?? []);
+  const urls = [...peer_urls, ...aliases].slice(0, limits.client_urls_max);
+  const settings = { ...setup.settings, peer_urls: urls };
   const routes = new Routes(files.routes, { name, urls }, setup.initial, initial_members);
   // A lone founder has nobody to ask, so its server is never without a password.
   if (secrets.key === null && routes.isEmpty && initial_members.join() === name) secrets.draw();
@@ -64,19 +70,27 @@ export async function startOwnNats(setup: OwnNatsSetup): Promise<OwnNats> {
     clients: localUrl(config.clients),
   });
   const routing = startRouting({ program: program.path, files, access, settings, logger, routes, secrets, write });
-  return { ...routing, access, settings, stop: () => routing.stop().finally(() => clientPort.close()) };
+  // A node may have been announced under an alias. A member is listed with what it advertises.
+  const isJoining = initial_members.length === 0 && (storedIdentity(setup.directory)?.cluster ?? null) === null;
+  return {
+    ...routing,
+    access,
+    settings: isJoining ? settings : { ...settings, peer_urls },
+    stop: () => routing.stop().finally(() => clientPort.close()),
+  };
 }
 
 /** [safety] Only the lock's holder may take a running server for one that was left behind. It never releases it. */
 async function takeOver(files: OwnNatsFiles): Promise<void> {
   await new SocketLock(files.directory).acquire().catch((error: unknown) => {
-    throw new ConfigError(`--data-dir: ${errorText(error)}`);
+    throw new ConfigError(`--data-dir: ${errorText(error)}`, { cause: error });
   });
   await endLeftover(files.pid, files.config);
 }
 
 /** Chooses the ports, and writes the certificates. */
-async function layOut({ plan, settings, peerKey, logger }: OwnNatsSetup, files: OwnNatsFiles, secrets: Secrets) {
+async function layOut(setup: OwnNatsSetup, files: OwnNatsFiles, secrets: Secrets) {
+  const { plan, settings, initial, peerKey, logger } = setup;
   const [clientPort = 0, routePort = 0, directPort = 0] = await freePorts(3, [
     plan.routes.port,
     plan.clients?.port ?? 0,
@@ -95,7 +109,10 @@ async function layOut({ plan, settings, peerKey, logger }: OwnNatsSetup, files: 
         do: 'give all members the same peer key file, or certificates for their peer URLs',
       });
     }
-    const hosts = peer_urls.map((url) => listenAddressOf(url).host);
+    // The others dial the listed hosts, which may resolve otherwise there than here.
+    const hosts = [...new Set([...peer_urls, ...(initial.get(settings.name) ?? [])])].map(
+      (url) => listenAddressOf(url).host,
+    );
     const { ca, cert, key } = routeCertificates(secrets.authoritySeed, hosts);
     writePrivate(files.tls.ca_file, ca);
     writePrivate(files.tls.cert_file, cert);
@@ -115,7 +132,7 @@ async function layOut({ plan, settings, peerKey, logger }: OwnNatsSetup, files: 
     // It is kept, so that a running inspector gets in again after a restart.
     direct_password: readDirectPassword(files) ?? randomBytes(32).toString('hex'),
   };
-  return { config, settings: { ...settings, peer_urls } };
+  return { config, peer_urls };
 }
 
 const localUrl = ({ host, port }: ListenAddress): string =>

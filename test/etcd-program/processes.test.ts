@@ -209,7 +209,7 @@ test('kubeadm, with TLS also on a socket and for metrics, a free port, and a log
   await hasKey({ ...at(Number(new URL(url).port)), ...certified });
   await call({ ...at(place.metrics), ...certified }, '/readyz');
   for (const to of [at(place.metrics), socket]) await assert.rejects(call({ ...to, ...anonymous }, '/readyz'));
-  assert.match(read('etcd.log'), /--feature-gates.*this member leads/s);
+  assert.match(read('etcd.log'), /--feature-gates.*this member leads.*ready to serve client requests/s);
   await node.stop();
 });
 
@@ -239,6 +239,30 @@ test("Patroni's variables give a cluster of three, a survivor can force a new on
   await joiner.ready;
   await hasKey(at(added.client));
   await Promise.all([survivor.stop(), joiner.stop()]);
+});
+
+test('members may be listed by name and advertise an address, and their hosts may be renamed', async () => {
+  const [first, second, added] = [await newPlace(), await newPlace(), await newPlace()];
+  const urlOf = ({ peer }: users.Place): string => `http://localhost:${peer}`;
+  const start = (place: users.Place, name: string, ...more: string[]) => {
+    const { words, variables = {} } = users.patroni([place], 0);
+    return launch(place, { words: [...words, `--name=${name}`, '--data-dir=data', ...more], variables });
+  };
+  const list = `--initial-cluster=a=${urlOf(first)},b=${urlOf(second)}`;
+  const [a, b] = [start(first, 'a', list), start(second, 'b', list)];
+  await Promise.all([a.ready, b.ready]);
+  await put(at(first.client));
+  await call(at(first.client), '/v3/cluster/member/add', { peerURLs: [urlOf(added)], isLearner: true });
+  const c = start(added, 'c', `${list},c=${urlOf(added)}`, '--initial-cluster-state=existing');
+  await c.ready;
+  await Promise.all([a, b, c].map(({ stop }) => stop()));
+
+  await assert.rejects(start(first, 'b', list).ready, /exit code 2: .*belongs to node a, not to b/s);
+  const renamed = [start(first, 'x', list.replace('=a=', '=x=')), start(second, 'y', '--initial-cluster=')];
+  await Promise.all(renamed.map(({ ready }) => ready));
+  await hasKey(at(second.client));
+  assert.deepEqual((await members(at(first.client))).map(({ name }) => name).sort(), ['a', 'b', 'c']);
+  await Promise.all(renamed.map(({ stop }) => stop()));
 });
 
 test("etcd's data directory is refused, with commands that move it", { skip: whatIsMissing() }, async () => {
