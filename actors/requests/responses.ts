@@ -2,7 +2,7 @@
 import type { Header } from '../../machines/common/api/store-types.js';
 import { errorOf, type QuorateError } from '../../machines/common/api/errors.js';
 import { invariant } from '../../machines/common/base/invariant.js';
-import { fillsQuota, type StatusResult, type VitalSigns } from '../../machines/common/api/status.js';
+import { fillsQuota, type StatusResult, STORAGE_VERSION, type VitalSigns } from '../../machines/common/api/status.js';
 import {
   type ClusterId,
   type Index,
@@ -15,9 +15,6 @@ import type { AppliedEntry } from '../../store/ports.js';
 import type { Answer, Operation, Result } from '../../transport/ports/client-api.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import { type MemberState, quotaUsed } from './member-state.js';
-
-/** The version of the state's format, as `endpoint status` shows it. */
-export const STORAGE_VERSION = '3.6.0';
 
 export function headerOf(cluster: ClusterId, member: MemberId, revision: number, term: Term, index: Index): Header {
   return { cluster_id: cluster, member_id: member, revision, raft_term: term, raft_index: index };

@@ -1,5 +1,5 @@
 /** etcd's /health and /version, at a server that is no member. */
-import { STORAGE_VERSION } from '../../actors/requests/responses.js';
+import { STORAGE_VERSION } from '../../machines/common/api/status.js';
 import { limits } from '../../machines/common/limits.js';
 import { ANONYMOUS } from '../../machines/common/api/principal.js';
 import type { ClusterPort } from '../../transport/etcd-api/cluster-port.js';

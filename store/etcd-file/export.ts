@@ -2,6 +2,7 @@
  * Writes the flushed state as an etcd snapshot, in slices, while the store keeps working. The file depends only on the
  * replicated state: it has what a finished compaction keeps, however far this member's sweep has got.
  */
+import { STORAGE_VERSION } from '../../machines/common/api/status.js';
 import type { Clock } from '../../machines/common/base/clock.js';
 import { limits } from '../../machines/common/limits.js';
 import type { Index, Revision } from '../../machines/common/raft-types.js';
@@ -63,6 +64,7 @@ export async function exportState(state: StoreState, clock: Clock, target: Expor
   for (const name of compact_revision < 0 ? [] : compactionMarks) {
     file.database.bucket('meta').put(Buffer.from(name), encodeRevisionKey(compact_revision));
   }
+  file.database.bucket('meta').put(Buffer.from('storageVersion'), Buffer.from(STORAGE_VERSION));
   const written = await file.finish();
   return { applied: mark.index as Index, revision: revision as Revision, compact_revision, keys, leases, ...written };
 }

@@ -36,6 +36,9 @@ export interface BackupReport {
 export const isCorrupt = ({ errors }: Pick<StatusResult, 'errors'>): boolean =>
   errors.some((error) => error.endsWith(' alarm:CORRUPT'));
 
+/** The etcd storage version that members report and snapshot files have. etcd 3.6 would refuse a later one. */
+export const STORAGE_VERSION = '3.6.0';
+
 /** Etcd's alarm NOSPACE: the bytes in use fill the quota. */
 export const hasNoSpace = ({ errors }: Pick<StatusResult, 'errors'>): boolean =>
   errors.some((error) => error.endsWith(' alarm:NOSPACE'));

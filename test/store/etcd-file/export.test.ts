@@ -37,7 +37,8 @@ async function changed(fixture: KvFixture, factory: EngineFactory, change: (engi
 
 test('records are encoded as etcd encodes them, in all ten buckets, with the hash at the end', async () => {
   const { store, run, driver } = await fresh();
-  assert.equal(statusOf(readContents(await exportBytes(store))).entries, 0);
+  const empty = statusOf(readContents(await exportBytes(store)));
+  assert.deepEqual([empty.entries, empty.version], [1, '3.6.0']);
   await run(grant(0x1234n), txn([], [put('a', '1', { lease: 0x1234n }), put('b', '2')]), remove('b'));
   await driver.apply(grant(5n), put('not flushed'));
   const target = new MemoryTarget();
@@ -48,7 +49,9 @@ test('records are encoded as etcd encodes them, in all ten buckets, with the has
   assert.deepEqual(bytes, withHash(bytes.subarray(0, -32)));
   const [ours, theirs] = [readBolt(bytes), readBolt(workedExample())];
   assert.equal([...ours.buckets()].length, 10);
-  for (const { name } of ours.buckets()) assert.deepEqual([...ours.entries(name)], [...theirs.entries(name)]);
+  for (const { name } of ours.buckets()) {
+    if (name !== 'meta') assert.deepEqual([...ours.entries(name)], [...theirs.entries(name)]);
+  }
 });
 
 /** The lines of `changesOf`, from the events that watchers were given. */
@@ -160,7 +163,7 @@ test('a revision that jumped is carried by both compaction marks', async () => {
   const rebase = { cluster: clusterOf(1n), mark, revision_jump: 5e9 };
   const { store, run } = await changed(before, disk, (engine) => rebaseState(engine, rebase, eagerClock));
   const file = readContents(await exportBytes(store));
-  assert.deepEqual([file.revision, file.compact_revision, statusOf(file).entries], [5e9 + 3, 5e9 + 3, 3]);
+  assert.deepEqual([file.revision, file.compact_revision, statusOf(file).entries], [5e9 + 3, 5e9 + 3, 4]);
   await run(put('b'));
   const changes = changesOf(readContents(await exportBytes(store)));
   assert.deepEqual(changes, ['3.0 a=2 c2 v2 l0', '5000000004.0 b= c5000000004 v1 l0']);

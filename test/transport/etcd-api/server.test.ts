@@ -98,7 +98,8 @@ describe('RangeStream', () => {
     const limits = [-1, 0, 1, 10, 11, 90, 119, 120, 121].map((limit) => ({ limit }));
     const flags = [{ keys_only: true }, { count_only: true, limit: 3 }, { serializable: true }, { sort_order: 1 }];
     const ranges = [below('none'), { range_end: Buffer.alloc(1) }, { key: Buffer.from('small/7'), range_end: null }];
-    for (const options of [...limits, ...flags, ...ranges, { revision: 50 }]) {
+    const targets = [{ sort_target: 2 }, { sort_target: 3, limit: 15 }, { sort_target: 4, ...below('large') }];
+    for (const options of [...limits, ...targets, ...flags, ...ranges, { revision: 50 }]) {
       const request = { ...below('small'), ...options };
       const { status, bodies } = await call('RangeStream', 'RangeRequest', request);
       assert.deepEqual([status, merged(bodies)], [0, await range(request)], JSON.stringify(options));
@@ -114,6 +115,7 @@ describe('RangeStream', () => {
   test('refuses what etcd refuses', async () => {
     for (const [options, ...wanted] of [
       [{ sort_order: 2 }, Status.Unimplemented, 'RangeStream does not support custom sort orders'],
+      [{ sort_order: 1, sort_target: 2 }, Status.Unimplemented, 'RangeStream does not support custom sort orders'],
       [{ min_mod_revision: 2 }, Status.Unimplemented, 'RangeStream does not support revision filters'],
       [{ key: null }, Status.InvalidArgument, errors.EmptyKey.message],
       [{ revision: 1e9 }, Status.OutOfRange, errors.FutureRev.message],

@@ -4,12 +4,13 @@ import { hasNoSpace, isCorrupt } from '../../../machines/common/api/status.js';
 import type { CallerChecks } from '../auth/caller-checks.js';
 import type { Service } from '../service-types.js';
 import { type ServiceContext, resultOf, unbuilt } from '../service-context.js';
-import { fromId } from '../int64.js';
+import { fromId, type Int64, toId } from '../int64.js';
 import { declaredMethods } from './declared-methods.js';
 import { snapshotMethod, type SnapshotOptions } from './snapshot.js';
 
 interface AlarmMessage {
   readonly action: number;
+  readonly memberID: Int64;
   readonly alarm: number;
 }
 
@@ -55,8 +56,8 @@ export const maintenanceService = (
       const answered = await context.request({ op: 'maintenance.hashkv', body: { revision: 0 } }, caller);
       return { header: context.header(answered.header), hash: resultOf(answered, 'maintenance.hashkv').hash };
     },
-    /** Alarms need no disarming: a member refuses writes only for as long as it has no space. */
-    Alarm: async ({ action, alarm }: AlarmMessage, caller) => {
+    /** An alarm ends with its cause. One that is disarmed before is named, and is raised again at once. */
+    Alarm: async ({ action, memberID, alarm }: AlarmMessage, caller) => {
       await (action === ALARM_GET ? checks.requireUser(caller) : checks.requireRoot(caller));
       if (action === ALARM_ACTIVATE)
         throw new QuorateError('Unimplemented', 'quorate: raising an alarm is not built yet');
@@ -67,9 +68,11 @@ export const maintenanceService = (
       const header = context.header(answered.header);
       const status = resultOf(answered, 'maintenance.status');
       const active = [...(hasNoSpace(status) ? [ALARM_NOSPACE] : []), ...(isCorrupt(status) ? [ALARM_CORRUPT] : [])];
-      const alarms = active
-        .filter((each) => action === ALARM_GET && (alarm === ALARM_NONE || alarm === each))
-        .map((each) => ({ memberID: header['member_id'], alarm: each }));
+      const isMeant = (each: number): boolean =>
+        action === ALARM_GET
+          ? alarm === ALARM_NONE || alarm === each
+          : alarm === each && toId(memberID) === answered.header.member_id;
+      const alarms = active.filter(isMeant).map((each) => ({ memberID: header['member_id'], alarm: each }));
       return alarms.length > 0 ? { header, alarms } : { header };
     },
     Defragment: async (_message, caller) => {

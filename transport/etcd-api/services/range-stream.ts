@@ -49,7 +49,8 @@ export const rangeStreamMethod =
 function checked(range: RangeRequest): RangeRequest {
   const unsupported = (what: string) => new QuorateError('Unimplemented', `RangeStream does not support ${what}`);
   if (range.key.length === 0) throw errorOf('EmptyKey');
-  if (range.sort_target !== 'key' || range.sort_order === 'descend') throw unsupported('custom sort orders');
+  const isByKey = range.sort_target === 'key' && range.sort_order === 'ascend';
+  if (range.sort_order !== 'none' && !isByKey) throw unsupported('custom sort orders');
   const filters = [
     range.min_mod_revision,
     range.max_mod_revision,
@@ -61,7 +62,9 @@ function checked(range: RangeRequest): RangeRequest {
 }
 
 /** Merged, these are the response of Range. Only the last one has the header, `more` and `count`. */
-async function* responses(context: ServiceContext, range: RangeRequest, caller: Caller): AsyncGenerator<Message> {
+async function* responses(context: ServiceContext, range: RangeRequest, caller: Caller): AsyncGenerator<Message, void> {
+  // Pages follow the order of keys, so any other order takes one read.
+  if (range.sort_target !== 'key') return yield* lastResponses(context, await read(context, range, caller));
   const limit = range.limit > 0 ? range.limit : Infinity;
   let page = await readPage(context, { ...range, limit: Math.min(limit, FIRST_PAGE_KEYS) }, caller);
   const { header, count } = page;
@@ -75,9 +78,13 @@ async function* responses(context: ServiceContext, range: RangeRequest, caller: 
     // [safety] A gateway goes on with a cluster that has replaced its own, where the revision means something else.
     if (page.header.cluster_id !== header.cluster_id) throw errorOf('ClusterIDMismatch');
   }
+  yield* lastResponses(context, { ...page, header, more: limit < matching, count });
+}
+
+function* lastResponses(context: ServiceContext, page: Page): Generator<Message, void> {
   const last = inMessages(page.kvs);
   for (const kvs of last.slice(0, -1)) yield { kvs };
-  const summary = writeRange(context.header(header), { ...page, kvs: [], more: limit < matching, count });
+  const summary = writeRange(context.header(page.header), { ...page, kvs: [] });
   yield { ...summary, kvs: last.at(-1) };
 }
 
@@ -85,11 +92,15 @@ interface Page extends RangeResult {
   readonly header: Header;
 }
 
+async function read(context: ServiceContext, body: RangeRequest, caller: Caller): Promise<Page> {
+  const answered = await readFresh(context, { op: 'kv.range', body }, caller);
+  return { ...resultOf(answered, 'kv.range'), header: answered.header };
+}
+
 /** Asks for fewer keys if their values turn out to be more than one read may return. */
 async function readPage(context: ServiceContext, body: RangeRequest, caller: Caller): Promise<Page> {
   try {
-    const answered = await readFresh(context, { op: 'kv.range', body }, caller);
-    return { ...resultOf(answered, 'kv.range'), header: answered.header };
+    return await read(context, body, caller);
   } catch (error) {
     if (body.limit === 1 || asQuorateError(error).code !== 'ResourceExhausted') throw error;
     return readPage(context, { ...body, limit: Math.ceil(body.limit / PAGE_FACTOR) }, caller);

@@ -10,6 +10,7 @@ import {
   openDownload,
   type SendRequest,
 } from '../../../machines/common/api/snapshot-download.js';
+import { STORAGE_VERSION } from '../../../machines/common/api/status.js';
 import type { Request } from '../../ports/client-api.js';
 import { resultOf, type ServiceContext } from '../service-context.js';
 import type { Streaming, StreamMethod } from '../service-types.js';
@@ -17,8 +18,6 @@ import { asQuorateError } from '../status-codes.js';
 
 const BLOB_BYTES = 32 * 1024;
 const HASH_BYTES = 32;
-/** The storage version, as in a member's status. */
-const VERSION = '3.6.0';
 
 export interface SnapshotOptions {
   readonly clock: Clock;
@@ -82,7 +81,8 @@ async function sendFile({ file, chunks }: Download, streaming: Streaming, draine
       const blob = chunk.subarray(at, at + (Math.min(BLOB_BYTES, remaining_bytes) || HASH_BYTES));
       at += blob.length;
       remaining_bytes = Math.max(0, remaining_bytes - blob.length);
-      if (!streaming.send({ ...(remaining_bytes > 0 && { remaining_bytes }), blob, version: VERSION })) await drained();
+      if (!streaming.send({ ...(remaining_bytes > 0 && { remaining_bytes }), blob, version: STORAGE_VERSION }))
+        await drained();
     }
   }
 }
