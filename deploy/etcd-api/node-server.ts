@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import type { RunningNode } from '../../actors/node.js';
 import type { Logger, NodeSettings } from '../../actors/ports.js';
 import type { HttpSettings } from '../../transport/etcd-api/json/gateway.js';
+import type { MethodMeters } from '../../transport/grpc/metrics.js';
 import type { ConnectionOptions } from '../../transport/nats/credentials.js';
 import type { OwnNode } from '../../transport/ports/own-node.js';
 import { etcdApiInbox } from '../../transport/subjects.js';
@@ -13,6 +14,7 @@ import type { EtcdApiListener } from './listeners.js';
 export interface NodeEtcdApi extends Listener {
   /** Where it listens, with the ports that it got for 0. */
   readonly urls: readonly string[];
+  readonly meters: readonly MethodMeters[];
   /** Called once the node runs and takes requests. */
   begin(node: RunningNode): void;
 }
@@ -55,6 +57,7 @@ export async function openNodeEtcdApi(
   });
   return {
     urls: api.urls,
+    meters: api.meters,
     begin: (running) => {
       node = running;
       running.own.onStepDown(steppedDown);

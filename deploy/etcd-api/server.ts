@@ -9,6 +9,7 @@ import type { ConnectionOptions } from '../../transport/nats/credentials.js';
 import { connectLink } from '../../transport/nats/link.js';
 import type { HttpSettings } from '../../transport/etcd-api/json/gateway.js';
 import type { HttpListener } from '../../transport/etcd-api/json/http-types.js';
+import type { MethodMeters } from '../../transport/grpc/metrics.js';
 import type { TlsRefusal } from '../../transport/http2/tls-refusals.js';
 import type { OwnNode } from '../../transport/ports/own-node.js';
 import { every, realClock, within } from '../clock.js';
@@ -44,6 +45,7 @@ export interface EtcdApiSettings {
 export interface EtcdApi {
   /** Its client URLs, in the order of the settings, with the ports that it got for 0. */
   readonly urls: readonly string[];
+  readonly meters: readonly MethodMeters[];
   /** Takes no more calls, and resolves when those that were open are answered, or were given enough time. */
   close(): Promise<void>;
 }
@@ -109,5 +111,5 @@ export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi> {
   }
   const urls = settings.listeners.map((each) => bound.get(each) ?? each.url);
   logger.info('etcd clients are answered', { urls });
-  return { urls: urls.filter((_, at) => !settings.listeners[at]?.isForHttp), close };
+  return { urls: urls.filter((_, at) => !settings.listeners[at]?.isForHttp), meters: api.meters, close };
 }

@@ -1,12 +1,19 @@
 /** A node's metrics in Prometheus's format: our own, and prom-client's process metrics. */
 import { collectDefaultMetrics, type Metric as PromMetric, Registry } from 'prom-client';
+import { grpcMetrics } from './grpc-metrics.js';
 import { networkMetrics } from './network-metrics.js';
 import type { Metric, View } from './metric.js';
 import { serverMetrics } from './server-metrics.js';
 import { backupMetrics } from './backup-metrics.js';
 import { storeMetrics } from './store-metrics.js';
 
-export const allMetrics: readonly Metric[] = [...serverMetrics, ...storeMetrics, ...networkMetrics, ...backupMetrics];
+export const allMetrics: readonly Metric[] = [
+  ...serverMetrics,
+  ...storeMetrics,
+  ...grpcMetrics,
+  ...networkMetrics,
+  ...backupMetrics,
+];
 
 export interface Exposition {
   readonly contentType: string;

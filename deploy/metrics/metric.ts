@@ -3,6 +3,7 @@ import type { NodeStats } from '../../actors/stats/node-stats.js';
 import type { Counts, NodeSettings } from '../../actors/ports.js';
 import type { Buckets } from '../../machines/common/base/histogram.js';
 import type { VitalSigns } from '../../machines/common/api/status.js';
+import type { MethodMeters } from '../../transport/grpc/metrics.js';
 import type { ClientApiMeters } from '../../transport/ports/client-api.js';
 import type { LinkMeters, PeerMeters } from '../../transport/ports/peers.js';
 import type { HealthCounts } from './health.js';
@@ -15,6 +16,7 @@ export interface View {
   readonly counts: Counts;
   readonly signs: VitalSigns;
   readonly clientApi: Pick<ClientApiMeters, 'served' | 'streams_opened' | 'misdirected'>;
+  readonly grpc: readonly MethodMeters[];
   readonly peers: Pick<PeerMeters, 'members' | 'heartbeats_unsent'>;
   readonly links: readonly LinkMeters[];
   readonly log_written_bytes: number;

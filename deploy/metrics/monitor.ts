@@ -16,10 +16,15 @@ import type { View } from './metric.js';
 /** Creates the pages' handler; `version` is the one that they report. */
 export type NodePages = (version: string) => HttpListener;
 
-export function nodePages(node: RunningNode, ports: NodePorts, settings: NodeSettings): NodePages {
+export function nodePages(
+  node: RunningNode,
+  ports: NodePorts,
+  settings: NodeSettings,
+  grpc: View['grpc'] = [],
+): NodePages {
   const checked = { ...node, connections: () => linksOf(ports) };
   const health = createHealth(checked, settings);
-  const exposition = createExposition(() => look(node, ports, settings, health.counts));
+  const exposition = createExposition(() => look(node, ports, settings, health.counts, grpc));
   return (version) => {
     const pages = { node: checked, health, exposition, version, storageVersion: STORAGE_VERSION };
     return (request, response) => void answerPage(pages, request, response);
@@ -29,7 +34,13 @@ export function nodePages(node: RunningNode, ports: NodePorts, settings: NodeSet
 const closedApi: ClientApiMeters = { served: new Map(), streams_opened: 0, misdirected: 0, links: [] };
 const closedPeers: PeerMeters = { members: new Map(), heartbeats_unsent: 0, links: [] };
 
-function look(node: RunningNode, ports: NodePorts, settings: NodeSettings, health: HealthCounts): View {
+function look(
+  node: RunningNode,
+  ports: NodePorts,
+  settings: NodeSettings,
+  health: HealthCounts,
+  grpc: View['grpc'],
+): View {
   const { vitals, log, clock } = ports;
   const clientApi = whenOpen(() => ports.clientApi.meters, closedApi);
   const peers = whenOpen(() => ports.peers.meters, closedPeers);
@@ -39,6 +50,7 @@ function look(node: RunningNode, ports: NodePorts, settings: NodeSettings, healt
     counts: vitals.counts,
     signs: vitals.read(),
     clientApi,
+    grpc,
     peers,
     links: linksOf(ports),
     log_written_bytes: log.written_bytes,

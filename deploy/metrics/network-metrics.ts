@@ -1,6 +1,6 @@
 /** Metrics of a node's traffic, its NATS connections and its process. */
 import { hex16 } from '../../machines/common/base/bytes.js';
-import { counters, gauge, gauges, type Metric, type View, summary } from './metric.js';
+import { counters, gauge, gauges, histograms, type Metric, type View, summary } from './metric.js';
 
 /** A message arrived within an election timeout. */
 function isActive({ peers, settings, now_ms }: View, member: Parameters<View['peers']['members']['get']>[0]): boolean {
@@ -19,6 +19,18 @@ export const networkMetrics: readonly Metric[] = [
     function* ({ peers }) {
       for (const [member, { received_bytes }] of peers.members) yield [{ From: hex16(member) }, received_bytes];
     },
+  ),
+  counters(
+    'etcd_network_peer_sent_failures_total',
+    'Frames for each member that could not be handed to NATS.',
+    ['To'],
+    ({ peers }) => [...peers.members].map(([member, { unsent }]) => [{ To: hex16(member) }, unsent]),
+  ),
+  histograms(
+    'etcd_network_peer_round_trip_time_seconds',
+    'How long each member took to answer a heartbeat while this one led.',
+    ['To'],
+    ({ peers }) => [...peers.members].map(([member, { round_trip_s }]) => [{ To: hex16(member) }, round_trip_s]),
   ),
   gauges(
     'etcd_network_active_peers',

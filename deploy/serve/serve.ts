@@ -116,7 +116,7 @@ async function runNode(
   const node = startNode(ports, { ...settings, client_urls: values['advertise-client-urls'] ?? api?.urls ?? [] });
   own?.follow(node);
   api?.begin(node);
-  const made = monitor?.nodePages(node, ports, settings);
+  const made = monitor?.nodePages(node, ports, settings, api?.meters);
   if (made !== undefined) {
     listener.answer(made(settings.version));
     api?.answer(made(etcdVersion));

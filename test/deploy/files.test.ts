@@ -283,7 +283,14 @@ describe('alerts and dashboard', () => {
       if (type !== 'histogram') known.set(name, labels);
       else for (const part of ['bucket', 'sum', 'count']) known.set(`${name}_${part}`, [...labels, 'le']);
     }
-    const view = { settings: {} as NodeSettings, stats: null, counts: newCounts(), signs: stillSigns, links: [] };
+    const view = {
+      settings: {} as NodeSettings,
+      stats: null,
+      counts: newCounts(),
+      signs: stillSigns,
+      grpc: [],
+      links: [],
+    };
     const rest = {
       log_written_bytes: 0,
       health: { success: 0, failures: 0, checks: [] },

@@ -83,6 +83,7 @@ beforeEach(() => {
     signs: stillSigns,
     clientApi: { served: new Map(), streams_opened: 0, misdirected: 0 },
     peers: { members: new Map(), heartbeats_unsent: 0 },
+    grpc: [],
     links: [],
     log_written_bytes: 0,
     health: health.counts,
@@ -244,7 +245,7 @@ describe('/metrics', () => {
   test('names are unlike, and of the alphabet of Prometheus', () => {
     const names = allMetrics.map(({ name }) => name);
     assert.equal(new Set(names).size, names.length);
-    for (const name of names) assert.match(name, /^(etcd|os|quorate)_[a-z_]+$/);
+    for (const name of names) assert.match(name, /^(etcd|grpc|os|quorate)_[a-z_]+$/);
   });
 
   test('what is counted is reported as it is at the moment of the scrape', async () => {
@@ -299,7 +300,13 @@ describe('/metrics', () => {
   });
 
   test('a partner that is silent for an election timeout is not active', async () => {
-    const heard = (received_ms: number) => ({ sent_bytes: 1, received_bytes: 1, received_ms });
+    const heard = (received_ms: number) => ({
+      sent_bytes: 1,
+      received_bytes: 1,
+      received_ms,
+      unsent: 0,
+      round_trip_s: doubling(1, 1),
+    });
     const name = 'etcd_network_active_peers{Local="0000000000000001",Remote="0000000000000002"}';
     view = { ...view, peers: { members: new Map([[memberId(2n), heard(9_000)]]), heartbeats_unsent: 0 } };
     assert.equal(sampleOf((await get('/metrics')).body, name), '1');

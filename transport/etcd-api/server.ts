@@ -4,6 +4,7 @@ import type { TlsOptions } from 'node:tls';
 import { errorOf } from '../../machines/common/api/errors.js';
 import type { Clock } from '../../machines/common/base/clock.js';
 import type { HttpListener } from './json/http-types.js';
+import type { MethodMeters } from '../grpc/metrics.js';
 import { createGrpcServer, isGrpc } from '../grpc/server.js';
 import { type Acceptor, type AcceptorOptions, createAcceptor } from '../http2/acceptor.js';
 import { createHttp2Server } from '../http2/server.js';
@@ -76,6 +77,7 @@ interface ListenerOptions {
 }
 
 export interface EtcdServer extends Pick<Acceptor, 'renew'> {
+  readonly meters: readonly MethodMeters[];
   /** Creates a server that is not listening yet. */
   listener(tls: TlsOptions | null, options?: ListenerOptions): PlainServer;
   /** Takes no more calls, answers those that are open for up to `grace_ms`, and closes. */
@@ -111,13 +113,14 @@ export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
         !isForHttp || (http.servesJson && passesWhitelist(http, socket, authority));
       http2.serve(socket, (stream) =>
         isGrpc(stream.head) && admitsGrpc(stream.head)
-          ? grpc(stream, connection)
+          ? grpc.serve(stream, connection)
           : routeStream(routes, stream, socket, connection),
       );
     },
   });
   const acceptor = createAcceptor({ clock, onRefusal: options.onRefusal });
   return {
+    meters: grpc.meters,
     listener: (tls, { isForHttp, isTlsOptional } = {}) => {
       const accept = (socket: Socket): void => {
         if (isForHttp) forHttp.add(socket);

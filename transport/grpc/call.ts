@@ -1,9 +1,11 @@
 /** One gRPC call on an HTTP/2 stream. */
 import type { Clock } from '../../machines/common/base/clock.js';
+import { count } from '../../machines/common/base/histogram.js';
 import type { Http2Stream, StreamHandler } from '../http2/types.js';
 import type { Deadlines, Expiring } from './deadlines.js';
 import { MessageReader, prefixOf } from './messages.js';
 import { type CallOptions, metadataOf } from './metadata.js';
+import type { MethodMeters } from './metrics.js';
 import {
   DEADLINE_EXCEEDED,
   OK,
@@ -34,6 +36,7 @@ const wrongCount = (what: string): StatusError =>
 export class Call<Peer> implements GrpcCall<Peer>, StreamHandler, Expiring {
   readonly deadline_ms: number = Infinity;
   heapIndex = -1;
+  private readonly started_ms: number;
   private state: 'open' | 'ended' | 'aborted' = 'open';
   private hasResponded = false;
   private isPaused = false;
@@ -47,12 +50,15 @@ export class Call<Peer> implements GrpcCall<Peer>, StreamHandler, Expiring {
     private readonly context: CallContext,
     private readonly stream: Http2Stream,
     private readonly method: GrpcMethod<Peer>,
+    private readonly meters: MethodMeters,
     readonly peer: Peer,
     { timeout_ms, isGzip }: CallOptions,
   ) {
+    meters.started++;
+    this.started_ms = context.clock.now_ms();
     this.reader = new MessageReader(context.message_bytes_max, isGzip);
     if (timeout_ms !== Infinity) {
-      this.deadline_ms = context.clock.now_ms() + timeout_ms;
+      this.deadline_ms = this.started_ms + timeout_ms;
       context.deadlines.add(this);
     }
     if (method.kind === 'bidiStream') this.open(method.open);
@@ -162,6 +168,8 @@ export class Call<Peer> implements GrpcCall<Peer>, StreamHandler, Expiring {
       if (this.request !== null) throw wrongCount('multiple request messages for');
       const message = reader.read(chunk, at);
       if (message === null) return;
+      this.meters.received++;
+      this.meters.received_bytes += message.length;
       if (this.listener !== null) this.listener.received(message);
       else this.request = isLast ? message : detached(message);
     }
@@ -182,12 +190,16 @@ export class Call<Peer> implements GrpcCall<Peer>, StreamHandler, Expiring {
   private beginMessage(length: number): boolean {
     if (!this.hasResponded) this.stream.respond(RESPONSE_HEADERS);
     this.hasResponded = true;
+    if (this.state === 'open') {
+      this.meters.sent++;
+      this.meters.sent_bytes += length;
+    }
     return this.stream.write(prefixOf(length));
   }
 
   private refuse(): void {
     this.stream.refuse();
-    this.close('aborted', null);
+    this.close('aborted', null, Status.Unavailable);
   }
 
   private fail(error: unknown): void {
@@ -196,10 +208,13 @@ export class Call<Peer> implements GrpcCall<Peer>, StreamHandler, Expiring {
     if (!(error instanceof StatusError)) this.context.onError?.(error);
   }
 
-  /** Without a status, the stream is gone already. */
-  private close(state: 'ended' | 'aborted', status: GrpcStatus | null): void {
+  /** Without a status, the stream is gone already. `code` is what the client sees. */
+  private close(state: 'ended' | 'aborted', status: GrpcStatus | null, code = status?.code ?? Status.Canceled): void {
     if (this.state !== 'open') return;
     this.state = state;
+    const { handled, took_s } = this.meters;
+    handled[code] = (handled[code] ?? 0) + 1;
+    count(took_s, (this.context.clock.now_ms() - this.started_ms) / 1_000);
     this.context.deadlines.remove(this);
     if (status !== null) this.stream.end(this.hasResponded ? trailersOf(status) : trailersOnly(status));
     const { listener } = this;

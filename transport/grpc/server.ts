@@ -4,6 +4,7 @@ import type { Http2Stream, RequestHead, StreamHandler } from '../http2/types.js'
 import { Call, type CallContext } from './call.js';
 import { Deadlines } from './deadlines.js';
 import { type CallOptions, quote, readCallOptions, valueOf } from './metadata.js';
+import { type MethodMeters, newMeters } from './metrics.js';
 import { DEADLINE_EXCEEDED, Status, statusOf, trailersOnly } from './status.js';
 import type { GrpcMethod, GrpcStatus } from './types.js';
 
@@ -17,7 +18,10 @@ export interface GrpcServerOptions<Peer> {
   readonly onError?: ((error: unknown) => void) | undefined;
 }
 
-export type GrpcServer<Peer> = (stream: Http2Stream, peer: Peer) => StreamHandler;
+export interface GrpcServer<Peer> {
+  readonly serve: (stream: Http2Stream, peer: Peer) => StreamHandler;
+  readonly meters: readonly MethodMeters[];
+}
 
 export function isGrpc(head: RequestHead): boolean {
   const type = valueOf(head, 'content-type') ?? '';
@@ -27,7 +31,10 @@ export function isGrpc(head: RequestHead): boolean {
 export function createGrpcServer<Peer>({ methods, ...options }: GrpcServerOptions<Peer>): GrpcServer<Peer> {
   const context: CallContext = { ...options, deadlines: new Deadlines(options.clock) };
   const services = new Set([...methods.keys()].map((path) => path.slice(1, path.lastIndexOf('/'))));
-  return (stream, peer) => {
+  const served = new Map(
+    [...methods].map(([path, method]) => [path, { method, meters: newMeters(path, method.kind) }]),
+  );
+  const serve = (stream: Http2Stream, peer: Peer): StreamHandler => {
     const { head } = stream;
     if (head.method !== 'POST') {
       const message = `Received a HEADERS frame with :method ${quote(head.method)} which should be POST`;
@@ -41,10 +48,11 @@ export function createGrpcServer<Peer>({ methods, ...options }: GrpcServerOption
       return reject(stream, status, status.code === Status.Internal ? 400 : 200);
     }
     if (callOptions.timeout_ms === 0) return reject(stream, DEADLINE_EXCEEDED);
-    const method = methods.get(head.path);
-    if (method !== undefined) return new Call(context, stream, method, peer, callOptions);
+    const found = served.get(head.path);
+    if (found !== undefined) return new Call(context, stream, found.method, found.meters, peer, callOptions);
     return reject(stream, { code: Status.Unimplemented, message: describeUnknown(head.path, services) });
   };
+  return { serve, meters: [...served.values()].map(({ meters }) => meters) };
 }
 
 function describeUnknown(path: string, services: ReadonlySet<string>): string {

@@ -1,4 +1,5 @@
 /** The port between members. The NATS and in-memory adapters implement it and pass the same tests. */
+import type { Buckets } from '../../machines/common/base/histogram.js';
 import type { ClientAddresses, MembershipMessage } from '../../machines/common/api/members.js';
 import type { BackupReport, StateHash } from '../../machines/common/api/status.js';
 import type { RestoredState } from '../../machines/common/lineage.js';
@@ -87,6 +88,10 @@ export interface LinkMeters {
 export interface PeerTraffic {
   sent_bytes: number;
   received_bytes: number;
+  /** Frames that could not be sent. */
+  unsent: number;
+  /** From a heartbeat to its response. */
+  readonly round_trip_s: Buckets;
   /** When the last frame from it arrived, by the node's clock; null: never. */
   received_ms: number | null;
 }

@@ -147,12 +147,12 @@ export function fixture(limits: Partial<Http2Limits> = {}) {
   const onError = (error: unknown): void => void errors.push(error);
   const server = createHttp2Server({ clock, limits, onError });
   const grpc = createGrpcServer({ clock, message_bytes_max: MESSAGE_BYTES_MAX, methods: methodsOf(begun), onError });
-  const router: Router = (stream) => grpc(stream, null);
+  const router: Router = (stream) => grpc.serve(stream, null);
   const connect = (greeting: Buffer = GREETING, route = router): Client => {
     const client = new Client();
     server.serve(client.socket, route);
     client.socket.push(greeting);
     return client;
   };
-  return { clock, server, router, begun, errors, connect };
+  return { clock, server, router, begun, errors, connect, meters: grpc.meters };
 }

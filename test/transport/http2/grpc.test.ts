@@ -64,6 +64,22 @@ test('a status follows the messages; its text is escaped, and cut to fit 4 KiB',
   assert.match(client.field(3, 'grpc-message') ?? '', /^%20 +%20$/);
 });
 
+test('a call is counted once, with the status that its client saw', async () => {
+  const { connect, begun, clock, meters } = fixture();
+  const client = connect();
+  await client.send(call(1, 'Wait', 'abc'), call(3, 'Wait', 'd'), call(5, 'Wait', '', { 'grpc-timeout': '1S' }));
+  await client.send(resetFrame(3, Code.CANCEL));
+  await clock.pass(1_000);
+  for (const each of begun) {
+    each.call.send(Buffer.from('ok'));
+    each.call.end();
+  }
+  const { started, handled, took_s, ...traffic } = meters.find(({ path }) => path === '/t/Wait') ?? assert.fail();
+  assert.deepEqual([started, took_s.sum], [3, 2]);
+  for (const code of [Status.OK, Status.Canceled, Status.DeadlineExceeded]) assert.equal(handled[code], 1);
+  assert.deepEqual([traffic.received, traffic.received_bytes, traffic.sent, traffic.sent_bytes], [3, 4, 1, 2]);
+});
+
 test('each call ends at its own deadline', async () => {
   const { connect, begun, clock } = fixture();
   const random = makeRandom(3);

@@ -173,6 +173,18 @@ describe('a node', () => {
     assert.equal((await fetch(`${plain}/nope`)).status, 404);
   });
 
+  test('counts gRPC calls under etcd’s names', async (t) => {
+    const session = await openSession(Number(new URL(plain).port));
+    t.after(() => session.close());
+    await session.say('/etcdserverpb.Maintenance/Hash', framed(Buffer.alloc(0)));
+    const page = await (await fetch(`${plain}/metrics`)).text();
+    const labels = 'grpc_method="Hash",grpc_service="etcdserverpb.Maintenance",grpc_type="unary"';
+    for (const start of ['started_total{', 'handled_total{grpc_code="OK",', 'handling_seconds_count{']) {
+      assert.ok(page.includes(`\ngrpc_server_${start}${labels}} 1\n`), start);
+    }
+    assert.match(page, /^etcd_network_client_grpc_sent_bytes_total [1-9]/m);
+  });
+
   test('reports the alarm NOSPACE while there is no space for a put, and no longer', async (t) => {
     const [port] = await freePorts(1);
     const url = `http://127.0.0.1:${port}`;
@@ -192,6 +204,10 @@ describe('a node', () => {
       { header?: { member_id: string; revision: string } },
     ];
     assert.deepEqual(await alarms(), [{ memberID: header?.member_id, alarm: 'NOSPACE' }]);
+    const raised = { memberID: header?.member_id, alarm: 'NOSPACE' };
+    const disarm = async (other = {}) => (await ask('maintenance/alarm', { action: 2, ...raised, ...other })).alarms;
+    for (const other of [{ memberID: undefined }, { alarm: 'CORRUPT' }]) assert.equal(await disarm(other), undefined);
+    assert.deepEqual([await disarm(), await alarms()], [[raised], [raised]]);
     assert.match(await (await fetch(`${url}/health`)).text(), /ALARM NOSPACE/);
     await ask('kv/compaction', { revision: header?.revision, physical: true });
     assert.deepEqual(await alarms(), []);

@@ -125,6 +125,8 @@ test('traffic is counted by member, and a leader sees all others', async () => {
   );
   const sent = named('etcd_network_peer_sent_bytes_total');
   assert.equal(sent.length, 2);
+  assert.equal(named('etcd_network_peer_sent_failures_total').length, 2);
+  assert.ok(named('etcd_network_peer_round_trip_time_seconds_count').some(([, trips]) => trips > 0));
   for (const [, bytes] of [...sent, ...named('etcd_network_peer_received_bytes_total')]) assert.ok(bytes > 100);
   assert.deepEqual(
     named('quorate_nats_connected').map(([, value]) => value),
