@@ -33,6 +33,10 @@ export const restoreOptions = {
     ...serveOptions['peer-key-file'],
     help: "the new cluster's peer key; needed if the file has authentication enabled, because it signs the tokens",
   },
+  'auto-peer-key': {
+    ...serveOptions['auto-peer-key'],
+    help: 'in place of --peer-key-file: the new members draw their peer key, as those of quorate-etcd do',
+  },
   'rocksdb-package': serveOptions['rocksdb-package'],
   'config-file': { help: 'YAML file with flags as keys, such as that of `quorate serve`', kind: path },
 } satisfies Options;

@@ -33,6 +33,8 @@ export function printReport(
   const jumped = revision > file_revision;
   const others = members.filter((each) => each !== name);
   const keyFile = values['peer-key-file'];
+  const drawsKey = keyFile === undefined && values['auto-peer-key'];
+  const toAdd = drawsKey ? 'peer URLs and --auto-peer-key' : `--servers${keyFile ? '' : ' and --peer-key-file'}`;
   const flags = {
     name,
     'initial-members': members.join(),
@@ -53,7 +55,7 @@ export function printReport(
     `  size      ${formatSize(size_bytes)}`,
     `  state     ${digest}`,
     ...(others.length > 0 ? [`Restore the same file for ${others.join(', ')}: the cluster begins once all run.`] : []),
-    `Stop the old cluster, then start this node, adding your --servers${keyFile ? '' : ' and --peer-key-file'}:`,
+    `Stop the old cluster, then start this node, adding your ${toAdd}:`,
     `  ${commandLine(['quorate', 'serve'], Object.entries(flags))}`,
   ];
   process.stdout.write(`${lines.join('\n')}\n`);

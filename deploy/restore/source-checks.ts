@@ -56,10 +56,11 @@ function warnDiscarded(file: EtcdFile): string[] {
 /** [safety] Data that was behind passwords is opened to all clients only on request. */
 function checkAuth(path: string, { enabled, users }: FileAccounts, values: RestoreValues): string[] {
   const namesOf = (some: readonly User[]): string => listNames(some.map(({ name }) => name));
-  if (enabled && values['peer-key-file'] === undefined) {
+  if (enabled && values['peer-key-file'] === undefined && !values['auto-peer-key']) {
     throw new ConfigError(
       `${path} has authentication enabled (users: ${namesOf(users)}), and tokens are signed with the peer key: give ` +
-        'the --peer-key-file of the new cluster. Or add --discard-auth: then every client may read and write all keys',
+        'the --peer-key-file of the new cluster. Or add --discard-auth: then every client may read and write all keys. ' +
+        'For members that draw their key, as those of quorate-etcd do, give --auto-peer-key',
     );
   }
   if (enabled && users.find(({ name }) => name === ROOT)?.roles.includes(ROOT) !== true) {
