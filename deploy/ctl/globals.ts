@@ -26,6 +26,7 @@ export interface Globals {
   readonly user: string;
   readonly password: string;
   readonly asNatsUser: string;
+  readonly authJwtToken: string;
   readonly natsUser: string;
   readonly natsPassword: string;
   readonly natsToken: string;
@@ -54,6 +55,7 @@ export const globalFlags = (): readonly Option[] => [
   secretFlag('--user', 'name[:password] of a user of the cluster; a missing password is asked for'),
   secretFlag('--password', 'password of --user, which is then taken whole as the name'),
   nameFlag('--as-nats-user', '', 'be this user of the cluster without a password, if NATS permits it'),
+  secretFlag('--auth-jwt-token', 'JWT that names a user of the cluster, in place of a login'),
   nameFlag('--nats-user', '', 'user name for the NATS servers'),
   secretFlag('--nats-password', 'password for the NATS servers'),
   secretFlag('--nats-token', 'token for the NATS servers'),
@@ -75,7 +77,7 @@ export const contextFlags = (): readonly string[] =>
     .map((flag) => flag.name())
     .filter((name) => !outputFlags.has(name));
 
-const secretFlags: ReadonlySet<string> = new Set(['password', 'nats-password', 'nats-token']);
+const secretFlags: ReadonlySet<string> = new Set(['password', 'auth-jwt-token', 'nats-password', 'nats-token']);
 
 /** A setting's value without its secrets. */
 export function shownSetting(flag: string, text: string): string {
@@ -119,7 +121,6 @@ export const refusedFlags: ReadonlyMap<string, string> = new Map([
   ['keepalive-timeout', pings],
   ['max-request-bytes', sizes],
   ['max-recv-bytes', sizes],
-  ['auth-jwt-token', 'give --user, or use etcdctl at the etcd API'],
   ['dest-insecure-transport', tlsThere],
   ['auto-defrag', 'the store gives its room back by itself; leave it out'],
 ]);

@@ -7,7 +7,7 @@ import { badArguments, CommandFailure, exitCodes } from '../support/command-erro
 import { boolFlag, countFlag, fileFlag, nameFlag, secretFlag, textFlag } from '../support/flags.js';
 import type { Globals } from '../globals.js';
 import { quote } from '../go-format/quote.js';
-import { completeLogin } from '../support/login.js';
+import { completeLogin, NO_LOGIN } from '../support/login.js';
 import { mirror } from '../support/mirror-sync.js';
 import { defineCommand } from '../support/command-context.js';
 import type { CommandContext, Run } from '../support/command-context.js';
@@ -128,10 +128,10 @@ const wrongDestination = (what: string): CommandFailure =>
     `make-mirror takes its destination from --dest-servers (NATS servers), --dest-cluster-name or both, and ${what}`,
   );
 
-/** [safety] The source's password is sent to no other cluster. */
+/** [safety] The source's password or token is sent to no other cluster. */
 async function connectDestination(context: CommandContext, flags: MirrorFlags): Promise<Client> {
   const there = destinationOf(context.globals, flags);
-  const given = { user: flags.destUser, password: flags.destPassword, asNatsUser: flags.destAsNatsUser };
+  const given = { ...NO_LOGIN, user: flags.destUser, password: flags.destPassword, asNatsUser: flags.destAsNatsUser };
   const isSameCluster = flags.destServers === '' && there.clusterName === context.globals.clusterName;
   const isSameUser = isSameCluster && given.user === '' && given.asNatsUser === '';
   const login = isSameUser ? await context.login() : await completeLogin(given, context.terminal, 'dest-');

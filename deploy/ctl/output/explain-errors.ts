@@ -33,7 +33,13 @@ const meanings: ReadonlyMap<string, Meaning> = new Map<string, Meaning>([
   [errors.UserEmpty.message, () => 'while authentication is enabled, name a user with --user or --as-nats-user'],
   [errors.AuthFailed.message, () => 'check --user and --password; for a lost root password see docs/access.md'],
   [errors.PermissionDenied.message, deniedMeaning],
-  [errors.InvalidAuthToken.message, () => 'the password was changed meanwhile, or the user was deleted'],
+  [
+    errors.InvalidAuthToken.message,
+    ({ authJwtToken }) =>
+      authJwtToken
+        ? "--auth-jwt-token has ended, or is not signed with the key of the members' --auth-token"
+        : 'the password was changed meanwhile, or the user was deleted',
+  ],
   [errors.RootUserNotExist.message, () => 'add it first: quoratectl user add root'],
   [errors.UserNotFound.message, () => 'quoratectl user list shows the users'],
   [errors.RoleNotFound.message, () => 'quoratectl role list shows the roles, and role add makes one'],
@@ -55,6 +61,7 @@ const meanings: ReadonlyMap<string, Meaning> = new Map<string, Meaning>([
 ]);
 
 function deniedMeaning(globals: Globals): string {
+  if (globals.authJwtToken) return 'the user of --auth-jwt-token lacks the right';
   const name = globals.asNatsUser || loginOf(globals).name;
   if (name === '') return 'name a user who has the right with --user';
   const role = globals.asNatsUser === '' ? '' : ', and --as-nats-user needs the role quorate:nats';

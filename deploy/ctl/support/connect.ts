@@ -6,6 +6,7 @@ import { clientOn, connectionOver } from '../../../client/client.js';
 import { clusterOf } from '../../../client/cluster.js';
 import { observeLeader } from '../../../client/index.js';
 import type { Client, Cluster, ConnectOptions, KeyValue } from '../../../client/types.js';
+import { principalOf } from '../../../machines/common/api/principal.js';
 import type { Clock } from '../../../machines/common/base/clock.js';
 import { wrongAccess } from '../../../transport/nats/credentials.js';
 import { connectLink } from '../../../transport/nats/link.js';
@@ -55,6 +56,7 @@ export async function connectCluster(globals: Globals): Promise<Connection> {
     // Once the link is open, only the login can fail.
     throw link === undefined ? noConnection(globals, error) : error;
   });
+  if (globals.authJwtToken) connection.state.principal = principalOf(globals.authJwtToken);
   const client = clientOn(connection);
   const absence = searchCluster({
     cluster: globals.clusterName,

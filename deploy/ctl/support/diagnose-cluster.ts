@@ -28,6 +28,7 @@ async function examineCluster(globals: Globals, settings: Settings): Promise<Exa
     cluster: globals.clusterName,
     root: subjectRootOf(options),
     servers: shownServers(globals.servers),
+    token: globals.authJwtToken,
     login: name === '' ? undefined : { name, password },
   };
   let link: ClientLink;

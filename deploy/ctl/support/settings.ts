@@ -133,6 +133,8 @@ function dropOtherLogin(rest: Map<string, string>, saved: Settings, given: Setti
   const { name } = loginOf({ user: saved.get('user') ?? '', password: saved.get('password') ?? '' });
   if (given.get('password') && rest.has('user')) rest.set('user', name);
   if (given.has('user') && given.get('user') !== name) rest.delete('password');
-  if (given.get('user')) rest.delete('as-nats-user');
-  if (given.get('as-nats-user')) for (const flag of ['user', 'password']) rest.delete(flag);
+  const withoutPassword = ['as-nats-user', 'auth-jwt-token'];
+  if (given.get('user')) for (const flag of withoutPassword) rest.delete(flag);
+  if (withoutPassword.some((flag) => given.get(flag)))
+    for (const flag of ['user', 'password', ...withoutPassword]) rest.delete(flag);
 }

@@ -17,8 +17,8 @@ async function run(line: string, stdin = '') {
   await runCommandLine(line.split(' '), {
     terminal,
     environment: { HOME },
-    connect: async ({ user, password, asNatsUser }) => {
-      logins.push([user, password, asNatsUser].join('|'));
+    connect: async ({ user, password, asNatsUser, authJwtToken }) => {
+      logins.push([user, password, asNatsUser + authJwtToken].join('|'));
       return fakeCluster({ get: () => Promise.reject(new Error('far enough')) });
     },
   });
@@ -46,9 +46,20 @@ test("a mirror sends its source's password to no other cluster", async () => {
   assert.deepEqual(await loginsOf('--dest-cluster-name quorate --dest-prefix b'), ['alice|one|', 'alice|one|']);
 });
 
+test('a JWT stands for a login, is never shown, and goes to no other cluster', async () => {
+  const jwt = 'ey.a.s3cret';
+  assert.doesNotMatch((await run(`context save jwt --auth-jwt-token ${jwt}`)).shown, /s3cret/);
+  const { logins, shown } = await run('--context jwt --debug make-mirror --dest-cluster-name other');
+  assert.deepEqual(logins, [`||${jwt}`, '||']);
+  assert.doesNotMatch(shown, /s3cret/);
+  assert.deepEqual((await run('--context jwt --user bob:own member list')).logins, ['bob|own|']);
+});
+
 test('a login that cannot work is refused before anything is sent', async () => {
   for (const [flags, error] of [
     ['--user alice', /the password of --user is empty/],
+    ['--auth-jwt-token x', /is not a JWT/],
+    ['--user a:b --auth-jwt-token ey.a.b', /both name a user/],
     ['--user :x', /--user has no name/],
     ['--user a:b --as-nats-user a', /both name a user/],
   ] as const) {

@@ -7,13 +7,14 @@ import { signerOf } from '../../../auth/secrets.js';
 import { peerKeyIn } from '../../../options/peer-key.js';
 import type { CommandContext } from '../../support/command-context.js';
 import { badArguments, CommandFailure, exitCodes } from '../../support/command-error.js';
+import { NO_LOGIN } from '../../support/login.js';
 
 /** Reads the file at once, so that a wrong path is reported before a password is asked for. */
 export function byPeerKey(context: CommandContext, file: string) {
   const key = readKey(file, context.globals.clusterName);
   return async <T>(call: (auth: Auth) => Promise<T>): Promise<T> => {
     // A context may still have the lost password.
-    const client = await context.connect({ ...context.globals, user: '', password: '', asNatsUser: '' });
+    const client = await context.connect({ ...context.globals, ...NO_LOGIN });
     const { header } = await client.maintenance.status();
     const token = rootToken(signerOf(key)(header.clusterId as ClusterId));
     return call(client.authWith(token)).catch((error: unknown) => {
