@@ -1,5 +1,6 @@
 /** Routes the transports' callbacks to the current handler: the bootstrap code, an actor, or none. */
 import { errorOf } from '../machines/common/api/errors.js';
+import type { Operation } from '../machines/common/api/operations/registry.js';
 import type { Principal } from '../machines/common/api/principal.js';
 import type { ClientApiHandlers, PendingRequest } from '../transport/ports/client-api.js';
 import type { NodeStatus, OwnNode } from '../transport/ports/own-node.js';
@@ -20,7 +21,7 @@ export interface InboundHandlers {
   inspecting: ClientApiHandlers['inspecting'] | null;
   isInspected: (() => boolean) | null;
   /** Replaces a valid token by its user. [safety] Every principal from outside passes through it. */
-  identify: (principal: Principal) => Principal;
+  identify: (principal: Principal, op?: Operation) => Principal;
   vouchFor: OwnNode['vouchFor'];
   /** The log format that a new member must know; null while that is not known. */
   formatNeeded: () => number | null;
@@ -110,7 +111,9 @@ export const peerHandlers = (inbound: InboundHandlers): PeerHandlers => ({
 });
 
 const identified = ({ identify }: InboundHandlers, pending: PendingRequest): PendingRequest =>
-  pending.principal.type === 'token' ? { ...pending, principal: identify(pending.principal) } : pending;
+  pending.principal.type === 'token'
+    ? { ...pending, principal: identify(pending.principal, pending.request.op) }
+    : pending;
 
 export const clientApiHandlers = (inbound: InboundHandlers): ClientApiHandlers => ({
   received: (requests) => {

@@ -34,6 +34,8 @@ export async function authenticate(
   const user = users.get(name);
   if (user?.no_password)
     throw new QuorateError('Unknown', 'auth: authentication failed, password was given for no password user');
+  // [safety] etcd hashes an empty password too, and a restore brings that hash.
+  if (password === '') throw errorOf('AuthFailed');
   const isPossible = user !== undefined && isUsableHash(user.hash) && password.length <= limits.auth_name_bytes_max;
   if (!isPossible || !(await ports.secrets.compare(password, user.hash))) throw errorOf('AuthFailed');
   // If the password has changed meanwhile, the token is void from the start.

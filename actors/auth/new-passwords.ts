@@ -5,10 +5,10 @@ import type { Secrets } from '../ports.js';
 
 export type WithPassword = Request<'auth.useradd' | 'auth.userchangepassword'>;
 
-/** Whether the request still lacks its hash. */
+/** Whether the request still lacks its hash. A new user with an empty password gets none, and cannot log in. */
 export function setsPassword(request: Request): request is WithPassword {
-  if (request.op !== 'auth.useradd' && request.op !== 'auth.userchangepassword') return false;
-  if (request.op === 'auth.useradd' && request.body.options?.no_password === true) return false;
+  if (request.op === 'auth.useradd') return request.body.password !== '' && request.body.options?.no_password !== true;
+  if (request.op !== 'auth.userchangepassword') return false;
   return request.body.password !== '' || request.body.hashed_password === '';
 }
 

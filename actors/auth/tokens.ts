@@ -1,6 +1,6 @@
 /** Signs tokens, and recognises those that clients send. */
 import { QuorateError } from '../../machines/common/api/errors.js';
-import type { ResultBody } from '../../machines/common/api/operations/registry.js';
+import type { Operation, ResultBody } from '../../machines/common/api/operations/registry.js';
 import { type Principal, userBy, type UserPrincipal } from '../../machines/common/api/principal.js';
 import { type Claims, isJwt, readToken, type Sign, writeToken } from '../../machines/common/auth/tokens.js';
 import { limits } from '../../machines/common/limits.js';
@@ -13,6 +13,9 @@ export const withoutPeerKey = (): QuorateError =>
     'FailedPrecondition',
     'quorate: tokens are signed with the peer key, and this member has none: start every member with --peer-key-file',
   );
+
+/** A download outlives its token. [safety] Only a valid one gets its random id, and each read checks the user. */
+const continuesDownload = (op?: Operation): boolean => op === 'snapshot.read' || op === 'snapshot.end';
 
 export class Tokens {
   /** The tokens in use here. */
@@ -56,13 +59,14 @@ export class Tokens {
     this.canSign && this.ports.kv.auth.isInUse ? { token: this.issue(user), ttl_ms: this.ttl_ms } : null;
 
   /** Replaces a valid token by its user. As in etcd, a use may extend it. Any other principal stays as it is. */
-  readonly identify = (principal: Principal): Principal => {
+  readonly identify = (principal: Principal, op?: Operation): Principal => {
     if (principal.type !== 'token' || this.#sign === null) return principal;
     const { token } = principal;
     const now_ms = this.ports.clock.wall_ms();
     const known = this.#used.get(token);
     const use = known ?? (isJwt(token) ? this.#readJwt(token, this.#sign) : readToken(token, this.#sign));
-    if (use === null || use.expires_ms <= now_ms) return principal;
+    if (use === null) return principal;
+    if (use.expires_ms <= now_ms) return known !== undefined && continuesDownload(op) ? known.user : principal;
     const expires_ms = this.canExtend ? Math.max(use.expires_ms, now_ms + this.ttl_ms) : use.expires_ms;
     if (known !== undefined) known.expires_ms = expires_ms;
     else this.#remember(token, { user: use.user, expires_ms });

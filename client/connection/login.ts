@@ -6,8 +6,8 @@ import { isForeign, isOutcome, refusedUnsent } from './retry-policy.js';
 import { type ConnectionState, fail, type Login } from './state.js';
 import { submit } from './submit.js';
 
-/** Independent of the calls' timeouts, which may be shorter than bcrypt takes. */
-const LOGIN_TIMEOUT_MS = 5_000;
+/** The calls' timeout may be shorter than bcrypt takes. */
+const LOGIN_TIMEOUT_MS_MIN = 5_000;
 /** A call or a watcher that is still refused after so many logins gets the refusal. */
 const LOGINS_MAX = 3;
 
@@ -50,7 +50,7 @@ const authenticate = (state: ConnectionState, login: Login): Promise<Succeeded> 
       request: { op: 'auth.authenticate', body: { name: login.name, password: login.password } },
       write: false,
       destination: { type: 'single', op: 'auth.authenticate', member: undefined },
-      options: { timeoutMs: LOGIN_TIMEOUT_MS, principal: ANONYMOUS },
+      options: { timeoutMs: Math.max(LOGIN_TIMEOUT_MS_MIN, state.timeout_ms), principal: ANONYMOUS },
       succeed,
       fail,
     });

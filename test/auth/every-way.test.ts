@@ -169,7 +169,7 @@ const bodies: Record<Operation, readonly Json[] | typeof OPEN> = {
   ],
   'auth.authenticate': OPEN,
   'auth.renew': [{}],
-  'auth.status': [{}],
+  'auth.status': OPEN,
   'auth.enable': [{}],
   'auth.disable': [{}],
   'auth.useradd': [
@@ -273,7 +273,7 @@ const calls: Record<string, Record<string, Message>> = {
     MoveLeader: { targetID: 1 },
   },
   'etcdserverpb.Auth': {
-    ...{ AuthEnable: {}, AuthDisable: {}, AuthStatus: {}, UserList: {}, RoleList: {} },
+    ...{ AuthEnable: {}, AuthDisable: {}, UserList: {}, RoleList: {} },
     UserAdd: { name: 'new', password: passwordOf('new') },
     UserGet: { name: 'root' },
     UserDelete: { name: 'owner' },
@@ -296,11 +296,14 @@ const calls: Record<string, Record<string, Message>> = {
   },
 };
 
-test('the tables have every method of the etcd API, but for the login and the downgrade that is not built', () => {
+test('the tables have every method of the etcd API, but for the open ones and the downgrade that is not built', () => {
   const { root: schema } = messageType('etcdserverpb.PutRequest');
   for (const [service, methods] of Object.entries(calls)) {
     const all = Object.keys((schema.lookup(service) as protobuf.Service).methods);
-    assert.deepEqual(Object.keys(methods).sort(), all.filter((each) => !/Authenticate|Downgrade/.test(each)).sort());
+    assert.deepEqual(
+      Object.keys(methods).sort(),
+      all.filter((each) => !/Authenticate|AuthStatus|Downgrade/.test(each)).sort(),
+    );
   }
 });
 

@@ -41,7 +41,7 @@ function member(options: string, cluster = 1n) {
   const tokens = new Tokens(ports, clusterOf(cluster), 86_400_000);
   const identify = (token = '') => tokens.identify(principalOf(token));
   const accepts = (token?: string): boolean => identify(token).type === 'user';
-  return { time, identify, accepts, sign: jwt?.sign, logIn: () => tokens.logIn(user, 7, true) };
+  return { time, tokens, identify, accepts, sign: jwt?.sign, logIn: () => tokens.logIn(user, 7, true) };
 }
 
 test("each method accepts its own tokens, and no other method's", () => {
@@ -59,6 +59,15 @@ test('both tokens of a login end after the ttl although they are used, and with 
   assert.deepEqual([token, jwt].map(identify), [user, user]);
   time.now_ms += 2_000;
   assert.deepEqual([token, jwt].map(accepts), [false, false]);
+});
+
+test('an expired token finishes a download, and begins none', () => {
+  const { time, logIn, tokens } = member(`${RS256},ttl=1h`);
+  const principal = principalOf(logIn().jwt);
+  assert.deepEqual(tokens.identify(principal, 'snapshot.begin'), user);
+  time.now_ms += 3_600_000;
+  assert.deepEqual(tokens.identify(principal, 'snapshot.read'), user);
+  assert.equal(tokens.identify(principal, 'snapshot.begin'), principal);
 });
 
 test('a public key verifies tokens from elsewhere, and signs none', () => {

@@ -17,10 +17,16 @@ export function noteSeen(connection: Connection, { raft_index }: Header): void {
 
 export const newConnection = (principal = ANONYMOUS): Connection => ({ seen_index: 0, principal });
 
+/** The caller with a verified certificate that has no common name. To the cluster it is anonymous. */
+export const NAMELESS: Principal = { type: 'anonymous' };
+
+/** Whether a call has a verified certificate and no token. Its name need not be a user's. */
+export const isCertified = (principal: Principal): boolean => principal === NAMELESS || principal.type === 'user';
+
 /** The user that the common name of a verified client certificate names. As in etcd, the last of several counts. */
 export function certifiedUser(socket: Socket): Principal {
   if (!(socket instanceof TLSSocket) || !socket.authorized) return ANONYMOUS;
   const { subject } = socket.getPeerCertificate() as { readonly subject?: { readonly CN?: string | string[] } };
   const name = [subject?.CN ?? ''].flat().at(-1) ?? '';
-  return name === '' ? ANONYMOUS : userBy('certificate', name);
+  return name === '' ? NAMELESS : userBy('certificate', name);
 }

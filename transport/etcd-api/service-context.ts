@@ -15,6 +15,7 @@ import type { Message } from './schema.js';
 
 export interface ServiceContext {
   readonly cluster: ClusterPort;
+  readonly clock: Clock;
   /** The largest request, and the size above which a response is split for clients that accept fragments. */
   readonly message_bytes_max: number;
   /** The etcd version that is reported to clients. */
@@ -33,10 +34,12 @@ export interface ServiceContext {
   header(header: Header, revision?: number): Message;
 }
 
-export interface ServiceContextOptions extends Pick<ServiceContext, 'cluster' | 'message_bytes_max' | 'version'> {
+export interface ServiceContextOptions extends Pick<
+  ServiceContext,
+  'cluster' | 'clock' | 'message_bytes_max' | 'version'
+> {
   /** The member that this server runs in; null for a standalone gateway. */
   readonly member: string | null;
-  readonly clock: Clock;
   /** Resolves when that member serves. */
   readonly started?: Promise<void> | undefined;
 }
@@ -101,6 +104,7 @@ export function createServiceContext(options: ServiceContextOptions): ServiceCon
   return {
     ...rest,
     cluster,
+    clock,
     latest,
     checkLeader,
     knowsLeader,

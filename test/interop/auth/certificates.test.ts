@@ -65,6 +65,12 @@ test('with --client-cert-auth the common name is the user of gRPC calls without 
       assert.equal(await (await user.logIn('other')).outcome(method, { key }), DENIED);
       assert.equal(await new Caller(at, { token: 'stale' }, app.tls).outcome(method, { key }), INVALID);
     }
+    for (const probe of [stranger.at(at), named('').at(at)]) {
+      assert.equal(await probe.outcome('Range', { key: bytes('health') }), DENIED);
+      for (const method of ['Alarm', 'Status', 'MemberList'])
+        assert.equal(await probe.outcome(method, { linearizable: true }), 'ok', method);
+    }
+    assert.equal(await named('').at(at).outcome('Range', { key }), NOBODY);
     const name = bytes('app/lock');
     const held = await user.call('Lock', { name });
     const queue = user.open('Watch', { create_request: below('app/lock/') });

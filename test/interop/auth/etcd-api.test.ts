@@ -44,17 +44,18 @@ test('while auth is disabled, a token is passed over, and a login is told so', (
     assert.match(await stale.outcome('Authenticate', { name: 'a', password: 'b' }), /^9 .* is not enabled$/);
   }));
 
-test('enabling auth cancels running watchers, and calls without a token are told that the name is empty', async () => {
+test('enabling auth ends watch streams, and calls without a token are told that the name is empty', async () => {
   const streams = everywhere.map((at) => nobody.at(at).open('Watch', watchOf('app/')));
   for (const stream of streams) await stream.next();
   await enableAuth(nobody, { app: 'app/', other: 'other/', roleless: '' });
   [root, app] = [await nobody.logIn('root'), await nobody.logIn('app')];
   for (const stream of streams) {
-    assert.equal((await stream.next()).cancel_reason, reasonOf('InvalidArgument', 'user name is empty'));
+    await assert.rejects(stream.next(), /14 UNAVAILABLE: etcdserver: user name is empty; log in/);
     stream.close();
   }
   await atEach(async (at) => {
-    for (const method of ['Range', 'Put', 'MemberList', 'Status', 'Alarm', 'AuthStatus', 'LeaseGrant'])
+    assert.equal(await nobody.at(at).outcome('AuthStatus'), 'ok');
+    for (const method of ['Range', 'Put', 'MemberList', 'Status', 'Alarm', 'LeaseGrant'])
       assert.equal(await nobody.at(at).outcome(method, { key }), NOBODY, method);
     assert.equal(await nobody.at(at).outcome('Range', { key: bytes('\0'), keys_only: true, limit: 1 }), NOBODY);
     assert.equal(await postJson(at, 'cluster/member/list', {}), '400 etcdserver: user name is empty');
@@ -98,7 +99,7 @@ test('B-86: health is open, the status needs a user, and administration needs ro
     assert.deepEqual(await (await fetch(`http://${at}/health`)).json(), { health: 'true', reason: '' });
     assert.equal(await nobody.at(at).outcome('Check'), 'ok');
     for (const method of ['Status', 'Alarm', 'MemberList']) assert.equal(await roleless.at(at).outcome(method), 'ok');
-    for (const method of ['Compact', 'Defragment', 'Hash', 'HashKV', 'UserList', 'AuthStatus', 'AuthDisable'])
+    for (const method of ['Compact', 'Defragment', 'Hash', 'HashKV', 'UserList', 'AuthDisable'])
       assert.equal(await app.at(at).outcome(method, { revision: 1 }), DENIED, method);
     for (const action of ['ACTIVATE', 'DEACTIVATE'])
       assert.equal(await app.at(at).outcome('Alarm', { action }), DENIED);
@@ -170,6 +171,15 @@ test('B-87: a lock that waits, an election and its observer act as their caller'
     for (const each of [queue, observer]) each.close();
   }));
 
+test('a user with an empty password cannot log in until it gets one', async () => {
+  const name = 'certified';
+  await root.call('UserAdd', { name, password: '' });
+  for (const password of ['', 'x'])
+    assert.match(await nobody.outcome('Authenticate', { name, password }), /authentication failed/);
+  await root.call('UserChangePassword', { name, password: passwordOf(name) });
+  await nobody.logIn(name);
+});
+
 test('another user leaves a token valid, and a new password ends it at once', async () => {
   await addUser(root, 'passing', 'passing/');
   const passing = await nobody.logIn('passing');
@@ -200,11 +210,7 @@ test("a lease expires after root's password has changed, and auth was disabled a
 
 test('hundreds of logins at once are all answered, beside other calls and without an election', async () => {
   const { leader } = await app.call('Status');
-  /** Those that find the queue full or wait too long try again, as clients do. */
-  const logIn = async (at: string, password: string): Promise<string> => {
-    const outcome = await postJson(at, 'auth/authenticate', { name: 'app', password });
-    return /too many requests|request timed out/.test(outcome) ? logIn(at, password) : outcome;
-  };
+  const logIn = (at: string, password: string) => postJson(at, 'auth/authenticate', { name: 'app', password });
   const logins = Array.from({ length: 200 }, (_, at) =>
     logIn(everywhere[at % 4] ?? '', at % 3 ? passwordOf('app') : 'x'),
   );

@@ -3,7 +3,8 @@
  * no `auth.*` operation, so none is sent for a check before auth is known to have been enabled.
  */
 import { isError } from '../../../machines/common/api/errors.js';
-import { ANONYMOUS } from '../../../machines/common/api/principal.js';
+import { ANONYMOUS, type Principal } from '../../../machines/common/api/principal.js';
+import { isCertified } from '../connections.js';
 import type { ServiceContext } from '../service-context.js';
 import type { Caller } from '../service-types.js';
 import { isRefusal, refusalFor } from './refusals.js';
@@ -19,12 +20,15 @@ export interface CallerChecks {
 const LIST = { op: 'cluster.list', body: { linearizable: false } } as const;
 const USER_CHECK_MS = 2_000;
 
+export function callAs(principal: Principal, { remaining_ms, requireLeader, signal, connection }: Caller): Caller {
+  return { principal, remaining_ms, requireLeader, signal, connection };
+}
+
 export function callerChecks(context: ServiceContext): CallerChecks {
   let wasEnabled = false;
-  const isOpenToAll = async ({ remaining_ms, requireLeader, signal, connection }: Caller): Promise<boolean> => {
-    const nobody = { principal: ANONYMOUS, remaining_ms, requireLeader, signal, connection };
+  const isOpenToAll = async (caller: Caller): Promise<boolean> => {
     try {
-      if (!wasEnabled) await context.request({ ...LIST, body: { linearizable: true } }, nobody);
+      if (!wasEnabled) await context.request({ ...LIST, body: { linearizable: true } }, callAs(ANONYMOUS, caller));
     } catch (error) {
       if (!isError(error, 'UserEmpty')) throw error;
       wasEnabled = true;
@@ -33,6 +37,7 @@ export function callerChecks(context: ServiceContext): CallerChecks {
   };
   /** Names no member, so that another one answers for a node that is still joining. */
   const requireUser = async ({ principal, remaining_ms }: Caller): Promise<void> => {
+    if (isCertified(principal)) return;
     const timeout_ms = Math.max(1, Math.min(USER_CHECK_MS, Math.floor(remaining_ms / 2)));
     await context.cluster.request(LIST, { principal, timeout_ms }).catch((error: unknown) => {
       if (isRefusal(error)) throw refusalFor(principal, error);
@@ -42,7 +47,7 @@ export function callerChecks(context: ServiceContext): CallerChecks {
     isOpenToAll,
     requireUser,
     requireRoot: async (caller) => {
-      if (!(await isOpenToAll(caller))) await context.request({ op: 'auth.status', body: {} }, caller);
+      if (!(await isOpenToAll(caller))) await context.request({ op: 'auth.rolelist', body: {} }, caller);
     },
   };
 }

@@ -2,6 +2,7 @@
 import { type Service, type StreamMethod, type UnaryMethod, whenClosed, wrapMethods } from '../service-types.js';
 import { startLater } from '../start-later.js';
 import { Login } from './logins.js';
+import { admitProbes } from './probes.js';
 
 const WAITING_CALLS: ReadonlySet<string> = new Set(['Lock', 'Campaign']);
 
@@ -38,7 +39,8 @@ export function guardLogins(service: Service, started: Promise<void> | undefined
     };
   return wrapMethods(
     service,
-    (method, name) => (WAITING_CALLS.has(name) ? holding(afterRenewal(method)) : afterRenewal(method)),
+    (method, name) =>
+      WAITING_CALLS.has(name) ? holding(afterRenewal(method)) : afterRenewal(admitProbes(method, name)),
     guardedStream,
   );
 }

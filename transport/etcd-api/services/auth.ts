@@ -2,6 +2,7 @@
 import { detailedError, errorOf, QuorateError } from '../../../machines/common/api/errors.js';
 import { readRequest } from '../../wire/requests.js';
 import type { CallerChecks } from '../auth/caller-checks.js';
+import { waitingLogin } from '../auth/login-wait.js';
 import type { Service, UnaryMethod } from '../service-types.js';
 import { resultOf, type ServiceContext, withoutDetails } from '../service-context.js';
 import { declaredMethods } from './declared-methods.js';
@@ -21,7 +22,7 @@ export function authService(context: ServiceContext, checks: CallerChecks): Serv
   const plain = withoutDetails(context);
   const request: ServiceContext['request'] = (...call) => plain.request(...call).catch(explainOldLeader);
   const declared = declaredMethods({ ...context, request }, 'Auth');
-  const Authenticate: UnaryMethod = async (message, caller) => {
+  const logIn: UnaryMethod = async (message, caller) => {
     // A client that brings a name and a password learns that none is wanted, and goes on without.
     if (await checks.isOpenToAll(caller)) throw errorOf('AuthNotEnabled');
     const { name, password } = message as { readonly name: string; readonly password: string };
@@ -29,6 +30,7 @@ export function authService(context: ServiceContext, checks: CallerChecks): Serv
     const { jwt, token } = resultOf(answered, 'auth.authenticate');
     return { header: context.header(answered.header), token: jwt || token };
   };
+  const Authenticate = waitingLogin(logIn, context, context.clock);
   const AuthStatus: UnaryMethod = (message, caller) =>
     (declared['AuthStatus'] as UnaryMethod)(message, caller).catch((error: unknown) => {
       if (!(error instanceof QuorateError) || !error.message.endsWith(OLD_LEADER)) throw error;

@@ -47,6 +47,7 @@ export const authOperations = [
     ...read,
     request: {},
     response: { enabled: field.flag, auth_revision: field.integer },
+    needs: 'nothing',
     grpc: grpc('AuthStatus'),
   }),
   operation('auth.enable', {
