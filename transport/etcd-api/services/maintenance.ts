@@ -75,9 +75,10 @@ export const maintenanceService = (
       const alarms = active.filter(isMeant).map((each) => ({ memberID: header['member_id'], alarm: each }));
       return alarms.length > 0 ? { header, alarms } : { header };
     },
+    /** etcd's answer has no header. */
     Defragment: async (_message, caller) => {
-      const answered = await context.request({ op: 'maintenance.defragment', body: {} }, caller, DEFRAGMENT_MS_MAX);
-      return { header: context.header(answered.header, 0) };
+      await context.request({ op: 'maintenance.defragment', body: {} }, caller, DEFRAGMENT_MS_MAX);
+      return {};
     },
     Downgrade: unbuilt('a downgrade'),
     ...declaredMethods(context, 'Maintenance'),

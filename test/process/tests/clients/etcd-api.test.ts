@@ -212,7 +212,7 @@ describe('a node', () => {
     await ask('kv/compaction', { revision: header?.revision, physical: true });
     assert.deepEqual(await alarms(), []);
     assert.equal((await ask('kv/put', put)).error, undefined);
-    await ask('maintenance/defragment', {});
+    assert.deepEqual(await ask('maintenance/defragment', {}), {});
     const { dbSize, dbSizeInUse } = (await ask('maintenance/status', {})) as Record<string, string>;
     assert.ok(128 * 1024 < Number(dbSizeInUse) && Number(dbSizeInUse) <= Number(dbSize) && Number(dbSize) < 140_000);
   });
