@@ -7,6 +7,7 @@ import type { HttpListener } from './json/http-types.js';
 import type { MethodMeters } from '../grpc/metrics.js';
 import { createGrpcServer, isGrpc } from '../grpc/server.js';
 import { type Acceptor, type AcceptorOptions, createAcceptor } from '../http2/acceptor.js';
+import { http2Limits } from '../http2/limits.js';
 import { createHttp2Server } from '../http2/server.js';
 import type { RequestHead } from '../http2/types.js';
 import { callerChecks } from './auth/caller-checks.js';
@@ -101,7 +102,8 @@ export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
   const { http = { servesJson: true, ownHosts: [] } } = options;
   const routes = createGateway({ http, pacer, logins, services, body_bytes_max: 2 * message_bytes_max, otherwise });
   const http1 = createHttp1Server(routes);
-  const http2 = createHttp2Server({ clock, onError });
+  const { streams_max = http2Limits.streams_max } = http;
+  const http2 = createHttp2Server({ clock, limits: { streams_max }, onError });
   const forHttp = new WeakSet<Socket>();
   const detector = createProtocolDetector({
     http1: (socket) => http1.serve(socket),

@@ -16,14 +16,23 @@ import {
   Type,
   UINT31_MAX,
 } from './frames.js';
+import { type Http2Limits, http2Limits } from './limits.js';
 import { HeaderBlocks } from './header-blocks.js';
 import { Sender, type SenderEvents } from './sender.js';
 import { Streams, type StreamsOwner } from './streams.js';
 import type { Router } from './types.js';
 
 /** All defaults stay, so nothing depends on whether the client has seen them yet. */
-const SETTINGS = encodeFrame(Type.SETTINGS, 0, 0);
 const SETTINGS_ACK = encodeFrame(Type.SETTINGS, Flag.ACK, 0);
+
+/** A lowered limit of streams is announced, so that clients queue their calls. Like etcd, it announces no other. */
+function settingsOf({ streams_max }: Http2Limits): Buffer {
+  if (streams_max >= http2Limits.streams_max) return encodeFrame(Type.SETTINGS, 0, 0);
+  const setting = Buffer.alloc(6);
+  setting.writeUInt16BE(Setting.MAX_CONCURRENT_STREAMS);
+  setting.writeUInt32BE(streams_max, 2);
+  return encodeFrame(Type.SETTINGS, 0, 0, setting);
+}
 const KEEPALIVE_PING = encodeFrame(Type.PING, 0, 0, Buffer.alloc(8));
 const SHUTDOWN = Buffer.from('shutdown');
 /** The reason that grpc-go gives. */
@@ -53,7 +62,7 @@ export class Connection implements FrameSink, SenderEvents, StreamsOwner {
     this.streams = new Streams(context, this.sender, router, this);
     this.blocks = new HeaderBlocks(context.limits, this.streams.unfinished);
     this.received_ms = context.swept_ms;
-    this.sender.sendControl(SETTINGS);
+    this.sender.sendControl(settingsOf(context.limits));
     this.streams.windows.arrived(0);
     socket.on('data', (chunk: Buffer) => this.reader.add(chunk));
     socket.on('end', () => this.closeWith(Code.NO_ERROR, ''));

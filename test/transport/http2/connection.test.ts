@@ -38,6 +38,12 @@ test('settings leave before the client has sent anything, and its own are acknow
   assert.deepEqual(client.frames.at(-1), { type: Type.SETTINGS, flags: Flag.ACK, id: 0, payload: EMPTY });
 });
 
+test('a lowered limit of streams is announced', async () => {
+  const client = fixture({ streams_max: 258 }).connect(EMPTY);
+  await client.send();
+  assert.deepEqual(client.payloads(Type.SETTINGS, 0), [Buffer.of(0, 3, 0, 0, 1, 2)]);
+});
+
 test('a smaller header table is confirmed in the next block only', async () => {
   const client = fixture().connect();
   await client.send(settings(Setting.HEADER_TABLE_SIZE, 100), call(1, 'Echo'));

@@ -20,6 +20,8 @@ import { asQuorateError } from '../status-codes.js';
 export interface HttpSettings extends HttpAccess {
   /** Without it, only the pages are served. */
   readonly servesJson: boolean;
+  /** The open streams of one HTTP/2 connection, gRPC and JSON together. */
+  readonly streams_max?: number;
 }
 
 export interface Gateway {
