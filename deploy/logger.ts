@@ -1,6 +1,7 @@
 /** A node's logger: one JSON line per event, or a readable line on a terminal. */
 import { openSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { basename } from 'node:path';
 import { isatty } from 'node:tty';
 import { pino } from 'pino';
 import type { DestinationStream } from 'pino';
@@ -28,7 +29,7 @@ const prettyPrinter = () => (createRequire(import.meta.url)('pino-pretty') as ty
 export function openLogger(
   name: string,
   level: LogLevel,
-  format?: 'json' | 'console',
+  format?: 'json' | 'console' | 'etcd',
   outputs: readonly string[] = ['stderr'],
 ): Logger {
   // Synchronous: the last line before an end is the one that matters.
@@ -49,11 +50,22 @@ export function openLogger(
     },
     destination,
   );
-  return {
-    info: (what, fields) => logger.info(plain(fields), what),
-    warn: (what, fields) => logger.warn(plain(fields), what),
-    error: (what, fields) => logger.error(plain(fields), what),
-  };
+  const at = (severity: LogLevel): Logger['info'] =>
+    function log(what, fields) {
+      if (!logger.isLevelEnabled(severity)) return;
+      logger[severity]({ ...(format === 'etcd' ? etcdFields(log) : {}), ...plain(fields) }, what);
+    };
+  return { info: at('info'), warn: at('warn'), error: at('error') };
+}
+
+/** What parsers of etcd's log expect beside `level` and `msg`: the time, and the file and line that called `log`. */
+function etcdFields(log: Logger['info']): { readonly ts: string; readonly caller: string } {
+  const trace = { stack: '' };
+  Error.captureStackTrace(trace, log);
+  // A logger may be wrapped in another.
+  const frames = trace.stack.replace(/^ +at .*\b(info|warn|error)\]? \(.*/gm, '');
+  const place = /([^\s(]+:\d+):\d+\)?$/m.exec(frames)?.[1] ?? 'unknown';
+  return { ts: new Date().toISOString(), caller: basename(place) };
 }
 
 /** Ids are 64-bit and print as 16 hex digits; an error prints its text and its cause. */

@@ -130,7 +130,10 @@ export const clusterOptions = {
     kind: oneOf('rocksdb', 'rocksdb-js'),
   },
   ...natsOptions,
-  'log-format': { help: 'json or console (default: console on a terminal)', kind: oneOf('json', 'console') },
+  'log-format': {
+    help: "etcd is JSON with etcd's ts and caller too (default: console on a terminal, else json)",
+    kind: oneOf('json', 'console', 'etcd'),
+  },
   'log-level': { help: 'lowest level that is logged', kind: oneOf('debug', 'info', 'warn', 'error'), preset: 'info' },
 } satisfies Options;
 

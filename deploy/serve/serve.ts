@@ -130,7 +130,9 @@ async function runNode(
   void untilCaughtUp(node, ports, settings).then(() => {
     // Tools that start etcd wait for these words.
     logger.info('ready to serve client requests');
-    process.stdout.write(`ready: node ${settings.name}, cluster ${settings.cluster_name}\n`);
+    // A terminal, such as a container's, would mix this line into etcd's log, whose readers expect only JSON.
+    if (values['log-format'] !== 'etcd' || !process.stdout.isTTY)
+      process.stdout.write(`ready: node ${settings.name}, cluster ${settings.cluster_name}\n`);
     return notifyReady(logger);
   });
   const outcome = await Promise.race([node.closed, ...(own === null ? [] : [own.failed.then(failure)])]);
