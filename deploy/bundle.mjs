@@ -42,25 +42,25 @@ const bundle = (outDir, { input, output, packages = [], plugins = [] }) =>
     },
   });
 
+const clientPackages = [
+  '@msgpack/msgpack',
+  'nats',
+  'nats/lib/src/node_transport.js',
+  'nkeys.js',
+  'tweetnacl',
+  'xstate',
+];
+
 await bundle(join(dist, 'bundle'), {
   input: { quorate: join(dist, 'deploy', 'main.js'), 'quorate-etcd': join(dist, 'deploy', 'etcd-program', 'main.js') },
+  packages: [...clientPackages, 'reflect-metadata', 'sorted-btree', 'tslib', 'tsyringe'],
   output: { chunkFileNames: '[name].js' },
 });
 
 // CommonJS, because Node 20 cannot cache the compiled code of ES modules. It has the packages that a put needs.
 await bundle(join(dist, 'bundle', 'ctl'), {
   input: { main: join(dist, 'deploy', 'ctl', 'main.js'), launch: join(dist, 'deploy', 'ctl', 'launch', 'launch.js') },
-  packages: [
-    '@jest/diff-sequences',
-    '@msgpack/msgpack',
-    'commander',
-    'nats',
-    'nats/lib/src/node_transport.js',
-    'nkeys.js',
-    'tweetnacl',
-    'xstate',
-    'yaml',
-  ],
+  packages: [...clientPackages, '@jest/diff-sequences', 'commander', 'yaml'],
   plugins: [plainRequire],
   output: {
     format: 'cjs',
