@@ -142,3 +142,14 @@ test('options that do not go together are refused before anything is sent', asyn
   ] as const)
     await assert.rejects(benchOf(options), text);
 });
+
+test('a login waits as long as the calls may', async () => {
+  const [link, clock] = [scriptedLink(), manualClock()];
+  const options = { link, clock, random: sameChance, username: 'anna', userPassword: 'pw', timeoutMs: 30_000 };
+  link.onSent = (sent) => sent.answerAll(() => noAnswer('RequestTooManyRequests'));
+  const connecting = follow(connectionOver(options, () => assert.fail()));
+  await clock.pass(10_000);
+  link.onSent = (sent) => sent.answerAll(() => noAnswer('AuthFailed'));
+  await clock.pass(5_000);
+  assert.equal(connecting.error?.message, errors.AuthFailed.message);
+});

@@ -7,11 +7,11 @@ const REFUSALS = ['PermissionDenied', 'UserEmpty', 'InvalidAuthToken'] as const;
 
 export const isRefusal = (error: unknown): boolean => REFUSALS.some((name) => isError(error, name));
 
-export const asksForLogin = (error: unknown): boolean =>
+export const needsLogin = (error: unknown): boolean =>
   isError(error, 'UserEmpty') || isError(error, 'InvalidAuthToken');
 
 export function refusalFor(principal: Principal, error: unknown): unknown {
-  if (!asksForLogin(error)) return error;
+  if (!needsLogin(error)) return error;
   // [safety] etcd's clients would log in and send the write again under a new id, so it could be applied twice.
   if ((error as QuorateError).maybe_applied) return errorOf('Timeout', true);
   // A node that is still starting cannot vouch for a certificate.

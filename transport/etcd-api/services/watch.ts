@@ -6,7 +6,7 @@ import { errors, eventsNotEncoded, QuorateError } from '../../../machines/common
 import { limits } from '../../../machines/common/limits.js';
 import { NO_WATCH_ID, type WatchEvent } from '../../../machines/common/api/watch-types.js';
 import { isEmptyRange } from '../../../machines/common/base/bytes.js';
-import { asksForLogin, cancelReason } from '../auth/refusals.js';
+import { needsLogin, cancelReason } from '../auth/refusals.js';
 import type { Service, Streaming, StreamListener } from '../service-types.js';
 import type { WatchEnd, WatchListener } from '../cluster-port.js';
 import type { ServiceContext } from '../service-context.js';
@@ -185,7 +185,7 @@ function orCancel(stream: Stream, watcher: WatcherRecord, work: () => void): voi
 
 function ended(stream: Stream, watcher: WatcherRecord, end: WatchEnd): void {
   // Only a new stream can bring a new token. Clients resume after a lost stream, but not after a cancelled watcher.
-  if (watcher.begun && asksForLogin(end.error))
+  if (watcher.begun && needsLogin(end.error))
     return stream.streaming.end(new QuorateError('Unavailable', `${end.error.message}; log in and watch again`));
   drop(stream, watcher);
   stream.leaving.delete(watcher);
