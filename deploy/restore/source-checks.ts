@@ -59,8 +59,8 @@ function checkAuth(path: string, { enabled, users }: FileAccounts, values: Resto
   if (enabled && values['peer-key-file'] === undefined && !values['auto-peer-key']) {
     throw new ConfigError(
       `${path} has authentication enabled (users: ${namesOf(users)}), and tokens are signed with the peer key: give ` +
-        'the --peer-key-file of the new cluster. Or add --discard-auth: then every client may read and write all keys. ' +
-        'For members that draw their key, as those of quorate-etcd do, give --auto-peer-key',
+        'the --peer-key-file of the new cluster. Or add --discard-auth: then every client may read and write ' +
+        'all keys. For members that draw their key, as those of quorate-etcd do, give --auto-peer-key',
     );
   }
   if (enabled && users.find(({ name }) => name === ROOT)?.roles.includes(ROOT) !== true) {

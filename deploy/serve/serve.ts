@@ -53,7 +53,7 @@ export async function serve(given: Given, compose: typeof composeNode = composeN
   const keyFile = values['peer-key-file'];
   const givenKey = plan !== null && keyFile === undefined ? null : readPeerKey(keyFile, flagged, logger);
   const directory = prepareDirectory(values['data-dir'] ?? defaultDirectory(flagged.name), (text) => logger.warn(text));
-  refuseEtcdDirectory(directory, flagged);
+  refuseEtcdDirectory(directory, flagged, values);
   if (plan === null && isOpenToOthers(outside)) {
     logger.warn('the NATS servers ask for no credentials: whoever reaches them can read and write', {
       servers: outside.servers,

@@ -273,7 +273,15 @@ test("etcd's data directory is refused, with commands that move it", { skip: wha
   };
   const etcd = launch(place, start, 'etcd');
   await etcd.ready;
-  await put(at(place.client));
+  const root = { name: 'root', password: 'secret' };
+  const asRoot = async () => {
+    const login = JSON.parse(await call(at(place.client), '/v3/auth/authenticate', root)) as { token: string };
+    return { ...at(place.client), headers: { authorization: login.token } };
+  };
+  await call(at(place.client), '/v3/auth/user/add', root);
+  await call(at(place.client), '/v3/auth/user/grant', { user: 'root', role: 'root' });
+  await call(at(place.client), '/v3/auth/enable', {});
+  await put(await asRoot());
   await etcd.stop();
 
   const refusal = await launch(place, start).ready.then(String, String);
@@ -285,7 +293,7 @@ test("etcd's data directory is refused, with commands that move it", { skip: wha
   // Scripts give `existing` to a member with data, and etcd then ignores it.
   const node = launch(place, { ...start, variables: { ETCD_INITIAL_CLUSTER_STATE: 'existing' } });
   await node.ready;
-  await hasKey(at(place.client));
+  await hasKey(await asRoot());
   await node.stop();
 });
 
