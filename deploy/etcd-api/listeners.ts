@@ -4,7 +4,8 @@ import { hostname } from 'node:os';
 import type { HttpSettings } from '../../transport/etcd-api/json/gateway.js';
 import { ConfigError } from '../options/config.js';
 import { hasTls, inListeningOrder, listenAddressOf, socketPathOf } from '../listen.js';
-import type { EtcdApiValues } from './options.js';
+import { tlsProtocol } from '../tls/protocol.js';
+import { CLIENT_CHECK_FLAGS, type EtcdApiValues } from './options.js';
 import { readTlsFiles } from './tls-files.js';
 import type { ListenerTls } from './tls-files.js';
 
@@ -123,7 +124,9 @@ export const metricsTls = (values: EtcdApiValues, listeners: readonly EtcdApiLis
 function listenerTls(values: EtcdApiValues): ListenerTls | null {
   const urls = values['listen-client-urls'] ?? [];
   const { 'cert-file': certFile, 'key-file': keyFile, 'trusted-ca-file': caFile } = values;
-  const flag = (['cert-file', 'key-file', 'trusted-ca-file', 'client-cert-auth'] as const).find((each) => values[each]);
+  const flag = (['cert-file', 'key-file', 'trusted-ca-file', ...CLIENT_CHECK_FLAGS] as const).find(
+    (each) => values[each],
+  );
   const secure = listenUrls(values).find(hasTls);
   if (secure === undefined) {
     if (flag === undefined) return null;
@@ -135,10 +138,19 @@ function listenerTls(values: EtcdApiValues): ListenerTls | null {
     const source = LISTEN_FLAGS.find((each) => values[each]?.includes(secure));
     throw new ConfigError(`--${source}: ${secure} takes --cert-file and --key-file: ${missing} is missing`);
   }
-  if (values['client-cert-auth'] && caFile === undefined) {
+  const check = CLIENT_CHECK_FLAGS.find((each) => values[each]);
+  if (check !== undefined && caFile === undefined) {
     throw new ConfigError(
-      '--client-cert-auth takes --trusted-ca-file, the authority that signed the certificates of clients: give it',
+      `--${check} takes --trusted-ca-file, the authority that signed the certificates of clients: give it`,
     );
   }
-  return readTlsFiles({ certFile, keyFile, caFile });
+  const allowed = { commonNames: values['client-cert-allowed-cn'], hosts: values['client-cert-allowed-hostname'] };
+  return readTlsFiles({
+    certFile,
+    keyFile,
+    caFile,
+    crlFile: values['client-crl-file'],
+    protocol: tlsProtocol(values),
+    allowed,
+  });
 }

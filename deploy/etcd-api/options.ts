@@ -1,8 +1,9 @@
 /** The flags of the etcd API, with etcd's names: listen addresses, advertised URLs, TLS, and who may use HTTP. */
 import { limits } from '../../machines/common/limits.js';
 import type { Options, Values } from '../options/config.js';
-import { clientUrl, host, type Kind, listOf, nodeUrl, path, yesOrNo } from '../options/flag-types.js';
+import { anyText, clientUrl, host, type Kind, listOf, nodeUrl, path, yesOrNo } from '../options/flag-types.js';
 import { bare } from '../options/spellings.js';
+import { tlsProtocolOptions } from '../tls/protocol.js';
 
 const clientUrls = listOf(nodeUrl(clientUrl), limits.client_urls_max);
 const gatewayUrls = listOf(clientUrl, limits.client_urls_max);
@@ -20,6 +21,14 @@ export const origin: Kind<string> = {
   },
 };
 
+/** Each of these needs `--trusted-ca-file`. */
+export const CLIENT_CHECK_FLAGS = [
+  'client-cert-auth',
+  'client-crl-file',
+  'client-cert-allowed-cn',
+  'client-cert-allowed-hostname',
+] as const;
+
 /** The same for all nodes that `quorate up` starts. */
 export const etcdApiAccessOptions = {
   'cert-file': { help: 'certificate of the https:// URLs of --listen-client-urls', kind: path },
@@ -33,6 +42,16 @@ export const etcdApiAccessOptions = {
     kind: yesOrNo,
     preset: false,
   },
+  'client-crl-file': { help: 'list of revoked certificates of etcd clients; needs --trusted-ca-file', kind: path },
+  'client-cert-allowed-cn': {
+    help: "the only common names that etcd clients' certificates may have (default: any)",
+    kind: listOf(anyText, 256, true),
+  },
+  'client-cert-allowed-hostname': {
+    help: "an etcd client's certificate must be valid for one of these hosts (default: any)",
+    kind: listOf(anyText, 256, true),
+  },
+  ...tlsProtocolOptions,
   'insecure-listen': {
     help: 'listen for etcd clients without TLS on addresses that other machines reach; passwords travel unencrypted',
     kind: yesOrNo,

@@ -1,35 +1,45 @@
-/** Reads the certificate, key and authorities of the etcd API, and follows their files as they are renewed. */
-import { X509Certificate } from 'node:crypto';
+/** Reads the certificate, key, authorities and revocations of a listener, and follows their files as they are renewed. */
+import { constants, X509Certificate } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { createSecureContext } from 'node:tls';
-import type { TlsOptions } from 'node:tls';
 import type { Logger } from '../../actors/ports.js';
+import type { RenewTls, ServerTls } from '../../transport/http2/tls-server.js';
 import { pemOf, whyUnreadable } from '../../transport/nats/access-files.js';
 import { every, realClock } from '../clock.js';
 import { errorText } from '../error-text.js';
 import { ConfigError } from '../options/config.js';
+import { type AllowedNames, clientCheck } from '../tls/client-check.js';
+import { protocolSettings, type TlsProtocol } from '../tls/protocol.js';
+import { revokedIn } from '../tls/revocation.js';
 
-interface TlsFiles {
+interface TlsSettings {
   readonly certFile: string;
   readonly keyFile: string;
   readonly caFile: string | undefined;
+  readonly crlFile?: string | undefined;
+  /** For errors; by default those of the client URLs. */
+  readonly flags?: FlagNames;
+  readonly protocol?: TlsProtocol;
+  readonly allowed?: AllowedNames;
 }
 
 export interface ListenerTls {
-  readonly files: TlsFiles;
+  readonly settings: TlsSettings;
   readonly cert: Buffer;
   readonly key: Buffer;
   /** The CA of the required client certificates; null: clients need none. */
   readonly clientCa: Buffer | null;
+  readonly revoked: readonly string[];
 }
 
 type FlagNames = readonly [cert: string, key: string, ca: string];
 const CLIENT_FLAGS: FlagNames = ['cert-file', 'key-file', 'trusted-ca-file'];
 
 /** Throws a ConfigError that names the file that is wrong. */
-export function readTlsFiles(files: TlsFiles, [certFlag, keyFlag, caFlag] = CLIENT_FLAGS): ListenerTls {
-  const { certFile, keyFile, caFile } = files;
+export function readTlsFiles(settings: TlsSettings): ListenerTls {
+  const { certFile, keyFile, caFile, crlFile } = settings;
+  const [certFlag, keyFlag, caFlag] = settings.flags ?? CLIENT_FLAGS;
   const cert = readPem(certFlag, certFile, (pem) => createSecureContext({ cert: pem }));
   const key = readPem(keyFlag, keyFile, (pem) => createSecureContext({ key: pem }));
   const clientCa = caFile === undefined ? null : readPem(caFlag, caFile, (pem) => void checkCa(pem));
@@ -40,16 +50,28 @@ export function readTlsFiles(files: TlsFiles, [certFlag, keyFlag, caFlag] = CLIE
       `--${keyFlag}: "${keyFile}" is not the key of --${certFlag} "${certFile}": ${errorText(error)}`,
     );
   }
-  return { files, cert, key, clientCa };
+  return { settings, cert, key, clientCa, revoked: crlFile === undefined ? [] : readRevoked(crlFile) };
 }
 
-function readPem(flag: string, file: string, check: (pem: Buffer) => void): Buffer {
-  let pem: Buffer;
+function readBytes(flag: string, file: string): Buffer {
   try {
-    pem = Buffer.from(pemOf(readFileSync(file)));
+    return readFileSync(file);
   } catch (error) {
     throw new ConfigError(`--${flag}: ${whyUnreadable(file, error)}`);
   }
+}
+
+function readRevoked(file: string): readonly string[] {
+  const bytes = readBytes('client-crl-file', file);
+  try {
+    return revokedIn(bytes);
+  } catch (error) {
+    throw new ConfigError(`--client-crl-file: "${file}" is not a revocation list in DER or PEM: ${errorText(error)}`);
+  }
+}
+
+function readPem(flag: string, file: string, check: (pem: Buffer) => void): Buffer {
+  const pem = Buffer.from(pemOf(readBytes(flag, file)));
   try {
     check(pem);
   } catch (error) {
@@ -63,11 +85,17 @@ function checkCa(pem: Buffer): void {
   if (parsed(pem.toString()) === undefined) throw new Error('it holds no certificate');
 }
 
-export const tlsOptions = ({ cert, key, clientCa }: ListenerTls): TlsOptions => ({
-  cert,
-  key,
-  ...(clientCa === null ? {} : { ca: asTrustAnchors(clientCa), requestCert: true, rejectUnauthorized: true }),
-});
+export function tlsOptions({ settings, cert, key, clientCa, revoked }: ListenerTls): ServerTls {
+  const checkClient = clientCheck(revoked, settings.allowed ?? {});
+  return {
+    cert,
+    key,
+    ...(clientCa === null ? {} : { ca: asTrustAnchors(clientCa), requestCert: true, rejectUnauthorized: true }),
+    ...(settings.protocol && protocolSettings(settings.protocol)),
+    // [safety] A resumed session has no chain to check.
+    ...(checkClient && { checkClient, secureOptions: constants.SSL_OP_NO_TICKET }),
+  };
+}
 
 export const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 
@@ -107,15 +135,15 @@ const authorityDates = ({ clientCa }: ListenerTls): readonly number[] =>
 export const TLS_CHECK_MS = 1_000;
 
 /** Looks at the files once a second, and at SIGHUP. */
-export function keepTlsCurrent(first: ListenerTls, renew: (tls: TlsOptions) => void, logger: Logger): void {
+export function keepTlsCurrent(first: ListenerTls, renew: RenewTls, logger: Logger): void {
   const check = followTlsFiles(first, renew, logger);
   process.on('SIGHUP', () => void check());
   every(TLS_CHECK_MS, () => void check());
 }
 
 /** Returns a function that calls `renew` if the files have changed, or an authority has become valid or expired. */
-function followTlsFiles(first: ListenerTls, renew: (tls: TlsOptions) => void, logger: Logger) {
-  const readChanged = changeReader(first.files, logger);
+function followTlsFiles(first: ListenerTls, renew: RenewTls, logger: Logger) {
+  const readChanged = changeReader(first.settings, logger);
   let tls = first;
   let dates = authorityDates(tls);
   let past = countPast(dates);
@@ -123,7 +151,10 @@ function followTlsFiles(first: ListenerTls, renew: (tls: TlsOptions) => void, lo
     const read = await readChanged();
     if (read !== undefined && JSON.stringify(read) !== JSON.stringify(tls)) {
       [tls, dates] = [read, authorityDates(read)];
-      logger.info('the renewed TLS files are in use', { expires: parsed(tls.cert.toString())?.validTo });
+      logger.info('the renewed TLS files are in use', {
+        certificate: tls.settings.certFile,
+        expires: parsed(tls.cert.toString())?.validTo,
+      });
     } else if (countPast(dates) === past) return;
     past = countPast(dates);
     renew(tlsOptions(tls));
@@ -131,9 +162,9 @@ function followTlsFiles(first: ListenerTls, renew: (tls: TlsOptions) => void, lo
 }
 
 /** It compares content, so it does not matter whether a file was overwritten, or it or a link above it replaced. */
-function changeReader(files: TlsFiles, logger: Logger): () => Promise<ListenerTls | undefined> {
+function changeReader(files: TlsSettings, logger: Logger): () => Promise<ListenerTls | undefined> {
   // A pipe, as of `<(command)`, can be read only once.
-  const paths = [files.certFile, files.keyFile, files.caFile].filter((path) => path !== undefined);
+  const paths = [files.certFile, files.keyFile, files.caFile, files.crlFile].filter((path) => path !== undefined);
   const isPipe = (path: string): boolean => statSync(path, { throwIfNoEntry: false })?.isFile() === false;
   if (paths.some(isPipe)) return () => Promise.resolve(undefined);
   let seen = '';

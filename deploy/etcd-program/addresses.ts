@@ -1,6 +1,6 @@
 /** Gives the URLs and TLS flags etcd's defaults, and settles what etcd takes and `quorate serve` refuses. */
 import { hostname } from 'node:os';
-import { origin } from '../etcd-api/options.js';
+import { CLIENT_CHECK_FLAGS, origin } from '../etcd-api/options.js';
 import { hasTls } from '../listen.js';
 import { ConfigError } from '../options/config.js';
 import { bare } from '../options/spellings.js';
@@ -8,6 +8,7 @@ import { isOn } from './settings.js';
 import type { Draft } from './types.js';
 
 const WILDCARD = /(?<=^https?:\/\/)(0\.0\.0\.0|\[::\]|)(?=:)/i;
+const NO_EXPIRY = 'the certificates that members make for each other do not expire';
 
 const urlsIn = (text = ''): string[] =>
   bare(text)
@@ -23,7 +24,7 @@ const asGoListens = (url: string): string =>
   url.replace(/^(https?:\/\/)localhost:/i, '$1127.0.0.1:').replace(/^(https?:\/\/):/i, '$10.0.0.0:');
 
 export function settleClients(draft: Draft): void {
-  const { etcd, flags } = draft;
+  const { flags } = draft;
   const listened = urlsIn(flags['listen-client-urls'] ?? 'http://localhost:2379');
   const http = urlsIn(flags['listen-client-http-urls']).map(asGoListens);
   const metrics = urlsIn(flags['listen-metrics-urls']);
@@ -41,12 +42,10 @@ export function settleClients(draft: Draft): void {
     flags['advertise-client-urls'] = joined(advertised.map((url) => url.replace(WILDCARD, host)));
 
   if (![...listened, ...http, ...metrics].some(hasTls)) {
-    drop(draft, ['cert-file', 'key-file', 'trusted-ca-file', 'client-cert-auth'], 'no client URL has TLS');
-  } else if (isOn(etcd, 'auto-tls') && flags['cert-file'] === undefined) {
-    throw new ConfigError(
-      '--auto-tls is not supported: no certificate is made for clients. Give --cert-file and --key-file',
-    );
+    const certificate = /^tls/i.test(flags['listen-nats-urls'] ?? '') ? [] : ['cert-file', 'key-file', 'auto-tls'];
+    drop(draft, [...certificate, 'trusted-ca-file', ...CLIENT_CHECK_FLAGS], 'no client URL has TLS');
   }
+  if (flags['auto-tls'] !== 'true') drop(draft, ['self-signed-cert-validity'], `it is for --auto-tls: ${NO_EXPIRY}`);
 }
 
 /** [safety] Many files repeat etcd's default, `*`, which would let every web site write. */
@@ -85,6 +84,25 @@ export function settlePeers(draft: Draft): void {
     if (wantsCertificates) draft.notes.push(['warn', '--peer-client-cert-auth is ignored', { because }]);
   } else if (wantsCertificates && flags['peer-trusted-ca-file'] === undefined) {
     throw new ConfigError('--peer-client-cert-auth needs --peer-trusted-ca-file, --peer-cert-file and --peer-key-file');
+  } else settlePeerCertificates(draft);
+}
+
+/** Says where https:// between members means something else than in etcd. */
+function settlePeerCertificates({ etcd, flags, notes }: Draft): void {
+  const certificate = flags['peer-cert-file'];
+  if (certificate === undefined) {
+    if (!isOn(etcd, 'peer-auto-tls')) {
+      notes.push(['warn', 'the https:// peer URL has no --peer-cert-file, so the member makes a certificate', {}]);
+    }
+    if (etcd.has('self-signed-cert-validity')) notes.push(['warn', NO_EXPIRY, {}]);
+  } else if (flags['peer-trusted-ca-file'] === undefined) {
+    // [safety] Without a CA file, the NATS server would let in whoever has a certificate of a public authority.
+    flags['peer-trusted-ca-file'] = certificate;
+    const advice = 'if the members have different certificates, give --peer-trusted-ca-file';
+    notes.push(['warn', 'only the certificates in --peer-cert-file are trusted for peers', { do: advice }]);
+  } else if (!['', 'experimental-'].some((prefix) => isOn(etcd, `${prefix}peer-skip-client-san-verification`))) {
+    const advice = 'use a CA that signs only members, or give all members the same QUORATE_PEER_KEY_FILE';
+    notes.push(['warn', "a peer's certificate is not compared with the address that it dials from", { do: advice }]);
   }
 }
 

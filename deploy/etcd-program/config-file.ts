@@ -15,9 +15,9 @@ const SECTIONS = new Map([
   ['discovery-config.client', 'discovery-'],
 ]);
 
-/** The keys of those sections whose flags are named otherwise. No flag limits clients' common names. */
+/** The keys of those sections whose flags are named otherwise. */
 const FLAG_OF_KEY = new Map([
-  ['allowed-cn', 'client-cert-allowed-hostname'],
+  ['allowed-cn', 'client-cert-allowed-cn'],
   ['allowed-hostname', 'client-cert-allowed-hostname'],
   ['crl-file', 'client-crl-file'],
   ['peer-allowed-cn', 'peer-cert-allowed-cn'],

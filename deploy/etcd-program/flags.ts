@@ -40,7 +40,9 @@ export const etcdFlags: ReadonlyMap<string, EtcdFlag> = new Map([
     quota-backend-bytes max-txn-ops max-request-bytes max-learners auto-compaction-mode auto-compaction-retention
     watch-progress-notify-interval corrupt-check-time cert-file key-file trusted-ca-file client-cert-auth?
     peer-cert-file peer-trusted-ca-file auth-token auth-token-ttl bcrypt-cost log-level log-format log-outputs
-    force-new-cluster? listen-client-http-urls enable-grpc-gateway? host-whitelist cors`,
+    force-new-cluster? listen-client-http-urls enable-grpc-gateway? host-whitelist cors auto-tls?
+    self-signed-cert-validity cipher-suites tls-min-version tls-max-version client-crl-file client-cert-allowed-cn
+    client-cert-allowed-hostname`,
     (to) => ({ is: 'passed', to }),
   ),
   // [safety] Under its own name it would be the secret that the members share.
@@ -52,14 +54,12 @@ export const etcdFlags: ReadonlyMap<string, EtcdFlag> = new Map([
 
   ...read('config-file', "etcd's YAML file; with it, other flags and ETCD_ variables are ignored"),
   ...read('peer-client-cert-auth?', 'always on; true needs --peer-trusted-ca-file'),
-  ...read('auto-tls?', 'refused where a certificate would have to be made: give --cert-file and --key-file'),
+  ...read('peer-auto-tls?', 'members without certificates always make their own'),
   ...read('debug?', 'the same as --log-level debug'),
   ...read('version?', 'print the version'),
   ...read('help? h?', 'print this list'),
 
   ...ignored('a cluster is told from others by a random id and its peer key', 'initial-cluster-token'),
-  ...ignored('members without certificates always make their own', 'peer-auto-tls?'),
-  ...ignored('the certificates that members make do not expire', 'self-signed-cert-validity', 'warn'),
   ...ignored('a member does not dial its own client URLs', 'client-cert-file client-key-file'),
   ...ignored(
     "a peer's certificate is not compared with the address that it dials from",
@@ -120,16 +120,13 @@ export const etcdFlags: ReadonlyMap<string, EtcdFlag> = new Map([
     'members are not discovered: list them in --initial-cluster',
   ),
   ...refused('proxy', 'this program is always a member: for a proxy, run `quorate gateway`', 'off'),
-  ...refused('client-crl-file peer-crl-file', 'revoked certificates would be let in: replace the CA instead'),
+  ...refused('peer-crl-file', 'the NATS server, which connects the members, reads no revocation list: replace the CA'),
   ...refused(
-    'client-cert-allowed-hostname peer-cert-allowed-cn peer-cert-allowed-hostname',
-    'every certificate of the trusted CA would be let in: use a CA that signs only those that may',
+    'peer-cert-allowed-cn peer-cert-allowed-hostname',
+    'the NATS server, which connects the members, takes no list of names: use a CA that signs only members',
   ),
   ...refused(
     'peer-client-cert-file peer-client-key-file',
     'a member dials with --peer-cert-file: give one that is valid for servers and for clients',
   ),
-  ...refused('cipher-suites', 'the ciphers cannot be limited: they are the defaults of Node.js and of NATS'),
-  ...refused('tls-min-version', 'TLS 1.2 and 1.3 are both taken', 'TLS1.2'),
-  ...refused('tls-max-version', 'TLS 1.2 and 1.3 are both taken', 'TLS1.3'),
 ]);

@@ -6,6 +6,7 @@ import type { Logger } from '../../actors/ports.js';
 import { answeringHalfClosed } from '../../transport/etcd-api/json/half-close.js';
 import { admitHost, type HttpAccess, namesOwnHost } from '../../transport/etcd-api/json/http-access.js';
 import type { HttpListener } from '../../transport/etcd-api/json/http-types.js';
+import { checkClients } from '../../transport/http2/tls-server.js';
 import { keepTlsCurrent, type ListenerTls, tlsOptions } from '../etcd-api/tls-files.js';
 import { closeServer, hasTls, inListeningOrder, listenAtUrl } from '../listen.js';
 
@@ -43,8 +44,9 @@ export async function listen(
   const options = { requestTimeout: REQUEST_MAX_MS };
   const serverFor = (url: string): Server => {
     if (tls === null || !hasTls(url)) return createServer(options, answer);
-    const server = createSecureServer({ ...options, ...tlsOptions(tls) }, answer);
-    keepTlsCurrent(tls, (renewed) => server.setSecureContext(renewed), logger);
+    const secure = tlsOptions(tls);
+    const server = createSecureServer({ ...options, ...secure }, answer);
+    keepTlsCurrent(tls, checkClients(server, secure), logger);
     return server;
   };
   for (const url of inListeningOrder(urls, String)) {

@@ -155,6 +155,12 @@ export const serveOptions = {
   'log-outputs': { help: 'where to log: stderr, stdout or files (default: stderr)', kind: listOf(path, 8) },
   ...ownNatsOptions,
   ...etcdApiOptions,
+  'auto-tls': { help: 'without --cert-file, make a self-signed certificate for clients', kind: yesOrNo, preset: false },
+  'self-signed-cert-validity': {
+    help: 'years for which a new certificate of --auto-tls is valid',
+    kind: wholeNumber(1, 1000),
+    preset: 1,
+  },
   ...clusterOptions,
   'config-file': { help: 'YAML file with flags as keys', kind: path },
 } satisfies Options;

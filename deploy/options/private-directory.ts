@@ -8,7 +8,7 @@ import { quoted } from './spellings.js';
 const [OTHERS, GROUP, STICKY, SETGID] = [0o007, 0o070, 0o1000, 0o2000];
 
 /** What a node, `quorate up` and a file system make in a data directory. */
-const OWN_FOLDERS = ['store', 'log', 'logs', 'nats', 'lost+found'];
+const OWN_FOLDERS = ['store', 'log', 'logs', 'nats', 'fixtures', 'lost+found'];
 
 /** Where the directory itself must stay open, it closes the store in it, and warns. */
 export function makePrivate(directory: string, warn: (text: string) => void): void {

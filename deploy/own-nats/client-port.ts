@@ -2,8 +2,10 @@
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { createSecureContext, type SecureContext, TLSSocket } from 'node:tls';
 import type { Logger } from '../../actors/ports.js';
+import type { RenewTls } from '../../transport/http2/tls-server.js';
 import { keepTlsCurrent, readTlsFiles, tlsOptions } from '../etcd-api/tls-files.js';
 import { listenAt } from '../listen.js';
+import type { TlsProtocol } from '../tls/protocol.js';
 import { clientFilter, type Passwords } from './client-filter.js';
 import { hostAndPort } from './options.js';
 import type { ServerConfig } from './server-config.js';
@@ -15,12 +17,22 @@ export async function openClientPort(
   { clients, direct, direct_password }: ServerConfig,
   shared: Passwords['shared'],
   logger: Logger,
+  { protocol, onRenewed }: { readonly protocol: TlsProtocol; readonly onRenewed: () => void },
 ): Promise<Server> {
   let secureContext: SecureContext | undefined;
   if (clients.tls !== null) {
-    const tls = readTlsFiles({ certFile: clients.tls.cert_file, keyFile: clients.tls.key_file, caFile: undefined });
+    const tls = readTlsFiles({
+      certFile: clients.tls.cert_file,
+      keyFile: clients.tls.key_file,
+      caFile: undefined,
+      protocol,
+    });
     secureContext = createSecureContext(tlsOptions(tls));
-    keepTlsCurrent(tls, (renewed) => (secureContext = createSecureContext(renewed)), logger);
+    const renew: RenewTls = (renewed) => {
+      secureContext = createSecureContext(renewed);
+      onRenewed();
+    };
+    keepTlsCurrent(tls, renew, logger);
   }
   const listener = createServer({ noDelay: true }, (client) =>
     passOn(client, connect({ ...direct, noDelay: true }), { shared, direct: direct_password }, secureContext),

@@ -3,12 +3,13 @@ import { hostname } from 'node:os';
 import { limits } from '../../machines/common/limits.js';
 import { readAddress } from '../../transport/nats/server-urls.js';
 import type { EtcdApiValues } from '../etcd-api/options.js';
-import { readTlsFiles } from '../etcd-api/tls-files.js';
+import { type ListenerTls, readTlsFiles } from '../etcd-api/tls-files.js';
 import { type ListenAddress, listenAddressOf } from '../listen.js';
 import { ConfigError, type Options, type Values } from '../options/config.js';
 import { type Kind, listOf, path, yesOrNo } from '../options/flag-types.js';
 import type { memberOptions } from '../options/member-options.js';
 import { bare } from '../options/spellings.js';
+import { type TlsProtocol, tlsProtocol } from '../tls/protocol.js';
 
 const urlOf = (schemes: string, example: string): Kind<string> => ({
   takes: `a URL with a port and no path, such as ${example}`,
@@ -57,6 +58,11 @@ export interface OwnNatsPlan {
   readonly advertised: readonly string[];
   /** The operator's certificates for routes; null: the node makes its own. */
   readonly routeTls: TlsFiles | null;
+  /** What those files held at the start. */
+  readonly routeTlsRead: ListenerTls | null;
+  /** The operator has asked for TLS between members, by certificates or by an https:// URL. */
+  readonly asksPeerTls: boolean;
+  readonly protocol: TlsProtocol;
 }
 
 const PEER_TLS_FLAGS = ['peer-cert-file', 'peer-cert-key-file', 'peer-trusted-ca-file'] as const;
@@ -108,7 +114,15 @@ export function planOwnNats(
   // A NATS server has one listener for routes.
   const addresses = urls.map(listenAddressOf);
   const routes = addresses.find(({ host }) => !isLoopback(host)) ?? listenAddressOf(urls[0] ?? '');
-  return { routes, clients: clientListener(values), advertised, routeTls: routeTls(values) };
+  const asksPeerTls = values['peer-cert-file'] !== undefined || urls.some((url) => /^https/i.test(url));
+  return {
+    routes,
+    clients: clientListener(values),
+    advertised,
+    ...routeTls(values),
+    asksPeerTls,
+    protocol: tlsProtocol(values),
+  };
 }
 
 /** The URL of a node that was given none to advertise. */
@@ -126,14 +140,14 @@ function requireRoutable(url: string): void {
   throw new ConfigError(`the peer URL ${JSON.stringify(url)} cannot be dialled: it takes one such as https://n1:2380`);
 }
 
-function routeTls(values: ServeValues): TlsFiles | null {
+function routeTls(values: ServeValues): Pick<OwnNatsPlan, 'routeTls' | 'routeTlsRead'> {
   const [cert_file, key_file, ca_file] = PEER_TLS_FLAGS.map((flag) => values[flag]);
   if (cert_file !== undefined && key_file !== undefined && ca_file !== undefined) {
-    readTlsFiles({ certFile: cert_file, keyFile: key_file, caFile: ca_file }, PEER_TLS_FLAGS);
-    return { cert_file, key_file, ca_file };
+    const read = readTlsFiles({ certFile: cert_file, keyFile: key_file, caFile: ca_file, flags: PEER_TLS_FLAGS });
+    return { routeTls: { cert_file, key_file, ca_file }, routeTlsRead: read };
   }
   const missing = PEER_TLS_FLAGS.filter((flag) => values[flag] === undefined);
-  if (missing.length === PEER_TLS_FLAGS.length) return null;
+  if (missing.length === PEER_TLS_FLAGS.length) return { routeTls: null, routeTlsRead: null };
   throw new ConfigError(
     `--${missing.join(' and --')} must be given too: members verify each other with a certificate, its key and the CA`,
   );

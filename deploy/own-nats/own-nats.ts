@@ -6,12 +6,13 @@ import { SocketLock } from '../../store/engine/directory-lock.js';
 import type { ConnectionOptions } from '../../transport/nats/credentials.js';
 import { checkListenable, type ListenAddress, listenAddressOf } from '../listen.js';
 import { errorText } from '../error-text.js';
+import { keepTlsCurrent } from '../etcd-api/tls-files.js';
 import { findNatsServer } from '../nats-program.js';
 import { ConfigError } from '../options/config.js';
 import { storedIdentity } from '../options/data-directory.js';
 import { endLeftover, freePorts } from '../up/nats-server.js';
 import { aliasesOf } from './aliases.js';
-import { routeCertificates } from './certificate.js';
+import { routeCertificates } from '../tls/certificate.js';
 import { openClientPort } from './client-port.js';
 import { type ClientAccess, filesIn, type OwnNatsFiles, readDirectPassword, writePrivate } from './files.js';
 import { defaultPeerUrl, hostAndPort, isLoopback, isWildcard, type OwnNatsPlan } from './options.js';
@@ -20,6 +21,7 @@ import { Routes } from './routes.js';
 import { type Routing, startRouting } from './routing.js';
 import { Secrets } from './secrets.js';
 import { APP_INBOX, type ServerConfig, serverConfig } from './server-config.js';
+import { tlsLimits } from './tls-limits.js';
 
 interface OwnNatsSetup {
   readonly plan: OwnNatsPlan;
@@ -45,7 +47,7 @@ export async function startOwnNats(setup: OwnNatsSetup): Promise<OwnNats> {
   const program = findNatsServer(setup.program);
   await takeOver(files);
   const secrets = new Secrets(setup.peerKey, files.peerKey, setup.settings.cluster_name);
-  const { config, peer_urls } = await layOut(setup, files, secrets);
+  const { config, peer_urls } = await layOut(setup, files, secrets, program.version);
   const { name, initial_members } = setup.settings;
   const aliases = await aliasesOf(peer_urls, setup.initial.get(name) ?? []);
   const urls = [...peer_urls, ...aliases].slice(0, limits.client_urls_max);
@@ -63,13 +65,17 @@ export async function startOwnNats(setup: OwnNatsSetup): Promise<OwnNats> {
   // Certificates that are made from the key prove as much as the password, and earlier versions have them too.
   const needsLogin = setup.peerKey === null || setup.plan.routeTls !== null;
   const write = (login: RouteLogin): boolean => writeConfig(needsLogin ? login : null);
-  const clientPort = await openClientPort(config, () => secrets.appPassword, logger);
+  const { protocol, routeTlsRead } = setup.plan;
+  // The server reloads all of its files or none, so the clients' renewal may be what the peers' has waited for.
+  const onRenewed = (): void => routing.reload();
+  const clientPort = await openClientPort(config, () => secrets.appPassword, logger, { protocol, onRenewed });
   logger.info('starting a NATS server', {
     ...program,
     peers: hostAndPort(config.listen),
     clients: localUrl(config.clients),
   });
   const routing = startRouting({ program: program.path, files, access, settings, logger, routes, secrets, write });
+  if (routeTlsRead !== null) keepTlsCurrent(routeTlsRead, onRenewed, logger);
   // A node may have been announced under an alias. A member is listed with what it advertises.
   const isJoining = initial_members.length === 0 && (storedIdentity(setup.directory)?.cluster ?? null) === null;
   return {
@@ -89,7 +95,7 @@ async function takeOver(files: OwnNatsFiles): Promise<void> {
 }
 
 /** Chooses the ports, and writes the certificates. */
-async function layOut(setup: OwnNatsSetup, files: OwnNatsFiles, secrets: Secrets) {
+async function layOut(setup: OwnNatsSetup, files: OwnNatsFiles, secrets: Secrets, natsVersion: string) {
   const { plan, settings, initial, peerKey, logger } = setup;
   const [clientPort = 0, routePort = 0, directPort = 0] = await freePorts(3, [
     plan.routes.port,
@@ -128,6 +134,7 @@ async function layOut(setup: OwnNatsSetup, files: OwnNatsFiles, secrets: Secrets
     listen,
     advertised,
     routeTls: plan.routeTls ?? files.tls,
+    tlsLimits: tlsLimits(plan, natsVersion, logger),
     node_password: randomBytes(32).toString('hex'),
     // It is kept, so that a running inspector gets in again after a restart.
     direct_password: readDirectPassword(files) ?? randomBytes(32).toString('hex'),

@@ -35,6 +35,8 @@ export interface Routing {
   readonly failed: Promise<Error>;
   /** From now on the routes follow this node's members. */
   follow(node: RunningNode): void;
+  /** Has the server read its certificates again. */
+  reload(): void;
   stop(): Promise<void>;
 }
 
@@ -94,6 +96,7 @@ export function startRouting(setup: RoutingSetup): Routing {
   return {
     ready: untilReady(),
     failed: Promise.race([server.failed, failed]),
+    reload: () => server.reload(),
     follow: (running) => void (node = running),
     stop: async () => void (await Promise.all([greetings?.close(), server.stop()])),
   };

@@ -16,6 +16,8 @@ export interface ServerConfig {
   readonly listen: ListenAddress;
   readonly advertised: string;
   readonly routeTls: TlsFiles;
+  /** Further entries of each `tls` block. */
+  readonly tlsLimits: readonly string[];
   readonly node_password: string;
   readonly direct_password: string;
 }
@@ -26,9 +28,10 @@ export const DENIED_QUEUE = 'no-wildcards-over-inboxes-of-others';
 
 const listed = (texts: readonly string[]): string => `[${texts.map(quoted).join(', ')}]`;
 
-const tlsBlock = (files: TlsFiles): string =>
+const tlsBlock = (files: TlsFiles, limits: readonly string[]): string =>
   `tls { ${Object.entries<string>({ ...files })
     .map(([name, file]) => `${name}: ${quoted(resolve(file))}`)
+    .concat(limits)
     .join(', ')} }`;
 
 /** The users of docs/access.md. [safety] Also on loopback, nobody gets in without a password. */
@@ -67,14 +70,14 @@ export function serverConfig(config: ServerConfig, peerUrls: readonly string[], 
     'logtime: false',
     ...commonSettings(config.request_bytes_max),
     // The server's greeting must offer the TLS that the node's port for clients has.
-    ...(clients.tls === null ? [] : [tlsBlock(clients.tls), 'allow_non_tls: true']),
+    ...(clients.tls === null ? [] : [tlsBlock(clients.tls, config.tlsLimits), 'allow_non_tls: true']),
     users(config),
     'cluster {',
     `  name: ${quoted(config.cluster_name)}`,
     `  listen: ${quoted(hostAndPort(config.listen))}`,
     `  advertise: ${quoted(addressOf(config.advertised))}`,
     '  no_advertise: true',
-    `  ${tlsBlock(config.routeTls)}`,
+    `  ${tlsBlock(config.routeTls, config.tlsLimits)}`,
     ...(login?.isRequired ? [`  authorization { user: "${login.user}", password: "${login.password}" }`] : []),
     `  routes: ${listed([...new Set(peerUrls.map((url) => `nats-route://${credentials}${addressOf(url)}`))])}`,
     '}',

@@ -20,6 +20,7 @@ import { readPeerKey } from '../options/peer-key.js';
 import { planOwnNats } from '../own-nats/options.js';
 import { type OwnNats, startOwnNats } from '../own-nats/own-nats.js';
 import { onStop, surviveHangup } from '../process-control.js';
+import { withAutoTls } from '../tls/auto-tls.js';
 import { hostFacts } from './host-facts.js';
 import { untilCaughtUp } from './readiness.js';
 import { recordEnd, recordStart } from './run-record.js';
@@ -43,7 +44,7 @@ export async function serve(given: Given, compose: typeof composeNode = composeN
   setFlagsFromString('--no-flush-bytecode');
   // The heap may double between full collections, as in Go. V8's own choice causes two a second under large values.
   setFlagsFromString('--heap-growing-percent=100');
-  const values = resolveOptions(serveOptions, given);
+  const values = withAutoTls(resolveOptions(serveOptions, given));
   const apiListeners = etcdApiListeners(withoutNatsCertificate(values));
   const flagged = nodeSettings(values);
   let logger = openLogger(flagged.name, values['log-level'], values['log-format'], values['log-outputs']);

@@ -2,7 +2,7 @@
  * Certificates for tests, made in this process: an authority, and what it signs. X.509 needs little DER, and a fresh
  * machine has neither openssl nor fixtures that will not expire.
  */
-import { generateKeyPairSync, type KeyObject, randomBytes, sign } from 'node:crypto';
+import { generateKeyPairSync, type KeyObject, randomBytes, sign, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 
 export interface Certified {
@@ -16,6 +16,8 @@ export interface Authority extends Certified {
   issue(name: string, hosts: readonly string[]): Certified;
   /** An intermediate authority, valid for so many years from now. */
   delegate(name: string, years?: number): Authority;
+  /** A revocation list in DER, whose next update is overdue. */
+  revoke(...revoked: readonly Certified[]): Uint8Array;
 }
 
 interface Issuer {
@@ -30,6 +32,7 @@ export function newAuthority(name: string, parent?: Issuer, years?: number): Aut
     certificate: certificate(name, publicKey, parent ?? issuer, [basicConstraints(true)], years),
     delegate: (subject, itsYears) => newAuthority(subject, issuer, itsYears),
     key: pemOf(privateKey),
+    revoke: (...revoked) => revocationList(issuer, revoked),
     issue: (subject, hosts) => {
       const pair = generateKeyPairSync('ec', { namedCurve: 'P-256' });
       const extensions = [basicConstraints(false), ...(hosts.length === 0 ? [] : [alternativeNames(hosts)])];
@@ -102,4 +105,18 @@ function certificate(
   const signature = sign('sha256', content, issuer.key);
   const base64 = Buffer.from(sequence(content, ECDSA_WITH_SHA256, bits(signature))).toString('base64');
   return `-----BEGIN CERTIFICATE-----\n${base64.replace(/.{64}/g, '$&\n').trimEnd()}\n-----END CERTIFICATE-----\n`;
+}
+
+function revocationList(issuer: Issuer, revoked: readonly Certified[]): Uint8Array {
+  const serials = revoked.map((each) => Buffer.from(new X509Certificate(each.certificate).serialNumber, 'hex'));
+  const entries = sequence(...serials.map((serial) => sequence(whole(serial), time(-2))));
+  const content = sequence(
+    whole(Uint8Array.of(1)),
+    ECDSA_WITH_SHA256,
+    nameOf(issuer.name),
+    time(-2),
+    time(-1),
+    entries,
+  );
+  return sequence(content, ECDSA_WITH_SHA256, bits(sign('sha256', content, issuer.key)));
 }

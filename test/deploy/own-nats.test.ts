@@ -12,7 +12,7 @@ import { realClock } from '../../deploy/clock.js';
 import { listenAddressOf } from '../../deploy/listen.js';
 import { resolveOptions } from '../../deploy/options/config.js';
 import { serveOptions } from '../../deploy/options/node-options.js';
-import { routeCertificates } from '../../deploy/own-nats/certificate.js';
+import { routeCertificates } from '../../deploy/tls/certificate.js';
 import { Neighbours } from '../../deploy/own-nats/neighbours.js';
 import { planOwnNats } from '../../deploy/own-nats/options.js';
 import { Routes } from '../../deploy/own-nats/routes.js';

@@ -10,7 +10,7 @@ import { NatsTrouble } from '../../actors/report/nats-trouble.js';
 import { Observer } from '../../actors/report/observer.js';
 import { logStorageTroubles } from '../../actors/report/storage-troubles.js';
 import { openRuntimeStats } from '../../deploy/metrics/runtime.js';
-import { routeCertificates } from '../../deploy/own-nats/certificate.js';
+import { routeCertificates } from '../../deploy/tls/certificate.js';
 import { hostFacts } from '../../deploy/serve/host-facts.js';
 import { memberId } from '../../machines/common/raft-types.js';
 import { reportFailedDial } from '../../transport/nats/errors.js';

@@ -182,11 +182,9 @@ describe('refused', () => {
     ['--client-cert-auth=', /--client-cert-auth is empty/],
     ['--host-whitelist=a:2379', /without a port/],
     ['--client-cert-auth=perhaps', /--client-cert-auth: "perhaps"/],
-    ['--client-crl-file=a --cipher-suites=b', /--client-crl-file is not supported.*\n--cipher-suites is not/],
-    ['--peer-cert-allowed-cn=a', /--peer-cert-allowed-cn is not supported/],
-    ['--tls-min-version=TLS1.3', /not supported, except as TLS1.2/],
+    ['--peer-crl-file=a --peer-cert-allowed-cn=b', /--peer-crl-file is not supported.*\n--peer-cert-allowed-cn is not/],
+    ['--tls-min-version=TLS1.1', /TLS1.2 or TLS1.3/],
     ['--discovery-srv=example.org', /--initial-cluster/],
-    ['--auto-tls --listen-client-urls=https://127.0.0.1:1', /--auto-tls is not supported/],
     ['--peer-client-cert-auth --listen-peer-urls=https://127.0.0.1:1', /needs --peer-trusted-ca-file/],
   ];
   for (const [text, error] of cases) test(text, () => assert.throws(() => outcome(line(text)), error));
@@ -210,10 +208,8 @@ describe('refused', () => {
 
   test('also in a variable or a file', () => {
     assert.throws(() => outcome(line('', { ETCD_PEER_CRL_FILE: 'a' })), /ETCD_PEER_CRL_FILE is not supported/);
-    for (const side of ['client', 'peer']) {
-      const start = file(`${side}-transport-security:\n  allowed-cn: [a]\n`);
-      assert.throws(() => outcome(start), /security.allowed-cn in .*etcd.yaml is not supported/);
-    }
+    const start = file('peer-transport-security: {allowed-cn: [a]}');
+    assert.throws(() => outcome(start), /security.allowed-cn in .*etcd.yaml is not supported/);
   });
 });
 
@@ -229,5 +225,19 @@ test('every flag of the installed etcd is known, and is a switch if it is one th
   for (const [, name = '', preset = ''] of listed) {
     assert.ok(etcdFlags.has(name), name);
     if (preset !== '') assert.equal(etcdFlags.get(name)?.isSwitch, /^ '?(true|false)/.test(preset), name);
+  }
+});
+
+test('TLS settings that work otherwise than in etcd cause a warning', () => {
+  const warnings = {
+    '': /has no --peer-cert-file/,
+    '--peer-auto-tls --self-signed-cert-validity=1': /do not expire/,
+    '--peer-cert-file=a': /only the certificates in --peer-cert-file are trusted/,
+    '--peer-cert-file=a --peer-trusted-ca-file=b': /not compared with the address/,
+    '--auto-tls --client-crl-file=a': /--auto-tls.*--client-crl-file.*no client URL has TLS/,
+  };
+  for (const [flags, warning] of Object.entries(warnings)) {
+    const { notes } = translate(readCommandLine(line(`--listen-peer-urls=https://127.0.0.1:1 ${flags}`).words), {});
+    assert.match(JSON.stringify(notes.filter(([level]) => level === 'warn')), warning);
   }
 });

@@ -1,10 +1,11 @@
 /** Accepts connections within bounds, so that clients take neither all file descriptors nor the event loop. */
 import { readFileSync } from 'node:fs';
 import { createServer, type Server, type Socket } from 'node:net';
-import { createServer as createTlsServer, type Server as TlsServer, type TlsOptions } from 'node:tls';
+import { createServer as createTlsServer } from 'node:tls';
 import type { Clock } from '../../machines/common/base/clock.js';
 import { type Http2Limits, http2Limits } from './limits.js';
 import { reportRefusals, type TlsRefusal } from './tls-refusals.js';
+import { checkClients, type RenewTls, type ServerTls } from './tls-server.js';
 
 /** TCP keepalive detects a vanished client, even before its first request. */
 const SOCKETS = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 30_000 };
@@ -28,9 +29,9 @@ export interface Acceptor {
    * Creates a server that is not listening yet. With `tls`, `accept` gets each socket after its handshake, and with
    * `isTlsOptional` also those that begin none.
    */
-  listener(tls: TlsOptions | null, accept: Accept, isTlsOptional?: boolean): Server;
+  listener(tls: ServerTls | null, accept: Accept, isTlsOptional?: boolean): Server;
   /** Gives all TLS listeners other certificates, for the connections from now on. */
-  renew(tls: TlsOptions): void;
+  renew(tls: ServerTls): void;
   /** Closes the listeners. No further socket is passed to `accept`. */
   close(): void;
 }
@@ -54,7 +55,7 @@ function peekByte(socket: Socket): number | undefined {
 
 class BoundedAcceptor implements Acceptor {
   private readonly servers: Server[] = [];
-  private readonly tlsServers: TlsServer[] = [];
+  private readonly renewals: RenewTls[] = [];
   private readonly connections_max: number;
   private connections = 0;
   private isClosed = false;
@@ -72,7 +73,7 @@ class BoundedAcceptor implements Acceptor {
     this.connections_max = Math.min(limits.connections_max, Math.floor(descriptorsMax() / 2));
   }
 
-  listener(tls: TlsOptions | null, accept: Accept, isTlsOptional = false): Server {
+  listener(tls: ServerTls | null, accept: Accept, isTlsOptional = false): Server {
     const secure = tls === null ? null : this.tlsServer(tls, accept);
     const server = createServer(SOCKETS, (socket) => {
       if (this.connections >= this.connections_max) return void socket.destroy();
@@ -89,8 +90,8 @@ class BoundedAcceptor implements Acceptor {
     return server;
   }
 
-  renew(tls: TlsOptions): void {
-    for (const server of this.tlsServers) server.setSecureContext(tls);
+  renew(tls: ServerTls): void {
+    for (const renew of this.renewals) renew(tls);
   }
 
   close(): void {
@@ -99,7 +100,7 @@ class BoundedAcceptor implements Acceptor {
     for (const socket of this.waiting.keys()) socket.destroy();
   }
 
-  private tlsServer(tls: TlsOptions, accept: Accept): Server {
+  private tlsServer(tls: ServerTls, accept: Accept): Server {
     const options = { ...tls, ALPNProtocols: PROTOCOLS, handshakeTimeout: this.limits.handshake_ms };
     const server = createTlsServer(options, (socket) => {
       socket.on('error', () => socket.destroy());
@@ -108,7 +109,7 @@ class BoundedAcceptor implements Acceptor {
       if (this.isClosed) socket.destroy();
       else accept(socket);
     });
-    this.tlsServers.push(server);
+    this.renewals.push(checkClients(server, tls));
     if (this.onRefusal !== undefined) reportRefusals(server, this.onRefusal);
     return server.on('tlsClientError', (_error, socket) => socket.destroy());
   }

@@ -1,4 +1,5 @@
 /** Finds out from where a failed TLS handshake came, and why it failed. */
+import { X509Certificate } from 'node:crypto';
 import type { Server, TLSSocket } from 'node:tls';
 
 export interface TlsRefusal {
@@ -35,8 +36,10 @@ function addressOf({ remoteAddress = 'unknown', remotePort = 0 }: TLSSocket): st
 }
 
 function namesOf(socket: TLSSocket): Pick<TlsRefusal, 'subject' | 'issuer'> {
-  const certificate = socket.getPeerX509Certificate();
-  if (certificate === undefined) return {};
+  // getPeerX509Certificate() would take the chain out of the socket, before that is checked for revocations.
+  const raw = socket.getPeerCertificate()?.raw;
+  if (raw === undefined) return {};
+  const certificate = new X509Certificate(raw);
   const shown = (name = ''): string => name.replaceAll('\n', ', ').slice(0, NAME_LENGTH_MAX);
   return { subject: shown(certificate.subject), issuer: shown(certificate.issuer) };
 }

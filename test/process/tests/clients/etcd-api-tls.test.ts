@@ -30,12 +30,18 @@ function mount(name: string, clients: Authority): void {
 }
 
 mount('first', issuing);
-const [nodePort = 0, gatewayPort = 0] = await freePorts(2);
+const [nodePort = 0, gatewayPort = 0, metricsPort = 0] = await freePorts(3);
+const revocations = join(directory, 'crl');
+writeFileSync(revocations, issuing.revoke());
 const flagsAt = (port: number) => ({
   'listen-client-urls': `https://127.0.0.1:${port}`,
+  'client-crl-file': revocations,
   ...Object.fromEntries(['cert-file', 'key-file', 'trusted-ca-file'].map((flag) => [flag, pathOf(flag)])),
 });
-const cluster = await withCluster({ nodes: 1, flags: () => flagsAt(nodePort) });
+const cluster = await withCluster({
+  nodes: 1,
+  flags: () => ({ ...flagsAt(nodePort), 'listen-metrics-urls': `https://127.0.0.1:${metricsPort}` }),
+});
 const gateway = await startGateway({ ...gatewayBefore(cluster), ...flagsAt(gatewayPort) });
 cluster.beforeStop(() => gateway.stop());
 after(() => rmSync(directory, { recursive: true }));
@@ -94,4 +100,15 @@ test('an intermediate authority that has expired admits nobody', async () => {
   writeFileSync(pathOf('trusted-ca-file'), expired.certificate + issuing.certificate);
   await until(async () => (await shownTo(clientOf(issuing))) === 'third');
   assert.equal(await shownTo(clientOf(expired)), 'refused');
+});
+
+test('a certificate that is revoked meanwhile is refused at every listener', async () => {
+  const client = clientOf(issuing);
+  const ports = [nodePort, gatewayPort, metricsPort];
+  for (const port of ports) await until(async () => (await shownTo(client, port)) === 'third');
+  writeFileSync(revocations, issuing.revoke(client));
+  for (const port of ports) {
+    await until(async () => (await shownTo(client, port)) === 'refused');
+    assert.equal(await shownTo(clientOf(issuing), port), 'third');
+  }
 });

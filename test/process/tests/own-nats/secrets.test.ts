@@ -93,7 +93,7 @@ test('with a peer key', async (t) => {
   });
 });
 
-test("with the operator's certificates, which SIGHUP renews", async (t) => {
+test("with the operator's certificates, which are renewed without a signal", async (t) => {
   const nodes = new OwnNodes(t);
   const certify = (name: string, authority: Authority) => {
     const { certificate, key } = authority.issue(name, ['127.0.0.1']);
@@ -108,6 +108,7 @@ test("with the operator's certificates, which SIGHUP renews", async (t) => {
   const servers = `tls://127.0.0.1:${await nodes.port()}`;
   const n1 = await nodes.add('n1', {
     ...certify('n1', first),
+    'cipher-suites': 'TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256',
     'listen-nats-urls': servers,
     'cert-file': forClients['peer-cert-file'],
     'key-file': forClients['peer-cert-key-file'],
@@ -122,13 +123,12 @@ test("with the operator's certificates, which SIGHUP renews", async (t) => {
   n1.signal('SIGHUP');
   await n1.logged(/the NATS server refuses to reload.*certificate/);
   certify('n1', second);
-  n1.signal('SIGHUP');
   await n2.ready();
   await until('n2 is listed', async () => (await client.cluster.memberList()).members.length === 2);
   assert.doesNotMatch(n1.output, /the NATS server has ended/);
 
   certify('clients', second);
-  await n1.logged(/the renewed TLS files are in use/);
+  await n1.logged(/^(?=.*clients\.pem).*the renewed TLS files are in use/m);
   const tls = { ca: forClients['peer-trusted-ca-file'] };
   await (await nodes.connect(n1, { servers, tls })).kv.put('large', 'x'.repeat(200_000));
   assert.equal((await (await nodes.connect(n1)).kv.get('large')).count, 1, 'also without TLS');

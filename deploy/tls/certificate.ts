@@ -1,6 +1,6 @@
 /**
- * Certificates for the routes between members. Every holder of a secret derives the same authority from it, and signs
- * itself a certificate. Node.js signs but cannot issue, so the few structures of X.509 (RFC 5280) are written here.
+ * The certificates that a node makes for itself. Node.js signs but cannot issue, so the few structures of X.509
+ * (RFC 5280) are written here.
  */
 import { createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject, randomBytes, sign } from 'node:crypto';
 import { isIPv4, isIPv6 } from 'node:net';
@@ -17,9 +17,15 @@ const sequence = (...parts: readonly Uint8Array[]): Buffer => der(0x30, ...parts
 const oid = (hex: string): Buffer => der(0x06, Buffer.from(hex, 'hex'));
 const TRUE = der(0x01, Buffer.of(0xff));
 const ED25519 = sequence(oid('2b6570'));
+const ECDSA_SHA256 = sequence(oid('2a8648ce3d040302'));
 const VERSION_3 = der(0xa0, der(0x02, Buffer.of(2)));
-/** From 1970 and without an end, so that a wrong clock cannot split the cluster. */
-const ALWAYS = sequence(der(0x17, Buffer.from('700101000000Z')), der(0x18, Buffer.from('99991231235959Z')));
+/** From 1970, and for routes without an end, so that a wrong clock cannot split the cluster. */
+function validity(end: Date): Buffer {
+  const time = Buffer.from(end.toISOString().replace(/[-:T]|\.\d+/g, ''));
+  const until = end.getUTCFullYear() < 2050 ? der(0x17, time.subarray(2)) : der(0x18, time);
+  return sequence(der(0x17, Buffer.from('700101000000Z')), until);
+}
+const NO_END = new Date('9999-12-31T23:59:59Z');
 
 const commonName = (name: string): Buffer => sequence(der(0x31, sequence(oid('550403'), der(0x0c, Buffer.from(name)))));
 const AUTHORITY = commonName('Quorate peers');
@@ -42,17 +48,28 @@ function alternativeName(host: string): Buffer {
   return der(0x87, Buffer.from(groups.map((group) => group.padStart(4, '0')).join(''), 'hex'));
 }
 
-function issue(authority: KeyObject, subject: Buffer, key: KeyObject, extensions: readonly Buffer[]): string {
+function issue(
+  authority: KeyObject,
+  subject: Buffer,
+  key: KeyObject,
+  extensions: readonly Buffer[],
+  end = NO_END,
+): string {
+  const [algorithm, digest] = authority.asymmetricKeyType === 'ec' ? [ECDSA_SHA256, 'sha256'] : [ED25519, null];
+  const issuer = authority === key ? subject : AUTHORITY;
   const serial = der(0x02, Buffer.of(1), randomBytes(15));
   const publicKey = createPublicKey(key).export({ type: 'spki', format: 'der' });
   const extended = der(0xa3, sequence(...extensions));
-  const signed = sequence(VERSION_3, serial, ED25519, AUTHORITY, ALWAYS, subject, publicKey, extended);
-  const certificate = sequence(signed, ED25519, der(0x03, Buffer.of(0), sign(null, signed, authority)));
+  const signed = sequence(VERSION_3, serial, algorithm, issuer, validity(end), subject, publicKey, extended);
+  const certificate = sequence(signed, algorithm, der(0x03, Buffer.of(0), sign(digest, signed, authority)));
   const lines = certificate.toString('base64').replace(/.{1,64}/g, '$&\n');
   return `-----BEGIN CERTIFICATE-----\n${lines}-----END CERTIFICATE-----\n`;
 }
 
-/** PEM texts. [safety] The authority's private key is not among them, and is never written down. */
+/**
+ * PEM texts. Every holder of the seed derives the same authority, and signs itself a certificate.
+ * [safety] The authority's private key is not among them, and is never written down.
+ */
 export function routeCertificates(seed: Uint8Array, hosts: readonly string[]): Record<'ca' | 'cert' | 'key', string> {
   const pkcs8 = sequence(der(0x02, Buffer.of(0)), ED25519, der(0x04, der(0x04, seed)));
   const authority = createPrivateKey({ key: pkcs8, format: 'der', type: 'pkcs8' });
@@ -60,6 +77,15 @@ export function routeCertificates(seed: Uint8Array, hosts: readonly string[]): R
   return {
     ca: issue(authority, AUTHORITY, authority, [IS_AUTHORITY]),
     cert: issue(authority, commonName('Quorate member'), privateKey, [SERVER_AND_CLIENT, alternativeNames(hosts)]),
+    key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
+  };
+}
+
+/** PEM texts. The key is on P-256, because many clients take no Ed25519. */
+export function selfSignedCertificate(hosts: readonly string[], end: Date): Record<'cert' | 'key', string> {
+  const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+  return {
+    cert: issue(privateKey, commonName('Quorate'), privateKey, [SERVER_AND_CLIENT, alternativeNames(hosts)], end),
     key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
   };
 }

@@ -1,0 +1,42 @@
+/** Refuses clients whose certificates a trusted authority has signed, but which are revoked or have other names. */
+import { X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
+import type { DetailedPeerCertificate } from 'node:tls';
+import type { ClientCheck } from '../../transport/http2/tls-server.js';
+import { certificateId } from './revocation.js';
+
+/** Undefined: any. */
+export interface AllowedNames {
+  readonly commonNames?: readonly string[] | undefined;
+  readonly hosts?: readonly string[] | undefined;
+}
+
+/** Undefined if there is nothing to check. */
+export function clientCheck(revoked: readonly string[], { commonNames, hosts }: AllowedNames): ClientCheck | undefined {
+  if (revoked.length === 0 && commonNames === undefined && hosts === undefined) return undefined;
+  const ids = new Set(revoked);
+  return (certificate) => {
+    if (chainOf(certificate).some(({ raw }) => ids.has(certificateId(raw)))) return 'it is revoked';
+    if (commonNames?.some((name) => name === certificate.subject.CN) === false) return 'its common name is not allowed';
+    if (hosts !== undefined && !namesOneOf(new X509Certificate(certificate.raw), hosts))
+      return 'it names no allowed host';
+    return null;
+  };
+}
+
+/** A root is its own issuer. */
+function chainOf(certificate: DetailedPeerCertificate): DetailedPeerCertificate[] {
+  const chain = new Set([certificate]);
+  for (const { issuerCertificate } of chain) if (issuerCertificate) chain.add(issuerCertificate);
+  return [...chain];
+}
+
+/** As in etcd, only the alternative names count. */
+const namesOneOf = (certificate: X509Certificate, hosts: readonly string[]): boolean =>
+  hosts
+    .map((host) => host.replace(/^\[|[\].]$/g, ''))
+    .some((host) =>
+      isIP(host)
+        ? certificate.checkIP(host)
+        : certificate.checkHost(host, { subject: 'never', partialWildcards: false }),
+    );
