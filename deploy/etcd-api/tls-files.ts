@@ -86,7 +86,7 @@ function checkCa(pem: Buffer): void {
 }
 
 export function tlsOptions({ settings, cert, key, clientCa, revoked }: ListenerTls): ServerTls {
-  const checkClient = clientCheck(revoked, settings.allowed ?? {});
+  const checkClient = clientCheck(revoked, certificatesIn(clientCa), settings.allowed ?? {});
   return {
     cert,
     key,
@@ -129,8 +129,10 @@ const datesOf = ({ validFrom, validTo }: X509Certificate): number[] => [Date.par
 
 const countPast = (dates: readonly number[]): number => dates.filter((date) => date <= realClock.wall_ms()).length;
 
-const authorityDates = ({ clientCa }: ListenerTls): readonly number[] =>
-  (clientCa?.toString().match(CERTIFICATE) ?? []).flatMap((block) => parsed(block) ?? []).flatMap(datesOf);
+const certificatesIn = (pem: Buffer | null): readonly X509Certificate[] =>
+  (pem?.toString().match(CERTIFICATE) ?? []).flatMap((block) => parsed(block) ?? []);
+
+const authorityDates = ({ clientCa }: ListenerTls): readonly number[] => certificatesIn(clientCa).flatMap(datesOf);
 
 export const TLS_CHECK_MS = 1_000;
 

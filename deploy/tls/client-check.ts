@@ -12,11 +12,18 @@ export interface AllowedNames {
 }
 
 /** Undefined if there is nothing to check. */
-export function clientCheck(revoked: readonly string[], { commonNames, hosts }: AllowedNames): ClientCheck | undefined {
+export function clientCheck(
+  revoked: readonly string[],
+  authorities: readonly X509Certificate[],
+  { commonNames, hosts }: AllowedNames,
+): ClientCheck | undefined {
   if (revoked.length === 0 && commonNames === undefined && hosts === undefined) return undefined;
   const ids = new Set(revoked);
   return (certificate) => {
-    if (chainOf(certificate).some(({ raw }) => ids.has(certificateId(raw)))) return 'it is revoked';
+    const chain = chainOf(certificate);
+    if (ids.size > 0 && !leadsToOneOf(chain, authorities))
+      return 'its chain has a certificate that does not belong in it';
+    if (chain.some(({ raw }) => ids.has(certificateId(raw)))) return 'it is revoked';
     if (commonNames?.some((name) => name === certificate.subject.CN) === false) return 'its common name is not allowed';
     if (hosts !== undefined && !namesOneOf(new X509Certificate(certificate.raw), hosts))
       return 'it names no allowed host';
@@ -25,10 +32,17 @@ export function clientCheck(revoked: readonly string[], { commonNames, hosts }: 
 }
 
 /** A root is its own issuer. */
-function chainOf(certificate: DetailedPeerCertificate): DetailedPeerCertificate[] {
+function chainOf(certificate: DetailedPeerCertificate): X509Certificate[] {
   const chain = new Set([certificate]);
   for (const { issuerCertificate } of chain) if (issuerCertificate) chain.add(issuerCertificate);
-  return [...chain];
+  return [...chain].map(({ raw }) => new X509Certificate(raw));
+}
+
+/** [safety] Node.js links a chain by names alone, so a look-alike could take the place of a revoked authority. */
+function leadsToOneOf([first, ...rest]: readonly X509Certificate[], authorities: readonly X509Certificate[]): boolean {
+  const hasSigned = ({ publicKey }: X509Certificate): boolean => first?.verify(publicKey) === true;
+  if (authorities.some((each) => first?.raw.equals(each.raw) || hasSigned(each))) return true;
+  return rest[0] !== undefined && hasSigned(rest[0]) && leadsToOneOf(rest, authorities);
 }
 
 /** As in etcd, only the alternative names count. */

@@ -88,8 +88,12 @@ test('an overdue list refuses the revoked clients and those of a revoked authori
     assert.equal(await outcome(flags), 'served');
     assert.match(await outcome(flags, {}, stolen), /revoked/);
     assert.match(await outcome(flags, {}, { certificate: certificate + branch.certificate, key }), /revoked/);
+    const hidden = certificate + newAuthority('branch', undefined, -1).certificate + branch.certificate;
+    assert.match(await outcome(flags, {}, { certificate: hidden, key }), /does not belong/);
   }
   assert.equal(await outcome({ 'client-crl-file': file('crl', branch.revoke(stolen)) }, {}, stolen), 'served');
+  const below = { certificate: certificate + branch.certificate, key };
+  assert.equal(await outcome({ 'client-crl-file': file('crl', root.revoke(stolen)) }, {}, below), 'served');
 });
 
 test('only clients with an allowed name get in', async () => {
