@@ -1,4 +1,4 @@
-/** Reads the certificate, key, authorities and revocations of a listener, and follows their files as they are renewed. */
+/** Reads the certificate, key, authorities and revocations of a listener, and follows their renewal. */
 import { constants, X509Certificate } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';

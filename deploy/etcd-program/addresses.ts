@@ -96,7 +96,7 @@ function settlePeerCertificates({ etcd, flags, notes }: Draft): void {
     }
     if (etcd.has('self-signed-cert-validity')) notes.push(['warn', NO_EXPIRY, {}]);
   } else if (flags['peer-trusted-ca-file'] === undefined) {
-    // [safety] Without a CA file, the NATS server would let in whoever has a certificate of a public authority.
+    // [safety] Without a CA file, the NATS server would accept every certificate of a public authority.
     flags['peer-trusted-ca-file'] = certificate;
     const advice = 'if the members have different certificates, give --peer-trusted-ca-file';
     notes.push(['warn', 'only the certificates in --peer-cert-file are trusted for peers', { do: advice }]);

@@ -61,7 +61,7 @@ export interface OwnNatsPlan {
   /** What those files held at the start. */
   readonly routeTlsRead: ListenerTls | null;
   /** The operator has asked for TLS between members, by certificates or by an https:// URL. */
-  readonly asksPeerTls: boolean;
+  readonly requiresPeerTls: boolean;
   readonly protocol: TlsProtocol;
 }
 
@@ -114,13 +114,13 @@ export function planOwnNats(
   // A NATS server has one listener for routes.
   const addresses = urls.map(listenAddressOf);
   const routes = addresses.find(({ host }) => !isLoopback(host)) ?? listenAddressOf(urls[0] ?? '');
-  const asksPeerTls = values['peer-cert-file'] !== undefined || urls.some((url) => /^https/i.test(url));
+  const requiresPeerTls = values['peer-cert-file'] !== undefined || urls.some((url) => /^https/i.test(url));
   return {
     routes,
     clients: clientListener(values),
     advertised,
     ...routeTls(values),
-    asksPeerTls,
+    requiresPeerTls,
     protocol: tlsProtocol(values),
   };
 }

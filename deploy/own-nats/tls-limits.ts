@@ -8,13 +8,13 @@ const OF_NATS = /^TLS_ECDHE_.*(GCM_SHA\d+|POLY1305_SHA256|CBC_SHA)$/;
 
 /** The entries for the server's `tls` blocks. Throws a ConfigError if peers were given TLS that it cannot keep to. */
 export function tlsLimits(
-  { protocol, asksPeerTls }: Pick<OwnNatsPlan, 'protocol' | 'asksPeerTls'>,
+  { protocol, requiresPeerTls }: Pick<OwnNatsPlan, 'protocol' | 'requiresPeerTls'>,
   version: string,
   logger: Pick<Logger, 'warn'>,
 ): readonly string[] {
   const isBefore = (other: string): boolean => version.localeCompare(other, 'en', { numeric: true }) < 0;
   const cannot = (setting: string, because: string, advice: string): void => {
-    if (asksPeerTls) throw new ConfigError(`${setting} cannot hold for peers, because ${because}: ${advice}`);
+    if (requiresPeerTls) throw new ConfigError(`${setting} cannot hold for peers, because ${because}: ${advice}`);
     logger.warn('a limit on TLS does not hold for the http:// peer URL', { setting, because });
   };
   if (!protocol.hasTls13) cannot('--tls-max-version TLS1.2', 'the NATS server always takes TLS 1.3', 'leave it out');

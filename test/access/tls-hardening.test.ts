@@ -120,8 +120,8 @@ test('limits that cannot hold are refused', () => {
 
 test('each version of NATS gets the limits in its own words, or they are refused', (t) => {
   const warn = t.mock.fn();
-  const limits = (flags: Flags, version: string, asksPeerTls = true): string =>
-    tlsLimits({ protocol: tlsProtocol(valuesOf(flags)), asksPeerTls }, version, { warn }).join();
+  const limits = (flags: Flags, version: string, requiresPeerTls = true): string =>
+    tlsLimits({ protocol: tlsProtocol(valuesOf(flags)), requiresPeerTls }, version, { warn }).join();
   assert.match(limits(CHACHA, '2.9.10'), /POLY1305"]/);
   assert.match(limits(CHACHA, '2.12.0'), /POLY1305_SHA256"]/);
   assert.equal(limits(ONLY_13, '2.11.0'), 'min_version: "1.3"');
