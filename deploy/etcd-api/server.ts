@@ -24,6 +24,9 @@ import { keepTlsCurrent, TLS_CHECK_MS, tlsOptions } from './tls-files.js';
 /** The time that open calls get when the server closes; streams never end by themselves. */
 const GRACE_MS = 5_000;
 
+/** Operators search etcd's log for these words. */
+const REJECTED = 'rejected connection on client endpoint';
+
 export interface EtcdApiSettings {
   readonly listeners: readonly EtcdApiListener[];
   readonly http: HttpSettings;
@@ -66,7 +69,7 @@ export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi> {
     logger.warn('cluster ID mismatch: a new cluster has this name and is used from now on', { cluster: clusterName }),
   );
   const refusals = createLogThrottle<TlsRefusal>(realClock, (refusal, times) =>
-    logger.warn('the TLS handshake of an etcd client failed', { ...refusal, times }),
+    logger.warn('the TLS handshake of an etcd client failed', { event: REJECTED, ...refusal, times }),
   );
   const api = openEtcdServer({
     cluster,

@@ -73,7 +73,9 @@ function complaintOf(said: string): Complaint | null {
     if (/EOF$|connection reset|broken pipe/.test(reason)) return null;
     if (!/certificate|x509/.test(reason)) return ['the TLS handshake with a peer failed', { address, reason }];
     const advice = 'give all members the same peer key and cluster name, or certificates of one CA for their peer URLs';
-    return [REFUSED, { address, reason, do: advice }];
+    // A client that was given the peer port may try only once. Operators search etcd's log for the words of `event`.
+    const text = /provide a certificate/.test(reason) ? 'a caller at the peer port has shown no certificate' : REFUSED;
+    return [text, { event: 'rejected connection on peer endpoint', address, reason, do: advice }];
   }
   const peer = LOGIN_FAILED.exec(said)?.[1];
   if (peer !== undefined) {

@@ -193,6 +193,7 @@ test('only a certificate that is refused again gets advice about keys, and no li
   assert.equal(handshake('remote error: tls: bad certificate'), '');
   now_ms = 2_000;
   assert.match(handshake('remote error: tls: bad certificate'), /another key.*10\.0\.0\.2:42000/);
+  assert.match(handshake("tls: client didn't provide a certificate"), /no certificate.*rejected connection on peer/);
 
   log.add(`[7] [ERR] Failed to reload server configuration: near "${'ab'.repeat(32)}"`);
   assert.match(warnings.join(), /refuses to reload/);
