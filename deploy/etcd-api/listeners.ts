@@ -77,6 +77,7 @@ export function httpSettings(values: EtcdApiValues): HttpSettings {
     ownHosts: [hostname().toLowerCase(), ...named],
     whitelist: listed?.includes('*') ? undefined : listed,
     origins: values.cors,
+    streams_max: values['max-concurrent-streams'],
   };
 }
 

@@ -1,7 +1,18 @@
 /** The flags of the etcd API, with etcd's names: listen addresses, advertised URLs, TLS, and who may use HTTP. */
 import { limits } from '../../machines/common/limits.js';
+import { http2Limits } from '../../transport/http2/limits.js';
 import type { Options, Values } from '../options/config.js';
-import { anyText, clientUrl, host, type Kind, listOf, nodeUrl, path, yesOrNo } from '../options/flag-types.js';
+import {
+  anyText,
+  clientUrl,
+  host,
+  type Kind,
+  listOf,
+  nodeUrl,
+  path,
+  wholeNumber,
+  yesOrNo,
+} from '../options/flag-types.js';
 import { bare } from '../options/spellings.js';
 import { tlsProtocolOptions } from '../tls/protocol.js';
 
@@ -58,6 +69,11 @@ export const etcdApiAccessOptions = {
     preset: false,
   },
   'enable-grpc-gateway': { help: "serve etcd's JSON API beside gRPC", kind: yesOrNo, preset: true },
+  'max-concurrent-streams': {
+    help: "open calls and streams of an etcd client's HTTP/2 connection",
+    kind: wholeNumber(1, http2Limits.streams_max),
+    preset: http2Limits.streams_max,
+  },
   'host-whitelist': {
     help: 'the only hosts that HTTP requests without TLS may name (default: any)',
     kind: listOf(hostOrAny, 256, true),

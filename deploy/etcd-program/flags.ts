@@ -40,7 +40,8 @@ export const etcdFlags: ReadonlyMap<string, EtcdFlag> = new Map([
     quota-backend-bytes max-txn-ops max-request-bytes max-learners auto-compaction-mode auto-compaction-retention
     watch-progress-notify-interval corrupt-check-time cert-file key-file trusted-ca-file client-cert-auth?
     peer-cert-file peer-trusted-ca-file auth-token auth-token-ttl bcrypt-cost log-level log-format log-outputs
-    force-new-cluster? listen-client-http-urls enable-grpc-gateway? host-whitelist cors auto-tls?
+    force-new-cluster? listen-client-http-urls enable-grpc-gateway? host-whitelist cors
+    max-concurrent-streams auto-tls?
     self-signed-cert-validity cipher-suites tls-min-version tls-max-version client-crl-file client-cert-allowed-cn
     client-cert-allowed-hostname`,
     (to) => ({ is: 'passed', to }),
@@ -68,11 +69,7 @@ export const etcdFlags: ReadonlyMap<string, EtcdFlag> = new Map([
   ),
   ...ignored('writes are always flushed', 'unsafe-no-fsync?'),
   ...ignored('the log is kept in the data directory', 'wal-dir', 'warn'),
-  ...ignored(
-    'connections have fixed limits (docs/LIMITS.md)',
-    'max-concurrent-streams grpc-keepalive-min-time',
-    'warn',
-  ),
+  ...ignored('connections have fixed limits (docs/LIMITS.md)', 'grpc-keepalive-min-time', 'warn'),
   ...ignored(
     "it tunes etcd's storage",
     `max-wals max-snapshots backend-batch-interval backend-batch-limit experimental-txn-mode-write-with-shared-buffer?

@@ -107,6 +107,7 @@ const BOUNDED = [
   'max-request-bytes',
   'max-txn-ops',
   'max-learners',
+  'max-concurrent-streams',
   'quota-backend-bytes',
   'auth-token-ttl',
   'bcrypt-cost',

@@ -142,6 +142,18 @@ test('a web page needs a name of the server or a listed origin, and other client
   await node.stop();
 });
 
+test('a client is told --max-concurrent-streams', async () => {
+  const place = await newPlace();
+  const more = [`--listen-client-urls=http://127.0.0.1:${place.client}`, '--max-concurrent-streams=3'];
+  const node = launch(place, { words: [...users.kubernetesTests(place).words, ...more] });
+  await node.ready;
+  const session = http2.connect(`http://127.0.0.1:${place.client}`);
+  const [settings] = (await once(session, 'remoteSettings')) as [http2.Settings];
+  session.destroy();
+  assert.equal(settings.maxConcurrentStreams, 3);
+  await node.stop();
+});
+
 test('without the gateway an HTTP URL has only pages, and those only for the listed hosts', async () => {
   const [place, { client: pages }] = [await newPlace(), await newPlace()];
   const more = [
