@@ -1,5 +1,5 @@
 /** The address table: the messages that each of a node's actors accepts, by system id. */
-import type { RaftEvent } from '../machines/common/raft-types.js';
+import type { RaftEvent } from '../common/raft-types.js';
 import type { ApplyJob, CompactorMessage, HashCheckMessage, StateWriterMessage } from './apply/messages.js';
 import type { BackupMessage, BackupScheduleMessage } from './backup/messages.js';
 import type { InspectorMessage } from './inspector/messages.js';

@@ -9,9 +9,9 @@ import {
   type Gathering,
   type Verdict,
 } from '../machines/cluster-bootstrap.js';
-import { invariant } from '../machines/common/base/invariant.js';
-import type { RestoredState } from '../machines/common/lineage.js';
-import type { ClusterId, Member } from '../machines/common/raft-types.js';
+import { invariant } from '../common/base/invariant.js';
+import type { RestoredState } from '../common/lineage.js';
+import type { ClusterId, Member } from '../common/raft-types.js';
 import type { LogState } from '../store/ports.js';
 import { LinkError } from '../transport/ports/link.js';
 import type { BootstrapMessage, Self } from '../transport/ports/peers.js';
@@ -19,7 +19,7 @@ import { logDroppedFrames } from './peers/warnings.js';
 import { clientApiHandlers, peerHandlers, type InboundHandlers } from './inbound.js';
 import type { NodePorts, NodeSettings } from './ports.js';
 import { type Acceptance, attemptJoin, type JoinAttempt } from './members/join.js';
-import { hex16 } from '../machines/common/base/bytes.js';
+import { hex16 } from '../common/base/bytes.js';
 
 export interface JoinInput {
   readonly ports: NodePorts;

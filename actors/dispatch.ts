@@ -1,7 +1,7 @@
 /** Sends messages to a node's actors, and routes each of Raft's effects to the actors that carry it out. */
 import type { EventObject } from 'xstate';
-import { invariant, unreachable } from '../machines/common/base/invariant.js';
-import type { Effect, Envelope, ProposalId } from '../machines/common/raft-types.js';
+import { invariant, unreachable } from '../common/base/invariant.js';
+import type { Effect, Envelope, ProposalId } from '../common/raft-types.js';
 import type { Address, MessagesByActor } from './addresses.js';
 
 /** The part of XState's actor system that is needed to send messages. */

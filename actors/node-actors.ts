@@ -1,6 +1,6 @@
 /** The parent machine of a member's actors. They start together, and the failure of one stops them all. */
 import { setup } from 'xstate';
-import type { ClusterId, Configuration } from '../machines/common/raft-types.js';
+import type { ClusterId, Configuration } from '../common/raft-types.js';
 import type { RaftInput } from '../machines/raft/context.js';
 import type { Self } from '../transport/ports/peers.js';
 import { backupActor } from './backup/backup.js';

@@ -1,8 +1,8 @@
 /** Starts and stops a node: implements the states of the lifecycle machine. */
 import { createActor, fromPromise } from 'xstate';
-import { invariant, LostDataError } from '../machines/common/base/invariant.js';
+import { invariant, LostDataError } from '../common/base/invariant.js';
 import { lifecycleMachine, type Ending } from '../machines/node-lifecycle.machine.js';
-import { index, bootCount, type ClusterId } from '../machines/common/raft-types.js';
+import { index, bootCount, type ClusterId } from '../common/raft-types.js';
 import { withDirectSteps } from '../machines/raft/direct-steps.js';
 import { DamagedStateError } from '../store/errors.js';
 import type { PendingRequest } from '../transport/ports/client-api.js';

@@ -1,14 +1,14 @@
 /** The ports and settings of a node. Each node has its own, so several nodes can run in one process. */
 import type { LoggedWarning } from '../machines/doctor/examination.js';
 import type { AutoCompaction } from '../machines/auto-compaction.js';
-import type { Buckets } from '../machines/common/base/histogram.js';
-import type { VitalSigns } from '../machines/common/api/status.js';
-import type { Clock, Random } from '../machines/common/base/clock.js';
+import type { Buckets } from '../common/base/histogram.js';
+import type { VitalSigns } from '../common/api/status.js';
+import type { Clock, Random } from '../common/base/clock.js';
 import type { BackupDirectory, CopyFiles, IdentityStore, KvStore, LogStore, SnapshotStore } from '../store/ports.js';
 import type { ClientApi } from '../transport/ports/client-api.js';
 import type { PeerTransport } from '../transport/ports/peers.js';
-import type { Sign } from '../machines/common/auth/tokens.js';
-import type { ClusterId } from '../machines/common/raft-types.js';
+import type { Sign } from '../common/auth/tokens.js';
+import type { ClusterId } from '../common/raft-types.js';
 
 export interface NodePorts {
   readonly identity: IdentityStore;
@@ -117,7 +117,7 @@ export interface Counts {
   last_backup: { readonly bytes: number; readonly took_ms: number } | null;
 }
 
-/** The log for operators, one line a call. deploy/ writes it as JSON. */
+/** The log for operators, one line a call. server/ writes it as JSON. */
 export interface Logger {
   info(what: string, fields?: Record<string, unknown>): void;
   warn(what: string, fields?: Record<string, unknown>): void;

@@ -1,6 +1,6 @@
 /** Opens a node's identity, log and state at startup, and repairs or replaces a damaged state. */
-import type { RestoredState } from '../machines/common/lineage.js';
-import type { Index, MemberId } from '../machines/common/raft-types.js';
+import type { RestoredState } from '../common/lineage.js';
+import type { Index, MemberId } from '../common/raft-types.js';
 import type { LogState } from '../store/ports.js';
 import { DamagedError, DamagedStateError, DiskError } from '../store/errors.js';
 import type { Self } from '../transport/ports/peers.js';

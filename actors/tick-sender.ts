@@ -1,6 +1,6 @@
 /** The actor that sends a periodic tick to the actors that keep time. */
 import { fromCallback } from 'xstate';
-import type { Clock } from '../machines/common/base/clock.js';
+import type { Clock } from '../common/base/clock.js';
 import type { FlushBarrier } from './apply/apply.js';
 import { post } from './dispatch.js';
 import type { Tick } from './tick.js';

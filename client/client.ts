@@ -1,7 +1,7 @@
 /** A client over any link: its connection, and the groups of calls that share it. */
-import { concatBytes } from '../machines/common/base/bytes.js';
-import type { Clock } from '../machines/common/base/clock.js';
-import { badRequest } from '../machines/common/api/errors.js';
+import { concatBytes } from '../common/base/bytes.js';
+import type { Clock } from '../common/base/clock.js';
+import { badRequest } from '../common/api/errors.js';
 import type { ClientLink } from '../transport/ports/link.js';
 import { authOf } from './auth.js';
 import { clientClock, clientRandom, keepClockOf } from './clock.js';

@@ -1,5 +1,5 @@
-/** The client's default clock and random numbers. Only this file and deploy/clock.ts use the real ones. */
-import { type Clock, type Random, withAnyDelay } from '../machines/common/base/clock.js';
+/** The client's default clock and random numbers. Only this file and server/process/clock.ts use the real ones. */
+import { type Clock, type Random, withAnyDelay } from '../common/base/clock.js';
 
 export interface ClientClock extends Clock {
   /** Like `setTimeout`, for a timer that a caller waits for. Only a clock that stands still needs the difference. */

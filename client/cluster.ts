@@ -3,8 +3,8 @@ import { listOf, objectOf } from './arguments/kinds.js';
 import type { Connection } from './connection/connection.js';
 import { call, explainOldLeader } from './operation-call.js';
 import type { Cluster, NewMember } from './types.js';
-import { memberId } from '../machines/common/raft-types.js';
-import { badRequest } from '../machines/common/api/errors.js';
+import { memberId } from '../common/raft-types.js';
+import { badRequest } from '../common/api/errors.js';
 
 function target(member: string | bigint) {
   if (typeof member === 'string') return { id: memberId(0n), name: member };

@@ -1,7 +1,7 @@
 /** Connects a client for a program, and gives every failure of that a class and a code. */
-import { asQuorateError, type ErrorCode, QuorateError } from '../machines/common/api/errors.js';
-import type { Clock } from '../machines/common/base/clock.js';
-import { brandClass } from '../machines/common/base/copies.js';
+import { asQuorateError, type ErrorCode, QuorateError } from '../common/api/errors.js';
+import type { Clock } from '../common/base/clock.js';
+import { brandClass } from '../common/base/copies.js';
 import { connectLink } from '../transport/nats/link.js';
 import { type ClientLink, LinkError } from '../transport/ports/link.js';
 import type { NatsConnectionLike } from '../transport/ports/nats-connection.js';

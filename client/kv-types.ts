@@ -1,5 +1,5 @@
 /** The options and responses of get, put and delete. */
-import type { SortOrder, SortTarget } from '../machines/common/api/store-types.js';
+import type { SortOrder, SortTarget } from '../common/api/store-types.js';
 import type { KeyValue, RangeOptions, ResponseHeader } from './base-types.js';
 
 /** Which keys a get reads, at which revision, and in which order. */

@@ -1,6 +1,6 @@
 /** Keys and values: reads, writes, transactions, compaction and history. */
-import type { TxnRequest } from '../machines/common/api/store-types.js';
-import { badRequest } from '../machines/common/api/errors.js';
+import type { TxnRequest } from '../common/api/store-types.js';
+import { badRequest } from '../common/api/errors.js';
 import { toDelete, toGet, toPut, toTxn } from './convert/responses.js';
 import type { Connection } from './connection/connection.js';
 import { deleteRequest, putRequest, rangeRequest } from './convert/requests.js';

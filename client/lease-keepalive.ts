@@ -1,7 +1,7 @@
 /** Keeps leases alive: one timer for all of a client's leases, and one message for all that are due together. */
-import type { Clock } from '../machines/common/base/clock.js';
-import { errorOf, isError, QuorateError } from '../machines/common/api/errors.js';
-import { limits } from '../machines/common/limits.js';
+import type { Clock } from '../common/base/clock.js';
+import { errorOf, isError, QuorateError } from '../common/api/errors.js';
+import { limits } from '../common/limits.js';
 import { onAbort } from './connection/abort-signals.js';
 import { ttlMs } from './convert/requests.js';
 import type { KeepAlive, KeepAliveOptions, KeepAliveResponse } from './lease-types.js';

@@ -1,5 +1,5 @@
 /** The client's lease API. */
-import { badRequest, errorOf } from '../machines/common/api/errors.js';
+import { badRequest, errorOf } from '../common/api/errors.js';
 import { checkCallOptions } from './arguments/option-names.js';
 import { checkOptions, type OptionNames } from './arguments/options.js';
 import type { Connection } from './connection/connection.js';

@@ -1,6 +1,6 @@
 /** The client's maintenance methods: status, hash, defragmentation, snapshots, and the transfer of leadership. */
-import { badRequest } from '../machines/common/api/errors.js';
-import { memberId } from '../machines/common/raft-types.js';
+import { badRequest } from '../common/api/errors.js';
+import { memberId } from '../common/raft-types.js';
 import { checkName } from '../transport/subjects.js';
 import { describe } from './arguments/kinds.js';
 import { toHashKv, toStatus } from './convert/responses.js';

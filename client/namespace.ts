@@ -2,10 +2,10 @@
  * Key namespaces, as in etcd's client: a prefix is added to the keys of requests and removed from those of answers, so
  * that callers and recipes never see it.
  */
-import { concatBytes, EMPTY, isNul, prefixEnd } from '../machines/common/base/bytes.js';
-import type { KeyValue, OperationResult, TxnOperation, TxnRequest } from '../machines/common/api/store-types.js';
-import { errorOf } from '../machines/common/api/errors.js';
-import type { KeyRange } from '../machines/common/api/watch-types.js';
+import { concatBytes, EMPTY, isNul, prefixEnd } from '../common/base/bytes.js';
+import type { KeyValue, OperationResult, TxnOperation, TxnRequest } from '../common/api/store-types.js';
+import { errorOf } from '../common/api/errors.js';
+import type { KeyRange } from '../common/api/watch-types.js';
 import type { Request, Result } from '../transport/ports/client-api.js';
 import type { Connection } from './connection/connection.js';
 import type { KeyValue as ShownKeyValue } from './types.js';

@@ -1,13 +1,7 @@
 /** Transactions as callers write them: operations, comparisons, and the builder that puts them together. */
-import { EMPTY, NUL, prefixEnd } from '../machines/common/base/bytes.js';
-import type {
-  Compare,
-  CompareResult,
-  CompareTarget,
-  TxnOperation,
-  TxnRequest,
-} from '../machines/common/api/store-types.js';
-import { badRequest } from '../machines/common/api/errors.js';
+import { EMPTY, NUL, prefixEnd } from '../common/base/bytes.js';
+import type { Compare, CompareResult, CompareTarget, TxnOperation, TxnRequest } from '../common/api/store-types.js';
+import { badRequest } from '../common/api/errors.js';
 import { listOf } from './arguments/kinds.js';
 import { DELETE_OPTIONS, GET_OPTIONS, PUT_OPTIONS } from './arguments/option-names.js';
 import { checkOptions } from './arguments/options.js';

@@ -1,6 +1,6 @@
 /** The client's public types: options, responses and methods. Field names are camelCase, and ids are bigint. */
-import type { SortOrder, SortTarget } from '../machines/common/api/store-types.js';
-import type { Clock, Random } from '../machines/common/base/clock.js';
+import type { SortOrder, SortTarget } from '../common/api/store-types.js';
+import type { Clock, Random } from '../common/base/clock.js';
 import type { ClientLink } from '../transport/ports/link.js';
 import type { NatsConnectionLike } from '../transport/ports/nats-connection.js';
 import type { Auth } from './auth-types.js';

@@ -1,6 +1,6 @@
 /** The client's watch API, and the pool of streams that its watchers share. */
-import { rangeBytes } from '../machines/common/api/sizes.js';
-import type { WatchCreate } from '../machines/common/api/watch-types.js';
+import { rangeBytes } from '../common/api/sizes.js';
+import type { WatchCreate } from '../common/api/watch-types.js';
 import type { Connection } from './connection/connection.js';
 import { wholeBytes } from './connection/large-request.js';
 import { toCreate } from './convert/watch-requests.js';

@@ -28,7 +28,7 @@ ENV NODE_OPTIONS=--max-semi-space-size=8
 COPY --from=build /app/node_modules node_modules
 COPY --from=build /app/package.json /app/LICENSE ./
 COPY --from=build /app/deploy/bin deploy/bin
-COPY --from=build /app/deploy/bind-locally.mjs deploy/
+COPY --from=build /app/deploy/bind-locally.mjs scripts/
 COPY --from=build /app/dist dist
 # The etcd API and `quoratectl -w protobuf` read these schemas at run time.
 COPY --from=build /app/transport/etcd-api/proto transport/etcd-api/proto

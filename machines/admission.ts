@@ -1,9 +1,9 @@
 /** Decides whether a member admits a request, given the request's route and the member's role, load and quota. */
-import { errorOf, type QuorateError } from './common/api/errors.js';
-import { limits } from './common/limits.js';
-import type { MemberId, Role, Term } from './common/raft-types.js';
-import type { Route } from './common/api/operations/operation.js';
-import { declarationOf, type Operation, type Request } from './common/api/operations/registry.js';
+import { errorOf, type QuorateError } from '../common/api/errors.js';
+import { limits } from '../common/limits.js';
+import type { MemberId, Role, Term } from '../common/raft-types.js';
+import type { Route } from '../common/api/operations/operation.js';
+import { declarationOf, type Operation, type Request } from '../common/api/operations/registry.js';
 
 /** The member's state when a request arrives. */
 export interface AdmissionState {

@@ -2,8 +2,8 @@
  * Bootstrapping a cluster, which happens once. The founder (the listed name that sorts first) must learn from *all*
  * listed members, in one round of requests, that their logs are empty. The first entry then records each name and id.
  */
-import type { RestoredState } from './common/lineage.js';
-import type { ClusterId, Member } from './common/raft-types.js';
+import type { RestoredState } from '../common/lineage.js';
+import type { ClusterId, Member } from '../common/raft-types.js';
 
 /** The responses that a member without a cluster has collected in one round. */
 export interface Gathering {

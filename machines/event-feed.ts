@@ -1,5 +1,5 @@
 /** Subjects and sequence numbers of the event feed: a key becomes NATS tokens, and each prefix counts its events. */
-import { limits } from './common/limits.js';
+import { limits } from '../common/limits.js';
 
 /** No key encodes to either of these tokens, because a percent sign in a key is written as %25. */
 const EMPTY_TOKEN = '%';

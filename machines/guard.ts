@@ -4,16 +4,16 @@
  * after each change of rights. A logged command is checked when it is applied (store/apply/handlers.ts),
  * except for what rests on a member's notes: the leader checks that here, before it proposes.
  */
-import { errorOf, type QuorateError } from './common/api/errors.js';
-import { declarations, type Request } from './common/api/operations/registry.js';
-import { sessionDeclarations, type SessionRequest } from './common/api/operations/sessions.js';
-import type { CommandBody } from './common/api/commands.js';
-import { type Principal, userBy } from './common/api/principal.js';
-import type { PutRequest } from './common/api/store-types.js';
-import { forEachOperation } from './common/api/transactions.js';
-import type { Accounts } from './common/auth/accounts.js';
-import { mayPut, single } from './common/auth/key-rules.js';
-import { type AuthState, deny, type Rule } from './common/auth/rights.js';
+import { errorOf, type QuorateError } from '../common/api/errors.js';
+import { declarations, type Request } from '../common/api/operations/registry.js';
+import { sessionDeclarations, type SessionRequest } from '../common/api/operations/sessions.js';
+import type { CommandBody } from '../common/api/commands.js';
+import { type Principal, userBy } from '../common/api/principal.js';
+import type { PutRequest } from '../common/api/store-types.js';
+import { forEachOperation } from '../common/api/transactions.js';
+import type { Accounts } from '../common/auth/accounts.js';
+import { mayPut, single } from '../common/auth/key-rules.js';
+import { type AuthState, deny, type Rule } from '../common/auth/rights.js';
 
 const rules = new Map<string, Rule<never> | 'command'>(
   [...declarations, ...sessionDeclarations].map(({ name, needs }) => [name, needs]),

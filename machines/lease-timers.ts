@@ -7,8 +7,8 @@
  * moment: when the grant was applied, a quorum confirmed a renewal, or this leader began. The last is safe because a
  * checkpoint is never less than the time that remained, and a renewal is answered only once any checkpoint is cleared.
  */
-import type { Lease, LeaseCheckpoint } from './common/api/leases.js';
-import { limits } from './common/limits.js';
+import type { Lease, LeaseCheckpoint } from '../common/api/leases.js';
+import { limits } from '../common/limits.js';
 
 /**
  * `live`: counting down. `clearing`: renewed, and the response waits for the checkpoint to be cleared. `revoking`:

@@ -8,10 +8,10 @@
  * expired session never wins. The client's recipes do not share this code, because their keys wait on the session's
  * lease, as in etcd.
  */
-import { compareBytes, concatBytes, EMPTY, fromText, prefixEnd } from './common/base/bytes.js';
-import type { Compare, KeyValue, RangeRequest, TxnRequest, TxnResult } from './common/api/store-types.js';
-import type { CampaignRequest } from './common/api/lock-types.js';
-import { defaultCompare, defaultPut, defaultRange } from './common/api/default-requests.js';
+import { compareBytes, concatBytes, EMPTY, fromText, prefixEnd } from '../common/base/bytes.js';
+import type { Compare, KeyValue, RangeRequest, TxnRequest, TxnResult } from '../common/api/store-types.js';
+import type { CampaignRequest } from '../common/api/lock-types.js';
+import { defaultCompare, defaultPut, defaultRange } from '../common/api/default-requests.js';
 
 export interface Contender {
   readonly name: Uint8Array;

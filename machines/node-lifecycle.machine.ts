@@ -1,6 +1,6 @@
 /** A node's lifecycle: recovering → joining → running (serving, draining) → closing → closed, or failed. */
 import { and, assign, fromPromise, not, setup, type AnyStateMachine } from 'xstate';
-import { limits } from './common/limits.js';
+import { limits } from '../common/limits.js';
 
 export type LifecycleEvent =
   /** SIGTERM, or the owner of the process asks: leave in good order. */

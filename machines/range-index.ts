@@ -2,8 +2,8 @@
  * Finds all items whose key range contains a key, fast even among thousands: a map for single keys, an interval tree
  * for ranges.
  */
-import type { KeyRange } from './common/api/watch-types.js';
-import { isSingle, type Span, spanOf, toName } from './common/api/ranges.js';
+import type { KeyRange } from '../common/api/watch-types.js';
+import { isSingle, type Span, spanOf, toName } from '../common/api/ranges.js';
 
 interface Interval<Item> extends Span {
   readonly items: Set<Item>;

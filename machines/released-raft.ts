@@ -3,8 +3,8 @@
  * with which it was first released. In each table, the running chart's name is on the left.
  */
 import { createMachine, enqueueActions, type StateMachine } from 'xstate';
-import { releasedMessages, releasedProgressStates } from './common/api/feed-names.js';
-import type { Effect, RaftEvent } from './common/raft-types.js';
+import { releasedMessages, releasedProgressStates } from '../common/api/feed-names.js';
+import type { Effect, RaftEvent } from '../common/raft-types.js';
 import {
   nothing,
   type RaftContext as ChartContext,

@@ -1,5 +1,5 @@
 /** The phases of a watcher and the transitions between them. actors/watch/ delivers the events. */
-import { invariant, unreachable } from './common/base/invariant.js';
+import { invariant, unreachable } from '../common/base/invariant.js';
 
 /** `next`: all events before this revision were sent to the watcher's session. */
 export type Watcher =

@@ -3,7 +3,7 @@
  * batch more of them. A waiting reader, a size limit or the next tick triggers it.
  */
 import { assign, type CallbackActorLogic, fromCallback, sendTo, setup } from 'xstate';
-import { limits } from './common/limits.js';
+import { limits } from '../common/limits.js';
 
 export interface WriteBehindContext {
   /** Applied batches that no write has taken yet. */

@@ -1,7 +1,7 @@
 /** The first log entry of a new cluster, and the cluster id derived from it. */
 import { createHash } from 'node:crypto';
-import { encodeEntry } from '../machines/common/formats/codec.js';
-import { type ClusterId, type Entry, index, term } from '../machines/common/raft-types.js';
+import { encodeEntry } from '../common/formats/codec.js';
+import { type ClusterId, type Entry, index, term } from '../common/raft-types.js';
 import type { Bootstrap } from './ports.js';
 
 /** The first entry of every cluster: all its members, in one order, so that each member writes the same bytes. */

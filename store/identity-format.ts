@@ -2,9 +2,9 @@
  * The text of identity.json. Format 2 is written once a cluster has a predecessor, and format 3 if it was restored:
  * a build that knows only an earlier format would drop that record.
  */
-import { hex16, toText } from '../machines/common/base/bytes.js';
-import { foundedAt, type Lineage, type RestoredState } from '../machines/common/lineage.js';
-import type { ClusterId, Epoch, MemberId } from '../machines/common/raft-types.js';
+import { hex16, toText } from '../common/base/bytes.js';
+import { foundedAt, type Lineage, type RestoredState } from '../common/lineage.js';
+import type { ClusterId, Epoch, MemberId } from '../common/raft-types.js';
 import type { Identity } from './ports.js';
 import { DamagedError, DirectoryError } from './errors.js';
 

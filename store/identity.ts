@@ -1,13 +1,13 @@
 /** identity.json: the member that owns a data directory, and how often it has started. */
 import { randomBytes } from 'node:crypto';
-import { fromText, hex16, toText } from '../machines/common/base/bytes.js';
-import { type ClusterId, type Epoch, EPOCH_CHANCE, type MemberId } from '../machines/common/raft-types.js';
-import { invariant } from '../machines/common/base/invariant.js';
+import { fromText, hex16, toText } from '../common/base/bytes.js';
+import { type ClusterId, type Epoch, EPOCH_CHANCE, type MemberId } from '../common/raft-types.js';
+import { invariant } from '../common/base/invariant.js';
 import type { DirectoryLock } from './engine/directory-lock.js';
-import { foundedAt, type Lineage } from '../machines/common/lineage.js';
+import { foundedAt, type Lineage } from '../common/lineage.js';
 import { formatIdentity, parseIdentity, PATH, RESTORING, type StoredIdentity } from './identity-format.js';
 import { formatAddresses, parseAddresses } from './member-addresses.js';
-import type { ClientAddresses } from '../machines/common/api/members.js';
+import type { ClientAddresses } from '../common/api/members.js';
 import type { Identity, IdentityStore } from './ports.js';
 import { DamagedError, DirectoryError, DiskError, RemovedError } from './errors.js';
 import type { Disk } from './engine/ports.js';

@@ -1,8 +1,8 @@
 /** members.json: the URLs that the members last reported. They report them again, so a damaged file counts as empty. */
-import { hex16, toText } from '../machines/common/base/bytes.js';
-import { limits } from '../machines/common/limits.js';
-import type { ClientAddresses } from '../machines/common/api/members.js';
-import type { Epoch, MemberId } from '../machines/common/raft-types.js';
+import { hex16, toText } from '../common/base/bytes.js';
+import { limits } from '../common/limits.js';
+import type { ClientAddresses } from '../common/api/members.js';
+import type { Epoch, MemberId } from '../common/raft-types.js';
 
 export const formatAddresses = (addresses: readonly ClientAddresses[]): string =>
   JSON.stringify(

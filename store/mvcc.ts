@@ -1,9 +1,9 @@
 /** The revision store: a member's replicated state on an Engine. It joins apply/, read/, state/ and snapshot/. */
-import { invariant } from '../machines/common/base/invariant.js';
-import { hasStarted } from '../machines/common/api/members.js';
-import { limits } from '../machines/common/limits.js';
-import type { Clock } from '../machines/common/base/clock.js';
-import type { ClusterId, Entry, Index, Revision } from '../machines/common/raft-types.js';
+import { invariant } from '../common/base/invariant.js';
+import { hasStarted } from '../common/api/members.js';
+import { limits } from '../common/limits.js';
+import type { Clock } from '../common/base/clock.js';
+import type { ClusterId, Entry, Index, Revision } from '../common/raft-types.js';
 import {
   emptyPending,
   makeVisible,

@@ -10,15 +10,15 @@ import type {
   StoreEvent,
   TxnRequest,
   TxnResult,
-} from '../machines/common/api/store-types.js';
-import type { Command, CommandResult, CommandBody } from '../machines/common/api/commands.js';
-import type { QuorateError } from '../machines/common/api/errors.js';
-import type { Lease } from '../machines/common/api/leases.js';
-import type { ClientAddresses } from '../machines/common/api/members.js';
-import type { RequestBody, ResultBody } from '../machines/common/api/operations/registry.js';
-import type { KeyRange, RevisionEvents, WatchEvent } from '../machines/common/api/watch-types.js';
-import type { Clock } from '../machines/common/base/clock.js';
-import type { Lineage, RestoredState } from '../machines/common/lineage.js';
+} from '../common/api/store-types.js';
+import type { Command, CommandResult, CommandBody } from '../common/api/commands.js';
+import type { QuorateError } from '../common/api/errors.js';
+import type { Lease } from '../common/api/leases.js';
+import type { ClientAddresses } from '../common/api/members.js';
+import type { RequestBody, ResultBody } from '../common/api/operations/registry.js';
+import type { KeyRange, RevisionEvents, WatchEvent } from '../common/api/watch-types.js';
+import type { Clock } from '../common/base/clock.js';
+import type { Lineage, RestoredState } from '../common/lineage.js';
 import type {
   ClusterId,
   Configuration,
@@ -32,9 +32,9 @@ import type {
   Revision,
   SnapshotMark,
   Term,
-} from '../machines/common/raft-types.js';
-import type { AuthHash } from '../machines/common/api/status.js';
-import type { Accounts } from '../machines/common/auth/accounts.js';
+} from '../common/raft-types.js';
+import type { AuthHash } from '../common/api/status.js';
+import type { Accounts } from '../common/auth/accounts.js';
 
 /* ---- backup files ------------------------------------------------------------------------------------------------- */
 
@@ -229,7 +229,7 @@ export interface LeaseView {
 
 /** A request for the events in some key ranges, from a revision on. */
 export interface HistoryRequest {
-  /** Sorted, and none touches another (machines/common/api/ranges.ts). */
+  /** Sorted, and none touches another (common/api/ranges.ts). */
   readonly ranges: readonly KeyRange[];
   /** The first revision wanted. */
   readonly from: number;

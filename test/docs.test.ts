@@ -7,9 +7,9 @@ import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { connect } from 'nats';
 import { connect as connectClient } from '../client/index.js';
-import { pause } from '../deploy/clock.js';
-import { drawDocuments } from '../deploy/docs-gen/main.js';
-import { freePorts } from '../deploy/up/nats-server.js';
+import { pause } from '../server/process/clock.js';
+import { drawDocuments } from '../scripts/docs-gen/main.js';
+import { freePorts } from '../cli/up/nats-server.js';
 import { routes } from '../transport/etcd-api/json/gateway-routes.js';
 import { blocks } from './examples/blocks.js';
 import { startTestCluster } from './process/support/cluster.js';
@@ -21,7 +21,8 @@ const root = fileURLToPath(new URL('../../', import.meta.url));
 const readme = readFileSync(join(root, 'README.md'), 'utf8');
 const requests = readFileSync(join(root, 'docs', 'requests.md'), 'utf8');
 const etcdApi = readFileSync(join(root, 'docs', 'etcd-api.md'), 'utf8');
-const topFolders = ['machines', 'store', 'transport', 'actors', 'client', 'deploy', 'examples', 'test'];
+const { include } = JSON.parse(readFileSync(join(root, 'tsconfig.json'), 'utf8')) as { include: string[] };
+const topFolders = [...include, 'deploy'];
 const files = topFolders.flatMap((folder) =>
   readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map((path) => join(folder, path)),
 );

@@ -6,17 +6,17 @@ const listed = [
   // Debian 12 has etcd 3.4. Quorate itself runs every case.
   ['conformance/etcd.test', 'since 3.'],
   // They are a later step of the same run.
-  ['process/tests/programs/', 'run by npm run test:install'],
+  ['process/programs/', 'run by npm run test:install'],
   // Node 20 does not load it. That later step runs its compliance suites on the newest Node.
   ['store/engine/rocks-engine.test', 'needs the package rocksdb-js'],
   // No user can run all of these.
-  ['deploy/nats-options.test', 'root reads everything'],
-  ['process/tests/faults/disk-full.test', 'mounting a small file system is not permitted'],
-  ['process/tests/doctor/space.test', 'mounting a small file system is not permitted'],
+  ['server/nats-options.test', 'root reads everything'],
+  ['process/faults/disk-full.test', 'mounting a small file system is not permitted'],
+  ['cli/doctor/space.test', 'mounting a small file system is not permitted'],
   // Many containers have none.
-  ['process/tests/programs/as-installed.test', 'no IPv6'],
+  ['process/programs/as-installed.test', 'no IPv6'],
   // It takes Linux, iproute2 and the permission to make them.
-  ['process/tests/own-nats/hosts.test', 'no network namespaces'],
+  ['server/own-nats/hosts.test', 'no network namespaces'],
   // An archive of the sources has no history.
   ['', 'not a clone'],
 ];

@@ -1,12 +1,12 @@
 /** Every NATS subject that Quorate uses, and the rule for the names in them. */
-import { limits } from '../machines/common/limits.js';
-import { hex16 } from '../machines/common/base/bytes.js';
-import { badRequest } from '../machines/common/api/errors.js';
-import type { Drill } from '../machines/common/api/inspection.js';
-import { checkMemberName } from '../machines/common/api/members.js';
-import type { MemberId } from '../machines/common/raft-types.js';
-import { declarations } from '../machines/common/api/operations/registry.js';
-import type { SessionOperation } from '../machines/common/api/operations/sessions.js';
+import { limits } from '../common/limits.js';
+import { hex16 } from '../common/base/bytes.js';
+import { badRequest } from '../common/api/errors.js';
+import type { Drill } from '../common/api/inspection.js';
+import { checkMemberName } from '../common/api/members.js';
+import type { MemberId } from '../common/raft-types.js';
+import { declarations } from '../common/api/operations/registry.js';
+import type { SessionOperation } from '../common/api/operations/sessions.js';
 import type { Operation } from './ports/client-api.js';
 
 const NAME = new RegExp(`^[A-Za-z0-9_-]{1,${limits.name_length_max}}$`);

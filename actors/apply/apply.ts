@@ -1,6 +1,6 @@
 /** The actor that applies committed entries to the store and releases their answers. The state writer flushes them. */
-import { limits } from '../../machines/common/limits.js';
-import type { Entry, Index, SnapshotMark } from '../../machines/common/raft-types.js';
+import { limits } from '../../common/limits.js';
+import type { Entry, Index, SnapshotMark } from '../../common/raft-types.js';
 import type { AppliedEntry, FlushResult } from '../../store/ports.js';
 import { countApplied, timed } from '../stats/metric-counters.js';
 import { groupCommitActor } from '../log/group-commit.js';

@@ -4,9 +4,9 @@
  */
 import { fromCallback } from 'xstate';
 import { beginRetention, retain, type Retention } from '../../machines/auto-compaction.js';
-import { errorOf } from '../../machines/common/api/errors.js';
-import { fillsQuota } from '../../machines/common/api/status.js';
-import type { Term } from '../../machines/common/raft-types.js';
+import { errorOf } from '../../common/api/errors.js';
+import { fillsQuota } from '../../common/api/status.js';
+import type { Term } from '../../common/raft-types.js';
 import { post } from '../dispatch.js';
 import { logStorageTroubles } from '../report/storage-troubles.js';
 import type { ProposalResult } from '../requests/messages.js';

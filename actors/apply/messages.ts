@@ -1,6 +1,6 @@
 /** The messages that the actors of the state machine accept. */
-import type { StateHash } from '../../machines/common/api/status.js';
-import type { EffectOf, MemberId, SnapshotMark } from '../../machines/common/raft-types.js';
+import type { StateHash } from '../../common/api/status.js';
+import type { EffectOf, MemberId, SnapshotMark } from '../../common/raft-types.js';
 import type { Tick } from '../tick.js';
 
 /** Work for the apply actor, done in order. */

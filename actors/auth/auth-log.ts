@@ -2,10 +2,10 @@
  * Logs changes of rights and, throttled, refusals. [safety] It names only users that exist, because people type
  * passwords where a name belongs.
  */
-import type { CommandBody } from '../../machines/common/api/commands.js';
-import { isError, type QuorateError } from '../../machines/common/api/errors.js';
-import type { Principal } from '../../machines/common/api/principal.js';
-import { toText } from '../../machines/common/base/bytes.js';
+import type { CommandBody } from '../../common/api/commands.js';
+import { isError, type QuorateError } from '../../common/api/errors.js';
+import type { Principal } from '../../common/api/principal.js';
+import { toText } from '../../common/base/bytes.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 import type { NodePorts } from '../ports.js';
 import { createLogThrottle } from '../stats/log-throttle.js';

@@ -1,12 +1,12 @@
 /** Logins, and the reads of users and roles. */
-import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
-import { membersOf } from '../../machines/common/api/members.js';
-import type { RequestBody, ResultBody } from '../../machines/common/api/operations/registry.js';
-import type { Principal } from '../../machines/common/api/principal.js';
-import { type Accounts, ROOT } from '../../machines/common/auth/accounts.js';
-import { isUsableHash } from '../../machines/common/auth/passwords.js';
-import { EMPTY, NUL } from '../../machines/common/base/bytes.js';
-import { limits } from '../../machines/common/limits.js';
+import { errorOf, QuorateError } from '../../common/api/errors.js';
+import { membersOf } from '../../common/api/members.js';
+import type { RequestBody, ResultBody } from '../../common/api/operations/registry.js';
+import type { Principal } from '../../common/api/principal.js';
+import { type Accounts, ROOT } from '../../common/auth/accounts.js';
+import { isUsableHash } from '../../common/auth/passwords.js';
+import { EMPTY, NUL } from '../../common/base/bytes.js';
+import { limits } from '../../common/limits.js';
 import type { NodePorts } from '../ports.js';
 import { type Tokens, withoutPeerKey } from './tokens.js';
 import type { MemberState } from '../requests/member-state.js';

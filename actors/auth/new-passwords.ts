@@ -1,5 +1,5 @@
 /** Replaces the password of a request by its hash, before the request is proposed. [safety] No password is logged. */
-import { checkPassword } from '../../machines/common/auth/passwords.js';
+import { checkPassword } from '../../common/auth/passwords.js';
 import type { Request } from '../../transport/ports/client-api.js';
 import type { Secrets } from '../ports.js';
 

@@ -1,10 +1,10 @@
 /** Signs tokens, and recognises those that clients send. */
-import { QuorateError } from '../../machines/common/api/errors.js';
-import type { Operation, ResultBody } from '../../machines/common/api/operations/registry.js';
-import { type Principal, userBy, type UserPrincipal } from '../../machines/common/api/principal.js';
-import { type Claims, isJwt, readToken, type Sign, writeToken } from '../../machines/common/auth/tokens.js';
-import { limits } from '../../machines/common/limits.js';
-import type { ClusterId } from '../../machines/common/raft-types.js';
+import { QuorateError } from '../../common/api/errors.js';
+import type { Operation, ResultBody } from '../../common/api/operations/registry.js';
+import { type Principal, userBy, type UserPrincipal } from '../../common/api/principal.js';
+import { type Claims, isJwt, readToken, type Sign, writeToken } from '../../common/auth/tokens.js';
+import { limits } from '../../common/limits.js';
+import type { ClusterId } from '../../common/raft-types.js';
 import type { OwnNode } from '../../transport/ports/own-node.js';
 import type { NodePorts } from '../ports.js';
 

@@ -1,8 +1,8 @@
 /** The backup actor: writes the state as etcd snapshot files, for clients to download and for the schedule. */
 import { fromCallback } from 'xstate';
-import { unreachable } from '../../machines/common/base/invariant.js';
-import { limits } from '../../machines/common/limits.js';
-import { MEMBER } from '../../machines/common/api/principal.js';
+import { unreachable } from '../../common/base/invariant.js';
+import { limits } from '../../common/limits.js';
+import { MEMBER } from '../../common/api/principal.js';
 import type { ExportResult } from '../../store/ports.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 import { post, type System } from '../dispatch.js';

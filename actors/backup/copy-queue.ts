@@ -1,7 +1,7 @@
 /** Runs a member's copies one at a time, each within the time limit. */
-import type { Clock } from '../../machines/common/base/clock.js';
-import { QuorateError } from '../../machines/common/api/errors.js';
-import { limits } from '../../machines/common/limits.js';
+import type { Clock } from '../../common/base/clock.js';
+import { QuorateError } from '../../common/api/errors.js';
+import { limits } from '../../common/limits.js';
 import { asCopyError, stoppingError } from './copy.js';
 
 export class CopyQueue {

@@ -1,6 +1,6 @@
 /** Copies the state into a file: paced, synced as it goes, and only while the disk has space to spare. */
-import { QuorateError } from '../../machines/common/api/errors.js';
-import { limits } from '../../machines/common/limits.js';
+import { QuorateError } from '../../common/api/errors.js';
+import { limits } from '../../common/limits.js';
 import type { CopyFile, ExportProgress, ExportResult } from '../../store/ports.js';
 import { DamagedError, isDiskFull } from '../../store/errors.js';
 import type { NodePorts } from '../ports.js';

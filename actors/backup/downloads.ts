@@ -1,8 +1,8 @@
 /** The snapshots that clients download from this member: their ids, the copy that each reads, and their expiry. */
-import { toHex } from '../../machines/common/base/bytes.js';
-import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
-import { limits } from '../../machines/common/limits.js';
-import type { RequestBody, ResultBody } from '../../machines/common/api/operations/registry.js';
+import { toHex } from '../../common/base/bytes.js';
+import { errorOf, QuorateError } from '../../common/api/errors.js';
+import { limits } from '../../common/limits.js';
+import type { RequestBody, ResultBody } from '../../common/api/operations/registry.js';
 import type { CopyQueue } from './copy-queue.js';
 import type { CopyPorts } from './copy.js';
 import { createPace, type RateLimit } from './pace.js';

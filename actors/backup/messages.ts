@@ -1,7 +1,7 @@
 /** The messages that the backup actors accept. */
-import type { RequestBody, ResultBody } from '../../machines/common/api/operations/registry.js';
-import type { BackupReport } from '../../machines/common/api/status.js';
-import type { EffectOf, MemberId } from '../../machines/common/raft-types.js';
+import type { RequestBody, ResultBody } from '../../common/api/operations/registry.js';
+import type { BackupReport } from '../../common/api/status.js';
+import type { EffectOf, MemberId } from '../../common/raft-types.js';
 import type { Tick } from '../tick.js';
 import type { ExportResult } from '../../store/ports.js';
 

@@ -1,5 +1,5 @@
 /** Slows the writing and reading of a snapshot file, so that a busy cluster keeps most of its throughput. */
-import { limits } from '../../machines/common/limits.js';
+import { limits } from '../../common/limits.js';
 import type { NodePorts } from '../ports.js';
 
 const MiB = 1024 * 1024;

@@ -1,7 +1,7 @@
 /** The disk work of the backup schedule: finds this member's newest backup, writes another, and removes old ones. */
 import { expiredBackups } from '../../machines/backup/retention.js';
 import type { Newest } from '../../machines/backup/schedule.js';
-import type { ClusterId } from '../../machines/common/raft-types.js';
+import type { ClusterId } from '../../common/raft-types.js';
 import type { BackupDirectory, ScheduledBackup } from '../../store/ports.js';
 import type { NodePorts } from '../ports.js';
 

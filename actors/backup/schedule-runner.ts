@@ -9,8 +9,8 @@ import {
   type ScheduleRules,
   stepSchedule,
 } from '../../machines/backup/schedule.js';
-import type { MemberId } from '../../machines/common/raft-types.js';
-import type { BackupReport } from '../../machines/common/api/status.js';
+import type { MemberId } from '../../common/raft-types.js';
+import type { BackupReport } from '../../common/api/status.js';
 import type { BackupState } from '../requests/member-state.js';
 import { findNewest, type ScheduleFiles, writeScheduled } from './schedule-files.js';
 

@@ -1,7 +1,7 @@
 /** The actor of scheduled backups. Without `--backup-dir` it sends nothing and ignores its messages. */
 import { fromCallback } from 'xstate';
-import { membersOf } from '../../machines/common/api/members.js';
-import type { ClusterId, MemberId } from '../../machines/common/raft-types.js';
+import { membersOf } from '../../common/api/members.js';
+import type { ClusterId, MemberId } from '../../common/raft-types.js';
 import type { Self } from '../../transport/ports/peers.js';
 import { postIfOpen } from '../dispatch.js';
 import type { Schedule } from '../../machines/backup/schedule.js';

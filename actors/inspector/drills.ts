@@ -1,12 +1,12 @@
 /** Drills: faults that an operator orders at one member, to see what the protocol does about them. */
-import { badRequest } from '../../machines/common/api/errors.js';
-import { type Drill, KILLED } from '../../machines/common/api/inspection.js';
-import { unreachable } from '../../machines/common/base/invariant.js';
-import type { Role } from '../../machines/common/raft-types.js';
+import { badRequest } from '../../common/api/errors.js';
+import { type Drill, KILLED } from '../../common/api/inspection.js';
+import { unreachable } from '../../common/base/invariant.js';
+import type { Role } from '../../common/raft-types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import { roleOf } from '../../machines/raft/raft.machine.js';
 import { denial } from '../../machines/guard.js';
-import type { Principal } from '../../machines/common/api/principal.js';
+import type { Principal } from '../../common/api/principal.js';
 import { post, type System } from '../dispatch.js';
 import type { NodePorts } from '../ports.js';
 import { raftNow } from '../raft/raft.js';

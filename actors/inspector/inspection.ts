@@ -1,15 +1,15 @@
 /** One inspection of a running actor system: turns XState's inspection events into frames of bounded size. */
 import type { ActorRefLike, InspectionEvent } from 'xstate';
 import { actionName, guardName } from '../../machines/chart-labels.js';
-import { inReleasedWords } from '../../machines/common/api/feed-names.js';
+import { inReleasedWords } from '../../common/api/feed-names.js';
 import type {
   Inspected,
   InspectionKind,
   InspectionRequest,
   MemberSummaryReport,
   StateValue,
-} from '../../machines/common/api/inspection.js';
-import type { MemberId } from '../../machines/common/raft-types.js';
+} from '../../common/api/inspection.js';
+import type { MemberId } from '../../common/raft-types.js';
 import { type EventBudget, createEventBudget } from './event-budget.js';
 import { createMailboxes, type Mailboxes } from './mailboxes.js';
 import { peerMessagesOf } from './peer-messages.js';

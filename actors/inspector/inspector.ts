@@ -3,10 +3,10 @@
  */
 import { fromCallback } from 'xstate';
 import type { InspectionEvent } from 'xstate';
-import { errorOf } from '../../machines/common/api/errors.js';
-import { unreachable } from '../../machines/common/base/invariant.js';
-import { limits } from '../../machines/common/limits.js';
-import type { ClusterId } from '../../machines/common/raft-types.js';
+import { errorOf } from '../../common/api/errors.js';
+import { unreachable } from '../../common/base/invariant.js';
+import { limits } from '../../common/limits.js';
+import type { ClusterId } from '../../common/raft-types.js';
 import { denial } from '../../machines/guard.js';
 import type { InspectionStream } from '../../transport/ports/client-api.js';
 import type { Self } from '../../transport/ports/peers.js';

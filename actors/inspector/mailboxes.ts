@@ -2,7 +2,7 @@
  * Counts the messages between actors and how many are queued. A message does not name its sender, but actors run
  * synchronously, so the sender is the actor that is running when it arrives.
  */
-import type { MailboxesReport } from '../../machines/common/api/inspection.js';
+import type { MailboxesReport } from '../../common/api/inspection.js';
 
 interface Actor {
   readonly sessionId: string;

@@ -1,9 +1,9 @@
 /** A member's summary for the inspection feed, read from its Raft chart and its store. */
-import { hex16 } from '../../machines/common/base/bytes.js';
-import { releasedProgressStates } from '../../machines/common/api/feed-names.js';
-import type { MemberSummaryReport, ReportedMembership } from '../../machines/common/api/inspection.js';
-import { findMember, membersOf } from '../../machines/common/api/members.js';
-import type { ClusterId, MemberId } from '../../machines/common/raft-types.js';
+import { hex16 } from '../../common/base/bytes.js';
+import { releasedProgressStates } from '../../common/api/feed-names.js';
+import type { MemberSummaryReport, ReportedMembership } from '../../common/api/inspection.js';
+import { findMember, membersOf } from '../../common/api/members.js';
+import type { ClusterId, MemberId } from '../../common/raft-types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import { activeConfiguration, configurationAt, isVoter } from '../../machines/raft/membership.js';
 import { roleOf } from '../../machines/raft/raft.machine.js';

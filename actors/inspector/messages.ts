@@ -1,7 +1,7 @@
 /** The messages that the inspector accepts. */
-import type { InspectionRequest } from '../../machines/common/api/inspection.js';
+import type { InspectionRequest } from '../../common/api/inspection.js';
 import type { InspectionStream } from '../../transport/ports/client-api.js';
-import type { Principal } from '../../machines/common/api/principal.js';
+import type { Principal } from '../../common/api/principal.js';
 
 export type InspectorMessage =
   | {

@@ -1,6 +1,6 @@
 /** Picks the messages between members out of the messages between actors. */
-import type { PeerMessageReport } from '../../machines/common/api/inspection.js';
-import type { MemberId, PeerMessage } from '../../machines/common/raft-types.js';
+import type { PeerMessageReport } from '../../common/api/inspection.js';
+import type { MemberId, PeerMessage } from '../../common/raft-types.js';
 import type { Outgoing } from '../peers/commit-notices.js';
 
 interface ObservedMessage {

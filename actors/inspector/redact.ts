@@ -2,7 +2,7 @@
  * Turns messages and contexts into small, plain JSON for the inspection feed. [safety] Clients' values never leave the
  * node this way: bytes are shown as their length, and only keys as text.
  */
-import { hex16, toText } from '../../machines/common/base/bytes.js';
+import { hex16, toText } from '../../common/base/bytes.js';
 
 /** How much of a value is shown. The rest is replaced by a count. */
 interface Bounds {

@@ -3,9 +3,9 @@
  * remaining TTL of the others (machines/lease-timers.ts). Followers do not time leases (B-47).
  */
 import { fromCallback } from 'xstate';
-import { errorOf } from '../../machines/common/api/errors.js';
-import { unreachable } from '../../machines/common/base/invariant.js';
-import type { Term } from '../../machines/common/raft-types.js';
+import { errorOf } from '../../common/api/errors.js';
+import { unreachable } from '../../common/base/invariant.js';
+import type { Term } from '../../common/raft-types.js';
 import {
   addLease,
   dropLease,

@@ -1,5 +1,5 @@
 /** Answers renewals and questions about a lease's time, once a quorum has confirmed that this member leads. */
-import { errorOf } from '../../machines/common/api/errors.js';
+import { errorOf } from '../../common/api/errors.js';
 import {
   confirmCleared,
   type LeaseTimers,

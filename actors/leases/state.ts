@@ -1,7 +1,7 @@
 /** The lease ticker actor's state, and the steps that renewals and expiry share. */
-import type { QuorateError } from '../../machines/common/api/errors.js';
-import type { LeaseCheckpoint } from '../../machines/common/api/leases.js';
-import type { Term } from '../../machines/common/raft-types.js';
+import type { QuorateError } from '../../common/api/errors.js';
+import type { LeaseCheckpoint } from '../../common/api/leases.js';
+import type { Term } from '../../common/raft-types.js';
 import type { LeaseTimers, Pulse } from '../../machines/lease-timers.js';
 import { post, type System } from '../dispatch.js';
 import type { ProposalResult } from '../requests/messages.js';

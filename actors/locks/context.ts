@@ -1,10 +1,10 @@
 /** The lock service's state, and its access to the store as an in-process client of this member. */
-import type { RangeResult, TxnRequest, TxnResult } from '../../machines/common/api/store-types.js';
-import type { CoordinationResult } from '../../machines/common/api/lock-types.js';
-import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
-import { limits } from '../../machines/common/limits.js';
-import type { Revision, Term } from '../../machines/common/raft-types.js';
-import type { Principal } from '../../machines/common/api/principal.js';
+import type { RangeResult, TxnRequest, TxnResult } from '../../common/api/store-types.js';
+import type { CoordinationResult } from '../../common/api/lock-types.js';
+import { errorOf, QuorateError } from '../../common/api/errors.js';
+import { limits } from '../../common/limits.js';
+import type { Revision, Term } from '../../common/raft-types.js';
+import type { Principal } from '../../common/api/principal.js';
 import type { Answer, PendingRequest, Request } from '../../transport/ports/client-api.js';
 import { post, type System } from '../dispatch.js';
 import type { NodePorts } from '../ports.js';

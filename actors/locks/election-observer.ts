@@ -1,10 +1,10 @@
 /** Serves `election.observe`: waits for an election's next leader, or for the current leader's next value. */
 import { holder, isBelow } from '../../machines/lock-queue.js';
-import type { KeyValue } from '../../machines/common/api/store-types.js';
-import type { ObserveRequest } from '../../machines/common/api/lock-types.js';
-import { hasLeaderChanged } from '../../machines/common/api/election-leader.js';
-import { errorOf, isError } from '../../machines/common/api/errors.js';
-import { limits } from '../../machines/common/limits.js';
+import type { KeyValue } from '../../common/api/store-types.js';
+import type { ObserveRequest } from '../../common/api/lock-types.js';
+import { hasLeaderChanged } from '../../common/api/election-leader.js';
+import { errorOf, isError } from '../../common/api/errors.js';
+import { limits } from '../../common/limits.js';
 import type { FlushResult } from '../../store/ports.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
 import {

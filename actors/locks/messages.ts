@@ -1,6 +1,6 @@
 /** The messages that the lock service accepts. */
-import type { CoordinationRequest } from '../../machines/common/api/lock-types.js';
-import type { EffectOf } from '../../machines/common/raft-types.js';
+import type { CoordinationRequest } from '../../common/api/lock-types.js';
+import type { EffectOf } from '../../common/raft-types.js';
 import type { Tick } from '../tick.js';
 import type { FlushResult } from '../../store/ports.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';

@@ -4,12 +4,12 @@
  */
 import { fromCallback } from 'xstate';
 import { leave, proclaim, WAITING_TTL_MS } from '../../machines/lock-queue.js';
-import { EMPTY, toHex } from '../../machines/common/base/bytes.js';
-import type { CoordinationRequest } from '../../machines/common/api/lock-types.js';
-import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
-import { unreachable } from '../../machines/common/base/invariant.js';
-import { limits } from '../../machines/common/limits.js';
-import { MEMBER } from '../../machines/common/api/principal.js';
+import { EMPTY, toHex } from '../../common/base/bytes.js';
+import type { CoordinationRequest } from '../../common/api/lock-types.js';
+import { errorOf, QuorateError } from '../../common/api/errors.js';
+import { unreachable } from '../../common/base/invariant.js';
+import { limits } from '../../common/limits.js';
+import { MEMBER } from '../../common/api/principal.js';
 import type { FlushResult } from '../../store/ports.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
 import { post } from '../dispatch.js';

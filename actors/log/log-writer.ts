@@ -1,5 +1,5 @@
 /** The actor that writes the Raft log by group commit, then sends the messages that waited for the write. */
-import type { EffectOf, Entry, Envelope } from '../../machines/common/raft-types.js';
+import type { EffectOf, Entry, Envelope } from '../../common/raft-types.js';
 import type { LogStore } from '../../store/ports.js';
 import { groupCommitActor } from './group-commit.js';
 import { deliver, post } from '../dispatch.js';

@@ -1,5 +1,5 @@
 /** The messages that the log writer accepts. */
-import type { ClusterId, EffectOf, SnapshotMark } from '../../machines/common/raft-types.js';
+import type { ClusterId, EffectOf, SnapshotMark } from '../../common/raft-types.js';
 
 /** Work for the log writer, done in order. Consecutive `persist` jobs share one write and one sync. */
 export type LogJob =

@@ -1,6 +1,6 @@
 /** Follows the learners: publishes their progress, and starts the next step of each join or replacement. */
-import { type CatchUp, findMember, membersOf } from '../../machines/common/api/members.js';
-import type { MemberId } from '../../machines/common/raft-types.js';
+import { type CatchUp, findMember, membersOf } from '../../common/api/members.js';
+import type { MemberId } from '../../common/raft-types.js';
 import { decide } from '../../machines/members/policy.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import { activeConfiguration } from '../../machines/raft/membership.js';

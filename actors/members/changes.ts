@@ -1,8 +1,8 @@
 /** The leader's queue of membership changes: runs the change chart for one at a time, and answers its callers. */
 import { createActor } from 'xstate';
-import { toHex } from '../../machines/common/base/bytes.js';
-import { errorOf, type QuorateError } from '../../machines/common/api/errors.js';
-import { type Configuration, type MemberId, memberId } from '../../machines/common/raft-types.js';
+import { toHex } from '../../common/base/bytes.js';
+import { errorOf, type QuorateError } from '../../common/api/errors.js';
+import { type Configuration, type MemberId, memberId } from '../../common/raft-types.js';
 import { type ChangeEvent, type ChangeResult, resultOf } from '../../machines/members/change.machine.js';
 import type { MemberOperation } from '../../machines/members/types.js';
 import type { RaftContext } from '../../machines/raft/context.js';

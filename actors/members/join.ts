@@ -1,8 +1,8 @@
 /** The joining side of the join protocol: an empty node asks until a committed configuration has it. */
-import type { Lineage } from '../../machines/common/lineage.js';
-import { type JoinRequest, type MembershipMessage } from '../../machines/common/api/members.js';
-import type { ClusterId, MemberId } from '../../machines/common/raft-types.js';
-import { LOG_FORMAT } from '../../machines/common/api/commands.js';
+import type { Lineage } from '../../common/lineage.js';
+import { type JoinRequest, type MembershipMessage } from '../../common/api/members.js';
+import type { ClusterId, MemberId } from '../../common/raft-types.js';
+import { LOG_FORMAT } from '../../common/api/commands.js';
 import { RemovedError } from '../../store/errors.js';
 import { createLogThrottle } from '../stats/log-throttle.js';
 import type { NodePorts, NodeSettings } from '../ports.js';

@@ -1,13 +1,7 @@
 /** Describes the members of a configuration to clients. */
-import {
-  type CatchUp,
-  type ClientAddresses,
-  findMember,
-  hasVoter,
-  membersOf,
-} from '../../machines/common/api/members.js';
-import type { ResultBody } from '../../machines/common/api/operations/registry.js';
-import { type Configuration, type Member, type MemberId, memberId } from '../../machines/common/raft-types.js';
+import { type CatchUp, type ClientAddresses, findMember, hasVoter, membersOf } from '../../common/api/members.js';
+import type { ResultBody } from '../../common/api/operations/registry.js';
+import { type Configuration, type Member, type MemberId, memberId } from '../../common/raft-types.js';
 import { peerUrlsOf } from '../../machines/members/peer-urls.js';
 
 type Listed = ResultBody<'cluster.list'>['members'][number];

@@ -3,16 +3,16 @@
  * belong to the cluster, and ends this node once it is removed.
  */
 import { fromCallback } from 'xstate';
-import { hex16 } from '../../machines/common/base/bytes.js';
-import { unreachable } from '../../machines/common/base/invariant.js';
+import { hex16 } from '../../common/base/bytes.js';
+import { unreachable } from '../../common/base/invariant.js';
 import {
   findMember,
   type JoinRequest,
   type MembershipMessage,
   membersOf,
   removedIds,
-} from '../../machines/common/api/members.js';
-import type { Configuration, Member } from '../../machines/common/raft-types.js';
+} from '../../common/api/members.js';
+import type { Configuration, Member } from '../../common/raft-types.js';
 import type { changeMachine } from '../../machines/members/change.machine.js';
 import { memberForDirectory } from '../../machines/members/joins.js';
 import type { RaftContext } from '../../machines/raft/context.js';

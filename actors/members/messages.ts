@@ -1,6 +1,6 @@
 /** The messages that the members actor accepts. */
-import type { MembershipMessage } from '../../machines/common/api/members.js';
-import type { EffectOf, Member } from '../../machines/common/raft-types.js';
+import type { MembershipMessage } from '../../common/api/members.js';
+import type { EffectOf, Member } from '../../common/raft-types.js';
 import type { MemberOperation } from '../../machines/members/types.js';
 import type { Tick } from '../tick.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';

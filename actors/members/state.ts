@@ -1,13 +1,7 @@
 /** The state of the members actor, and the view of the cluster that it gives the policy. */
 import type { Actor, AnyActorRef } from 'xstate';
-import { type CatchUp, CONFIGURATION_FORMAT, removedIds } from '../../machines/common/api/members.js';
-import {
-  type ClusterId,
-  type Configuration,
-  index,
-  type MemberId,
-  type Term,
-} from '../../machines/common/raft-types.js';
+import { type CatchUp, CONFIGURATION_FORMAT, removedIds } from '../../common/api/members.js';
+import { type ClusterId, type Configuration, index, type MemberId, type Term } from '../../common/raft-types.js';
 import type { changeMachine } from '../../machines/members/change.machine.js';
 import type { Intent, MemberOperation, View } from '../../machines/members/types.js';
 import type { RaftContext } from '../../machines/raft/context.js';

@@ -2,11 +2,11 @@
  * Gossips the members' URLs and log formats: each member sends its own and all that it has received. It keeps those
  * on disk too, so that a dead member is still listed with its URLs after the others have restarted.
  */
-import { limits } from '../../machines/common/limits.js';
-import type { Configuration, MemberId } from '../../machines/common/raft-types.js';
+import { limits } from '../../common/limits.js';
+import type { Configuration, MemberId } from '../../common/raft-types.js';
 import type { ClientAddresses, Self } from '../../transport/ports/peers.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
-import { LOG_FORMAT } from '../../machines/common/api/commands.js';
+import { LOG_FORMAT } from '../../common/api/commands.js';
 
 export interface ClientUrls {
   /** Takes in the URLs that another member knows. */

@@ -3,9 +3,9 @@
  * too, so it is held briefly and dropped if one follows. Members at which a read or a watcher waits get it at once.
  * The answer to a notice only repeats the acknowledgement before it, and is dropped too.
  */
-import { limits } from '../../machines/common/limits.js';
-import type { Clock } from '../../machines/common/base/clock.js';
-import type { EffectOf, MemberId, PeerMessage, ReadId } from '../../machines/common/raft-types.js';
+import { limits } from '../../common/limits.js';
+import type { Clock } from '../../common/base/clock.js';
+import type { EffectOf, MemberId, PeerMessage, ReadId } from '../../common/raft-types.js';
 
 /**
  * No read has this id. A member with watchers, or with serializable reads that wait, requests a read index with it at

@@ -2,9 +2,9 @@
  * Finds out that the leader's process has ended. Its sockets close then, and NATS answers "no responders" for its
  * subjects. So a follower whose leader falls silent sends it probes, which only NATS answers.
  */
-import type { Clock } from '../../machines/common/base/clock.js';
-import { limits } from '../../machines/common/limits.js';
-import type { EffectOf, MemberId, PeerMessage, RaftEvent, Term } from '../../machines/common/raft-types.js';
+import type { Clock } from '../../common/base/clock.js';
+import { limits } from '../../common/limits.js';
+import type { EffectOf, MemberId, PeerMessage, RaftEvent, Term } from '../../common/raft-types.js';
 import type { PeerTransport } from '../../transport/ports/peers.js';
 import type { NodeSettings } from '../ports.js';
 

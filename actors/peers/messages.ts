@@ -1,5 +1,5 @@
 /** The messages that the peers actor accepts. */
-import type { EffectOf, MemberId } from '../../machines/common/raft-types.js';
+import type { EffectOf, MemberId } from '../../common/raft-types.js';
 import type { Outgoing } from './commit-notices.js';
 import type { Tick } from '../tick.js';
 

@@ -1,6 +1,6 @@
 /** The actor between Raft and the peer transport: sends Raft's messages, and passes on those received. */
 import { fromCallback } from 'xstate';
-import { limits } from '../../machines/common/limits.js';
+import { limits } from '../../common/limits.js';
 import {
   type ClusterId,
   type Configuration,
@@ -8,7 +8,7 @@ import {
   type Member,
   type MemberId,
   type PeerMessage,
-} from '../../machines/common/raft-types.js';
+} from '../../common/raft-types.js';
 import type { PeerHandlers, Self } from '../../transport/ports/peers.js';
 import { type ClientUrls, gossipClientUrls } from './client-urls.js';
 import { newerFormatError, supersededError, logDroppedFrames, logUnknownMembers } from './warnings.js';
@@ -20,7 +20,7 @@ import { nameOf, logRoleChanges, reasonOf } from './role-log.js';
 import { holdNotices, type Notices, type Outgoing, WaitingReports, WATCHING } from './commit-notices.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import { Observer } from '../report/observer.js';
-import { findMember } from '../../machines/common/api/members.js';
+import { findMember } from '../../common/api/members.js';
 
 export interface PeersInput {
   readonly ports: NodePorts;

@@ -1,6 +1,6 @@
 /** Logs each change of role, with its term and its cause. */
-import { hex16 } from '../../machines/common/base/bytes.js';
-import type { Cause, Configuration, EffectOf, MemberId, Role } from '../../machines/common/raft-types.js';
+import { hex16 } from '../../common/base/bytes.js';
+import type { Cause, Configuration, EffectOf, MemberId, Role } from '../../common/raft-types.js';
 import type { NodePorts } from '../ports.js';
 
 /** The text for each cause. `by` is the member that brought it about. */

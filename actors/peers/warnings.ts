@@ -1,6 +1,6 @@
 /** Throttled warnings that explain dropped peer frames and unknown members to the operator. */
-import { hex16 } from '../../machines/common/base/bytes.js';
-import type { Configuration, Member, MemberId } from '../../machines/common/raft-types.js';
+import { hex16 } from '../../common/base/bytes.js';
+import type { Configuration, Member, MemberId } from '../../common/raft-types.js';
 import { DirectoryError } from '../../store/errors.js';
 import type { NodePorts } from '../ports.js';
 import { createLogThrottle, type LogThrottleBounds } from '../stats/log-throttle.js';

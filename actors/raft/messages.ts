@@ -1,5 +1,5 @@
 /** The messages that the snapshot actor accepts. */
-import type { EffectOf, Index, MemberId } from '../../machines/common/raft-types.js';
+import type { EffectOf, Index, MemberId } from '../../common/raft-types.js';
 import type { Tick } from '../tick.js';
 import type { SnapshotSource } from '../../store/ports.js';
 

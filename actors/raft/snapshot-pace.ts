@@ -1,7 +1,7 @@
 /** Slows the snapshot for a new member while clients write, so that they keep most of their throughput. */
-import { limits } from '../../machines/common/limits.js';
-import { findMember, hasVoter } from '../../machines/common/api/members.js';
-import type { MemberId } from '../../machines/common/raft-types.js';
+import { limits } from '../../common/limits.js';
+import { findMember, hasVoter } from '../../common/api/members.js';
+import type { MemberId } from '../../common/raft-types.js';
 import type { SnapshotSource } from '../../store/ports.js';
 import type { NodePorts } from '../ports.js';
 

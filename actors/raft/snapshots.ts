@@ -1,9 +1,9 @@
 /** The actor that streams this member's state to followers, and fetches the leader's for the log writer to install. */
 import { fromCallback } from 'xstate';
-import { toHex } from '../../machines/common/base/bytes.js';
-import { unreachable } from '../../machines/common/base/invariant.js';
-import { limits } from '../../machines/common/limits.js';
-import type { ClusterId, EffectOf, Index, MemberId } from '../../machines/common/raft-types.js';
+import { toHex } from '../../common/base/bytes.js';
+import { unreachable } from '../../common/base/invariant.js';
+import { limits } from '../../common/limits.js';
+import type { ClusterId, EffectOf, Index, MemberId } from '../../common/raft-types.js';
 import type { SnapshotSource } from '../../store/ports.js';
 import { DiskError } from '../../store/errors.js';
 import { failIn, post, postIfOpen, type System } from '../dispatch.js';

@@ -1,6 +1,6 @@
 /** Remembers when each leader went, and why, as far as this member can tell. */
-import type { Clock } from '../../machines/common/base/clock.js';
-import type { EffectOf, MemberId, Term } from '../../machines/common/raft-types.js';
+import type { Clock } from '../../common/base/clock.js';
+import type { EffectOf, MemberId, Term } from '../../common/raft-types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import { nameOf } from '../peers/role-log.js';
 import type { MemberReport } from '../../machines/doctor/examination.js';

@@ -1,7 +1,7 @@
 /** Watches the other members: who is silent, behind, slow to answer or restarting. It sends nothing of its own. */
-import { hasVoter, membersOf } from '../../machines/common/api/members.js';
-import { hex16 } from '../../machines/common/base/bytes.js';
-import type { EffectOf, Member, MemberId, PeerMessage, Round } from '../../machines/common/raft-types.js';
+import { hasVoter, membersOf } from '../../common/api/members.js';
+import { hex16 } from '../../common/base/bytes.js';
+import type { EffectOf, Member, MemberId, PeerMessage, Round } from '../../common/raft-types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import { stateOf } from '../members/member-list.js';
 import type { NodePorts } from '../ports.js';

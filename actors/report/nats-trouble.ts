@@ -1,5 +1,5 @@
 /** Logs a node's trouble with NATS for all its connections together, and remembers what NATS refuses it. */
-import type { Clock } from '../../machines/common/base/clock.js';
+import type { Clock } from '../../common/base/clock.js';
 import type { LinkMeters, Refused } from '../../transport/ports/peers.js';
 import type { Logger } from '../ports.js';
 import { createLogThrottle, type LogThrottle } from '../stats/log-throttle.js';

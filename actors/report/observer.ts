@@ -1,6 +1,6 @@
 /** Gathers what the peers actor sees in passing, for the member's report and for the log of lasting troubles. */
-import { membersOf } from '../../machines/common/api/members.js';
-import type { EffectOf, MemberId, PeerMessage } from '../../machines/common/raft-types.js';
+import { membersOf } from '../../common/api/members.js';
+import type { EffectOf, MemberId, PeerMessage } from '../../common/raft-types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import type { Self } from '../../transport/ports/peers.js';
 import type { System } from '../dispatch.js';

@@ -1,6 +1,6 @@
 /** Answers `maintenance.report` from what this member has at hand. It asks no other member. */
 import type { MemberReport } from '../../machines/doctor/examination.js';
-import type { Clock } from '../../machines/common/base/clock.js';
+import type { Clock } from '../../common/base/clock.js';
 import type { Tokens } from '../auth/tokens.js';
 import type { NodeSettings } from '../ports.js';
 import type { RequestsInput } from '../requests/input.js';

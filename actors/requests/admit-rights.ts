@@ -1,11 +1,11 @@
 /** The part of admission at the leader that concerns users: fresh rights, tokens, and new passwords. */
-import { defaultRange } from '../../machines/common/api/default-requests.js';
-import { type ErrorName, errorOf, type QuorateError } from '../../machines/common/api/errors.js';
-import type { Route } from '../../machines/common/api/operations/operation.js';
-import { indexOf, MEMBER } from '../../machines/common/api/principal.js';
-import { mayWriteLeases } from '../../machines/common/auth/key-rules.js';
-import { deny } from '../../machines/common/auth/rights.js';
-import { NUL } from '../../machines/common/base/bytes.js';
+import { defaultRange } from '../../common/api/default-requests.js';
+import { type ErrorName, errorOf, type QuorateError } from '../../common/api/errors.js';
+import type { Route } from '../../common/api/operations/operation.js';
+import { indexOf, MEMBER } from '../../common/api/principal.js';
+import { mayWriteLeases } from '../../common/auth/key-rules.js';
+import { deny } from '../../common/auth/rights.js';
+import { NUL } from '../../common/base/bytes.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
 import { type WithPassword, withHash } from '../auth/new-passwords.js';
 import { withoutPeerKey } from '../auth/tokens.js';

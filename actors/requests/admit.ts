@@ -1,11 +1,11 @@
 /** Admits or refuses clients' requests, and sends each along the route that its operation declares. */
 import { overQuota, refusal, type AdmissionState } from '../../machines/admission.js';
-import { encodeCommand } from '../../machines/common/formats/codec.js';
-import { type ErrorName, errorOf, isError } from '../../machines/common/api/errors.js';
-import { routeOf, validate } from '../../machines/common/api/operations/registry.js';
-import { formatOf, toCommand } from '../../machines/common/api/commands.js';
-import { AUTH_FORMAT } from '../../machines/common/auth/accounts.js';
-import { deny } from '../../machines/common/auth/rights.js';
+import { encodeCommand } from '../../common/formats/codec.js';
+import { type ErrorName, errorOf, isError } from '../../common/api/errors.js';
+import { routeOf, validate } from '../../common/api/operations/registry.js';
+import { formatOf, toCommand } from '../../common/api/commands.js';
+import { AUTH_FORMAT } from '../../common/auth/accounts.js';
+import { deny } from '../../common/auth/rights.js';
 import { denial, takesOverLease } from '../../machines/guard.js';
 import type { AppliedEntry } from '../../store/ports.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';

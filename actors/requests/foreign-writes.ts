@@ -2,10 +2,10 @@
  * Refuses a write whose client has seen a log index beyond this log's end. It was first sent to a cluster that this one
  * replaces, and a restored state may contain its effect without a record of its id.
  */
-import { errorOf } from '../../machines/common/api/errors.js';
-import { defaultRange } from '../../machines/common/api/default-requests.js';
+import { errorOf } from '../../common/api/errors.js';
+import { defaultRange } from '../../common/api/default-requests.js';
 import { lastIndex } from '../../machines/raft/unstable-log.js';
-import { MEMBER } from '../../machines/common/api/principal.js';
+import { MEMBER } from '../../common/api/principal.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
 import { raftNow } from '../raft/raft.js';
 import { addRead } from './reads.js';

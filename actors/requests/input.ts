@@ -1,5 +1,5 @@
 /** The input of the requests actor, which its parts share. */
-import type { ClusterId, Index } from '../../machines/common/raft-types.js';
+import type { ClusterId, Index } from '../../common/raft-types.js';
 import type { Self } from '../../transport/ports/peers.js';
 import type { InboundHandlers } from '../inbound.js';
 import type { NodePorts, NodeSettings } from '../ports.js';

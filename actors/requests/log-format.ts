@@ -1,9 +1,9 @@
 /** What a leader may write into the log: formats that every member knows, and a principal once there are users. */
-import { type Author, type CommandBody, formatOf } from '../../machines/common/api/commands.js';
-import { errorOf, type QuorateError } from '../../machines/common/api/errors.js';
-import { CONFIGURATION_FORMAT, membersOf } from '../../machines/common/api/members.js';
-import type { Principal } from '../../machines/common/api/principal.js';
-import { AUTH_FORMAT } from '../../machines/common/auth/accounts.js';
+import { type Author, type CommandBody, formatOf } from '../../common/api/commands.js';
+import { errorOf, type QuorateError } from '../../common/api/errors.js';
+import { CONFIGURATION_FORMAT, membersOf } from '../../common/api/members.js';
+import type { Principal } from '../../common/api/principal.js';
+import { AUTH_FORMAT } from '../../common/auth/accounts.js';
 import { membersKnowing, notCapable, UNGATED_COMMAND_FORMAT } from '../../machines/format-gate.js';
 import type { RequestsState } from './state.js';
 

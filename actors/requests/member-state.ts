@@ -1,8 +1,8 @@
 /** This member's role, term and leader as Raft last reported them. Admission and status responses read it. */
 import type { AdmissionState } from '../../machines/admission.js';
-import type { EffectOf, MemberId, Role, Term } from '../../machines/common/raft-types.js';
+import type { EffectOf, MemberId, Role, Term } from '../../common/raft-types.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
-import type { CatchUp, ClientAddresses } from '../../machines/common/api/members.js';
+import type { CatchUp, ClientAddresses } from '../../common/api/members.js';
 
 export interface BackupState {
   /** Why this member's last scheduled backup failed; empty if it did not. */

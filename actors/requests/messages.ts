@@ -1,7 +1,7 @@
 /** The messages that the requests actor accepts. */
-import type { CommandBody } from '../../machines/common/api/commands.js';
-import type { QuorateError } from '../../machines/common/api/errors.js';
-import type { EffectOf, Index, Term } from '../../machines/common/raft-types.js';
+import type { CommandBody } from '../../common/api/commands.js';
+import type { QuorateError } from '../../common/api/errors.js';
+import type { EffectOf, Index, Term } from '../../common/raft-types.js';
 import type { MemberState } from './member-state.js';
 import type { Tick } from '../tick.js';
 import type { AppliedEntry, FlushResult } from '../../store/ports.js';

@@ -1,10 +1,10 @@
 /** The handler of each operation that is answered from a member's state. reads.ts decides when it may run. */
-import { invariant } from '../../machines/common/base/invariant.js';
-import { limits } from '../../machines/common/limits.js';
-import type { RequestBody, ResultBody, RoutedTo } from '../../machines/common/api/operations/registry.js';
-import { type Configuration, type Index, revision } from '../../machines/common/raft-types.js';
-import type { WatchEvent } from '../../machines/common/api/watch-types.js';
-import { normalize } from '../../machines/common/api/ranges.js';
+import { invariant } from '../../common/base/invariant.js';
+import { limits } from '../../common/limits.js';
+import type { RequestBody, ResultBody, RoutedTo } from '../../common/api/operations/registry.js';
+import { type Configuration, type Index, revision } from '../../common/raft-types.js';
+import type { WatchEvent } from '../../common/api/watch-types.js';
+import { normalize } from '../../common/api/ranges.js';
 import type { KvStore } from '../../store/ports.js';
 import type { Operation, Result } from '../../transport/ports/client-api.js';
 import { callBackup } from '../backup/backup.js';
@@ -16,7 +16,7 @@ import { reportOf } from '../report/report.js';
 import type { RequestsInput } from './input.js';
 import { statusOf } from './responses.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
-import type { Principal } from '../../machines/common/api/principal.js';
+import type { Principal } from '../../common/api/principal.js';
 import { authenticate, permissionsOf, renew, rolesOf } from '../auth/auth-reads.js';
 import type { Tokens } from '../auth/tokens.js';
 

@@ -1,18 +1,18 @@
 /** Pending reads. Each waits for a read index, then for the state to reach that index, then for its handler. */
-import type { Header } from '../../machines/common/api/store-types.js';
-import { errorOf, type QuorateError } from '../../machines/common/api/errors.js';
-import { index, type Index, type ReadId, bootCount } from '../../machines/common/raft-types.js';
+import type { Header } from '../../common/api/store-types.js';
+import { errorOf, type QuorateError } from '../../common/api/errors.js';
+import { index, type Index, type ReadId, bootCount } from '../../common/raft-types.js';
 import type { PendingRequest, Request, Result } from '../../transport/ports/client-api.js';
 import type { Failures } from './failures.js';
 import { headerOf } from './responses.js';
 import { countRead } from '../stats/metric-counters.js';
 import type { Group } from './writes.js';
 import { handleRead, ofKeys, type ReadContext, withoutState } from './read-handlers.js';
-import { TransientMap } from '../../machines/common/base/transient-map.js';
+import { TransientMap } from '../../common/base/transient-map.js';
 import { denial } from '../../machines/guard.js';
 import { postIfOpen } from '../dispatch.js';
-import { indexOf } from '../../machines/common/api/principal.js';
-import { isNul } from '../../machines/common/base/bytes.js';
+import { indexOf } from '../../common/api/principal.js';
+import { isNul } from '../../common/base/bytes.js';
 
 interface PendingRead {
   readonly pending: PendingRequest;

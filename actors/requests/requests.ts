@@ -1,9 +1,9 @@
 /** The requests actor: admits client requests, batches those of one event loop turn for Raft, and answers them. */
 import { fromCallback } from 'xstate';
-import { encodeCommand } from '../../machines/common/formats/codec.js';
-import { errorOf } from '../../machines/common/api/errors.js';
-import { unreachable } from '../../machines/common/base/invariant.js';
-import { limits } from '../../machines/common/limits.js';
+import { encodeCommand } from '../../common/formats/codec.js';
+import { errorOf } from '../../common/api/errors.js';
+import { unreachable } from '../../common/base/invariant.js';
+import { limits } from '../../common/limits.js';
 import { requestError } from './responses.js';
 import type { AwaitedEntries } from '../apply/apply.js';
 import { raftNow } from '../raft/raft.js';
@@ -42,10 +42,10 @@ import { trackFailures } from './failures.js';
 import { admitAll } from './admit.js';
 import { authorOf, errorInFormat, formatNeeded } from './log-format.js';
 import { Tokens } from '../auth/tokens.js';
-import { MEMBER } from '../../machines/common/api/principal.js';
+import { MEMBER } from '../../common/api/principal.js';
 import { type RequestsState, requestsWaiting, statusOf } from './state.js';
-import { isJoining } from '../../machines/common/api/members.js';
-import type { EffectOf } from '../../machines/common/raft-types.js';
+import { isJoining } from '../../common/api/members.js';
+import type { EffectOf } from '../../common/raft-types.js';
 import { openAuthLog } from '../auth/auth-log.js';
 
 type ActorInput = RequestsInput & { readonly awaited: AwaitedEntries };

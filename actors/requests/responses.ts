@@ -1,8 +1,8 @@
 /** Converts applied entries and the member's state to answers. */
-import type { Header } from '../../machines/common/api/store-types.js';
-import { errorOf, type QuorateError } from '../../machines/common/api/errors.js';
-import { invariant } from '../../machines/common/base/invariant.js';
-import { fillsQuota, type StatusResult, STORAGE_VERSION, type VitalSigns } from '../../machines/common/api/status.js';
+import type { Header } from '../../common/api/store-types.js';
+import { errorOf, type QuorateError } from '../../common/api/errors.js';
+import { invariant } from '../../common/base/invariant.js';
+import { fillsQuota, type StatusResult, STORAGE_VERSION, type VitalSigns } from '../../common/api/status.js';
 import {
   type ClusterId,
   type Index,
@@ -10,7 +10,7 @@ import {
   type RejectionReason,
   revision,
   type Term,
-} from '../../machines/common/raft-types.js';
+} from '../../common/raft-types.js';
 import type { AppliedEntry } from '../../store/ports.js';
 import type { Answer, Operation, Result } from '../../transport/ports/client-api.js';
 import type { NodePorts, NodeSettings } from '../ports.js';

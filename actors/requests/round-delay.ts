@@ -1,5 +1,5 @@
 /** Decides when gathered writes are proposed. A round costs every member as much as dozens of the writes in it. */
-import type { Clock } from '../../machines/common/base/clock.js';
+import type { Clock } from '../../common/base/clock.js';
 import type { Writes } from './writes.js';
 
 const DELAY_MS_MAX = 3;

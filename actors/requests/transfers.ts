@@ -1,7 +1,7 @@
 /** Requests to transfer leadership. Each waits until its target leads, or until it is clear that it will not. */
-import { errorOf, type ErrorName } from '../../machines/common/api/errors.js';
-import { limits } from '../../machines/common/limits.js';
-import type { MemberId } from '../../machines/common/raft-types.js';
+import { errorOf, type ErrorName } from '../../common/api/errors.js';
+import { limits } from '../../common/limits.js';
+import type { MemberId } from '../../common/raft-types.js';
 import type { PendingRequest, Result } from '../../transport/ports/client-api.js';
 import { post, type System } from '../dispatch.js';
 import { headerAt, type Reads } from './reads.js';

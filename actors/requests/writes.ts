@@ -1,11 +1,11 @@
 /** Pending writes. Each is gathered, proposed, appended, and answered when its entry is applied. */
-import { errorOf, type QuorateError } from '../../machines/common/api/errors.js';
-import { index, type Index, type Proposal, type ProposalId, type Term } from '../../machines/common/raft-types.js';
-import { compareBytes } from '../../machines/common/base/bytes.js';
+import { errorOf, type QuorateError } from '../../common/api/errors.js';
+import { index, type Index, type Proposal, type ProposalId, type Term } from '../../common/raft-types.js';
+import { compareBytes } from '../../common/base/bytes.js';
 import type { AppliedEntry } from '../../store/ports.js';
 import type { ProposalResult } from './messages.js';
 import type { Counts } from '../ports.js';
-import { TransientMap } from '../../machines/common/base/transient-map.js';
+import { TransientMap } from '../../common/base/transient-map.js';
 
 /** The origin of a write: a client, or the node itself. */
 export interface Writer {

@@ -1,7 +1,7 @@
 /**
  * Throttles log lines that may repeat without end: the first of a kind is logged at once, the rest as a periodic count.
  */
-import type { Clock } from '../../machines/common/base/clock.js';
+import type { Clock } from '../../common/base/clock.js';
 
 const OTHERS = 'others';
 

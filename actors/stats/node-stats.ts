@@ -1,6 +1,6 @@
 /** A node's current statistics, for NATS service discovery and for metrics. */
-import type { StatusResult } from '../../machines/common/api/status.js';
-import type { Index, MemberId } from '../../machines/common/raft-types.js';
+import type { StatusResult } from '../../common/api/status.js';
+import type { Index, MemberId } from '../../common/raft-types.js';
 import { statusOf } from '../requests/responses.js';
 import type { System } from '../dispatch.js';
 import type { NodePorts, NodeSettings } from '../ports.js';

@@ -1,8 +1,8 @@
 /** `--force-new-cluster`: a member whose cluster has lost its majority becomes a new cluster, with all that it has. */
-import { hex16, toHex } from '../../machines/common/base/bytes.js';
-import { successorOf } from '../../machines/common/lineage.js';
-import { findMember, membersOf, removedIds } from '../../machines/common/api/members.js';
-import { type ClusterId, type Configuration, index, term } from '../../machines/common/raft-types.js';
+import { hex16, toHex } from '../../common/base/bytes.js';
+import { successorOf } from '../../common/lineage.js';
+import { findMember, membersOf, removedIds } from '../../common/api/members.js';
+import { type ClusterId, type Configuration, index, term } from '../../common/raft-types.js';
 import { DirectoryError } from '../../store/errors.js';
 import type { JoinInput } from '../bootstrap.js';
 import type { NodePorts } from '../ports.js';

@@ -2,10 +2,10 @@
  * Ends a running member whose cluster must yield its name to another. Claims are signed with the peer key, so only a
  * node that has the key can end a member.
  */
-import { hex16 } from '../../machines/common/base/bytes.js';
-import { contestsName, type ReasonToYield, reasonToYield } from '../../machines/common/lineage.js';
-import { type ClaimMessage, membersOf } from '../../machines/common/api/members.js';
-import type { ClusterId, Member } from '../../machines/common/raft-types.js';
+import { hex16 } from '../../common/base/bytes.js';
+import { contestsName, type ReasonToYield, reasonToYield } from '../../common/lineage.js';
+import { type ClaimMessage, membersOf } from '../../common/api/members.js';
+import type { ClusterId, Member } from '../../common/raft-types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import { activeConfiguration } from '../../machines/raft/membership.js';
 import { NameInUseError } from '../../transport/ports/peers.js';

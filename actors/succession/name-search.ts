@@ -1,6 +1,6 @@
 /** Looks for other clusters under this node's cluster name before the node serves. */
-import { type NameClaim, reasonToYield } from '../../machines/common/lineage.js';
-import type { ClusterId } from '../../machines/common/raft-types.js';
+import { type NameClaim, reasonToYield } from '../../common/lineage.js';
+import type { ClusterId } from '../../common/raft-types.js';
 import { NameInUseError, type PeerHandlers } from '../../transport/ports/peers.js';
 import type { JoinInput } from '../bootstrap.js';
 import { IDLE_AFTER_TIMEOUTS, yieldError } from './name-conflicts.js';

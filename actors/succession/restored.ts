@@ -1,8 +1,8 @@
 /** The first start of a directory that `quorate restore` made: its state becomes the start of a new cluster's log. */
-import { hex16 } from '../../machines/common/base/bytes.js';
-import { invariant } from '../../machines/common/base/invariant.js';
-import { restoredAt, type RestoredState } from '../../machines/common/lineage.js';
-import { type ClusterId, type Index, index, term } from '../../machines/common/raft-types.js';
+import { hex16 } from '../../common/base/bytes.js';
+import { invariant } from '../../common/base/invariant.js';
+import { restoredAt, type RestoredState } from '../../common/lineage.js';
+import { type ClusterId, type Index, index, term } from '../../common/raft-types.js';
 import type { LogState } from '../../store/ports.js';
 import { DamagedError, DamagedStateError } from '../../store/errors.js';
 import type { NodePorts } from '../ports.js';

@@ -1,5 +1,5 @@
 /** Founds a new cluster on an existing state, wherever that state came from. */
-import type { Lineage } from '../../machines/common/lineage.js';
+import type { Lineage } from '../../common/lineage.js';
 import type { LogState, Rebase } from '../../store/ports.js';
 import type { NodePorts } from '../ports.js';
 

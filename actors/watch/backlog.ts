@@ -1,5 +1,5 @@
 /** Jobs that go through the events of writes: in order, and a slice in each turn of the event loop. */
-import { limits } from '../../machines/common/limits.js';
+import { limits } from '../../common/limits.js';
 
 /** Each step yields the number of events that it has handled. */
 export type Job = Generator<number, void>;

@@ -1,7 +1,7 @@
 /** Watchers that are behind: a bounded number of them at a time read from the store, in turn, until they are live. */
-import { limits } from '../../machines/common/limits.js';
-import type { KeyValue } from '../../machines/common/api/store-types.js';
-import { type WatchEvent, watchResponse } from '../../machines/common/api/watch-types.js';
+import { limits } from '../../common/limits.js';
+import type { KeyValue } from '../../common/api/store-types.js';
+import { type WatchEvent, watchResponse } from '../../common/api/watch-types.js';
 import { advance } from '../../machines/watchers.js';
 import type { History, Page } from '../../store/ports.js';
 import { postIfOpen } from '../dispatch.js';

@@ -1,8 +1,8 @@
 /** Delivers writes to live watchers, without reading the events back from the store. */
-import type { StoreEvent } from '../../machines/common/api/store-types.js';
-import { limits } from '../../machines/common/limits.js';
-import { eventsBytes, grouped } from '../../machines/common/api/sizes.js';
-import { type RevisionEvents, type WatchEvent, watchResponse } from '../../machines/common/api/watch-types.js';
+import type { StoreEvent } from '../../common/api/store-types.js';
+import { limits } from '../../common/limits.js';
+import { eventsBytes, grouped } from '../../common/api/sizes.js';
+import { type RevisionEvents, type WatchEvent, watchResponse } from '../../common/api/watch-types.js';
 import { advance } from '../../machines/watchers.js';
 import type { FlushResult } from '../../store/ports.js';
 import { failIn, postIfOpen } from '../dispatch.js';

@@ -4,9 +4,9 @@
  */
 import { fromCallback } from 'xstate';
 import { newNumbers, numberEvent, type Numbers, tokensOf } from '../../machines/event-feed.js';
-import { unreachable } from '../../machines/common/base/invariant.js';
-import { limits } from '../../machines/common/limits.js';
-import type { Revision, Term } from '../../machines/common/raft-types.js';
+import { unreachable } from '../../common/base/invariant.js';
+import { limits } from '../../common/limits.js';
+import type { Revision, Term } from '../../common/raft-types.js';
 import type { RaftInput } from '../../machines/raft/context.js';
 import type { FlushResult } from '../../store/ports.js';
 import type { FeedEvent } from '../../transport/ports/client-api.js';
@@ -14,9 +14,9 @@ import { postIfOpen } from '../dispatch.js';
 import type { EventFeedMessage } from './messages.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import { Backlog, type Job } from './backlog.js';
-import { type Accounts, EVENTS_ROLE } from '../../machines/common/auth/accounts.js';
-import { single } from '../../machines/common/auth/key-rules.js';
-import { mayRoleRead } from '../../machines/common/auth/rights.js';
+import { type Accounts, EVENTS_ROLE } from '../../common/auth/accounts.js';
+import { single } from '../../common/auth/key-rules.js';
+import { mayRoleRead } from '../../common/auth/rights.js';
 
 export interface EventFeedInput {
   readonly ports: NodePorts;

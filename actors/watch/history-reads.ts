@@ -1,7 +1,7 @@
 /** A read of past events for a group of watchers: what catching up and transfers have in common. */
-import { QuorateError } from '../../machines/common/api/errors.js';
-import { limits } from '../../machines/common/limits.js';
-import { type WatchResponse, watchResponse } from '../../machines/common/api/watch-types.js';
+import { QuorateError } from '../../common/api/errors.js';
+import { limits } from '../../common/limits.js';
+import { type WatchResponse, watchResponse } from '../../common/api/watch-types.js';
 import { advance } from '../../machines/watchers.js';
 import type { History, HistoryRequest } from '../../store/ports.js';
 import { failIn, postIfOpen } from '../dispatch.js';

@@ -1,7 +1,7 @@
 /** The watch hub's state: its sessions, the watched ranges, and how far delivery has come. */
-import type { Header } from '../../machines/common/api/store-types.js';
-import type { ClusterId, Index, MemberId, Term } from '../../machines/common/raft-types.js';
-import type { RevisionEvents } from '../../machines/common/api/watch-types.js';
+import type { Header } from '../../common/api/store-types.js';
+import type { ClusterId, Index, MemberId, Term } from '../../common/raft-types.js';
+import type { RevisionEvents } from '../../common/api/watch-types.js';
 import { makeRangeIndex, type RangeIndex } from '../../machines/range-index.js';
 import type { WatchStream } from '../../transport/ports/client-api.js';
 import { headerOf } from '../requests/responses.js';

@@ -1,7 +1,7 @@
 /** The messages that the watch hub and the event feed accept. */
-import type { RevisionEvents, WatchRequest } from '../../machines/common/api/watch-types.js';
-import type { EffectOf, Index } from '../../machines/common/raft-types.js';
-import type { Principal } from '../../machines/common/api/principal.js';
+import type { RevisionEvents, WatchRequest } from '../../common/api/watch-types.js';
+import type { EffectOf, Index } from '../../common/raft-types.js';
+import type { Principal } from '../../common/api/principal.js';
 import type { Tick } from '../tick.js';
 import type { Group, Transfer } from './session.js';
 import type { FlushResult, History, Page } from '../../store/ports.js';

@@ -1,18 +1,18 @@
 /** Handles the requests on a watch stream: create, cancel, progress, acknowledge and end. */
-import { errors } from '../../machines/common/api/errors.js';
-import { unreachable } from '../../machines/common/base/invariant.js';
-import { limits } from '../../machines/common/limits.js';
+import { errors } from '../../common/api/errors.js';
+import { unreachable } from '../../common/base/invariant.js';
+import { limits } from '../../common/limits.js';
 import {
   type KeyRange,
   NO_WATCH_ID,
   type WatchCreate,
   type WatchRequest,
   watchResponse,
-} from '../../machines/common/api/watch-types.js';
-import { normalize, toName } from '../../machines/common/api/ranges.js';
+} from '../../common/api/watch-types.js';
+import { normalize, toName } from '../../common/api/ranges.js';
 import { newWatcher, hasBegun } from '../../machines/watchers.js';
-import { isEmptyRange } from '../../machines/common/base/bytes.js';
-import { indexOf, type Principal } from '../../machines/common/api/principal.js';
+import { isEmptyRange } from '../../common/base/bytes.js';
+import { indexOf, type Principal } from '../../common/api/principal.js';
 import { denial } from '../../machines/guard.js';
 import { isFetchingState } from '../raft/raft.js';
 import { post } from '../dispatch.js';

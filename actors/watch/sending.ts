@@ -1,7 +1,7 @@
 /** Sends responses to a session's watchers, holds watchers back, and ends them. */
-import type { StoreEvent } from '../../machines/common/api/store-types.js';
-import { eventsNotEncoded } from '../../machines/common/api/errors.js';
-import { type WatchResponse, watchResponse } from '../../machines/common/api/watch-types.js';
+import type { StoreEvent } from '../../common/api/store-types.js';
+import { eventsNotEncoded } from '../../common/api/errors.js';
+import { type WatchResponse, watchResponse } from '../../common/api/watch-types.js';
 import { advance } from '../../machines/watchers.js';
 import { channelOf, headerNow, type Hub, revisionNow } from './hub-state.js';
 import {

@@ -1,16 +1,10 @@
 /** A client's watch stream: its watchers, its outbox and its flow-control window. */
-import type { Header } from '../../machines/common/api/store-types.js';
-import { limits } from '../../machines/common/limits.js';
-import type {
-  KeyRange,
-  WatchCreate,
-  WatchMessage,
-  WatchRequest,
-  WatchResponse,
-} from '../../machines/common/api/watch-types.js';
+import type { Header } from '../../common/api/store-types.js';
+import { limits } from '../../common/limits.js';
+import type { KeyRange, WatchCreate, WatchMessage, WatchRequest, WatchResponse } from '../../common/api/watch-types.js';
 import type { Watcher } from '../../machines/watchers.js';
-import { eventsBytes, grouped } from '../../machines/common/api/sizes.js';
-import type { Principal } from '../../machines/common/api/principal.js';
+import { eventsBytes, grouped } from '../../common/api/sizes.js';
+import type { Principal } from '../../common/api/principal.js';
 import type { LongResponse, WatchStream } from '../../transport/ports/client-api.js';
 
 /** Watchers of one session with the same ranges and options. They share responses. */

@@ -1,5 +1,5 @@
 /** Paces deliveries: sending to thousands of watchers is costly, so the next one waits a little and carries more. */
-import { limits } from '../../machines/common/limits.js';
+import { limits } from '../../common/limits.js';
 import { postIfOpen } from '../dispatch.js';
 import type { Hub, WatchPace } from './hub-state.js';
 

@@ -2,9 +2,9 @@
  * Transfers: a revision that is too large for one read goes from the store to its watchers part by part. Each part is a
  * fragment, sent as the window allows. For watchers that take none, the encoded parts are joined and then sent.
  */
-import { eventsNotEncoded, type QuorateError, revisionTooLarge } from '../../machines/common/api/errors.js';
-import { limits } from '../../machines/common/limits.js';
-import type { WatchResponse } from '../../machines/common/api/watch-types.js';
+import { eventsNotEncoded, type QuorateError, revisionTooLarge } from '../../common/api/errors.js';
+import { limits } from '../../common/limits.js';
+import type { WatchResponse } from '../../common/api/watch-types.js';
 import type { History } from '../../store/ports.js';
 import type { LongResponse } from '../../transport/ports/client-api.js';
 import { failIn, postIfOpen } from '../dispatch.js';

@@ -1,10 +1,10 @@
 /** The actor that holds the clients' watch streams and sends each write to the watchers of its keys. */
 import { fromCallback } from 'xstate';
-import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
-import { unreachable } from '../../machines/common/base/invariant.js';
-import { limits } from '../../machines/common/limits.js';
-import type { ClusterId, Term } from '../../machines/common/raft-types.js';
-import { watchResponse } from '../../machines/common/api/watch-types.js';
+import { errorOf, QuorateError } from '../../common/api/errors.js';
+import { unreachable } from '../../common/base/invariant.js';
+import { limits } from '../../common/limits.js';
+import type { ClusterId, Term } from '../../common/raft-types.js';
+import { watchResponse } from '../../common/api/watch-types.js';
 import { advance, hasBegun } from '../../machines/watchers.js';
 import type { FlushResult } from '../../store/ports.js';
 import type { WatchOpening, WatchStream } from '../../transport/ports/client-api.js';
@@ -24,8 +24,8 @@ import { noteResponseSent, receivePart } from './transfers.js';
 import { endPace, mayDeliver, newPace } from './throttle.js';
 import { assumeRead, newSession, type WatcherRecord, sendControl, type Session, enqueue } from './session.js';
 import { channelOf, headerNow, type Hub, indexNow, isWatched, newChannel, watchStats } from './hub-state.js';
-import { isJoining } from '../../machines/common/api/members.js';
-import type { Principal } from '../../machines/common/api/principal.js';
+import { isJoining } from '../../common/api/members.js';
+import type { Principal } from '../../common/api/principal.js';
 
 export interface WatchHubInput {
   readonly ports: NodePorts;

@@ -1,5 +1,5 @@
 /** Reads the arguments of `connect`: options, addresses, or a NATS connection. */
-import { badRequest } from '../../machines/common/api/errors.js';
+import { badRequest } from '../../common/api/errors.js';
 import type { ConnectOptions, TlsOptions } from '../types.js';
 import { describe, hasMethods, isClient } from './kinds.js';
 import { checkOptions, type OptionNames } from './options.js';

@@ -1,6 +1,6 @@
 /** Tells clients, sessions and promises apart by their shape, so that those of another copy and test doubles pass. */
-import { badRequest, type QuorateError } from '../../machines/common/api/errors.js';
-import { brandClass } from '../../machines/common/base/copies.js';
+import { badRequest, type QuorateError } from '../../common/api/errors.js';
+import { brandClass } from '../../common/base/copies.js';
 
 /**
  * A `TypeError` and a `QuorateError` in one: a recipe was given a value that JSON cannot carry, such as a bigint, or a

@@ -1,6 +1,6 @@
 /** Warns of options that a call does not know. Refusing them would stop programs that run today. */
-import { badRequest } from '../../machines/common/api/errors.js';
-import { listed, nearest } from '../../machines/common/base/suggestions.js';
+import { badRequest } from '../../common/api/errors.js';
+import { listed, nearest } from '../../common/base/suggestions.js';
 import { describe } from './kinds.js';
 
 /** Every name of an options type. The type checker refuses a list that lacks one. */

@@ -1,6 +1,6 @@
 /** The connection's records: a call, an attempt that carries several calls, and the queue in which calls wait. */
-import type { QuorateError } from '../../machines/common/api/errors.js';
-import type { Principal } from '../../machines/common/api/principal.js';
+import type { QuorateError } from '../../common/api/errors.js';
+import type { Principal } from '../../common/api/principal.js';
 import type { Answer, Request } from '../../transport/ports/client-api.js';
 import type { CallOptions } from '../base-types.js';
 import type { Destination } from './destination.js';

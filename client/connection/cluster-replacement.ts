@@ -1,5 +1,5 @@
 /** Detects that the cluster was replaced by a new one of the same name, and resets the connection. */
-import { errorOf } from '../../machines/common/api/errors.js';
+import { errorOf } from '../../common/api/errors.js';
 import { forgetMembers } from './members.js';
 import { replacedError } from './retry-policy.js';
 import { type ConnectionState, fail } from './state.js';

@@ -2,9 +2,9 @@
  * Explains "no leader" to a client that no member has ever answered: its cluster name may be wrong. That cannot be told
  * from a cluster that is wholly down, so the error keeps its code and the start of its text.
  */
-import { isError, QuorateError } from '../../machines/common/api/errors.js';
-import { EMPTY } from '../../machines/common/base/bytes.js';
-import { listed } from '../../machines/common/base/suggestions.js';
+import { isError, QuorateError } from '../../common/api/errors.js';
+import { EMPTY } from '../../common/base/bytes.js';
+import { listed } from '../../common/base/suggestions.js';
 import { DISCOVERY_SUBJECT, readMemberInfo } from '../../transport/wire/member-info.js';
 import { warnOnce } from '../arguments/options.js';
 import type { ConnectionState } from './state.js';

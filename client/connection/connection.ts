@@ -1,8 +1,8 @@
 /** A client's connection: runs its chart, takes calls, and checks their deadlines with one timer. */
 import { createActor } from 'xstate';
 import { connectionMachine } from '../../machines/client/connection.machine.js';
-import { type Clock, type Random, stallMeter } from '../../machines/common/base/clock.js';
-import { asQuorateError, QuorateError } from '../../machines/common/api/errors.js';
+import { type Clock, type Random, stallMeter } from '../../common/base/clock.js';
+import { asQuorateError, QuorateError } from '../../common/api/errors.js';
 import type { ClientLink } from '../../transport/ports/link.js';
 import type { Request } from '../../transport/ports/client-api.js';
 import { rejectAtCaller } from '../caller-stack.js';

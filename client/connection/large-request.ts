@@ -1,6 +1,6 @@
 /** Sends a request that is too large for one message: an announcement, then pieces to the member that answers. */
-import { fromText } from '../../machines/common/base/bytes.js';
-import { detailedError, QuorateError } from '../../machines/common/api/errors.js';
+import { fromText } from '../../common/base/bytes.js';
+import { detailedError, QuorateError } from '../../common/api/errors.js';
 import {
   type ClientLink,
   LinkError,

@@ -2,8 +2,8 @@
  * Finds out why an answer is late. A request that reached a member just before its process ended gets no "no
  * responders", but a probe that is sent a little later does, or is answered by the next leader.
  */
-import { fromText, NUL } from '../../machines/common/base/bytes.js';
-import type { Header } from '../../machines/common/api/store-types.js';
+import { fromText, NUL } from '../../common/base/bytes.js';
+import type { Header } from '../../common/api/store-types.js';
 import type { Request } from '../../transport/ports/client-api.js';
 import { LinkError } from '../../transport/ports/link.js';
 import { decodeBatchAnswers, encodeBatch } from '../../transport/wire/batch.js';

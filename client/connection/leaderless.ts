@@ -2,8 +2,8 @@
  * Fails calls early when the cluster has lost its leader. Calls are retried through an election or a restart, but not
  * once a member reports that there has been no leader for longer than an election takes.
  */
-import { errorOf } from '../../machines/common/api/errors.js';
-import type { StatusResult } from '../../machines/common/api/status.js';
+import { errorOf } from '../../common/api/errors.js';
+import type { StatusResult } from '../../common/api/status.js';
 import { leaderlessSubject } from '../../transport/subjects.js';
 import { decodeAnswer, encodeRequest, headerNames } from '../../transport/wire/codec.js';
 import type { Call, SendQueue } from './call.js';

@@ -1,6 +1,6 @@
 /** Logs a client in with its name and password: when it connects, and whenever a member refuses its token. */
-import { isError, type QuorateError } from '../../machines/common/api/errors.js';
-import { ANONYMOUS } from '../../machines/common/api/principal.js';
+import { isError, type QuorateError } from '../../common/api/errors.js';
+import { ANONYMOUS } from '../../common/api/principal.js';
 import type { Succeeded } from './call.js';
 import { isForeign, isOutcome, refusedUnsent } from './retry-policy.js';
 import { type ConnectionState, fail, type Login } from './state.js';

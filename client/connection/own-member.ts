@@ -1,7 +1,7 @@
 /** The member in whose process a client runs. Watch streams to it need no NATS. */
-import type { QuorateError } from '../../machines/common/api/errors.js';
-import type { Principal } from '../../machines/common/api/principal.js';
-import type { WatchMessage, WatchRequest } from '../../machines/common/api/watch-types.js';
+import type { QuorateError } from '../../common/api/errors.js';
+import type { Principal } from '../../common/api/principal.js';
+import type { WatchMessage, WatchRequest } from '../../common/api/watch-types.js';
 import type { WatchOpening } from '../../transport/ports/client-api.js';
 import type { LinkError, LinkStream } from '../../transport/ports/link.js';
 

@@ -1,5 +1,5 @@
 /** Handles answers: an outcome settles its call, and anything else has it resent until its deadline. */
-import { asQuorateError, errorOf, type QuorateError } from '../../machines/common/api/errors.js';
+import { asQuorateError, errorOf, type QuorateError } from '../../common/api/errors.js';
 import { LinkError, type LinkMessage } from '../../transport/ports/link.js';
 import type { Answer } from '../../transport/ports/client-api.js';
 import { clusterSubject } from '../../transport/subjects.js';

@@ -1,5 +1,5 @@
 /** Decides whether an error settles a call or is retried, and builds the errors that callers get. */
-import { errorOf, errors, isError, QuorateError, silentMember } from '../../machines/common/api/errors.js';
+import { errorOf, errors, isError, QuorateError, silentMember } from '../../common/api/errors.js';
 import type { LinkError } from '../../transport/ports/link.js';
 import type { Call } from './call.js';
 import { needsLogin } from './tokens.js';

@@ -1,5 +1,5 @@
 /** The queue of calls for one destination: when its next message may be sent, and how long it backs off. */
-import type { Random } from '../../machines/common/base/clock.js';
+import type { Random } from '../../common/base/clock.js';
 import type { Attempt, Call, SendQueue } from './call.js';
 import type { Destination } from './destination.js';
 

@@ -1,8 +1,8 @@
 /** Sends the calls of one turn of the event loop in as few messages as possible, in the order issued. */
-import { NUL } from '../../machines/common/base/bytes.js';
-import { ANONYMOUS } from '../../machines/common/api/principal.js';
-import { limits } from '../../machines/common/limits.js';
-import { declarationOf } from '../../machines/common/api/operations/registry.js';
+import { NUL } from '../../common/base/bytes.js';
+import { ANONYMOUS } from '../../common/api/principal.js';
+import { limits } from '../../common/limits.js';
+import { declarationOf } from '../../common/api/operations/registry.js';
 import { LinkError, type LinkMessage } from '../../transport/ports/link.js';
 import { type BatchRequest, encodeBatch } from '../../transport/wire/batch.js';
 import { encodeRequest, headerNames, MESSAGE_BYTES_MAX } from '../../transport/wire/codec.js';

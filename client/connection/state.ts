@@ -1,9 +1,9 @@
 /** The state of a client's connection, and the bookkeeping of its open, queued and in-flight calls. */
-import type { Clock, Random } from '../../machines/common/base/clock.js';
-import type { Header } from '../../machines/common/api/store-types.js';
-import type { ClusterId } from '../../machines/common/raft-types.js';
-import { QuorateError } from '../../machines/common/api/errors.js';
-import { ANONYMOUS, type Principal } from '../../machines/common/api/principal.js';
+import type { Clock, Random } from '../../common/base/clock.js';
+import type { Header } from '../../common/api/store-types.js';
+import type { ClusterId } from '../../common/raft-types.js';
+import { QuorateError } from '../../common/api/errors.js';
+import { ANONYMOUS, type Principal } from '../../common/api/principal.js';
 import { type ClientLink, LinkError } from '../../transport/ports/link.js';
 import { formatClusterId } from '../../transport/wire/codec.js';
 import type { OwnMember } from './own-member.js';
@@ -12,7 +12,7 @@ import { type Destination, sendQueueName } from './destination.js';
 import { newKnownMembers, type KnownMembers } from './members.js';
 import { closedError } from './retry-policy.js';
 import { newSendQueue, enqueue } from './send-queue.js';
-import { TransientMap } from '../../machines/common/base/transient-map.js';
+import { TransientMap } from '../../common/base/transient-map.js';
 
 const MiB = 1024 * 1024;
 

@@ -1,7 +1,7 @@
 /** Creates a call: gives it a number, a deadline and a size, and queues it. */
-import type { RequestId } from '../../machines/common/api/store-types.js';
-import { badRequest, type QuorateError } from '../../machines/common/api/errors.js';
-import { pairBytes, rangeBytes, txnBytes } from '../../machines/common/api/sizes.js';
+import type { RequestId } from '../../common/api/store-types.js';
+import { badRequest, type QuorateError } from '../../common/api/errors.js';
+import { pairBytes, rangeBytes, txnBytes } from '../../common/api/sizes.js';
 import type { Request } from '../../transport/ports/client-api.js';
 import { onAbort } from './abort-signals.js';
 import { type Call, type RequestOptions, type Succeeded, UNTIL_OUTCOME } from './call.js';

@@ -1,7 +1,7 @@
 /** The token that is sent for a principal, and the errors that ask for another one. */
-import { errorOf, isError, type QuorateError } from '../../machines/common/api/errors.js';
-import type { Principal } from '../../machines/common/api/principal.js';
-import { isJwt, isOwnToken } from '../../machines/common/auth/tokens.js';
+import { errorOf, isError, type QuorateError } from '../../common/api/errors.js';
+import type { Principal } from '../../common/api/principal.js';
+import { isJwt, isOwnToken } from '../../common/auth/tokens.js';
 
 /** Empty: none. A token that no member could accept is not sent, because versions without users refuse the field. */
 export function tokenToSend(principal: Principal): string {

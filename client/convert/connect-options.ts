@@ -1,5 +1,5 @@
 /** Converts the caller's connect options to those of the NATS link and of the connection. */
-import { badRequest } from '../../machines/common/api/errors.js';
+import { badRequest } from '../../common/api/errors.js';
 import type { ConnectionOptions } from '../../transport/nats/link.js';
 import { checkName, isNatsUserName, userInbox, userRoot } from '../../transport/subjects.js';
 import type { ConnectOptions } from '../types.js';

@@ -1,6 +1,6 @@
 /** Checks the option `nats`, and opens the link over that connection. */
-import { badRequest } from '../../machines/common/api/errors.js';
-import type { Clock } from '../../machines/common/base/clock.js';
+import { badRequest } from '../../common/api/errors.js';
+import type { Clock } from '../../common/base/clock.js';
 import { borrowLink, inboxPrefixOf } from '../../transport/nats/link/borrowed-link.js';
 import type { ClientLink } from '../../transport/ports/link.js';
 import type { NatsConnectionLike } from '../../transport/ports/nats-connection.js';

@@ -1,7 +1,7 @@
 /** Converts the caller's arguments and options to requests with every default filled in. */
-import { EMPTY, fromText, NUL, prefixEnd } from '../../machines/common/base/bytes.js';
-import type { DeleteRequest, PutRequest, RangeRequest } from '../../machines/common/api/store-types.js';
-import { badRequest } from '../../machines/common/api/errors.js';
+import { EMPTY, fromText, NUL, prefixEnd } from '../../common/base/bytes.js';
+import type { DeleteRequest, PutRequest, RangeRequest } from '../../common/api/store-types.js';
+import { badRequest } from '../../common/api/errors.js';
 import { warnOnce } from '../arguments/options.js';
 import type { RangeOptions } from '../base-types.js';
 import type { Bytes, DeleteOptions, GetOptions, PutOptions } from '../types.js';

@@ -8,11 +8,11 @@ import type {
   PutResult,
   RangeResult,
   TxnResult,
-} from '../../machines/common/api/store-types.js';
-import type { LeaseTimeToLiveResult } from '../../machines/common/api/leases.js';
-import type { StatusResult } from '../../machines/common/api/status.js';
-import type { WatchEvent as WireEvent, WatchResponse as WireResponse } from '../../machines/common/api/watch-types.js';
-import type { ResultBody } from '../../machines/common/api/operations/registry.js';
+} from '../../common/api/store-types.js';
+import type { LeaseTimeToLiveResult } from '../../common/api/leases.js';
+import type { StatusResult } from '../../common/api/status.js';
+import type { WatchEvent as WireEvent, WatchResponse as WireResponse } from '../../common/api/watch-types.js';
+import type { ResultBody } from '../../common/api/operations/registry.js';
 import type { Renewed } from '../lease-keepalive.js';
 import type { GrantResponse, LeasesResponse, TimeToLiveResponse } from '../lease-types.js';
 import type {

@@ -1,8 +1,8 @@
 /** Converts the caller's watch options to the request that creates a watcher. */
-import { badRequest } from '../../machines/common/api/errors.js';
-import { limits } from '../../machines/common/limits.js';
-import { defaultWatch } from '../../machines/common/api/default-requests.js';
-import { WATCH_FILTERS, type WatchCreate } from '../../machines/common/api/watch-types.js';
+import { badRequest } from '../../common/api/errors.js';
+import { limits } from '../../common/limits.js';
+import { defaultWatch } from '../../common/api/default-requests.js';
+import { WATCH_FILTERS, type WatchCreate } from '../../common/api/watch-types.js';
 import { listOf, objectOf } from '../arguments/kinds.js';
 import { RANGE_OPTIONS, WATCH_OPTIONS } from '../arguments/option-names.js';
 import { checkOptions, type OptionNames } from '../arguments/options.js';

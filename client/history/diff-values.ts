@@ -1,5 +1,5 @@
 /** The difference between two values. It is pure, and uses nothing of Node.js. */
-import { compareBytes, EMPTY, toText } from '../../machines/common/base/bytes.js';
+import { compareBytes, EMPTY, toText } from '../../common/base/bytes.js';
 import type { Bytes } from '../base-types.js';
 import { toBytes } from '../convert/requests.js';
 import { diffBytes } from './diff-bytes.js';

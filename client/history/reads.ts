@@ -1,5 +1,5 @@
 /** Reads a key's past: a page of its changes, its pair at a revision, and the difference between two revisions. */
-import { badRequest, detailedError, futureRevision, isError, QuorateError } from '../../machines/common/api/errors.js';
+import { badRequest, detailedError, futureRevision, isError, QuorateError } from '../../common/api/errors.js';
 import { CALL_OPTIONS } from '../arguments/option-names.js';
 import { checkOptions, type OptionNames } from '../arguments/options.js';
 import type { Connection } from '../connection/connection.js';

@@ -1,5 +1,5 @@
 /** Makes a key what it was at an earlier revision, by a transaction that fails if the key has changed meanwhile. */
-import { detailedError, futureRevision, isError, QuorateError } from '../../machines/common/api/errors.js';
+import { detailedError, futureRevision, isError, QuorateError } from '../../common/api/errors.js';
 import { CALL_OPTIONS } from '../arguments/option-names.js';
 import { checkOptions, type OptionNames } from '../arguments/options.js';
 import { compare, op } from '../txn.js';

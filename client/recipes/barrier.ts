@@ -1,5 +1,5 @@
 /** A barrier in etcd's key scheme: waiters are blocked while its key exists. */
-import { QuorateError } from '../../machines/common/api/errors.js';
+import { QuorateError } from '../../common/api/errors.js';
 import { checkClient } from '../arguments/kinds.js';
 import { optionsOf } from '../arguments/options.js';
 import { clockOf } from '../clock.js';

@@ -1,6 +1,6 @@
 /** Configuration as JSON under one key: validated at the start, then watched. An invalid value never takes effect. */
-import { badRequest, QuorateError } from '../../machines/common/api/errors.js';
-import { fromText } from '../../machines/common/base/bytes.js';
+import { badRequest, QuorateError } from '../../common/api/errors.js';
+import { fromText } from '../../common/base/bytes.js';
 import { checkClient } from '../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../arguments/options.js';
 import { type Closing, disposable } from '../disposable.js';

@@ -1,5 +1,5 @@
 /** A double barrier: a number of processes begin together and end together. etcd's key scheme. */
-import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
+import { errorOf, QuorateError } from '../../common/api/errors.js';
 import { checkSession } from '../arguments/kinds.js';
 import { optionsOf } from '../arguments/options.js';
 import { clockOf } from '../clock.js';

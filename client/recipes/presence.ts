@@ -1,5 +1,5 @@
 /** A key that exists as long as its process runs: it is on a lease, and is put again if that or the key is lost. */
-import { isAboutRights, isError, QuorateError } from '../../machines/common/api/errors.js';
+import { isAboutRights, isError, QuorateError } from '../../common/api/errors.js';
 import { type OptionNames, optionsOf } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { type Closing, disposable } from '../disposable.js';

@@ -1,5 +1,5 @@
 /** The progress of a piece of work, 0 to 100 %, for everyone to follow. */
-import { badRequest, QuorateError } from '../../machines/common/api/errors.js';
+import { badRequest, QuorateError } from '../../common/api/errors.js';
 import { SIGNAL_OPTION } from '../arguments/option-names.js';
 import { checkOptions, optionsOf } from '../arguments/options.js';
 import { checkClient } from '../arguments/kinds.js';

@@ -1,5 +1,5 @@
 /** Queues in etcd's key schemes: each item is taken once, by one of many consumers. */
-import { badRequest } from '../../machines/common/api/errors.js';
+import { badRequest } from '../../common/api/errors.js';
 import { checkClient } from '../arguments/kinds.js';
 import { optionsOf } from '../arguments/options.js';
 import { clockOf } from '../clock.js';

@@ -1,6 +1,6 @@
 /** Reading keys and decoding answers, for all recipes. */
-import { fromText, toText } from '../../machines/common/base/bytes.js';
-import { badRequest } from '../../machines/common/api/errors.js';
+import { fromText, toText } from '../../common/base/bytes.js';
+import { badRequest } from '../../common/api/errors.js';
 import { clockOf } from '../clock.js';
 import type { Bytes, Client, GetOptions, GetResponse, KeyValue, OpResponse } from '../types.js';
 import { retryUntilDone } from './wait.js';

@@ -1,5 +1,5 @@
 /** Service discovery: endpoints register on a lease, clients see the live list. Keys and records as in etcd. */
-import { badRequest } from '../../machines/common/api/errors.js';
+import { badRequest } from '../../common/api/errors.js';
 import { SIGNAL_OPTION } from '../arguments/option-names.js';
 import { optionsOf } from '../arguments/options.js';
 import { checkClient, objectOf } from '../arguments/kinds.js';

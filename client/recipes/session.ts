@@ -1,7 +1,7 @@
 /** A session: a lease that is kept alive while its process runs, and that signals when it ends. */
 import { createActor, fromCallback, fromPromise, type InspectionEvent, waitFor } from 'xstate';
 import { type SessionEvent, type SessionLease, sessionMachine } from '../../machines/client/session.machine.js';
-import { errorOf, errors, QuorateError } from '../../machines/common/api/errors.js';
+import { errorOf, errors, QuorateError } from '../../common/api/errors.js';
 import { checkClient } from '../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../arguments/options.js';
 import { rejectAtCaller } from '../caller-stack.js';

@@ -2,8 +2,8 @@
  * Software transactional memory: a function that reads and writes keys is run until its writes commit, with what it
  * read unchanged. etcd's four isolation levels.
  */
-import { toHex } from '../../machines/common/base/bytes.js';
-import { errors } from '../../machines/common/api/errors.js';
+import { toHex } from '../../common/base/bytes.js';
+import { errors } from '../../common/api/errors.js';
 import { checkClient, checkFunction } from '../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../arguments/options.js';
 import { clockOf } from '../clock.js';

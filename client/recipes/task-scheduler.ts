@@ -1,5 +1,5 @@
 /** A task scheduler: each task is run by one of many workers, is retried after a failure, and can be followed. */
-import { badRequest, QuorateError } from '../../machines/common/api/errors.js';
+import { badRequest, QuorateError } from '../../common/api/errors.js';
 import { CALL_OPTIONS, SIGNAL_OPTION } from '../arguments/option-names.js';
 import { type OptionNames, optionsOf } from '../arguments/options.js';
 import { checkClient } from '../arguments/kinds.js';

@@ -1,7 +1,7 @@
 /** A worker runs one task at a time, each in its own chart, until its session ends. */
 import { createActor, fromPromise, waitFor } from 'xstate';
 import { type TaskClaim, taskMachine, type TaskOutcome } from '../../machines/client/task.machine.js';
-import { QuorateError } from '../../machines/common/api/errors.js';
+import { QuorateError } from '../../common/api/errors.js';
 import { checkFunction, checkSession } from '../arguments/kinds.js';
 import { checkOptions, type OptionNames } from '../arguments/options.js';
 import { clockOf } from '../clock.js';

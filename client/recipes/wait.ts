@@ -1,6 +1,6 @@
 /** Timeouts, aborts and retries for recipes, on the client's clock. */
-import type { Clock } from '../../machines/common/base/clock.js';
-import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
+import type { Clock } from '../../common/base/clock.js';
+import { errorOf, QuorateError } from '../../common/api/errors.js';
 import type { OptionNames } from '../arguments/options.js';
 import { rejectAtCaller } from '../caller-stack.js';
 import { setAwaitedTimeout } from '../clock.js';

@@ -1,5 +1,5 @@
 /** Converts between stored bytes and typed values. Nothing here throws or rejects: a failure is a `Problem`. */
-import { toText } from '../../machines/common/base/bytes.js';
+import { toText } from '../../common/base/bytes.js';
 import type { KeyValue } from '../base-types.js';
 import { InvalidValueError, type Problem } from './errors.js';
 import { messageOf, parseJson, stringifyJson } from './json.js';

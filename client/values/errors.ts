@@ -1,6 +1,6 @@
 /** The errors of typed values and views. */
-import { QuorateError } from '../../machines/common/api/errors.js';
-import { brandClass } from '../../machines/common/base/copies.js';
+import { QuorateError } from '../../common/api/errors.js';
+import { brandClass } from '../../common/base/copies.js';
 import type { SchemaIssue } from './schema.js';
 
 /** Why a value cannot be used. */

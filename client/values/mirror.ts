@@ -1,6 +1,6 @@
 /** Follows a key or a prefix: a read, then a watch, and another read after a compaction or a restore. */
-import { errorOf, isError } from '../../machines/common/api/errors.js';
-import { pairBytes } from '../../machines/common/api/sizes.js';
+import { errorOf, isError } from '../../common/api/errors.js';
+import { pairBytes } from '../../common/api/sizes.js';
 import { clockOf } from '../clock.js';
 import { isForeign } from '../connection/retry-policy.js';
 import { isCompacted } from '../recipes/wait-for-event.js';

@@ -1,5 +1,5 @@
 /** What the client needs of a validator: the Standard Schema interface, which Zod, Valibot and ArkType implement. */
-import { badRequest } from '../../machines/common/api/errors.js';
+import { badRequest } from '../../common/api/errors.js';
 
 /** One reason why a schema refuses a value. */
 export interface SchemaIssue {

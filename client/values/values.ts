@@ -1,6 +1,6 @@
 /** Reads, writes and watches with typed values, over a client's calls with bytes. */
-import { badRequest } from '../../machines/common/api/errors.js';
-import { compareBytes, concatBytes, NUL, prefixEnd } from '../../machines/common/base/bytes.js';
+import { badRequest } from '../../common/api/errors.js';
+import { compareBytes, concatBytes, NUL, prefixEnd } from '../../common/base/bytes.js';
 import { describe } from '../arguments/kinds.js';
 import { toBytes } from '../convert/requests.js';
 import { disposable } from '../disposable.js';

@@ -1,6 +1,6 @@
 /** Tracks how far a view has got: its revision, the calls that wait for one, and whether it is current. */
-import { errorOf, type QuorateError } from '../../machines/common/api/errors.js';
-import type { Clock } from '../../machines/common/base/clock.js';
+import { errorOf, type QuorateError } from '../../common/api/errors.js';
+import type { Clock } from '../../common/base/clock.js';
 import { setAwaitedTimeout } from '../clock.js';
 import { onTimeoutOrAbort, type WaitOptions } from '../recipes/wait.js';
 import type { Watcher } from '../watch-types.js';

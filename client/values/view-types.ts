@@ -1,5 +1,5 @@
 /** The public types of `openView`. */
-import type { QuorateError } from '../../machines/common/api/errors.js';
+import type { QuorateError } from '../../common/api/errors.js';
 import type { ResponseHeader } from '../base-types.js';
 import type { Closing } from '../disposable.js';
 import type { WaitOptions } from '../recipes/wait.js';

@@ -1,6 +1,6 @@
 /** A live view: a map in memory of the keys below a prefix, which a watch keeps current. */
-import { asQuorateError, badRequest, QuorateError } from '../../machines/common/api/errors.js';
-import { NUL } from '../../machines/common/base/bytes.js';
+import { asQuorateError, badRequest, QuorateError } from '../../common/api/errors.js';
+import { NUL } from '../../common/base/bytes.js';
 import { checkClient } from '../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../arguments/options.js';
 import { rejectAtCaller } from '../caller-stack.js';

@@ -1,7 +1,7 @@
 /** A watcher's unread responses: bounded in bytes, and read as an async iterator. */
 import { rejectAtCaller } from '../caller-stack.js';
 import type { WatchResponse } from '../watch-types.js';
-import { pairBytes } from '../../machines/common/api/sizes.js';
+import { pairBytes } from '../../common/api/sizes.js';
 
 type Result = IteratorResult<WatchResponse, undefined>;
 

@@ -2,7 +2,7 @@
  * Finds out early that the process of a stream's member has ended. The stream itself only falls silent, so the member
  * is probed when a heartbeat is late, and when there is a new leader: it may have been the old one.
  */
-import { limits } from '../../machines/common/limits.js';
+import { limits } from '../../common/limits.js';
 import { LinkError, type LinkStream } from '../../transport/ports/link.js';
 import { memberSubject } from '../../transport/subjects.js';
 import { headerNames } from '../../transport/wire/codec.js';

@@ -1,12 +1,7 @@
 /** The protocol of a watch stream: requests to the member, and dispatch of the member's messages. */
-import { QuorateError, errorOf } from '../../machines/common/api/errors.js';
-import { ANONYMOUS } from '../../machines/common/api/principal.js';
-import {
-  type WatchRequest,
-  NO_WATCH_ID,
-  type WatchMessage,
-  type WatchResponse,
-} from '../../machines/common/api/watch-types.js';
+import { QuorateError, errorOf } from '../../common/api/errors.js';
+import { ANONYMOUS } from '../../common/api/principal.js';
+import { type WatchRequest, NO_WATCH_ID, type WatchMessage, type WatchResponse } from '../../common/api/watch-types.js';
 import type { LinkMessage } from '../../transport/ports/link.js';
 import { memberOfWatch } from '../../transport/subjects.js';
 import { encodeWatchRequest } from '../../transport/wire/watch-requests.js';

@@ -1,6 +1,6 @@
 /** What becomes of a watcher that a member has refused or cancelled: it ends, or goes on after a login. */
-import { errorOf, errors, QuorateError } from '../../machines/common/api/errors.js';
-import type { WatchResponse } from '../../machines/common/api/watch-types.js';
+import { errorOf, errors, QuorateError } from '../../common/api/errors.js';
+import type { WatchResponse } from '../../common/api/watch-types.js';
 import { logIn, mayLogInAgain } from '../connection/login.js';
 import type { ConnectionState } from '../connection/state.js';
 import { setTimer } from '../connection/timers.js';

@@ -4,10 +4,10 @@
  */
 import { createActor } from 'xstate';
 import { watchSessionMachine } from '../../machines/client/watch-session.machine.js';
-import { stallMeter } from '../../machines/common/base/clock.js';
-import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
-import type { Principal } from '../../machines/common/api/principal.js';
-import { limits } from '../../machines/common/limits.js';
+import { stallMeter } from '../../common/base/clock.js';
+import { errorOf, QuorateError } from '../../common/api/errors.js';
+import type { Principal } from '../../common/api/principal.js';
+import { limits } from '../../common/limits.js';
 import type { WatchOpening } from '../../transport/ports/client-api.js';
 import type { LinkError, LinkStream } from '../../transport/ports/link.js';
 import { clusterSubject, memberSubject } from '../../transport/subjects.js';

@@ -1,8 +1,8 @@
 /** A watcher's subscription: tracks its position in the history, so that it can leave a stream and resume on any. */
-import type { Header } from '../../machines/common/api/store-types.js';
-import { type QuorateError, errorOf } from '../../machines/common/api/errors.js';
-import type { Principal } from '../../machines/common/api/principal.js';
-import type { WatchCreate, WatchResponse as WireResponse } from '../../machines/common/api/watch-types.js';
+import type { Header } from '../../common/api/store-types.js';
+import { type QuorateError, errorOf } from '../../common/api/errors.js';
+import type { Principal } from '../../common/api/principal.js';
+import type { WatchCreate, WatchResponse as WireResponse } from '../../common/api/watch-types.js';
 import type { ConnectionState } from '../connection/state.js';
 import { toWatchResponse } from '../convert/responses.js';
 import type { WatchResponse } from '../watch-types.js';

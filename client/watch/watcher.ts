@@ -1,9 +1,9 @@
 /** The public `Watcher`: an async iterator and an event emitter over a subscription. */
-import type { Header } from '../../machines/common/api/store-types.js';
-import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
-import type { WatchCreate } from '../../machines/common/api/watch-types.js';
-import type { Principal } from '../../machines/common/api/principal.js';
-import { brandClass } from '../../machines/common/base/copies.js';
+import type { Header } from '../../common/api/store-types.js';
+import { errorOf, QuorateError } from '../../common/api/errors.js';
+import type { WatchCreate } from '../../common/api/watch-types.js';
+import type { Principal } from '../../common/api/principal.js';
+import { brandClass } from '../../common/base/copies.js';
 import { onAbort } from '../connection/abort-signals.js';
 import { closedClient } from '../connection/retry-policy.js';
 import type { ConnectionState } from '../connection/state.js';

@@ -2,8 +2,8 @@
  * Decides when a member writes a scheduled backup. Members exchange reports outside consensus: a lost report can cause
  * an extra backup, but cannot prevent one. All waiting is by the member's own monotonic clock.
  */
-import type { MemberId } from '../common/raft-types.js';
-import type { BackupReport } from '../common/api/status.js';
+import type { MemberId } from '../../common/raft-types.js';
+import type { BackupReport } from '../../common/api/status.js';
 
 /** A volunteer waits this many report periods for better volunteers, and for news of a recent backup. */
 const SETTLE_PERIODS = 2;

@@ -1,6 +1,6 @@
 /** The chart of a client's connection, which decides whether requests are sent, queued or failed. */
 import { setup } from 'xstate';
-import { InvariantError } from '../common/base/invariant.js';
+import { InvariantError } from '../../common/base/invariant.js';
 
 export type ConnectionEvent =
   /** The first connection to a server is established. */

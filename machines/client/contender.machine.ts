@@ -3,7 +3,7 @@
  * with the smallest create revision is the holder.
  */
 import { and, assign, fromPromise, setup, stateIn } from 'xstate';
-import { InvariantError } from '../common/base/invariant.js';
+import { InvariantError } from '../../common/base/invariant.js';
 import type { Claim, ContenderContext, ContenderEvent, OwnKey, QueuePosition } from './contender-types.js';
 
 const notProvided = (name: string): never => {

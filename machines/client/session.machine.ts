@@ -1,6 +1,6 @@
 /** The chart of a client's session: a lease that is kept alive until it is closed, orphaned or lost. */
 import { assign, fromCallback, fromPromise, setup, stateIn } from 'xstate';
-import { InvariantError } from '../common/base/invariant.js';
+import { InvariantError } from '../../common/base/invariant.js';
 
 /** The lease of a session, as it was granted or found. */
 export interface SessionLease {

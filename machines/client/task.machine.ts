@@ -3,7 +3,7 @@
  * Scheduled, the last one to Failed. The result of a worker that has lost its claim is discarded.
  */
 import { assign, fromPromise, setup } from 'xstate';
-import { InvariantError } from '../common/base/invariant.js';
+import { InvariantError } from '../../common/base/invariant.js';
 
 /** A task's state as it is stored, for all clients to read. */
 export type TaskState = 'Scheduled' | 'Starting' | 'Running' | 'Finished' | 'Failed';

@@ -1,6 +1,6 @@
 /** The chart of a client's watch stream: it attaches to one member, and moves to another when that fails. */
 import { setup } from 'xstate';
-import { InvariantError } from '../common/base/invariant.js';
+import { InvariantError } from '../../common/base/invariant.js';
 
 export type WatchSessionEvent =
   /** The first watcher was added. */

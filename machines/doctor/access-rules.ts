@@ -1,5 +1,5 @@
 /** Rules about the way to the cluster: NATS, the cluster's name, permissions, and who else could get in. */
-import { hex16 } from '../common/base/bytes.js';
+import { hex16 } from '../../common/base/bytes.js';
 import { type ClusterView, down, type Rule, warning } from './cluster-view.js';
 import { LONGER_TIMEOUTS, noConnection } from './connection-rules.js';
 import { refusedPeer, stoppedNode, waitingNode } from './node-rules.js';

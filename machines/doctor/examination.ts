@@ -1,7 +1,7 @@
 /** What was found by asking NATS and the members, and the diagnosis that the rules make of it. */
-import type { ResultBody } from '../common/api/operations/registry.js';
-import type { StatusResult } from '../common/api/status.js';
-import type { ClusterId, MemberId } from '../common/raft-types.js';
+import type { ResultBody } from '../../common/api/operations/registry.js';
+import type { StatusResult } from '../../common/api/status.js';
+import type { ClusterId, MemberId } from '../../common/raft-types.js';
 
 export type MemberReport = ResultBody<'maintenance.report'>;
 export type Peer = MemberReport['members'][number];

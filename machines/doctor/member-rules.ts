@@ -1,6 +1,6 @@
 /** Rules about the members: who is missing or behind, and whether there is a quorum. */
-import { isCorrupt } from '../common/api/status.js';
-import { hex16 } from '../common/base/bytes.js';
+import { isCorrupt } from '../../common/api/status.js';
+import { hex16 } from '../../common/base/bytes.js';
 import { type ClusterView, down, highest, type Rule, warning } from './cluster-view.js';
 import { peerPorts, refusedPeer, stoppedNode, waitingNode } from './node-rules.js';
 import { counted, duration, listed, namesOf } from './words.js';

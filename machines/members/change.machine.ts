@@ -1,7 +1,7 @@
 /** One membership change at the leader, from its request to its commit. policy.ts makes the decisions. */
 import { assign, setup } from 'xstate';
-import { errorOf } from '../common/api/errors.js';
-import type { Index } from '../common/raft-types.js';
+import { errorOf } from '../../common/api/errors.js';
+import type { Index } from '../../common/raft-types.js';
 import { type ChangeProposal, decide, type Decision } from './policy.js';
 import type { Intent, Plan, View } from './types.js';
 

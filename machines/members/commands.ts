@@ -1,9 +1,9 @@
 /** Turns a client's membership command into a change, or refuses it as etcd does (B-70, B-71, B-74). */
-import { hex16 } from '../common/base/bytes.js';
-import { limits } from '../common/limits.js';
-import { findMember, hasVoter, membersOf } from '../common/api/members.js';
-import type { Request, RequestBody } from '../common/api/operations/registry.js';
-import type { Member, MemberId } from '../common/raft-types.js';
+import { hex16 } from '../../common/base/bytes.js';
+import { limits } from '../../common/limits.js';
+import { findMember, hasVoter, membersOf } from '../../common/api/members.js';
+import type { Request, RequestBody } from '../../common/api/operations/registry.js';
+import type { Member, MemberId } from '../../common/raft-types.js';
 import { quorumSize } from '../raft/quorum.js';
 import { holdersOf, isPeerUrl, peerUrlsOf, tidyPeerUrl } from './peer-urls.js';
 import { addLearner, awaitAnswers, namesOf, promote, refuse, refuseWith, remove, update } from './plans.js';

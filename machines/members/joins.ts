@@ -1,9 +1,9 @@
 /** Decides on a node's request to join, and on the steps that then make it a voter. */
-import { hex16 } from '../common/base/bytes.js';
-import { errorOf } from '../common/api/errors.js';
-import { CONFIGURATION_FORMAT, findMember, type JoinRequest, membersOf } from '../common/api/members.js';
-import { AUTH_FORMAT } from '../common/auth/accounts.js';
-import type { Configuration, Member, MemberId } from '../common/raft-types.js';
+import { hex16 } from '../../common/base/bytes.js';
+import { errorOf } from '../../common/api/errors.js';
+import { CONFIGURATION_FORMAT, findMember, type JoinRequest, membersOf } from '../../common/api/members.js';
+import { AUTH_FORMAT } from '../../common/auth/accounts.js';
+import type { Configuration, Member, MemberId } from '../../common/raft-types.js';
 import { holdersOf, isUrlOf } from './peer-urls.js';
 import { addLearner, awaitAnswers, isOnlyVoter, namesOf, promote, refuseWith, remove, update } from './plans.js';
 import type { Plan, View } from './types.js';

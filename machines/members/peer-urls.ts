@@ -1,8 +1,8 @@
 /** Peer URLs. Members talk through NATS, so a URL is never dialled: it only identifies the node that may join. */
-import { hex16 } from '../common/base/bytes.js';
-import { limits } from '../common/limits.js';
-import { membersOf } from '../common/api/members.js';
-import type { Member } from '../common/raft-types.js';
+import { hex16 } from '../../common/base/bytes.js';
+import { limits } from '../../common/limits.js';
+import { membersOf } from '../../common/api/members.js';
+import type { Member } from '../../common/raft-types.js';
 import type { View } from './types.js';
 
 /** As in etcd: one of four schemes, a host (of IPv6 also with a zone) and a port, and no path. */

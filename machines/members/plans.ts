@@ -1,9 +1,9 @@
 /** The plans and refusals that commands, joins and automatic steps share. */
-import { hex16 } from '../common/base/bytes.js';
-import { detailedError, type ErrorName, errorOf, QuorateError } from '../common/api/errors.js';
-import { limits } from '../common/limits.js';
-import { membersOf } from '../common/api/members.js';
-import type { Member } from '../common/raft-types.js';
+import { hex16 } from '../../common/base/bytes.js';
+import { detailedError, type ErrorName, errorOf, QuorateError } from '../../common/api/errors.js';
+import { limits } from '../../common/limits.js';
+import { membersOf } from '../../common/api/members.js';
+import type { Member } from '../../common/raft-types.js';
 import type { Plan, View } from './types.js';
 
 export const namesOf = (members: readonly Member[]): string =>

@@ -1,7 +1,7 @@
 /** The follower's side of log replication: AppendEntries and heartbeats (Raft §5.3). */
-import { invariant, LostDataError } from '../common/base/invariant.js';
-import type { Effect, Entry, EventOf, Index, LogPosition, MemberId } from '../common/raft-types.js';
-import { index } from '../common/raft-types.js';
+import { invariant, LostDataError } from '../../common/base/invariant.js';
+import type { Effect, Entry, EventOf, Index, LogPosition, MemberId } from '../../common/raft-types.js';
+import { index } from '../../common/raft-types.js';
 import type { Handler, Step, RaftContext } from './context.js';
 import { followedBy, updated } from './update.js';
 import { commitTo, persist } from './commit.js';

@@ -1,8 +1,8 @@
 /** An entry's path from the log to the state machine: persist, commit, apply, and at last trim. */
-import { invariant } from '../common/base/invariant.js';
-import { limits } from '../common/limits.js';
-import type { Effect, Entry, EventOf, Index, Envelope, MemberId } from '../common/raft-types.js';
-import { index } from '../common/raft-types.js';
+import { invariant } from '../../common/base/invariant.js';
+import { limits } from '../../common/limits.js';
+import type { Effect, Entry, EventOf, Index, Envelope, MemberId } from '../../common/raft-types.js';
+import { index } from '../../common/raft-types.js';
 import type { Handler, Step, RaftContext } from './context.js';
 import { nothing } from './context.js';
 import { updated } from './update.js';

@@ -1,5 +1,5 @@
 /** The state of a Raft member (the chart's input and context), and the signature that all handlers share. */
-import { invariant } from '../common/base/invariant.js';
+import { invariant } from '../../common/base/invariant.js';
 import type {
   Cause,
   Configuration,
@@ -15,8 +15,8 @@ import type {
   ReadId,
   Round,
   Term,
-} from '../common/raft-types.js';
-import { index } from '../common/raft-types.js';
+} from '../../common/raft-types.js';
+import { index } from '../../common/raft-types.js';
 import type { Progress } from './progress.js';
 import { drawTimeout } from './election-timeout.js';
 

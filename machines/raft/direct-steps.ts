@@ -3,7 +3,7 @@
  * chart's own guards and handlers, without the sets and snapshots that XState builds for each action.
  */
 import type { AnyStateNode, AnyTransitionDefinition, SnapshotFrom } from 'xstate';
-import type { Effect, RaftEvent } from '../common/raft-types.js';
+import type { Effect, RaftEvent } from '../../common/raft-types.js';
 import { type Handler, nothing, type RaftContext } from './context.js';
 import type { raftChart } from './raft.machine.js';
 import { handlerOf } from './setup.js';

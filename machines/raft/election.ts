@@ -1,7 +1,7 @@
 /** Elections: timeouts, pre-votes, votes, and adopting a newer term (Raft §5.2, thesis §9.6). */
-import { invariant } from '../common/base/invariant.js';
-import type { Effect, EventOf, Envelope, MemberId, PeerMessage, ReadId, Round } from '../common/raft-types.js';
-import { term } from '../common/raft-types.js';
+import { invariant } from '../../common/base/invariant.js';
+import type { Effect, EventOf, Envelope, MemberId, PeerMessage, ReadId, Round } from '../../common/raft-types.js';
+import { term } from '../../common/raft-types.js';
 import { drawTimeout } from './election-timeout.js';
 import type { GoneLeader, Handler, Step, RaftContext } from './context.js';
 import { because, nothing, send } from './context.js';

@@ -1,5 +1,5 @@
 /** [safety] A member that has lost its state leads if no other can, until an intact member has its log. */
-import { index } from '../common/raft-types.js';
+import { index } from '../../common/raft-types.js';
 import type { RaftContext } from './context.js';
 import { electionTimeoutElapsed, mayCampaign } from './election.js';
 import { isVoter } from './membership.js';

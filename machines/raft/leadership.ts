@@ -1,7 +1,7 @@
 /** Becoming leader, heartbeats, check quorum, stepping down and leadership transfer. */
-import { limits } from '../common/limits.js';
-import type { Effect, Entry, EventOf, Envelope, MemberId, Round } from '../common/raft-types.js';
-import { index } from '../common/raft-types.js';
+import { limits } from '../../common/limits.js';
+import type { Effect, Entry, EventOf, Envelope, MemberId, Round } from '../../common/raft-types.js';
+import { index } from '../../common/raft-types.js';
 import type { Handler, StallCheck, Step, RaftContext } from './context.js';
 import { because, entryBytes, nothing, send } from './context.js';
 import { electionElapsed } from './election.js';

@@ -8,7 +8,7 @@ import type {
   Index,
   Member,
   MemberId,
-} from '../common/raft-types.js';
+} from '../../common/raft-types.js';
 import type { RaftContext } from './context.js';
 
 const emptyConfiguration: Configuration = { voters: [], learners: [] };

@@ -1,7 +1,7 @@
 /** The leader's record of each other member: match index, next index and flow control. */
-import { limits } from '../common/limits.js';
-import type { Index, Round, SnapshotOffer } from '../common/raft-types.js';
-import { index } from '../common/raft-types.js';
+import { limits } from '../../common/limits.js';
+import type { Index, Round, SnapshotOffer } from '../../common/raft-types.js';
+import { index } from '../../common/raft-types.js';
 
 /** An append that was sent and is not acknowledged yet. */
 interface Inflight {

@@ -1,6 +1,6 @@
 /** Majority arithmetic: votes, the index that a quorum has stored, and check quorum. */
-import type { Configuration, Index, MemberId } from '../common/raft-types.js';
-import { index } from '../common/raft-types.js';
+import type { Configuration, Index, MemberId } from '../../common/raft-types.js';
+import { index } from '../../common/raft-types.js';
 import type { RaftContext } from './context.js';
 import { activeConfiguration } from './membership.js';
 

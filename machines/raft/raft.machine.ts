@@ -5,7 +5,7 @@
  * "thesis §n" cites "Consensus: Bridging Theory and Practice" (Ongaro, 2014).
  */
 import type { StateValue } from 'xstate';
-import type { Role } from '../common/raft-types.js';
+import type { Role } from '../../common/raft-types.js';
 import { candidate, preCandidate } from './candidate.js';
 import { initialContext } from './context.js';
 import { follower } from './follower.js';

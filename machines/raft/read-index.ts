@@ -1,13 +1,13 @@
 /** ReadIndex (thesis §6.4): waiting reads share one heartbeat round, and followers forward theirs to the leader. */
-import { invariant } from '../common/base/invariant.js';
-import type { Effect, EventOf, Index, Envelope, MemberId, ReadId, Round } from '../common/raft-types.js';
+import { invariant } from '../../common/base/invariant.js';
+import type { Effect, EventOf, Index, Envelope, MemberId, ReadId, Round } from '../../common/raft-types.js';
 import type { Handler, Step, PendingRead, RaftContext } from './context.js';
 import { nothing, send } from './context.js';
 import { followedBy, updated } from './update.js';
 import { isQuorum } from './quorum.js';
 import { activeConfiguration } from './membership.js';
 import type { Progress } from './progress.js';
-import { index } from '../common/raft-types.js';
+import { index } from '../../common/raft-types.js';
 
 /* ---- at the leader ----------------------------------------------------------------------------------------------- */
 

@@ -1,7 +1,7 @@
 /** The leader's side of log replication: appends proposals, sends entries and counts acknowledgements (Raft §5.3). */
-import { invariant } from '../common/base/invariant.js';
-import type { Effect, Entry, EventOf, Index, Envelope, MemberId, Proposal } from '../common/raft-types.js';
-import { index } from '../common/raft-types.js';
+import { invariant } from '../../common/base/invariant.js';
+import type { Effect, Entry, EventOf, Index, Envelope, MemberId, Proposal } from '../../common/raft-types.js';
+import { index } from '../../common/raft-types.js';
 import type { Handler, Step, RaftContext } from './context.js';
 import { entryBytes, nothing } from './context.js';
 import { followedBy, updated } from './update.js';

@@ -1,7 +1,7 @@
 /** Binds every action and guard name in the chart to its handler. The names are public API. */
 import { assign, setup } from 'xstate';
-import { invariant } from '../common/base/invariant.js';
-import type { Effect, EventOf, RaftEvent, RaftEventType, Role } from '../common/raft-types.js';
+import { invariant } from '../../common/base/invariant.js';
+import type { Effect, EventOf, RaftEvent, RaftEventType, Role } from '../../common/raft-types.js';
 import type { Handler, Step, RaftContext, RaftInput } from './context.js';
 import { because, nothing } from './context.js';
 import * as status from './status.js';

@@ -1,7 +1,7 @@
 /** Snapshots (Raft §7): offering one to a member that the log cannot serve, and installing one. */
-import { invariant } from '../common/base/invariant.js';
-import type { Effect, EventOf, Envelope } from '../common/raft-types.js';
-import { index, term } from '../common/raft-types.js';
+import { invariant } from '../../common/base/invariant.js';
+import type { Effect, EventOf, Envelope } from '../../common/raft-types.js';
+import { index, term } from '../../common/raft-types.js';
 import type { Handler, Step, RaftContext } from './context.js';
 import { nothing, send } from './context.js';
 import { followedBy, updated } from './update.js';

@@ -1,5 +1,5 @@
 /** The `reportStatus` effect, which reports each change of role, term, leader or membership to the rest of the node. */
-import type { Effect, MemberId, Role, Term } from '../common/raft-types.js';
+import type { Effect, MemberId, Role, Term } from '../../common/raft-types.js';
 import type { Step, RaftContext } from './context.js';
 import { activeConfiguration } from './membership.js';
 

@@ -4,10 +4,10 @@
  *   stored:   start ── 5 6 7 8 9          a conflict at 7 was truncated, its replacement is not yet on disk:
  *   unstable:              7'8'           first = 7, so 7' and 8' replace 7 and 8, and the stored 9 does not count
  */
-import { invariant } from '../common/base/invariant.js';
-import { limits } from '../common/limits.js';
-import type { Entry, Index, LogPosition, Term } from '../common/raft-types.js';
-import { index, term } from '../common/raft-types.js';
+import { invariant } from '../../common/base/invariant.js';
+import { limits } from '../../common/limits.js';
+import type { Entry, Index, LogPosition, Term } from '../../common/raft-types.js';
+import { index, term } from '../../common/raft-types.js';
 import type { RaftContext, Unstable } from './context.js';
 import { entryBytes } from './context.js';
 

@@ -2,16 +2,16 @@
  * Reads what only a write's answer needs: its ranges and previous pairs. The write's changes depend on none of it, so
  * the answer is given up when it costs too much, and the write is applied all the same.
  */
-import type { KeyValue, RangeRequest, RangeResult } from '../../machines/common/api/store-types.js';
-import { limits } from '../../machines/common/limits.js';
-import type { Revision } from '../../machines/common/raft-types.js';
+import type { KeyValue, RangeRequest, RangeResult } from '../../common/api/store-types.js';
+import { limits } from '../../common/limits.js';
+import type { Revision } from '../../common/raft-types.js';
 import { keyBytesOf, type Reading } from '../read/locate.js';
 import { type Located, returnsAllRows } from '../read/range.js';
 import { UNCOUNTED } from '../read/read-budget.js';
 import { rangeAt } from '../read/reads.js';
 import { readRecords } from '../read/records.js';
 import type { StoreState } from '../state/store-state.js';
-import { KV_WEIGHT, weightOfKvs } from '../../machines/common/formats/kv-results.js';
+import { KV_WEIGHT, weightOfKvs } from '../../common/formats/kv-results.js';
 
 /** What a pair counts for besides its key and value: about what its other fields take in an answer. */
 const ROW_BYTES = 64;

@@ -1,10 +1,10 @@
 /** Applies a batch of committed entries to the overlay, and collects their changes for the next flush. */
-import { decodeCommand } from '../../machines/common/formats/codec.js';
-import type { Command, CommandResult } from '../../machines/common/api/commands.js';
-import { limits } from '../../machines/common/limits.js';
-import type { Entry, Index, Revision } from '../../machines/common/raft-types.js';
-import { pairBytes } from '../../machines/common/api/sizes.js';
-import { RECORD_WORK, workOfBytes } from '../../machines/common/base/time-slices.js';
+import { decodeCommand } from '../../common/formats/codec.js';
+import type { Command, CommandResult } from '../../common/api/commands.js';
+import { limits } from '../../common/limits.js';
+import type { Entry, Index, Revision } from '../../common/raft-types.js';
+import { pairBytes } from '../../common/api/sizes.js';
+import { RECORD_WORK, workOfBytes } from '../../common/base/time-slices.js';
 import type { Pending } from '../state/write-batch.js';
 import { AnswerReader } from './answer-reader.js';
 import { execute } from './handlers.js';

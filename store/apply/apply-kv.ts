@@ -9,12 +9,12 @@ import type {
   TxnOperation,
   TxnRequest,
   TxnResult,
-} from '../../machines/common/api/store-types.js';
-import type { ErrorName } from '../../machines/common/api/errors.js';
-import { EMPTY } from '../../machines/common/base/bytes.js';
-import type { Revision } from '../../machines/common/raft-types.js';
-import { RECORD_WORK } from '../../machines/common/base/time-slices.js';
-import type { CommandResponse } from '../../machines/common/api/commands.js';
+} from '../../common/api/store-types.js';
+import type { ErrorName } from '../../common/api/errors.js';
+import { EMPTY } from '../../common/base/bytes.js';
+import type { Revision } from '../../common/raft-types.js';
+import { RECORD_WORK } from '../../common/base/time-slices.js';
+import type { CommandResponse } from '../../common/api/commands.js';
 import type { AnswerReader } from './answer-reader.js';
 import { errorInLease, makeOwnLease } from './apply-lease.js';
 import type { StateOverlay } from './state-overlay.js';

@@ -1,9 +1,9 @@
 /** Applies lease grants, revocations and checkpoints. No clock is read here: the leader proposes each expiry. */
-import type { CommandResponse } from '../../machines/common/api/commands.js';
-import type { ErrorName } from '../../machines/common/api/errors.js';
-import type { LeaseCheckpoint } from '../../machines/common/api/leases.js';
-import type { PutRequest } from '../../machines/common/api/store-types.js';
-import type { Revision } from '../../machines/common/raft-types.js';
+import type { CommandResponse } from '../../common/api/commands.js';
+import type { ErrorName } from '../../common/api/errors.js';
+import type { LeaseCheckpoint } from '../../common/api/leases.js';
+import type { PutRequest } from '../../common/api/store-types.js';
+import type { Revision } from '../../common/raft-types.js';
 import type { StoreState } from '../state/store-state.js';
 
 export function applyGrant(state: StoreState, id: bigint, ttl_ms: number): CommandResponse<'lease.grant'> | ErrorName {

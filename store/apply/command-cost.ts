@@ -2,20 +2,20 @@
  * Estimates what applying a command would cost, before it is logged: afterwards every member has to pay, and again at
  * each start. It takes the sums that the key index keeps, and reads no key. Both branches of a transaction count.
  */
-import { countBelow, isNul } from '../../machines/common/base/bytes.js';
+import { countBelow, isNul } from '../../common/base/bytes.js';
 import type {
   DeleteRequest,
   PutRequest,
   RangeRequest,
   TxnOperation,
   TxnRequest,
-} from '../../machines/common/api/store-types.js';
-import type { CommandBody } from '../../machines/common/api/commands.js';
-import { QuorateError } from '../../machines/common/api/errors.js';
-import { limits } from '../../machines/common/limits.js';
-import { workOfBytes } from '../../machines/common/base/time-slices.js';
-import { isKeyOperation, sortedPutKeys } from '../../machines/common/api/transactions.js';
-import type { KeyRange } from '../../machines/common/api/watch-types.js';
+} from '../../common/api/store-types.js';
+import type { CommandBody } from '../../common/api/commands.js';
+import { QuorateError } from '../../common/api/errors.js';
+import { limits } from '../../common/limits.js';
+import { workOfBytes } from '../../common/base/time-slices.js';
+import { isKeyOperation, sortedPutKeys } from '../../common/api/transactions.js';
+import type { KeyRange } from '../../common/api/watch-types.js';
 import { needsLastRows, rowsWanted } from '../read/range.js';
 import { keyRange } from '../state/key-index.js';
 import { toLatin1 } from '../state/keys.js';

@@ -9,13 +9,13 @@ import {
   type CommandResponse,
   type CommandResult,
   type CommandType,
-} from '../../machines/common/api/commands.js';
-import type { ErrorName } from '../../machines/common/api/errors.js';
-import { ANONYMOUS } from '../../machines/common/api/principal.js';
-import type { WritableAccounts } from '../../machines/common/auth/accounts.js';
-import * as auth from '../../machines/common/auth/changes.js';
-import { deny } from '../../machines/common/auth/rights.js';
-import type { Revision } from '../../machines/common/raft-types.js';
+} from '../../common/api/commands.js';
+import type { ErrorName } from '../../common/api/errors.js';
+import { ANONYMOUS } from '../../common/api/principal.js';
+import type { WritableAccounts } from '../../common/auth/accounts.js';
+import * as auth from '../../common/auth/changes.js';
+import { deny } from '../../common/auth/rights.js';
+import type { Revision } from '../../common/raft-types.js';
 import { applyCompact, applyDelete, type Applying, applyPut, applyTxn } from './apply-kv.js';
 import { applyCheckpoint, applyGrant, applyRevoke } from './apply-lease.js';
 

@@ -2,12 +2,12 @@
  * A command's result as it is recorded, to answer a retry whose first response was lost. A plain put is stored as
  * its revision and anything else is packed. A result that is too large keeps only its revision, marked truncated.
  */
-import { commandOf, type CommandResult } from '../../machines/common/api/commands.js';
-import { shortName } from '../../machines/common/api/operations/operation.js';
-import { Slab } from '../../machines/common/base/slab.js';
-import { pack, unpack } from '../../machines/common/formats/codec.js';
-import { limits } from '../../machines/common/limits.js';
-import type { Revision } from '../../machines/common/raft-types.js';
+import { commandOf, type CommandResult } from '../../common/api/commands.js';
+import { shortName } from '../../common/api/operations/operation.js';
+import { Slab } from '../../common/base/slab.js';
+import { pack, unpack } from '../../common/formats/codec.js';
+import { limits } from '../../common/limits.js';
+import type { Revision } from '../../common/raft-types.js';
 
 export type RecordedResult = number | Uint8Array;
 

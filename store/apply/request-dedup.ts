@@ -2,11 +2,11 @@
  * Deduplication by request id: replicated state that makes a write sent twice apply once. A record counts as soon as it
  * is applied. Once outside the window, it is dropped when the flush that covers it is durable.
  */
-import type { RequestId } from '../../machines/common/api/store-types.js';
-import type { CommandResult } from '../../machines/common/api/commands.js';
-import { limits } from '../../machines/common/limits.js';
-import { EMPTY } from '../../machines/common/base/bytes.js';
-import type { Revision } from '../../machines/common/raft-types.js';
+import type { RequestId } from '../../common/api/store-types.js';
+import type { CommandResult } from '../../common/api/commands.js';
+import { limits } from '../../common/limits.js';
+import { EMPTY } from '../../common/base/bytes.js';
+import type { Revision } from '../../common/raft-types.js';
 import { BytesReader, makeWriter } from '../state/varint.js';
 import { readResult, type RecordedResult } from './recorded-result.js';
 import { numberKey, numberOfKey, prefixRange, requestsPrefix, toLatin1 } from '../state/keys.js';

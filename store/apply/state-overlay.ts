@@ -3,10 +3,10 @@
  * turns of the event loop. They belong to the next revision, so no read sees them before it is committed.
  */
 import SortedBTree from 'sorted-btree';
-import type { DeleteCause, KeyValue } from '../../machines/common/api/store-types.js';
-import { invariant } from '../../machines/common/base/invariant.js';
-import { limits } from '../../machines/common/limits.js';
-import { type Pace, RECORD_WORK } from '../../machines/common/base/time-slices.js';
+import type { DeleteCause, KeyValue } from '../../common/api/store-types.js';
+import { invariant } from '../../common/base/invariant.js';
+import { limits } from '../../common/limits.js';
+import { type Pace, RECORD_WORK } from '../../common/base/time-slices.js';
 import { manyFromLatin1 } from '../state/keys.js';
 import type { LeaseTable } from '../state/lease-table.js';
 import { type Change, tombstoneOf } from '../state/revision-record.js';

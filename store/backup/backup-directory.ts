@@ -1,8 +1,8 @@
 /** One member's files in the directory of scheduled backups, which other members and clusters may share. */
 import { access, constants, mkdir, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { hex16 } from '../../machines/common/base/bytes.js';
-import type { ClusterId } from '../../machines/common/raft-types.js';
+import { hex16 } from '../../common/base/bytes.js';
+import type { ClusterId } from '../../common/raft-types.js';
 import { FileDisk } from '../engine/file-disk.js';
 import { nameInFile } from '../member-file-name.js';
 import type { BackupDirectory, ScheduledBackup } from '../ports.js';

@@ -1,5 +1,5 @@
 /** Builds one B+tree bottom-up from entries in key order. It holds one unfinished page for each level. */
-import { invariant } from '../../machines/common/base/invariant.js';
+import { invariant } from '../../common/base/invariant.js';
 import { BUCKET_HEAD, ENTRY_BYTES, isBefore, KEY_BYTES_MAX, PAGE_HEAD, pageKinds, writeUint64 } from './format.js';
 import { PAGE_BYTES, type PageOutput, wholePages, withCapacity } from './page-output.js';
 

@@ -3,7 +3,7 @@
  * its traps. It has binaries where `rocksdb` has none.
  */
 import { type Key, RocksDatabase as Binding, Store, type Transaction } from '@harperfast/rocksdb-js';
-import type { Clock } from '../../machines/common/base/clock.js';
+import type { Clock } from '../../common/base/clock.js';
 import type { BatchPages } from './batch-pages.js';
 import { type RocksDatabase, rocksLimits, type RocksPackage, type RocksPages } from './rocks-engine.js';
 import { asBuffer } from '../state/keys.js';

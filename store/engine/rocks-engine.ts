@@ -7,7 +7,7 @@ import { copyFile, link, mkdir, readdir, rename, rm, statfs } from 'node:fs/prom
 import { join } from 'node:path';
 import { inject, Lifecycle, scoped } from 'tsyringe';
 import { type BatchPages, pagesOfBatch } from './batch-pages.js';
-import { QuorateError } from '../../machines/common/api/errors.js';
+import { QuorateError } from '../../common/api/errors.js';
 import { type FileChecksums, openChecksums } from './file-checksums.js';
 import { ignoreMissing } from './ignore-missing.js';
 import { asBuffer } from '../state/keys.js';

@@ -1,7 +1,7 @@
 /** Users and roles in etcd's buckets `auth`, `authUsers` and `authRoles`, both ways. */
-import { FIRST_AUTH_REVISION, PERMISSION_TYPES } from '../../machines/common/auth/accounts.js';
-import type { Permission, Role, User } from '../../machines/common/auth/accounts.js';
-import { compareBytes, toText } from '../../machines/common/base/bytes.js';
+import { FIRST_AUTH_REVISION, PERMISSION_TYPES } from '../../common/auth/accounts.js';
+import type { Permission, Role, User } from '../../common/auth/accounts.js';
+import { compareBytes, toText } from '../../common/base/bytes.js';
 import type { Refuse } from '../bolt/format.js';
 import type { BoltReader } from '../bolt/reader.js';
 import type { TreeWriter } from '../bolt/tree-writer.js';

@@ -1,6 +1,6 @@
 /** What an etcd database holds: its history, leases, marks and users. */
-import type { Lease } from '../../machines/common/api/leases.js';
-import { limits } from '../../machines/common/limits.js';
+import type { Lease } from '../../common/api/leases.js';
+import { limits } from '../../common/limits.js';
 import type { Refuse } from '../bolt/format.js';
 import type { BoltReader } from '../bolt/reader.js';
 import { type FileAccounts, readAccounts } from './accounts.js';

@@ -2,10 +2,10 @@
  * Writes the flushed state as an etcd snapshot, in slices, while the store keeps working. The file depends only on the
  * replicated state: it has what a finished compaction keeps, however far this member's sweep has got.
  */
-import { STORAGE_VERSION } from '../../machines/common/api/status.js';
-import type { Clock } from '../../machines/common/base/clock.js';
-import { limits } from '../../machines/common/limits.js';
-import type { Index, Revision } from '../../machines/common/raft-types.js';
+import { STORAGE_VERSION } from '../../common/api/status.js';
+import type { Clock } from '../../common/base/clock.js';
+import { limits } from '../../common/limits.js';
+import type { Index, Revision } from '../../common/raft-types.js';
 import type { ExportResult, ExportTarget } from '../ports.js';
 import { DamagedStateError } from '../errors.js';
 import type { EnginePair } from '../engine/ports.js';

@@ -1,5 +1,5 @@
 /** How big the log's files are: the product's sizes, or small ones for tests. */
-import { limits } from '../../machines/common/limits.js';
+import { limits } from '../../common/limits.js';
 
 export interface LogOptions {
   /** A new segment begins when the current one has this size. */

@@ -1,8 +1,8 @@
 /** The record types of the Raft log, and the encoding of a batch of them. */
-import { decodeEntry, encodedEntryBytes, pack, unpack, writeEntry } from '../../machines/common/formats/codec.js';
-import { unreachable } from '../../machines/common/base/invariant.js';
-import { configurationFromTuple, configurationToTuple } from '../../machines/common/formats/configuration-codec.js';
-import { indexOf, termOf } from '../../machines/common/formats/peer-codec.js';
+import { decodeEntry, encodedEntryBytes, pack, unpack, writeEntry } from '../../common/formats/codec.js';
+import { unreachable } from '../../common/base/invariant.js';
+import { configurationFromTuple, configurationToTuple } from '../../common/formats/configuration-codec.js';
+import { indexOf, termOf } from '../../common/formats/peer-codec.js';
 import {
   DecodeError,
   flag,
@@ -11,8 +11,8 @@ import {
   type Tuple,
   text,
   UnknownVersionError,
-} from '../../machines/common/formats/decode-checks.js';
-import type { ClusterId, Entry, HardState, MemberId, SnapshotMark } from '../../machines/common/raft-types.js';
+} from '../../common/formats/decode-checks.js';
+import type { ClusterId, Entry, HardState, MemberId, SnapshotMark } from '../../common/raft-types.js';
 import { FRAME_HEAD } from './log-frames.js';
 
 export type LogRecord =

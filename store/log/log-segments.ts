@@ -3,10 +3,10 @@
  * be read from any segment on, as long as the entries it still needs are there.
  */
 import { crc32c } from '@node-rs/crc32';
-import { pack, unpack } from '../../machines/common/formats/codec.js';
-import { configurationFromTuple, configurationToTuple } from '../../machines/common/formats/configuration-codec.js';
-import { count, id64, list, tuple, text, UnknownVersionError } from '../../machines/common/formats/decode-checks.js';
-import type { ClusterId } from '../../machines/common/raft-types.js';
+import { pack, unpack } from '../../common/formats/codec.js';
+import { configurationFromTuple, configurationToTuple } from '../../common/formats/configuration-codec.js';
+import { count, id64, list, tuple, text, UnknownVersionError } from '../../common/formats/decode-checks.js';
+import type { ClusterId } from '../../common/raft-types.js';
 import { emptyContent, lastIndex, type LogContent } from './log-state.js';
 import type { FramePosition } from './log-frames.js';
 import { hardStateFromRow, hardStateToRow, markFromRow, markToRow } from './log-records.js';

@@ -1,6 +1,6 @@
 /** The log's state in memory. The same function applies records during recovery and while the node runs. */
-import { encodedEntryBytes } from '../../machines/common/formats/codec.js';
-import { unreachable } from '../../machines/common/base/invariant.js';
+import { encodedEntryBytes } from '../../common/formats/codec.js';
+import { unreachable } from '../../common/base/invariant.js';
 import {
   type ClusterId,
   type Entry,
@@ -11,7 +11,7 @@ import {
   type SnapshotMark,
   term,
   type Term,
-} from '../../machines/common/raft-types.js';
+} from '../../common/raft-types.js';
 import type { LogRecord } from './log-records.js';
 import type { LogState } from '../ports.js';
 import { DamagedError } from '../errors.js';

@@ -1,15 +1,7 @@
 /** The raft log in segment files: one write and one sync for each batch, and a synchronous view of what is durable. */
-import { invariant, InvariantError } from '../../machines/common/base/invariant.js';
-import type {
-  ClusterId,
-  Entry,
-  HardState,
-  Index,
-  Member,
-  SnapshotMark,
-  Term,
-} from '../../machines/common/raft-types.js';
-import { term } from '../../machines/common/raft-types.js';
+import { invariant, InvariantError } from '../../common/base/invariant.js';
+import type { ClusterId, Entry, HardState, Index, Member, SnapshotMark, Term } from '../../common/raft-types.js';
+import { term } from '../../common/raft-types.js';
 import { clusterIdOf, firstEntryOf } from '../first-entry.js';
 import { applyRecord, emptyContent, lastIndex, type LogContent, logStateOf, sliceOf, termAt } from './log-state.js';
 import { FRAME_HEAD, type FramePosition, sealFrame } from './log-frames.js';

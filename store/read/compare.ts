@@ -1,8 +1,8 @@
 /** The comparisons of a transaction (B-11, B-19), on the state before it. */
-import { compareBytes, EMPTY } from '../../machines/common/base/bytes.js';
-import type { Compare, CompareResult, KeyValue } from '../../machines/common/api/store-types.js';
-import { unreachable } from '../../machines/common/base/invariant.js';
-import { RECORD_WORK } from '../../machines/common/base/time-slices.js';
+import { compareBytes, EMPTY } from '../../common/base/bytes.js';
+import type { Compare, CompareResult, KeyValue } from '../../common/api/store-types.js';
+import { unreachable } from '../../common/base/invariant.js';
+import { RECORD_WORK } from '../../common/base/time-slices.js';
 import { keyRange } from '../state/key-index.js';
 import { tombstoneOf } from '../state/revision-record.js';
 import { locateOne, type Reading, scanKeys } from './locate.js';

@@ -1,7 +1,7 @@
 /** Hashes by which members are compared: of the key-value data up to a revision, and of the whole replicated state. */
 import { crc32c } from '@node-rs/crc32';
-import type { HashKvResult, StoredConfiguration } from '../../machines/common/api/store-types.js';
-import type { Index, Revision } from '../../machines/common/raft-types.js';
+import type { HashKvResult, StoredConfiguration } from '../../common/api/store-types.js';
+import type { Index, Revision } from '../../common/raft-types.js';
 import { isNewestAt } from '../state/key-history.js';
 import { journalPrefix, numberKey, numberOfKey, partOfKey, prefixRange, revisionPrefix } from '../state/keys.js';
 import type { Mark } from '../state/index-journal.js';

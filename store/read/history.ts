@@ -1,11 +1,11 @@
 /** Reads past events and pages of the state, for watchers that are catching up. */
-import type { KeyValue, StoreEvent } from '../../machines/common/api/store-types.js';
-import { errorOf, revisionTooLarge } from '../../machines/common/api/errors.js';
-import type { Clock } from '../../machines/common/base/clock.js';
-import type { KeyRange, RevisionEvents, WatchEvent } from '../../machines/common/api/watch-types.js';
-import { limits } from '../../machines/common/limits.js';
-import { eventsBytes, pairBytes } from '../../machines/common/api/sizes.js';
-import { RECORD_WORK } from '../../machines/common/base/time-slices.js';
+import type { KeyValue, StoreEvent } from '../../common/api/store-types.js';
+import { errorOf, revisionTooLarge } from '../../common/api/errors.js';
+import type { Clock } from '../../common/base/clock.js';
+import type { KeyRange, RevisionEvents, WatchEvent } from '../../common/api/watch-types.js';
+import { limits } from '../../common/limits.js';
+import { eventsBytes, pairBytes } from '../../common/api/sizes.js';
+import { RECORD_WORK } from '../../common/base/time-slices.js';
 import { type RevisionLocation, locationAt, visitFrom } from '../state/key-history.js';
 import { keyRange, type KeyRange as Span } from '../state/key-index.js';
 import { numberOfKey, partOfKey, toLatin1 } from '../state/keys.js';

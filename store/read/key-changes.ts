@@ -1,9 +1,9 @@
 /** Reads a page of one key's changes, newest first. The key index locates each, so nothing else is looked at. */
-import type { StoreEvent } from '../../machines/common/api/store-types.js';
-import { futureRevision } from '../../machines/common/api/errors.js';
-import { limits } from '../../machines/common/limits.js';
-import type { RequestBody, ResultBody } from '../../machines/common/api/operations/registry.js';
-import type { Revision } from '../../machines/common/raft-types.js';
+import type { StoreEvent } from '../../common/api/store-types.js';
+import { futureRevision } from '../../common/api/errors.js';
+import { limits } from '../../common/limits.js';
+import type { RequestBody, ResultBody } from '../../common/api/operations/registry.js';
+import type { Revision } from '../../common/raft-types.js';
 import { DamagedStateError } from '../errors.js';
 import { changeAt, isAliveAt, type KeyHistory, type RevisionLocation } from '../state/key-history.js';
 import { toLatin1 } from '../state/keys.js';

@@ -2,9 +2,9 @@
  * Finds the keys of a range as they were at one revision, in slices. Beyond the flushed revision, the overlay's changes
  * lie over the key index. Flushes between the slices change nothing of the result.
  */
-import type { RangeRequest } from '../../machines/common/api/store-types.js';
-import { limits } from '../../machines/common/limits.js';
-import type { Pace } from '../../machines/common/base/time-slices.js';
+import type { RangeRequest } from '../../common/api/store-types.js';
+import { limits } from '../../common/limits.js';
+import type { Pace } from '../../common/base/time-slices.js';
 import { createOf, isAliveAt, isNewestAt, type KeyHistory, locationAt, versionOf } from '../state/key-history.js';
 import { type KeyRange, keyRange } from '../state/key-index.js';
 import type { StoreState } from '../state/store-state.js';

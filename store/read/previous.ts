@@ -2,10 +2,10 @@
  * Reads the pairs as they were before events, for watchers with `prev_kv`. The events need not be flushed. Until they
  * are, the cache still has the pairs that they replace.
  */
-import type { KeyValue, StoreEvent } from '../../machines/common/api/store-types.js';
-import { limits } from '../../machines/common/limits.js';
-import { pairBytes } from '../../machines/common/api/sizes.js';
-import type { WatchEvent } from '../../machines/common/api/watch-types.js';
+import type { KeyValue, StoreEvent } from '../../common/api/store-types.js';
+import { limits } from '../../common/limits.js';
+import { pairBytes } from '../../common/api/sizes.js';
+import type { WatchEvent } from '../../common/api/watch-types.js';
 import type { RevisionLocation } from '../state/key-history.js';
 import { toLatin1 } from '../state/keys.js';
 import { decodeRecord, revisionKey } from '../state/revision-record.js';

@@ -1,8 +1,8 @@
 /** The options of a range request, independent of storage: which rows to read, and how to filter, sort and limit. */
-import { compareBytes, EMPTY } from '../../machines/common/base/bytes.js';
-import type { KeyValue, RangeRequest, RangeResult, SortTarget } from '../../machines/common/api/store-types.js';
-import { unreachable } from '../../machines/common/base/invariant.js';
-import type { Revision } from '../../machines/common/raft-types.js';
+import { compareBytes, EMPTY } from '../../common/base/bytes.js';
+import type { KeyValue, RangeRequest, RangeResult, SortTarget } from '../../common/api/store-types.js';
+import { unreachable } from '../../common/base/invariant.js';
+import type { Revision } from '../../common/raft-types.js';
 import type { RevisionLocation } from '../state/key-history.js';
 
 /** A key that is alive at the revision asked, and where its record stands. */

@@ -1,8 +1,8 @@
 /** Limits what all reads of a store hold together. Above the limit, only the oldest read continues. */
-import { QuorateError } from '../../machines/common/api/errors.js';
-import type { Clock } from '../../machines/common/base/clock.js';
-import { limits } from '../../machines/common/limits.js';
-import { makePace, type Pace } from '../../machines/common/base/time-slices.js';
+import { QuorateError } from '../../common/api/errors.js';
+import type { Clock } from '../../common/base/clock.js';
+import { limits } from '../../common/limits.js';
+import { makePace, type Pace } from '../../common/base/time-slices.js';
 
 export interface ReadBudget {
   enter(): Share & { leave(): void };

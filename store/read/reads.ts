@@ -5,12 +5,12 @@ import type {
   RangeResult,
   TxnRequest,
   TxnResult,
-} from '../../machines/common/api/store-types.js';
-import { type ErrorName, errorOf } from '../../machines/common/api/errors.js';
-import { invariant } from '../../machines/common/base/invariant.js';
-import type { Clock } from '../../machines/common/base/clock.js';
-import type { Index, Revision } from '../../machines/common/raft-types.js';
-import { RECORD_WORK } from '../../machines/common/base/time-slices.js';
+} from '../../common/api/store-types.js';
+import { type ErrorName, errorOf } from '../../common/api/errors.js';
+import { invariant } from '../../common/base/invariant.js';
+import type { Clock } from '../../common/base/clock.js';
+import type { Index, Revision } from '../../common/raft-types.js';
+import { RECORD_WORK } from '../../common/base/time-slices.js';
 import { holdLaterSweeps, pause } from '../state/compaction.js';
 import { type KeyRange, keyRange } from '../state/key-index.js';
 import type { KvStore } from '../ports.js';

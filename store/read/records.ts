@@ -1,9 +1,9 @@
 /** Gets the records of located keys: from memory where they are, else from the engine, in pages. */
-import { EMPTY } from '../../machines/common/base/bytes.js';
-import type { KeyValue } from '../../machines/common/api/store-types.js';
-import { limits } from '../../machines/common/limits.js';
-import { pairBytes } from '../../machines/common/api/sizes.js';
-import { RECORD_WORK } from '../../machines/common/base/time-slices.js';
+import { EMPTY } from '../../common/base/bytes.js';
+import type { KeyValue } from '../../common/api/store-types.js';
+import { limits } from '../../common/limits.js';
+import { pairBytes } from '../../common/api/sizes.js';
+import { RECORD_WORK } from '../../common/base/time-slices.js';
 import { DamagedStateError } from '../errors.js';
 import type { RevisionLocation } from '../state/key-history.js';
 import { writeLatin1 } from '../state/keys.js';

@@ -3,7 +3,7 @@
  * batches; only keys, revisions and leases are held in memory.
  */
 import { createHash } from 'node:crypto';
-import type { Lease } from '../../machines/common/api/leases.js';
+import type { Lease } from '../../common/api/leases.js';
 import type { FileAccounts } from '../etcd-file/accounts.js';
 import type { EtcdFile } from '../etcd-file/etcd-file.js';
 import type { Engine, EngineWrite } from '../engine/ports.js';

@@ -3,9 +3,9 @@
  * [safety] The file RESTORING is durable before anything else, and becomes identity.json by a rename after everything
  * else. A node refuses a directory that has it, and the next restore starts over.
  */
-import { fromText } from '../../machines/common/base/bytes.js';
-import { foundedAt } from '../../machines/common/lineage.js';
-import type { Epoch, MemberId } from '../../machines/common/raft-types.js';
+import { fromText } from '../../common/base/bytes.js';
+import { foundedAt } from '../../common/lineage.js';
+import type { Epoch, MemberId } from '../../common/raft-types.js';
 import { formatIdentity, PATH, RESTORING } from '../identity-format.js';
 import { emptyContent } from '../log/log-state.js';
 import { DirectoryError } from '../errors.js';

@@ -1,8 +1,8 @@
 /** Parses a received snapshot stream piece by piece, and verifies its checksums and final digest. */
 import { createHash, type Hash } from 'node:crypto';
 import { crc32c } from '@node-rs/crc32';
-import { limits } from '../../machines/common/limits.js';
-import { DecodeError } from '../../machines/common/formats/decode-checks.js';
+import { limits } from '../../common/limits.js';
+import { DecodeError } from '../../common/formats/decode-checks.js';
 import { DamagedError } from '../errors.js';
 import type { EnginePair } from '../engine/ports.js';
 import {

@@ -8,12 +8,12 @@
  */
 import { createHash } from 'node:crypto';
 import { crc32c } from '@node-rs/crc32';
-import { pack, unpack } from '../../machines/common/formats/codec.js';
-import { limits } from '../../machines/common/limits.js';
-import { configurationFromTuple, configurationToTuple } from '../../machines/common/formats/configuration-codec.js';
-import { indexOf, termOf } from '../../machines/common/formats/peer-codec.js';
-import { count, id64, refuse, text, UnknownVersionError } from '../../machines/common/formats/decode-checks.js';
-import type { ClusterId, Index, Revision, SnapshotMark, Term } from '../../machines/common/raft-types.js';
+import { pack, unpack } from '../../common/formats/codec.js';
+import { limits } from '../../common/limits.js';
+import { configurationFromTuple, configurationToTuple } from '../../common/formats/configuration-codec.js';
+import { indexOf, termOf } from '../../common/formats/peer-codec.js';
+import { count, id64, refuse, text, UnknownVersionError } from '../../common/formats/decode-checks.js';
+import type { ClusterId, Index, Revision, SnapshotMark, Term } from '../../common/raft-types.js';
 import type { SnapshotSource } from '../ports.js';
 import type { EnginePair } from '../engine/ports.js';
 import type { StoreState } from '../state/store-state.js';

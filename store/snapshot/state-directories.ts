@@ -1,5 +1,5 @@
 /** State directories, store/<number>: each received snapshot goes into a new one, and outdated ones are deleted. */
-import type { Clock } from '../../machines/common/base/clock.js';
+import type { Clock } from '../../common/base/clock.js';
 import { rebaseState } from '../state/rebase.js';
 import { readDamage, writeDamage } from '../state/damage.js';
 import type { Damage, Rebase, SnapshotSink, SnapshotStore } from '../ports.js';

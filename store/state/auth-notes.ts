@@ -5,7 +5,7 @@
  *     n d                       the last `auth disable`: its log index and auth revision, as JSON
  *     n g <lease, decimal>      the user who granted that lease
  */
-import type { AuthNotes } from '../../machines/common/auth/accounts.js';
+import type { AuthNotes } from '../../common/auth/accounts.js';
 import type { Engine, EngineWrite } from '../engine/ports.js';
 import { notesPrefix, prefixRange } from './keys.js';
 import { PAGE_BYTES, type ReplicatedTable, ROW_BYTES, type TableFlush } from './replicated-table.js';

@@ -6,9 +6,9 @@
  *     u u <name>                user, as JSON
  */
 import { crc32c } from '@node-rs/crc32';
-import type { AuthHash } from '../../machines/common/api/status.js';
-import { FIRST_AUTH_REVISION, type Permission, type Role, type User } from '../../machines/common/auth/accounts.js';
-import type { WritableAccounts } from '../../machines/common/auth/accounts.js';
+import type { AuthHash } from '../../common/api/status.js';
+import { FIRST_AUTH_REVISION, type Permission, type Role, type User } from '../../common/auth/accounts.js';
+import type { WritableAccounts } from '../../common/auth/accounts.js';
 import type { Engine, EngineWrite } from '../engine/ports.js';
 import { authPrefix, fromLatin1, prefixRange, toLatin1 } from './keys.js';
 import { PAGE_BYTES, type Pages, type ReplicatedTable, ROW_BYTES, type TableFlush } from './replicated-table.js';

@@ -1,7 +1,7 @@
 /** A store's background work: physical compaction, index checkpoints, reclaiming disk space and measuring its size. */
-import type { Clock } from '../../machines/common/base/clock.js';
-import { QuorateError } from '../../machines/common/api/errors.js';
-import { limits } from '../../machines/common/limits.js';
+import type { Clock } from '../../common/base/clock.js';
+import { QuorateError } from '../../common/api/errors.js';
+import { limits } from '../../common/limits.js';
 import { sweep, type Waiters } from './compaction.js';
 import { checkpointIndex, isCheckpointDue } from './index-checkpoint.js';
 import type { KvStatus } from '../ports.js';

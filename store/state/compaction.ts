@@ -2,8 +2,8 @@
  * The physical side of compaction (B-24 … B-26): in the background, in batches with pauses, old changes leave the
  * engine and then the key index. Nothing reads them any more: the compaction was applied and flushed before.
  */
-import { limits } from '../../machines/common/limits.js';
-import type { Clock } from '../../machines/common/base/clock.js';
+import { limits } from '../../common/limits.js';
+import type { Clock } from '../../common/base/clock.js';
 import { compactHistory, isCompactable, type RevisionLocation } from './key-history.js';
 import { FIRST_KEY, PAST_LAST_KEY } from './key-index.js';
 import type { EngineWrite } from '../engine/ports.js';

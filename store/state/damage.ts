@@ -1,5 +1,5 @@
 /** store/damage.json: records the last damage found in the state, so that no later start trusts that state. */
-import { fromText, toText } from '../../machines/common/base/bytes.js';
+import { fromText, toText } from '../../common/base/bytes.js';
 import type { Damage } from '../ports.js';
 import { DamagedError } from '../errors.js';
 import type { Disk } from '../engine/ports.js';

@@ -2,8 +2,8 @@
  * Checkpoints the key index: writes it as pages and deletes the journal up to that point. Pages are written one at a
  * time while the store keeps working; a change that ends up in both a page and the journal counts once.
  */
-import { limits } from '../../machines/common/limits.js';
-import type { Clock } from '../../machines/common/base/clock.js';
+import { limits } from '../../common/limits.js';
+import type { Clock } from '../../common/base/clock.js';
 import { pause } from './compaction.js';
 import { page } from './index-journal.js';
 import { FIRST_KEY, PAST_LAST_KEY } from './key-index.js';

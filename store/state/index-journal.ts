@@ -3,7 +3,7 @@
  * RocksDB silently lost. It also lists the changed keys, so open() rebuilds the index without reading any value. A
  * checkpoint replaces older rows with pages of the index.
  */
-import { invariant } from '../../machines/common/base/invariant.js';
+import { invariant } from '../../common/base/invariant.js';
 import { BytesReader, makeWriter } from './varint.js';
 import type { KeyHistory } from './key-history.js';
 import type { KeyIndex } from './key-index.js';

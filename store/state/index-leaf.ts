@@ -6,7 +6,7 @@
  *
  * A long history stays an array. Then n is 0 and only its newest change follows, which is all that most lookups need.
  */
-import type { KeyValue } from '../../machines/common/api/store-types.js';
+import type { KeyValue } from '../../common/api/store-types.js';
 import {
   isAliveAt,
   isDeleted,

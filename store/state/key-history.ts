@@ -13,7 +13,7 @@
  *     … compacted at 5                → [1, 6,                  5, 1,  6, 0]   a tombstone at exactly 5 stays (B-24)
  *     … compacted at 6                → 6
  */
-import { invariant } from '../../machines/common/base/invariant.js';
+import { invariant } from '../../common/base/invariant.js';
 
 export type KeyHistory = number | number[];
 

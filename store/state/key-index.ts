@@ -3,8 +3,8 @@
  * know how many of their keys exist, so counting a range reads only the leaves at its two ends. At an earlier revision
  * it also reads, once, the leaves in which a key was created or deleted since.
  */
-import { isNul } from '../../machines/common/base/bytes.js';
-import { workOfBytes } from '../../machines/common/base/time-slices.js';
+import { isNul } from '../../common/base/bytes.js';
+import { workOfBytes } from '../../common/base/time-slices.js';
 import { Branch, CHILDREN_MAX, type IndexNode } from './index-branch.js';
 import { Leaf, type Update } from './index-leaf.js';
 import { append, isNewer, type KeyHistory } from './key-history.js';

@@ -13,7 +13,7 @@
  *     r <main:8> <sub:4>        revision: the record of one change of one key (revision-record.ts)
  *     u <kind> <name>           users and roles (auth-table.ts)
  */
-import { invariant } from '../../machines/common/base/invariant.js';
+import { invariant } from '../../common/base/invariant.js';
 
 export const attachmentPrefix = 'a';
 export const journalPrefix = 'j';

@@ -5,8 +5,8 @@
  *     a <id:8> <key>            attachment: that key is attached to that lease
  */
 import SortedBTree from 'sorted-btree';
-import type { Lease } from '../../machines/common/api/leases.js';
-import { invariant } from '../../machines/common/base/invariant.js';
+import type { Lease } from '../../common/api/leases.js';
+import { invariant } from '../../common/base/invariant.js';
 import { asBuffer, attachmentPrefix, fromLatin1, leaseKey, leasePrefix, prefixRange, readLatin1 } from './keys.js';
 import type { LeaseChange } from '../ports.js';
 import type { Engine, EnginePair, EngineWrite } from '../engine/ports.js';

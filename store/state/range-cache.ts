@@ -2,9 +2,9 @@
  * The newest records of the keys that short ranges have read, kept with the leaves of the key index. A range that is
  * read again finds them side by side, where the value cache would be searched for each key.
  */
-import type { KeyValue } from '../../machines/common/api/store-types.js';
-import { pairBytes } from '../../machines/common/api/sizes.js';
-import { Slab } from '../../machines/common/base/slab.js';
+import type { KeyValue } from '../../common/api/store-types.js';
+import { pairBytes } from '../../common/api/sizes.js';
+import { Slab } from '../../common/base/slab.js';
 import type { Leaf } from './index-leaf.js';
 import { locationAt } from './key-history.js';
 import type { KeyIndex, KeyRange } from './key-index.js';

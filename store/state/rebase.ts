@@ -1,8 +1,8 @@
 /** Rewrites a state so that a new cluster can begin with it: its membership, its revision and the ids of its leases. */
 import { createHash } from 'node:crypto';
-import type { Clock } from '../../machines/common/base/clock.js';
-import { invariant } from '../../machines/common/base/invariant.js';
-import type { Lease } from '../../machines/common/api/leases.js';
+import type { Clock } from '../../common/base/clock.js';
+import { invariant } from '../../common/base/invariant.js';
+import type { Lease } from '../../common/api/leases.js';
 import type { Rebase } from '../ports.js';
 import type { Engine, EngineWrite } from '../engine/ports.js';
 import { numberOfKey, partOfKey, prefixRange, revisionPrefix, toLatin1 } from './keys.js';

@@ -2,9 +2,9 @@
  * Opens a state: loads the key index from its pages and journal, and the replicated tables, but no values.
  * [safety] The chain of applied indexes must be unbroken from the base to its end; otherwise the state is damaged.
  */
-import { limits } from '../../machines/common/limits.js';
-import type { Clock } from '../../machines/common/base/clock.js';
-import { makePace } from '../../machines/common/base/time-slices.js';
+import { limits } from '../../common/limits.js';
+import type { Clock } from '../../common/base/clock.js';
+import { makePace } from '../../common/base/time-slices.js';
 import { StateOverlay } from '../apply/state-overlay.js';
 import { JournalReplay, type Mark, readPage } from './index-journal.js';
 import { type KeyIndex, makeIndexLoader } from './key-index.js';

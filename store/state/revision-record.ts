@@ -4,10 +4,10 @@
  *
  *     kind:1 | key length:4 | [create:8 | version:8 | lease:8] | key | [value]
  */
-import type { DeleteCause, KeyValue, StoreEvent } from '../../machines/common/api/store-types.js';
-import { EMPTY } from '../../machines/common/base/bytes.js';
-import { invariant } from '../../machines/common/base/invariant.js';
-import { pairBytes } from '../../machines/common/api/sizes.js';
+import type { DeleteCause, KeyValue, StoreEvent } from '../../common/api/store-types.js';
+import { EMPTY } from '../../common/base/bytes.js';
+import { invariant } from '../../common/base/invariant.js';
+import { pairBytes } from '../../common/api/sizes.js';
 import type { Move } from './lease-table.js';
 import { asBuffer, numberPartKey, revisionPrefix } from './keys.js';
 

@@ -1,9 +1,9 @@
 /** The in-memory state of an open revision store, shared by recovery, writes, reads, compaction and checkpoints. */
-import type { KeyValue } from '../../machines/common/api/store-types.js';
-import type { StoredConfiguration } from '../../machines/common/api/store-types.js';
-import type { Configuration } from '../../machines/common/raft-types.js';
-import { encodeConfiguration, decodeConfiguration } from '../../machines/common/formats/codec.js';
-import type { Pace } from '../../machines/common/base/time-slices.js';
+import type { KeyValue } from '../../common/api/store-types.js';
+import type { StoredConfiguration } from '../../common/api/store-types.js';
+import type { Configuration } from '../../common/raft-types.js';
+import { encodeConfiguration, decodeConfiguration } from '../../common/formats/codec.js';
+import type { Pace } from '../../common/base/time-slices.js';
 import type { StateOverlay } from '../apply/state-overlay.js';
 import { EMPTY_MARK, type Mark } from './index-journal.js';
 import type { KeyIndex } from './key-index.js';

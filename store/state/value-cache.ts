@@ -1,7 +1,7 @@
 /** The newest records of keys that were lately written or read, bounded by bytes. */
-import type { KeyValue } from '../../machines/common/api/store-types.js';
-import { pairBytes } from '../../machines/common/api/sizes.js';
-import { Slab } from '../../machines/common/base/slab.js';
+import type { KeyValue } from '../../common/api/store-types.js';
+import { pairBytes } from '../../common/api/sizes.js';
+import { Slab } from '../../common/base/slab.js';
 import type { RevisionLocation } from './key-history.js';
 
 /** A record larger than this share of the bound is not kept. */

@@ -1,5 +1,5 @@
 /** Small numbers and byte strings one after another: a growing writer, and its reader. Numbers are LEB128 varints. */
-import { invariant, InvariantError } from '../../machines/common/base/invariant.js';
+import { invariant, InvariantError } from '../../common/base/invariant.js';
 import { readLatin1, writeLatin1 } from './keys.js';
 
 export function varintBytes(value: number): number {

@@ -2,8 +2,8 @@
  * Verifies a state: every row is readable, every record in the key index exists, and every key is attached to the lease
  * that its record names. Counting finds missing rows, which checksums cannot.
  */
-import { limits } from '../../machines/common/limits.js';
-import type { Clock } from '../../machines/common/base/clock.js';
+import { limits } from '../../common/limits.js';
+import type { Clock } from '../../common/base/clock.js';
 import { countFrom, isNewestAt, locationAt } from './key-history.js';
 import { FIRST_KEY, PAST_LAST_KEY } from './key-index.js';
 import { numberOfKey, partOfKey, revisionPrefix } from './keys.js';

@@ -1,8 +1,8 @@
 /** Applied changes that wait for the next flush, and the single engine batch that they become. */
-import type { StoreEvent, StoredConfiguration } from '../../machines/common/api/store-types.js';
-import type { Revision } from '../../machines/common/raft-types.js';
-import { pairBytes } from '../../machines/common/api/sizes.js';
-import { RECORD_WORK, workOfBytes } from '../../machines/common/base/time-slices.js';
+import type { StoreEvent, StoredConfiguration } from '../../common/api/store-types.js';
+import type { Revision } from '../../common/raft-types.js';
+import { pairBytes } from '../../common/api/sizes.js';
+import { RECORD_WORK, workOfBytes } from '../../common/base/time-slices.js';
 import { encodeChanges, encodeLink, type Mark } from './index-journal.js';
 import { journalPrefix, numberKey } from './keys.js';
 import { moveWrites } from './lease-table.js';

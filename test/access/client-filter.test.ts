@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { clientFilter } from '../../deploy/own-nats/client-filter.js';
-import { DENIED_QUEUE } from '../../deploy/own-nats/server-config.js';
+import { clientFilter } from '../../server/own-nats/client-filter.js';
+import { DENIED_QUEUE } from '../../server/own-nats/server-config.js';
 
 const through = (chunks: readonly Buffer[]): Promise<string> =>
   text(Readable.from(chunks).pipe(clientFilter({ shared: () => 'shared', direct: 'direct' })));

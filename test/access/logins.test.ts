@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connect as connectRaw, headers, RequestStrategy } from 'nats';
 import { connect, createMutex, openSession, type Watcher } from '../../client/index.js';
-import { pause } from '../../deploy/clock.js';
+import { pause } from '../../server/process/clock.js';
 import { leaderOf } from '../process/support/cluster.js';
 import { withCluster } from '../process/support/with-cluster.js';
 

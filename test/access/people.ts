@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { connect } from '../../client/index.js';
 import type { ConnectOptions } from '../../client/index.js';
-import { program } from '../../deploy/up/node-process.js';
+import { program } from '../../cli/up/node-process.js';
 
 const quoratectl = fileURLToPath(new URL('../../../deploy/bin/quoratectl', import.meta.url));
 const run_max_ms = 60_000;

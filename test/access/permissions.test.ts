@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { connect as connectRaw } from 'nats';
 import type { NatsConnection } from 'nats';
 import { connect } from '../../client/index.js';
-import { within } from '../../deploy/clock.js';
+import { within } from '../../server/process/clock.js';
 import type { Client, ConnectOptions } from '../../client/index.js';
 import { startTestCluster } from '../process/support/cluster.js';
 import { startNatsServer } from '../process/support/nats-server.js';

@@ -7,9 +7,9 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { connect } from 'nats';
-import { endChild } from '../../deploy/process-control.js';
-import { findNatsServer } from '../../deploy/nats-program.js';
-import { freePorts } from '../../deploy/up/nats-server.js';
+import { endChild } from '../../server/process/process-control.js';
+import { findNatsServer } from '../../server/process/nats-program.js';
+import { freePorts } from '../../cli/up/nats-server.js';
 import { whatIsMissing } from '../interop/etcd-process.js';
 import { makeRealDirectory } from '../process/support/real-directory.js';
 

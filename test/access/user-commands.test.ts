@@ -1,9 +1,9 @@
 /** quoratectl's commands for users and roles answer at Quorate as etcdctl's do at an etcd. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runCommandLine } from '../../deploy/ctl/run.js';
-import { connectCluster } from '../../deploy/ctl/support/connect.js';
-import { scriptedTerminal } from '../deploy/ctl/scripted-terminal.js';
+import { runCommandLine } from '../../cli/quoratectl/run.js';
+import { connectCluster } from '../../cli/quoratectl/support/connect.js';
+import { scriptedTerminal } from '../cli/quoratectl/scripted-terminal.js';
 import type { CommandLine } from '../interop/command-lines.js';
 import { compare, type Speaker } from '../interop/conversing.js';
 import { runEtcdctl, startEtcd, whatIsMissing } from '../interop/etcd-process.js';

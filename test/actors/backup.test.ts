@@ -8,13 +8,13 @@ import { backupActor, callBackup } from '../../actors/backup/backup.js';
 import type { CopyPorts } from '../../actors/backup/copy.js';
 import { createPace } from '../../actors/backup/pace.js';
 import type { System } from '../../actors/dispatch.js';
-import { limits } from '../../machines/common/limits.js';
-import type { ResultBody } from '../../machines/common/api/operations/registry.js';
+import { limits } from '../../common/limits.js';
+import type { ResultBody } from '../../common/api/operations/registry.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
 import type { ExportResult, LogStore } from '../../store/ports.js';
 import { manualClock, sameChance, turn } from '../client/manual-clock.js';
-import { MemoryCopyFiles } from '../../deploy/testing/simulated/memory-copy-files.js';
+import { MemoryCopyFiles } from '../../test-kit/testing/simulated/memory-copy-files.js';
 import { compact, Driver, eagerClock, put } from '../store/kv-steps.js';
 
 const MiB = 2 ** 20;

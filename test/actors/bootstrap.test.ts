@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { join } from '../../actors/bootstrap.js';
-import type { ClusterId } from '../../machines/common/raft-types.js';
+import type { ClusterId } from '../../common/raft-types.js';
 import type { LogState } from '../../store/ports.js';
 import type { BootstrapMessage } from '../../transport/ports/peers.js';
 import { memberOf } from '../store/kv-steps.js';

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gossipClientUrls } from '../../actors/peers/client-urls.js';
-import { limits } from '../../machines/common/limits.js';
-import type { Configuration, Epoch, MemberId } from '../../machines/common/raft-types.js';
+import { limits } from '../../common/limits.js';
+import type { Configuration, Epoch, MemberId } from '../../common/raft-types.js';
 import type { ClientAddresses, PeerTransport } from '../../transport/ports/peers.js';
 import { eagerClock, memberOf } from '../store/kv-steps.js';
 import { testPorts } from './test-ports.js';

@@ -8,7 +8,7 @@ import {
   WaitingReports,
   WATCHING_INTERVAL_MS,
 } from '../../actors/peers/commit-notices.js';
-import { type AppendEntries, index, memberId, type ReadId, term } from '../../machines/common/raft-types.js';
+import { type AppendEntries, index, memberId, type ReadId, term } from '../../common/raft-types.js';
 import { manualClock } from '../client/manual-clock.js';
 import { statusReport } from './test-ports.js';
 

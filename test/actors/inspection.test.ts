@@ -9,8 +9,8 @@ import {
   type Inspected,
   type InspectionRequest,
   type MailboxesReport,
-} from '../../machines/common/api/inspection.js';
-import { memberId } from '../../machines/common/raft-types.js';
+} from '../../common/api/inspection.js';
+import { memberId } from '../../common/raft-types.js';
 
 interface Ball {
   readonly type: 'ball' | 'tick' | 'turn' | 'flood';

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LeaderProbe } from '../../actors/peers/leader-probe.js';
-import { createIncarnation } from '../../deploy/testing/simulated/incarnation.js';
-import { createWorld } from '../../deploy/testing/simulated/world.js';
-import { index, type PeerMessage, type Role, type Round, term } from '../../machines/common/raft-types.js';
+import { createIncarnation } from '../../test-kit/testing/simulated/incarnation.js';
+import { createWorld } from '../../test-kit/testing/simulated/world.js';
+import { index, type PeerMessage, type Role, type Round, term } from '../../common/raft-types.js';
 import { members, n1, n2, n3 } from '../machines/raft/stage.js';
 
 const heartbeat: PeerMessage = {

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { recover } from '../../actors/recovery.js';
 import type { NodePorts } from '../../actors/ports.js';
-import { index } from '../../machines/common/raft-types.js';
+import { index } from '../../common/raft-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { numberKey } from '../../store/state/keys.js';
 import { DamagedStateError } from '../../store/errors.js';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { redact } from '../../actors/inspector/redact.js';
-import { fromText } from '../../machines/common/base/bytes.js';
+import { fromText } from '../../common/base/bytes.js';
 
 test('[safety] values, passwords and tokens are never shown; keys and lengths are', () => {
   const reported = redact({

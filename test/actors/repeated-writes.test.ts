@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ProposalResult } from '../../actors/requests/messages.js';
-import { index, type Term } from '../../machines/common/raft-types.js';
+import { index, type Term } from '../../common/raft-types.js';
 import type { AppliedEntry } from '../../store/ports.js';
 import {
   type Repeats,

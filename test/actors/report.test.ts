@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { NodeSettings } from '../../actors/ports.js';
 import type { MemberReport } from '../../machines/doctor/examination.js';
-import { serveOptions } from '../../deploy/options/node-options.js';
-import { startMemoryCluster } from '../../deploy/testing/memory-cluster.js';
-import type { RequestBody, ResultBody } from '../../machines/common/api/operations/registry.js';
-import { MEMBER } from '../../machines/common/api/principal.js';
+import { serveOptions } from '../../server/options/node-options.js';
+import { startMemoryCluster } from '../../test-kit/testing/memory-cluster.js';
+import type { RequestBody, ResultBody } from '../../common/api/operations/registry.js';
+import { MEMBER } from '../../common/api/principal.js';
 import type { Answer, Operation, PendingRequest } from '../../transport/ports/client-api.js';
 import { putRequest } from '../store/kv-steps.js';
 

@@ -11,10 +11,10 @@ import {
   takeWrites,
   type Writes,
 } from '../../actors/requests/writes.js';
-import { index, type Term, term } from '../../machines/common/raft-types.js';
-import { ANONYMOUS } from '../../machines/common/api/principal.js';
+import { index, type Term, term } from '../../common/raft-types.js';
+import { ANONYMOUS } from '../../common/api/principal.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
-import { stillVitals } from '../../deploy/testing/simulated/still-vitals.js';
+import { stillVitals } from '../../test-kit/testing/simulated/still-vitals.js';
 import { eagerClock, rangeRequest } from '../store/kv-steps.js';
 import { testPorts, testReads } from './test-ports.js';
 import { RoundDelay } from '../../actors/requests/round-delay.js';

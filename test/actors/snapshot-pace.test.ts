@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { paced } from '../../actors/raft/snapshot-pace.js';
-import { index, memberId, term } from '../../machines/common/raft-types.js';
+import { index, memberId, term } from '../../common/raft-types.js';
 import { testPorts } from './test-ports.js';
 import { memberOf } from '../store/kv-steps.js';
 import { manualClock } from '../client/manual-clock.js';

@@ -5,7 +5,7 @@ import { createActor, fromCallback, setup } from 'xstate';
 import { post, type System } from '../../actors/dispatch.js';
 import type { MessagesByActor } from '../../actors/addresses.js';
 import { snapshotActor } from '../../actors/raft/snapshots.js';
-import type { ClusterId, Index, MemberId, Term } from '../../machines/common/raft-types.js';
+import type { ClusterId, Index, MemberId, Term } from '../../common/raft-types.js';
 import { DiskError } from '../../store/errors.js';
 import { eagerClock, memberOf } from '../store/kv-steps.js';
 import { testPorts } from './test-ports.js';

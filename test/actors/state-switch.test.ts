@@ -7,10 +7,10 @@ import { post, type System } from '../../actors/dispatch.js';
 import type { MessagesByActor } from '../../actors/addresses.js';
 import type { ApplyJob } from '../../actors/apply/messages.js';
 import { stateWriterActor } from '../../actors/apply/state-writer.js';
-import type { Index, SnapshotMark, Term } from '../../machines/common/raft-types.js';
+import type { Index, SnapshotMark, Term } from '../../common/raft-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
-import { stillVitals } from '../../deploy/testing/simulated/still-vitals.js';
+import { stillVitals } from '../../test-kit/testing/simulated/still-vitals.js';
 import { Driver, eagerClock, entryOf, memberOf, put } from '../store/kv-steps.js';
 
 type Received = MessagesByActor['raft'] | MessagesByActor['requests'] | MessagesByActor['leaseTicker'];

@@ -7,18 +7,10 @@ import { trackFailures } from '../../actors/requests/failures.js';
 import { initialState } from '../../actors/requests/member-state.js';
 import { openReads, type Reads } from '../../actors/requests/reads.js';
 import { createLogThrottle } from '../../actors/stats/log-throttle.js';
-import { defaultSettings } from '../../deploy/testing/member.js';
-import { MemoryCopyFiles } from '../../deploy/testing/simulated/memory-copy-files.js';
-import { stillVitals } from '../../deploy/testing/simulated/still-vitals.js';
-import {
-  type ClusterId,
-  type Effect,
-  type Epoch,
-  index,
-  memberId,
-  revision,
-  term,
-} from '../../machines/common/raft-types.js';
+import { defaultSettings } from '../../test-kit/testing/member.js';
+import { MemoryCopyFiles } from '../../test-kit/testing/simulated/memory-copy-files.js';
+import { stillVitals } from '../../test-kit/testing/simulated/still-vitals.js';
+import { type ClusterId, type Effect, type Epoch, index, memberId, revision, term } from '../../common/raft-types.js';
 import type { RaftInput } from '../../machines/raft/context.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { FileIdentity } from '../../store/identity.js';
@@ -36,7 +28,7 @@ import { memoryDisk } from '../store/engine/memory-disk.js';
 import { small } from '../store/log/log-support.js';
 import { Tokens } from '../../actors/auth/tokens.js';
 import { AuthTable } from '../../store/state/auth-table.js';
-import { instantSecrets } from '../../deploy/testing/simulated/instant-secrets.js';
+import { instantSecrets } from '../../test-kit/testing/simulated/instant-secrets.js';
 
 type StatusReport = Extract<Effect, { type: 'reportStatus' }>;
 type Replaceable = Exclude<keyof NodePorts, 'clock' | 'drill' | 'backupDirectory' | 'host'>;

@@ -10,9 +10,9 @@ import {
   openTransfers,
   transferTo,
 } from '../../actors/requests/transfers.js';
-import { limits } from '../../machines/common/limits.js';
-import { index, type MemberId, memberId, type Role, term } from '../../machines/common/raft-types.js';
-import { ANONYMOUS } from '../../machines/common/api/principal.js';
+import { limits } from '../../common/limits.js';
+import { index, type MemberId, memberId, type Role, term } from '../../common/raft-types.js';
+import { ANONYMOUS } from '../../common/api/principal.js';
 import type { Answer } from '../../transport/ports/client-api.js';
 import { statusReport, storeAt, testPorts, testReads } from './test-ports.js';
 

@@ -1,8 +1,8 @@
 /** Accounts for tests of single actors, set directly in a store's table. */
-import { userBy } from '../../machines/common/api/principal.js';
-import type { Accounts, WritableAccounts } from '../../machines/common/auth/accounts.js';
-import * as change from '../../machines/common/auth/changes.js';
-import { fromText } from '../../machines/common/base/bytes.js';
+import { userBy } from '../../common/api/principal.js';
+import type { Accounts, WritableAccounts } from '../../common/auth/accounts.js';
+import * as change from '../../common/auth/changes.js';
+import { fromText } from '../../common/base/bytes.js';
 
 export const OWNER = userBy('certificate', 'owner');
 export const STRANGER = userBy('certificate', 'stranger');

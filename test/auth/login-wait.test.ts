@@ -1,7 +1,7 @@
 /** How long a login at the etcd API waits, and with which error it ends. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type ErrorName, errorOf, errors } from '../../machines/common/api/errors.js';
+import { type ErrorName, errorOf, errors } from '../../common/api/errors.js';
 import { waitingLogin } from '../../transport/etcd-api/auth/login-wait.js';
 import type { Caller } from '../../transport/etcd-api/service-types.js';
 import { follow } from '../client/client-of.js';

@@ -1,8 +1,8 @@
 /** What rests on a member's notes: the end of tokens at `auth disable`, and whose lease is whose. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { userBy } from '../../machines/common/api/principal.js';
-import { testCluster } from '../../deploy/testing/index.js';
+import { userBy } from '../../common/api/principal.js';
+import { testCluster } from '../../test-kit/testing/index.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
 import { Driver, eagerClock } from '../store/kv-steps.js';

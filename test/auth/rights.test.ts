@@ -1,15 +1,15 @@
 /** The check of rights against a plain model, and the text of tokens. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { signerOf } from '../../deploy/auth/secrets.js';
-import { type Principal, userBy } from '../../machines/common/api/principal.js';
-import type { KeyRange } from '../../machines/common/api/watch-types.js';
-import { NATS_ROLE, PERMISSION_TYPES, type Permission } from '../../machines/common/auth/accounts.js';
-import * as change from '../../machines/common/auth/changes.js';
-import { deny, type Rights } from '../../machines/common/auth/rights.js';
-import { isOwnToken, readToken, writeToken } from '../../machines/common/auth/tokens.js';
-import { EMPTY, NUL } from '../../machines/common/base/bytes.js';
-import type { ClusterId } from '../../machines/common/raft-types.js';
+import { signerOf } from '../../server/auth/secrets.js';
+import { type Principal, userBy } from '../../common/api/principal.js';
+import type { KeyRange } from '../../common/api/watch-types.js';
+import { NATS_ROLE, PERMISSION_TYPES, type Permission } from '../../common/auth/accounts.js';
+import * as change from '../../common/auth/changes.js';
+import { deny, type Rights } from '../../common/auth/rights.js';
+import { isOwnToken, readToken, writeToken } from '../../common/auth/tokens.js';
+import { EMPTY, NUL } from '../../common/base/bytes.js';
+import type { ClusterId } from '../../common/raft-types.js';
 import { AuthTable } from '../../store/state/auth-table.js';
 import { LeaseTable } from '../../store/state/lease-table.js';
 

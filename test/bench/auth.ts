@@ -1,9 +1,9 @@
 /** `--only auth`: what users and roles cost. One cluster has authentication on and off in turns. */
 import { type Client, connect, QuorateError } from '../../client/index.js';
-import { freePorts } from '../../deploy/up/nats-server.js';
-import { userBy } from '../../machines/common/api/principal.js';
-import { defaultRange } from '../../machines/common/api/default-requests.js';
-import * as change from '../../machines/common/auth/changes.js';
+import { freePorts } from '../../cli/up/nats-server.js';
+import { userBy } from '../../common/api/principal.js';
+import { defaultRange } from '../../common/api/default-requests.js';
+import * as change from '../../common/auth/changes.js';
 import { denial } from '../../machines/guard.js';
 import { AuthTable } from '../../store/state/auth-table.js';
 import { LeaseTable } from '../../store/state/lease-table.js';

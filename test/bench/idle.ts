@@ -1,6 +1,6 @@
 /** The processor time of a cluster without clients, its NATS server included. Linux only. */
 import { readdirSync, readFileSync } from 'node:fs';
-import { pause } from '../../deploy/clock.js';
+import { pause } from '../../server/process/clock.js';
 import { median } from './measure.js';
 
 /** Milliseconds a second. The median of single seconds leaves out the work that earlier load has left behind. */

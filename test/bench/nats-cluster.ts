@@ -1,8 +1,8 @@
 /** NATS servers with routes to each other, as `quorate up` starts them, which can be restarted one by one. */
 import { rmSync } from 'node:fs';
-import { pause } from '../../deploy/clock.js';
-import { endChild } from '../../deploy/process-control.js';
-import { freePorts, greets, startNatsServers } from '../../deploy/up/nats-server.js';
+import { pause } from '../../server/process/clock.js';
+import { endChild } from '../../server/process/process-control.js';
+import { freePorts, greets, startNatsServers } from '../../cli/up/nats-server.js';
 import { endWithThisProcess } from '../process/support/processes.js';
 import { makeRealDirectory } from '../process/support/real-directory.js';
 

@@ -1,7 +1,7 @@
 /** Three nodes of Quorate on one NATS server, as `quorate up` starts them. */
 import { join } from 'node:path';
 import { connect, type StatusResponse } from '../../client/index.js';
-import { pause } from '../../deploy/clock.js';
+import { pause } from '../../server/process/clock.js';
 import { startTestCluster } from '../process/support/cluster.js';
 import type { TestClusterOptions } from '../process/support/cluster.js';
 import { operations } from './cases.js';

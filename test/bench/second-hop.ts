@@ -1,10 +1,10 @@
 /** `--only hop`: what the second NATS hop costs. Nodes with their own servers take turns with nodes that share one. */
 import { readFileSync } from 'node:fs';
 import { connect } from '../../client/index.js';
-import { pause } from '../../deploy/clock.js';
-import { findNatsServer } from '../../deploy/nats-program.js';
-import { filesIn } from '../../deploy/own-nats/files.js';
-import { freePorts } from '../../deploy/up/nats-server.js';
+import { pause } from '../../server/process/clock.js';
+import { findNatsServer } from '../../server/process/nats-program.js';
+import { filesIn } from '../../server/own-nats/files.js';
+import { freePorts } from '../../cli/up/nats-server.js';
 import { leaderOf, startTestCluster, type TestCluster } from '../process/support/cluster.js';
 import { log } from './attempts.js';
 import type { Case, Measured } from './cases.js';

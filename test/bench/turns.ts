@@ -1,5 +1,5 @@
 /** The clusters take turns. While one is measured the others are paused: idle ones would cost it processor time. */
-import { pause } from '../../deploy/clock.js';
+import { pause } from '../../server/process/clock.js';
 import { attempt } from './attempts.js';
 import { type Cluster, perform, type System } from './system.js';
 

@@ -1,6 +1,6 @@
 /** A client on a scripted link and a manual clock, already knowing the cluster, and ways to check its calls. */
 import assert from 'node:assert/strict';
-import { QuorateError } from '../../machines/common/api/errors.js';
+import { QuorateError } from '../../common/api/errors.js';
 import { clientOver } from '../../client/client.js';
 import type { Client, ConnectOptions } from '../../client/types.js';
 import { type ManualClock, manualClock, sameChance, turn } from './manual-clock.js';

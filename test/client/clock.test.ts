@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { clientClock, countingSleep } from '../../client/clock.js';
-import { realClock } from '../../deploy/clock.js';
-import { withAnyDelay } from '../../machines/common/base/clock.js';
+import { realClock } from '../../server/process/clock.js';
+import { withAnyDelay } from '../../common/base/clock.js';
 import { manualClock, turn } from './manual-clock.js';
 
 const day_ms = 24 * 3_600_000;

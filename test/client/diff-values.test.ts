@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import { editsBetween } from '../../client/history/edits.js';
 import { diffValues } from '../../client/index.js';
-import { chanceFrom } from '../machines/codec-values.js';
+import { chanceFrom } from '../common/codec-values.js';
 
 function fields(old: string, next: string): string[] {
   const difference = diffValues(old, next);

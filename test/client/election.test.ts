@@ -10,7 +10,7 @@ import {
 } from '../../client/recipes/locks/election.js';
 import { openSession } from '../../client/recipes/session.js';
 import { op } from '../../client/txn.js';
-import { toText } from '../../machines/common/base/bytes.js';
+import { toText } from '../../common/base/bytes.js';
 import { errorOfCall, follow } from './client-of.js';
 import { turn } from './manual-clock.js';
 import { modelCluster } from './model-client.js';

@@ -1,7 +1,7 @@
 /** What the client does when a NATS server swallows its messages. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { watchResponse } from '../../machines/common/api/watch-types.js';
+import { watchResponse } from '../../common/api/watch-types.js';
 import { benchOf, follow } from './client-of.js';
 import { turn } from './manual-clock.js';
 

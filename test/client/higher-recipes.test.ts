@@ -8,7 +8,7 @@ import { openSession } from '../../client/recipes/session.js';
 import { createTaskScheduler } from '../../client/recipes/task-scheduler.js';
 import { followWork, startWork } from '../../client/recipes/progress.js';
 import type { WatchEvent } from '../../client/watch-types.js';
-import { toText } from '../../machines/common/base/bytes.js';
+import { toText } from '../../common/base/bytes.js';
 import { errorOfCall } from './client-of.js';
 import { turn } from './manual-clock.js';
 import { modelCluster } from './model-client.js';

@@ -5,10 +5,10 @@ import type { Connection } from '../../client/connection/connection.js';
 import { undo } from '../../client/history/undo.js';
 import type { Client, KeyValue, Kv } from '../../client/index.js';
 import { kvOf } from '../../client/kv.js';
-import { toText } from '../../machines/common/base/bytes.js';
-import { badRequest, errorOf } from '../../machines/common/api/errors.js';
+import { toText } from '../../common/base/bytes.js';
+import { badRequest, errorOf } from '../../common/api/errors.js';
 import { openStoreNode } from '../conformance/store-node.js';
-import { chanceFrom } from '../machines/codec-values.js';
+import { chanceFrom } from '../common/codec-values.js';
 
 async function open(t: TestContext): Promise<Client> {
   const { client, stop } = await openStoreNode();

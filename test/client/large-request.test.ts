@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { sendLarge } from '../../client/connection/large-request.js';
-import { EMPTY } from '../../machines/common/base/bytes.js';
+import { EMPTY } from '../../common/base/bytes.js';
 import type { ClientLink } from '../../transport/ports/link.js';
 import { turn } from './manual-clock.js';
 import { scriptedLink } from './scripted-link.js';

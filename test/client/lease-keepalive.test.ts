@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { openKeeper, type Renewed } from '../../client/lease-keepalive.js';
 import { closedClient } from '../../client/connection/retry-policy.js';
 import type { KeepAlive } from '../../client/lease-types.js';
-import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
-import { limits } from '../../machines/common/limits.js';
+import { errorOf, QuorateError } from '../../common/api/errors.js';
+import { limits } from '../../common/limits.js';
 import { type ManualClock, manualClock } from './manual-clock.js';
 
 const header = { clusterId: 1n, memberId: 1n, revision: 1, raftTerm: 1, raftIndex: 1 };

@@ -1,5 +1,5 @@
 /** A clock that moves only when the test advances it, and fixed random numbers. */
-import type { Clock, Random } from '../../machines/common/base/clock.js';
+import type { Clock, Random } from '../../common/base/clock.js';
 
 export interface ManualClock extends Clock {
   /** Lets `ms` pass, timer by timer; promises settle in between. */

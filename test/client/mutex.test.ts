@@ -5,7 +5,7 @@ import { createMutex, type Lock } from '../../client/recipes/locks/mutex.js';
 import { claim } from '../../client/recipes/locks/lock-queue.js';
 import { openSession } from '../../client/recipes/session.js';
 import { op } from '../../client/txn.js';
-import { errorOf } from '../../machines/common/api/errors.js';
+import { errorOf } from '../../common/api/errors.js';
 import { benchOf, errorOfCall, follow } from './client-of.js';
 import { turn } from './manual-clock.js';
 import { modelCluster } from './model-client.js';

@@ -6,7 +6,7 @@ import { createDoubleBarrier } from '../../client/recipes/double-barrier.js';
 import { createPriorityQueue, createQueue } from '../../client/recipes/queue.js';
 import { createRwMutex } from '../../client/recipes/locks/rw-mutex.js';
 import { openSession } from '../../client/recipes/session.js';
-import { toText } from '../../machines/common/base/bytes.js';
+import { toText } from '../../common/base/bytes.js';
 import { errorOfCall, follow } from './client-of.js';
 import { turn } from './manual-clock.js';
 import { modelCluster } from './model-client.js';

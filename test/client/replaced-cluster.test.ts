@@ -1,8 +1,8 @@
 /** A new cluster has the name of the one that a client talked to: what the old one had ends, new work goes on. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ClusterId } from '../../machines/common/raft-types.js';
-import { watchResponse } from '../../machines/common/api/watch-types.js';
+import type { ClusterId } from '../../common/raft-types.js';
+import { watchResponse } from '../../common/api/watch-types.js';
 import type { Answer, Request } from '../../transport/ports/client-api.js';
 import { headerNames } from '../../transport/wire/codec.js';
 import { benchOf, errorOfCall } from './client-of.js';

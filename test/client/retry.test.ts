@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { getEventListeners } from 'node:events';
 import { test } from 'node:test';
-import type { ClusterId } from '../../machines/common/raft-types.js';
+import type { ClusterId } from '../../common/raft-types.js';
 import { benchOf, errorOfCall, follow } from './client-of.js';
 import { turn } from './manual-clock.js';
 import { noAnswer, okAnswer, type Sent } from './scripted-link.js';

@@ -1,9 +1,9 @@
 /** A link whose other end is the test: it sees every message a client sends, decoded, and answers as it likes. */
-import { errorOf, type ErrorName, type QuorateError } from '../../machines/common/api/errors.js';
-import type { StatusResult } from '../../machines/common/api/status.js';
-import type { ClusterId } from '../../machines/common/raft-types.js';
-import { memberId, revision } from '../../machines/common/raft-types.js';
-import type { WatchMessage, WatchRequest } from '../../machines/common/api/watch-types.js';
+import { errorOf, type ErrorName, type QuorateError } from '../../common/api/errors.js';
+import type { StatusResult } from '../../common/api/status.js';
+import type { ClusterId } from '../../common/raft-types.js';
+import { memberId, revision } from '../../common/raft-types.js';
+import type { WatchMessage, WatchRequest } from '../../common/api/watch-types.js';
 import { type ClientLink, type LinkMessage, LinkError } from '../../transport/ports/link.js';
 import type { Answer, Operation, Request, WatchOpening } from '../../transport/ports/client-api.js';
 import { type BatchRequest, decodeBatch, encodeBatchAnswers } from '../../transport/wire/batch.js';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Isolation, type Stm, transact } from '../../client/recipes/stm.js';
 import type { Client } from '../../client/types.js';
-import { toText } from '../../machines/common/base/bytes.js';
+import { toText } from '../../common/base/bytes.js';
 import { errorOfCall } from './client-of.js';
 import { modelCluster } from './model-client.js';
 

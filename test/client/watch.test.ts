@@ -1,9 +1,9 @@
 /** How a watcher handles its members' messages: its position advances only with what it has received. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fromText } from '../../machines/common/base/bytes.js';
-import { revision } from '../../machines/common/raft-types.js';
-import { type WatchEvent, watchResponse } from '../../machines/common/api/watch-types.js';
+import { fromText } from '../../common/base/bytes.js';
+import { revision } from '../../common/raft-types.js';
+import { type WatchEvent, watchResponse } from '../../common/api/watch-types.js';
 import type { CompactedError, WatchOptions, WatchResponse } from '../../client/index.js';
 import { benchOf } from './client-of.js';
 import { turn } from './manual-clock.js';

@@ -1,7 +1,7 @@
 /** One implementation of the client API and a link to it, for the cases of one suite. */
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe } from 'node:test';
-import { type Epoch, memberId } from '../../machines/common/raft-types.js';
+import { type Epoch, memberId } from '../../common/raft-types.js';
 import { type ClientLink, type LinkMessage, LinkError } from '../../transport/ports/link.js';
 import type { ClientApi, ClientApiHandlers } from '../../transport/ports/client-api.js';
 import { uninspected } from '../model/uninspected.js';

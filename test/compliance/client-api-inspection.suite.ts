@@ -1,10 +1,10 @@
 /** What every ClientApi promises of inspections and drills; NATS and memory run the same cases. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { badRequest } from '../../machines/common/api/errors.js';
-import type { Drill, InspectionFrame, InspectionRequest } from '../../machines/common/api/inspection.js';
-import { limits } from '../../machines/common/limits.js';
-import type { ClusterId } from '../../machines/common/raft-types.js';
+import { badRequest } from '../../common/api/errors.js';
+import type { Drill, InspectionFrame, InspectionRequest } from '../../common/api/inspection.js';
+import { limits } from '../../common/limits.js';
+import type { ClusterId } from '../../common/raft-types.js';
 import type { ClientApiHandlers, InspectionStream } from '../../transport/ports/client-api.js';
 import { clusterSubject, type Endpoint, memberSubject } from '../../transport/subjects.js';
 import { describeClientApis, type ClientApiWorld } from './client-api-fixture.js';

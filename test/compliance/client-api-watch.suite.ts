@@ -1,15 +1,15 @@
 /** What every ClientApi and ClientLink promise of streams of watches; NATS and memory run the same cases. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
-import { type ClusterId, memberId } from '../../machines/common/raft-types.js';
+import { errorOf, QuorateError } from '../../common/api/errors.js';
+import { type ClusterId, memberId } from '../../common/raft-types.js';
 import {
   type WatchEvent,
   type WatchMessage,
   type WatchRequest,
   type WatchResponse,
   watchResponse,
-} from '../../machines/common/api/watch-types.js';
+} from '../../common/api/watch-types.js';
 import type { LinkError, LinkMessage } from '../../transport/ports/link.js';
 import type { WatchOpening, WatchStream } from '../../transport/ports/client-api.js';
 import { clusterSubject, memberSubject, watchSubject } from '../../transport/subjects.js';

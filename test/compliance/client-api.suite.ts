@@ -1,10 +1,10 @@
 /** What every ClientApi and ClientLink promise each other; NATS and memory run the same cases. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Header } from '../../machines/common/api/store-types.js';
-import { errorOf } from '../../machines/common/api/errors.js';
-import { defaultPut, defaultRange } from '../../machines/common/api/default-requests.js';
-import { type ClusterId, memberId, revision, term, type Term } from '../../machines/common/raft-types.js';
+import type { Header } from '../../common/api/store-types.js';
+import { errorOf } from '../../common/api/errors.js';
+import { defaultPut, defaultRange } from '../../common/api/default-requests.js';
+import { type ClusterId, memberId, revision, term, type Term } from '../../common/raft-types.js';
 import type { Answer, PendingRequest, ClientApi, FeedEvent, Request } from '../../transport/ports/client-api.js';
 import { clusterSubject, leaderlessSubject, memberSubject } from '../../transport/subjects.js';
 import { decodeBatchAnswers, encodeBatch } from '../../transport/wire/batch.js';

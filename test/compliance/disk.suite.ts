@@ -1,7 +1,7 @@
 /** What every disk promises while nothing fails (store/engine/ports.ts, Disk), for each implementation to run. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { fromText, toText } from '../../machines/common/base/bytes.js';
+import { fromText, toText } from '../../common/base/bytes.js';
 import type { Disk } from '../../store/engine/ports.js';
 
 export function describeDisk(name: string, makeDisk: () => Promise<{ disk: Disk; done: () => Promise<void> }>): void {

@@ -1,7 +1,7 @@
 /** What every engine promises (store/engine/ports.ts, Engine), for each implementation to run. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { fromText, toText } from '../../machines/common/base/bytes.js';
+import { fromText, toText } from '../../common/base/bytes.js';
 import type { Engine, EngineFactory, EngineWrite } from '../../store/engine/ports.js';
 
 const put = (key: string, value: string): EngineWrite => ({ type: 'put', key: fromText(key), value: fromText(value) });

@@ -1,6 +1,6 @@
 /** Past events and previous values, as watchers that catch up read them. */
 import assert from 'node:assert/strict';
-import type { KeyRange } from '../../machines/common/api/watch-types.js';
+import type { KeyRange } from '../../common/api/watch-types.js';
 import type { History } from '../../store/ports.js';
 import { bytesOf, compact, put, remove, txn } from '../store/kv-steps.js';
 import { type KvFixture, type KvTest, refusedAs } from './kv-fixture.js';

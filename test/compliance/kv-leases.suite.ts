@@ -1,8 +1,8 @@
 /** Leases as the replicated state has them: B-51 … B-53 and B-57, and a TTL given on a put. */
 import assert from 'node:assert/strict';
-import type { CommandBody } from '../../machines/common/api/commands.js';
-import { fromText } from '../../machines/common/base/bytes.js';
-import type { StoreEvent } from '../../machines/common/api/store-types.js';
+import type { CommandBody } from '../../common/api/commands.js';
+import { fromText } from '../../common/base/bytes.js';
+import type { StoreEvent } from '../../common/api/store-types.js';
 import { clusterOf, entryOf, plain, put, putRequest, remove, txn } from '../store/kv-steps.js';
 import { type KvFixture, isError, type KvTest } from './kv-fixture.js';
 

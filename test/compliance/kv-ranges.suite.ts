@@ -1,6 +1,6 @@
 /** Ranges: limits, filters and sort orders. */
 import assert from 'node:assert/strict';
-import type { RangeRequest } from '../../machines/common/api/store-types.js';
+import type { RangeRequest } from '../../common/api/store-types.js';
 import { ALL, put } from '../store/kv-steps.js';
 import { type KvFixture, type KvTest } from './kv-fixture.js';
 

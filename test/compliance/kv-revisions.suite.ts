@@ -1,6 +1,6 @@
 /** Revisions, generations and single operations: B-01 … B-09. */
 import assert from 'node:assert/strict';
-import { prefixEnd } from '../../machines/common/base/bytes.js';
+import { prefixEnd } from '../../common/base/bytes.js';
 import { ALL, plain, put, putRequest, remove, txn, txnRequest } from '../store/kv-steps.js';
 import { refusedAs, isError, type KvTest, kv } from './kv-fixture.js';
 

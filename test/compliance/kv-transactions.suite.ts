@@ -1,6 +1,6 @@
 /** Transactions: B-11 … B-20. */
 import assert from 'node:assert/strict';
-import { type ErrorName } from '../../machines/common/api/errors.js';
+import { type ErrorName } from '../../common/api/errors.js';
 import { ALL, compare, plain, put, putRequest, rangeRequest, remove, txn, txnRequest } from '../store/kv-steps.js';
 import { refusedAs, isError, type KvFixture, type KvTest } from './kv-fixture.js';
 

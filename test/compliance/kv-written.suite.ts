@@ -1,6 +1,6 @@
 /** Applied and flushed changes: when each is visible, and which survive a restart (B-10). */
 import assert from 'node:assert/strict';
-import type { Entry, Index, Term } from '../../machines/common/raft-types.js';
+import type { Entry, Index, Term } from '../../common/raft-types.js';
 import { MvccStore } from '../../store/mvcc.js';
 import {
   ALL,

@@ -1,8 +1,8 @@
 /** What the raft log promises on any disk that keeps what was synced (store/ports.ts, LogStore). */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { InvariantError } from '../../machines/common/base/invariant.js';
-import { type ClusterId, index } from '../../machines/common/raft-types.js';
+import { InvariantError } from '../../common/base/invariant.js';
+import { type ClusterId, index } from '../../common/raft-types.js';
 import { clusterIdOf } from '../../store/first-entry.js';
 import type { Disk } from '../../store/engine/ports.js';
 import {

@@ -1,5 +1,5 @@
 /** What every PeerTransport promises; NATS and memory run the same cases. */
-import type { BackupReport, StateHash } from '../../machines/common/api/status.js';
+import type { BackupReport, StateHash } from '../../common/api/status.js';
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, test } from 'node:test';
 import {
@@ -15,7 +15,7 @@ import {
   type SnapshotOffer,
   term,
   type Round,
-} from '../../machines/common/raft-types.js';
+} from '../../common/raft-types.js';
 import type { BootstrapMessage, ClientAddresses, PeerHandlers, PeerTransport } from '../../transport/ports/peers.js';
 
 /** One implementation: transports that can reach each other. */

@@ -1,5 +1,5 @@
 /** Asks Quorate through its own client. */
-import { errors, QuorateError } from '../../machines/common/api/errors.js';
+import { errors, QuorateError } from '../../common/api/errors.js';
 import { compare, op } from '../../client/txn.js';
 import type {
   Bytes,

@@ -1,6 +1,6 @@
 /** A stream of watches of Quorate as any NATS client can have it, in JSON. */
-import type { KeyValue } from '../../machines/common/api/store-types.js';
-import type { WatchResponse } from '../../machines/common/api/watch-types.js';
+import type { KeyValue } from '../../common/api/store-types.js';
+import type { WatchResponse } from '../../common/api/watch-types.js';
 import type { ClientLink } from '../../transport/ports/link.js';
 import { decodeWatchMessage } from '../../transport/wire/watch-responses.js';
 import type { Pair, Text, OpenWatch, WatchAsked, TappedResponse } from './driver.js';

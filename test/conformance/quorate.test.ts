@@ -4,7 +4,7 @@ import { startTestCluster } from '../process/support/cluster.js';
 import { shortLivedFlags } from '../process/support/with-cluster.js';
 import { connectLink } from '../../transport/nats/link.js';
 import { memberSubject } from '../../transport/subjects.js';
-import { realClock } from '../../deploy/clock.js';
+import { realClock } from '../../server/process/clock.js';
 import type { Driver } from './driver.js';
 import { allGroups } from './cases/all.js';
 import { quorateDriver } from './quorate-driver.js';

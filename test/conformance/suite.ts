@@ -1,7 +1,7 @@
 /** Runs the conformance cases against one driver. A case is skipped only by a version rule that says why. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { errors, type ErrorName } from '../../machines/common/api/errors.js';
+import { errors, type ErrorName } from '../../common/api/errors.js';
 import { Refused, type Driver, type Text } from './driver.js';
 
 /** What a case works with: the store, and keys that no other case uses. */

@@ -1,7 +1,7 @@
 /** Tests examples/04-election.ts without a server. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { testCluster } from '../../deploy/testing/index.js';
+import { testCluster } from '../../test-kit/testing/index.js';
 import { startCampaigner } from '../../examples/campaigner.js';
 
 test('a leader that is cut off gives way, and queues again when it is back', async (t) => {

@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { before, describe, test } from 'node:test';
 import { withCluster } from '../process/support/with-cluster.js';
-import { releasedIsMissing } from '../process/tests/faults/released-build.js';
+import { releasedIsMissing } from '../process/faults/released-build.js';
 import { blocks } from './blocks.js';
 import { compile, root, run } from './documents.js';
 import { startProgram } from './program.js';

@@ -1,7 +1,7 @@
 /** Tests examples/06-configuration.ts without a server. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { testCluster } from '../../deploy/testing/index.js';
+import { testCluster } from '../../test-kit/testing/index.js';
 import { followSettings, settingsKey } from '../../examples/settings.js';
 
 test('the last good settings outlast a bad value and a cluster without a leader', async () => {

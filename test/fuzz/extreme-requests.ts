@@ -1,5 +1,5 @@
 /** Well-formed requests of extreme shape over a large state, with the field names of the NATS API. */
-import type { Chance } from '../../deploy/testing/simulated/random.js';
+import type { Chance } from '../../test-kit/testing/simulated/random.js';
 
 export type Body = Readonly<Record<string, unknown>>;
 

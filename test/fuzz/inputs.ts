@@ -2,7 +2,7 @@
 import { encode } from '@msgpack/msgpack';
 import { OPERATIONS, type Endpoint } from '../../transport/subjects.js';
 import { requestSchema } from '../../transport/wire/json-schema.js';
-import type { Chance } from '../../deploy/testing/simulated/random.js';
+import type { Chance } from '../../test-kit/testing/simulated/random.js';
 
 /** In JSON as text, because much of it is what no printer prints. */
 const wrongJson = [

@@ -1,11 +1,11 @@
 /** Sends malformed requests to a cluster: it answers each in time, does all or nothing, and goes on. */
 import assert from 'node:assert/strict';
 import { decode } from '@msgpack/msgpack';
-import { httpStatus, type ErrorCode } from '../../machines/common/api/errors.js';
-import { pause } from '../../deploy/clock.js';
+import { httpStatus, type ErrorCode } from '../../common/api/errors.js';
+import { pause } from '../../server/process/clock.js';
 import { clusterSubject, memberSubject } from '../../transport/subjects.js';
 import { encodingOf, headerNames } from '../../transport/wire/codec.js';
-import { createChance } from '../../deploy/testing/simulated/random.js';
+import { createChance } from '../../test-kit/testing/simulated/random.js';
 import type { RawAnswer, RawNats } from './raw-nats.js';
 import { byChance, everyField, everyHeader, everyShape, type Words } from './inputs.js';
 

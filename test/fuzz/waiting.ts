@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert/strict';
 import { decode } from '@msgpack/msgpack';
-import type { ErrorCode } from '../../machines/common/api/errors.js';
+import type { ErrorCode } from '../../common/api/errors.js';
 import { clusterSubject } from '../../transport/subjects.js';
 import { encodingOf, headerNames, requestFields } from '../../transport/wire/codec.js';
 import { openingFields } from '../../transport/wire/watch-requests.js';

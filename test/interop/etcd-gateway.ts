@@ -12,11 +12,11 @@ import type {
   StatusResponse,
 } from '../../client/types.js';
 import { deleteRequest, putRequest, rangeRequest } from '../../client/convert/requests.js';
-import type { Connection } from '../../deploy/ctl/support/connect.js';
-import type { Held } from '../../deploy/ctl/support/lock-session.js';
-import type { Compare, RangeRequest, TxnOperation } from '../../machines/common/api/store-types.js';
-import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
-import { fakeCluster } from '../deploy/ctl/fake-cluster.js';
+import type { Connection } from '../../cli/quoratectl/support/connect.js';
+import type { Held } from '../../cli/quoratectl/support/lock-session.js';
+import type { Compare, RangeRequest, TxnOperation } from '../../common/api/store-types.js';
+import { errorOf, QuorateError } from '../../common/api/errors.js';
+import { fakeCluster } from '../cli/quoratectl/fake-cluster.js';
 import { only } from '../model/replace.js';
 
 /** What the gateway answers: 64-bit numbers are texts, zero fields are left out. */

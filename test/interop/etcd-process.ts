@@ -3,9 +3,9 @@ import { spawn, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { pause } from '../../deploy/clock.js';
-import { freePorts } from '../../deploy/up/nats-server.js';
-import { endChild } from '../../deploy/process-control.js';
+import { pause } from '../../server/process/clock.js';
+import { freePorts } from '../../cli/up/nats-server.js';
+import { endChild } from '../../server/process/process-control.js';
 import type { CommandLine } from './command-lines.js';
 import type { Output } from './masks.js';
 

@@ -1,11 +1,11 @@
 /** One conversation, by etcdctl and quoratectl, at etcd and Quorate: all answer alike, but for listed differences. */
 import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
-import { connectCluster } from '../../deploy/ctl/support/connect.js';
-import { runCommandLine } from '../../deploy/ctl/run.js';
-import type { RunOptions } from '../../deploy/ctl/run.js';
-import { freePorts } from '../../deploy/up/nats-server.js';
-import { scriptedTerminal } from '../deploy/ctl/scripted-terminal.js';
+import { connectCluster } from '../../cli/quoratectl/support/connect.js';
+import { runCommandLine } from '../../cli/quoratectl/run.js';
+import type { RunOptions } from '../../cli/quoratectl/run.js';
+import { freePorts } from '../../cli/up/nats-server.js';
+import { scriptedTerminal } from '../cli/quoratectl/scripted-terminal.js';
 import { aboutMembers, conversation } from './command-lines.js';
 import { compare, record, type Speaker, withIds } from './conversing.js';
 import { differences, showLine } from './differences.js';

@@ -1,5 +1,5 @@
 /** What two clusters cannot have in common is blotted out: ids, terms, addresses, names of programs. */
-import { decodeFields } from '../deploy/ctl/decode-protobuf.js';
+import { decodeFields } from '../cli/quoratectl/decode-protobuf.js';
 
 export interface Output {
   readonly stdout: Buffer;

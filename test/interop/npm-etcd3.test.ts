@@ -1,7 +1,7 @@
 /** npm's etcd3 client, its locks, leases, watches, transactions and elections: alike on Quorate and on etcd. */
 import { test } from 'node:test';
 import { Etcd3 } from 'etcd3';
-import { within } from '../../deploy/clock.js';
+import { within } from '../../server/process/clock.js';
 import { npmTopics } from './npm-topics.js';
 import { missing, runSideBySide } from './side-by-side.js';
 

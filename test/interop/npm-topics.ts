@@ -1,7 +1,7 @@
 /** What npm's etcd3 client sees of a cluster, by topic, in lines that are alike for every etcd. */
 import { once } from 'node:events';
 import { Etcd3, type ISTMOptions, Range, type Watcher } from 'etcd3';
-import { within } from '../../deploy/clock.js';
+import { within } from '../../server/process/clock.js';
 
 export interface TopicContext {
   readonly client: Etcd3;

@@ -3,7 +3,7 @@ import { execFile, spawn, spawnSync } from 'node:child_process';
 import { chmodSync, chownSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { endChild } from '../../deploy/process-control.js';
+import { endChild } from '../../server/process/process-control.js';
 
 const run = promisify(execFile);
 const password = 'only-in-this-test';

@@ -1,7 +1,7 @@
 /** etcdctl commands that run until somebody ends them: what they print is awaited line by line. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { within } from '../../deploy/clock.js';
+import { within } from '../../server/process/clock.js';
 
 const patience_ms = 30_000;
 

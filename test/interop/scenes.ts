@@ -1,5 +1,5 @@
 /** Scenes that need several etcdctl at once: watchers, lock holders, candidates. Each returns the lines to compare. */
-import { pause } from '../../deploy/clock.js';
+import { pause } from '../../server/process/clock.js';
 import { runEtcdctl } from './etcd-process.js';
 import { maskText } from './masks.js';
 import { beginEtcdctl } from './running-etcdctl.js';

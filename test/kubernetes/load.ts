@@ -2,10 +2,10 @@
 import { randomUUID } from 'node:crypto';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { errorText } from '../../deploy/error-text.js';
-import { onStop } from '../../deploy/process-control.js';
-import { freePorts } from '../../deploy/up/nats-server.js';
-import { writeCertificates } from '../etcd-program/users.js';
+import { errorText } from '../../server/process/error-text.js';
+import { onStop } from '../../server/process/process-control.js';
+import { freePorts } from '../../cli/up/nats-server.js';
+import { writeCertificates } from '../cli/quorate-etcd/users.js';
 import { Endpoint } from './endpoint.js';
 import { storeRequests } from './metrics.js';
 import { Pods } from './pods.js';

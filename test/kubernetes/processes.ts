@@ -5,8 +5,8 @@ import { once } from 'node:events';
 import { closeSync, openSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { errorText } from '../../deploy/error-text.js';
-import { hasEnded } from '../../deploy/process-control.js';
+import { errorText } from '../../server/process/error-text.js';
+import { hasEnded } from '../../server/process/process-control.js';
 
 export interface Run {
   /** Its folder `bin` has links to Kubernetes' programs, and the store as `etcd`. */

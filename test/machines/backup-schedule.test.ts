@@ -9,7 +9,7 @@ import {
   type ScheduleEvent,
   stepSchedule,
 } from '../../machines/backup/schedule.js';
-import { memberId } from '../../machines/common/raft-types.js';
+import { memberId } from '../../common/raft-types.js';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;

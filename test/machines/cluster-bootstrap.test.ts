@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { gathering, withAnswer, isFirstMember, verdictOf, type Gathering } from '../../machines/cluster-bootstrap.js';
-import { memberId, type ClusterId, type Member } from '../../machines/common/raft-types.js';
+import { memberId, type ClusterId, type Member } from '../../common/raft-types.js';
 
 const names = ['n1', 'n2', 'n3'];
 const member = (name: string, id: bigint): Member => ({ name, id: memberId(id) });

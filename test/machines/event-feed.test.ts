@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { newNumbers, numberEvent, tokensOf } from '../../machines/event-feed.js';
-import { concatBytes, fromText } from '../../machines/common/base/bytes.js';
-import { limits } from '../../machines/common/limits.js';
-import { createChance } from '../../deploy/testing/simulated/random.js';
+import { concatBytes, fromText } from '../../common/base/bytes.js';
+import { limits } from '../../common/limits.js';
+import { createChance } from '../../test-kit/testing/simulated/random.js';
 
 /** As the document tells a client to read a subject: nothing of ours. */
 function keyOf(subject: string): Buffer {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { findingOf, noComparison, receiveHash, type Comparison } from '../../machines/hash-check.js';
-import type { MemberId } from '../../machines/common/raft-types.js';
+import type { MemberId } from '../../common/raft-types.js';
 
 const voters = [1n, 2n, 3n, 4n, 5n] as MemberId[];
 const comparisonOf = (hashes: readonly number[], revision = 9): Comparison =>

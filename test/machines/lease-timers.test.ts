@@ -1,8 +1,8 @@
 /** Lease timers: expiry, checkpoints of the remaining time, and renewals. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import type { Lease } from '../../machines/common/api/leases.js';
-import { limits } from '../../machines/common/limits.js';
+import type { Lease } from '../../common/api/leases.js';
+import { limits } from '../../common/limits.js';
 import {
   addLease,
   confirmCleared,

@@ -1,16 +1,11 @@
 /** The membership policy's refusals and gates, and the two formats of a configuration. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  decodeConfiguration,
-  encodeConfiguration,
-  pack,
-  UnknownVersionError,
-} from '../../machines/common/formats/codec.js';
-import type { Fields } from '../../machines/common/formats/msgpack-decode.js';
-import { detailedError, errors, withoutDetail } from '../../machines/common/api/errors.js';
-import type { Request } from '../../machines/common/api/operations/registry.js';
-import { index, type Member, memberId } from '../../machines/common/raft-types.js';
+import { decodeConfiguration, encodeConfiguration, pack, UnknownVersionError } from '../../common/formats/codec.js';
+import type { Fields } from '../../common/formats/msgpack-decode.js';
+import { detailedError, errors, withoutDetail } from '../../common/api/errors.js';
+import type { Request } from '../../common/api/operations/registry.js';
+import { index, type Member, memberId } from '../../common/raft-types.js';
 import { decide, type Decision } from '../../machines/members/policy.js';
 import type { MemberOperation, View } from '../../machines/members/types.js';
 import { readRequest } from '../../transport/wire/requests.js';

@@ -1,11 +1,11 @@
 /** Key ranges: what they hold, and an index that finds the same as looking at each of them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { KeyRange } from '../../machines/common/api/watch-types.js';
+import type { KeyRange } from '../../common/api/watch-types.js';
 import { makeRangeIndex } from '../../machines/range-index.js';
-import { normalize, spanOf, toName } from '../../machines/common/api/ranges.js';
-import { isEmptyRange } from '../../machines/common/base/bytes.js';
-import { createChance } from '../../deploy/testing/simulated/random.js';
+import { normalize, spanOf, toName } from '../../common/api/ranges.js';
+import { isEmptyRange } from '../../common/base/bytes.js';
+import { createChance } from '../../test-kit/testing/simulated/random.js';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const range = (key: string, range_end = ''): KeyRange => ({ key: bytes(key), range_end: bytes(range_end) });

@@ -11,7 +11,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { deserialize } from 'node:v8';
 import { brotliDecompressSync } from 'node:zlib';
 import { assign, createActor, type EventFromLogic, initialTransition, transition } from 'xstate';
-import { type Entry, index, type SnapshotMark, term } from '../../machines/common/raft-types.js';
+import { type Entry, index, type SnapshotMark, term } from '../../common/raft-types.js';
 import { raftChart, raftMachine, roleOf } from '../../machines/released-raft.js';
 import type { RaftContext, RaftInput, RaftSettings } from '../../machines/released-raft.js';
 import { atBootstrap, MemoryLog } from '../model/memory-log.js';

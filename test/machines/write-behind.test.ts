@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createActor } from 'xstate';
-import { limits } from '../../machines/common/limits.js';
+import { limits } from '../../common/limits.js';
 import { writeBehindMachine, writer } from '../../machines/write-behind.machine.js';
 
 /** A chart whose writes end when the test says so. */

@@ -14,10 +14,10 @@ import type {
   TxnOperation,
   TxnRequest,
   TxnResult,
-} from '../../machines/common/api/store-types.js';
-import type { CommandResult, CommandBody } from '../../machines/common/api/commands.js';
-import type { ErrorName } from '../../machines/common/api/errors.js';
-import type { Revision } from '../../machines/common/raft-types.js';
+} from '../../common/api/store-types.js';
+import type { CommandResult, CommandBody } from '../../common/api/commands.js';
+import type { ErrorName } from '../../common/api/errors.js';
+import type { Revision } from '../../common/raft-types.js';
 
 /** Keys as hex, so that sorting them as text sorts them as bytes. */
 type Contents = ReadonlyMap<string, KeyValue>;

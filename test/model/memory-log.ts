@@ -8,8 +8,8 @@ import type {
   LogView,
   SnapshotMark,
   Term,
-} from '../../machines/common/raft-types.js';
-import { index, term } from '../../machines/common/raft-types.js';
+} from '../../common/raft-types.js';
+import { index, term } from '../../common/raft-types.js';
 
 const bytesOf = (entry: Entry): number => (entry.kind === 'command' ? entry.data.length + 32 : 128);
 

@@ -1,8 +1,8 @@
 /** The membership changes of a chaos run. A process is killed during each, and the change must still complete. */
 import { rmSync } from 'node:fs';
 import type { Client } from '../../client/index.js';
-import { pause, within } from '../../deploy/clock.js';
-import { exitCodes } from '../../deploy/exit-codes.js';
+import { pause, within } from '../../server/process/clock.js';
+import { exitCodes } from '../../server/process/exit-codes.js';
 import type { Nemesis } from './support/chaos-nemesis.js';
 
 const change_max_ms = 60_000;

@@ -12,8 +12,8 @@ import type {
   RaftEvent,
   SnapshotMark,
   ProposalId,
-} from '../../machines/common/raft-types.js';
-import { index, memberId, term } from '../../machines/common/raft-types.js';
+} from '../../common/raft-types.js';
+import { index, memberId, term } from '../../common/raft-types.js';
 import { playRaft, type RaftMachine } from '../machines/raft/player.js';
 import { MemoryLog } from '../model/memory-log.js';
 import { effectWords, mark, messageWords, stateName } from './format.js';

@@ -1,5 +1,5 @@
 /** How messages, entries and effects are written in scenarios. */
-import { unreachable } from '../../machines/common/base/invariant.js';
+import { unreachable } from '../../common/base/invariant.js';
 import type {
   Effect,
   Entry,
@@ -8,7 +8,7 @@ import type {
   LogPersisted,
   LogPosition,
   PeerMessage,
-} from '../../machines/common/raft-types.js';
+} from '../../common/raft-types.js';
 
 export const mark = ({ index, term }: LogPosition): string => `${index}/t${term}`;
 

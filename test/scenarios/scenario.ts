@@ -2,8 +2,8 @@
  * Runs a scenario: blocks of commands, `----`, and the expected output. `UPDATE=1` rewrites the expected output; read
  * and understand it before committing it.
  */
-import type { Configuration, Entry, MemberId, ReadId } from '../../machines/common/raft-types.js';
-import { index, memberId, term } from '../../machines/common/raft-types.js';
+import type { Configuration, Entry, MemberId, ReadId } from '../../common/raft-types.js';
+import { index, memberId, term } from '../../common/raft-types.js';
 import { raftChart } from '../../machines/raft/raft.machine.js';
 import type { RaftMachine } from '../machines/raft/player.js';
 import { asId, Cluster, settings, type Waiting } from './cluster.js';

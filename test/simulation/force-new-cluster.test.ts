@@ -3,7 +3,7 @@ import './engine/small-limits.js';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { NodePorts } from '../../actors/ports.js';
-import { hex16 } from '../../machines/common/base/bytes.js';
+import { hex16 } from '../../common/base/bytes.js';
 import { replace } from '../model/replace.js';
 import type { ClusterMember, ClusterTwist } from './engine/cluster.js';
 import {

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { playCluster, type Stage } from './engine/cluster-script.js';
 import { clientOver } from '../../client/client.js';
 import type { Client, Watcher, WatchResponse } from '../../client/index.js';
-import { createIncarnation } from '../../deploy/testing/simulated/incarnation.js';
+import { createIncarnation } from '../../test-kit/testing/simulated/incarnation.js';
 import { MemoryLink } from '../../transport/memory/link.js';
 import type { ClientLink, LinkMessage } from '../../transport/ports/link.js';
 import { decodeWatchMessage } from '../../transport/wire/watch-responses.js';

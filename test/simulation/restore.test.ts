@@ -2,13 +2,13 @@
 import './engine/small-limits.js';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { defaultPut } from '../../machines/common/api/default-requests.js';
-import { ANONYMOUS } from '../../machines/common/api/principal.js';
+import { defaultPut } from '../../common/api/default-requests.js';
+import { ANONYMOUS } from '../../common/api/principal.js';
 import type { Disk } from '../../store/engine/ports.js';
 import type { Answer } from '../../transport/ports/client-api.js';
 import { replace } from '../model/replace.js';
 import type { ClusterMember } from './engine/cluster.js';
-import { createIncarnation } from '../../deploy/testing/simulated/incarnation.js';
+import { createIncarnation } from '../../test-kit/testing/simulated/incarnation.js';
 import { raftOf } from './members/machines.js';
 import { mustBeRestored, restored, restoreOn, restoreVariants } from './variants/restore-variants.js';
 import { type Scene, succession } from './variants/succession-variants.js';

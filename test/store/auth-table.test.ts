@@ -1,10 +1,10 @@
 /** Users and roles in the store: flushes, restarts, formats, hashes, snapshots and etcd's file. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { CommandBody } from '../../machines/common/api/commands.js';
-import { EMPTY, NUL } from '../../machines/common/base/bytes.js';
-import { unpack } from '../../machines/common/formats/codec.js';
-import { index, term } from '../../machines/common/raft-types.js';
+import type { CommandBody } from '../../common/api/commands.js';
+import { EMPTY, NUL } from '../../common/base/bytes.js';
+import { unpack } from '../../common/formats/codec.js';
+import { index, term } from '../../common/raft-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
 import { importState } from '../../store/restore/import-state.js';

@@ -7,7 +7,7 @@ import { after, before, test } from 'node:test';
 import { CheckedEngineFactory } from '../../store/engine/checked-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
 import { DamagedStateError } from '../../store/errors.js';
-import { createChance } from '../../deploy/testing/simulated/random.js';
+import { createChance } from '../../test-kit/testing/simulated/random.js';
 import { ALL, compact, Driver, eagerClock, put, remove } from './kv-steps.js';
 import { rocksIn } from './engine/rocks.js';
 

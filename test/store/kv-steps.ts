@@ -1,7 +1,7 @@
 /** Shorthands for store tests: requests with defaults, numbered entries, and a clock that never waits. */
 import assert from 'node:assert/strict';
-import { fromText } from '../../machines/common/base/bytes.js';
-import { encodeCommand } from '../../machines/common/formats/codec.js';
+import { fromText } from '../../common/base/bytes.js';
+import { encodeCommand } from '../../common/formats/codec.js';
 import type {
   Compare,
   DeleteRequest,
@@ -10,13 +10,13 @@ import type {
   RequestId,
   TxnOperation,
   TxnRequest,
-} from '../../machines/common/api/store-types.js';
-import type { Author, CommandResult, CommandBody } from '../../machines/common/api/commands.js';
-import { defaultCompare, defaultPut, defaultRange } from '../../machines/common/api/default-requests.js';
-import type { ErrorName } from '../../machines/common/api/errors.js';
-import type { Clock } from '../../machines/common/base/clock.js';
-import type { ClusterId, Entry, Index, Member, MemberId, Term } from '../../machines/common/raft-types.js';
-import type { LeaderChoices } from '../../machines/common/api/operations/operation.js';
+} from '../../common/api/store-types.js';
+import type { Author, CommandResult, CommandBody } from '../../common/api/commands.js';
+import { defaultCompare, defaultPut, defaultRange } from '../../common/api/default-requests.js';
+import type { ErrorName } from '../../common/api/errors.js';
+import type { Clock } from '../../common/base/clock.js';
+import type { ClusterId, Entry, Index, Member, MemberId, Term } from '../../common/raft-types.js';
+import type { LeaderChoices } from '../../common/api/operations/operation.js';
 import type { AppliedEntry, KvStore, FlushResult } from '../../store/ports.js';
 
 const NONE = new Uint8Array(0);

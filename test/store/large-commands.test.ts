@@ -1,10 +1,10 @@
 /** Commands that change or read many keys: they are applied in slices, bounded, and seen whole. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { TxnOperation } from '../../machines/common/api/store-types.js';
-import type { CommandBody } from '../../machines/common/api/commands.js';
-import { limits } from '../../machines/common/limits.js';
-import type { Index } from '../../machines/common/raft-types.js';
+import type { TxnOperation } from '../../common/api/store-types.js';
+import type { CommandBody } from '../../common/api/commands.js';
+import { limits } from '../../common/limits.js';
+import type { Index } from '../../common/raft-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
 import {

@@ -1,7 +1,7 @@
 /** Ranges that the store answers from its key index: over more keys than one slice, and without values. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { limits } from '../../machines/common/limits.js';
+import { limits } from '../../common/limits.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
 import { ALL, compact, Driver, eagerClock, plain, put, rangeRequest, remove, txn } from './kv-steps.js';

@@ -3,11 +3,11 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { RangeRequest } from '../../machines/common/api/store-types.js';
-import type { CommandBody } from '../../machines/common/api/commands.js';
-import { QuorateError, errors } from '../../machines/common/api/errors.js';
-import type { Entry } from '../../machines/common/raft-types.js';
-import type { Index } from '../../machines/common/raft-types.js';
+import type { RangeRequest } from '../../common/api/store-types.js';
+import type { CommandBody } from '../../common/api/commands.js';
+import { QuorateError, errors } from '../../common/api/errors.js';
+import type { Entry } from '../../common/raft-types.js';
+import type { Index } from '../../common/raft-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
 import { emptyModel, type KvModel, range, step } from '../model/kv-model.js';

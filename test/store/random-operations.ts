@@ -8,8 +8,8 @@ import type {
   SortTarget,
   TxnOperation,
   TxnRequest,
-} from '../../machines/common/api/store-types.js';
-import type { CommandBody } from '../../machines/common/api/commands.js';
+} from '../../common/api/store-types.js';
+import type { CommandBody } from '../../common/api/commands.js';
 import { ALL, compare, deleteRequest, putRequest, rangeRequest } from './kv-steps.js';
 
 /** mulberry32: small, seeded, good enough for choosing. */

@@ -1,7 +1,7 @@
 /** Short ranges from the range cache are those that the store reads, whatever happens to the leaves of the index. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { KeyValue } from '../../machines/common/api/store-types.js';
+import type { KeyValue } from '../../common/api/store-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { keyRange, makeIndexLoader } from '../../store/state/key-index.js';
 import { RangeCache } from '../../store/state/range-cache.js';

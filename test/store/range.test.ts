@@ -1,9 +1,9 @@
 /** A long range is finished in steps, and comes to the same as a short one in one go. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { KeyValue, RangeRequest } from '../../machines/common/api/store-types.js';
-import { defaultRange } from '../../machines/common/api/default-requests.js';
-import { revision } from '../../machines/common/raft-types.js';
+import type { KeyValue, RangeRequest } from '../../common/api/store-types.js';
+import { defaultRange } from '../../common/api/default-requests.js';
+import { revision } from '../../common/raft-types.js';
 import { finishLongRange, finishRange } from '../../store/read/range.js';
 
 const rows: readonly KeyValue[] = Array.from({ length: 1_000 }, (_, n) => ({

@@ -1,7 +1,7 @@
 /** What reads hold together while they fetch, and what one of them may. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { limits } from '../../machines/common/limits.js';
+import { limits } from '../../common/limits.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
 import { FEW_KEYS, makeReadBudget, type Share } from '../../store/read/read-budget.js';

@@ -1,10 +1,10 @@
 /** Request ids: at most once always, exactly once within the window. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { RequestId } from '../../machines/common/api/store-types.js';
-import type { CommandBody } from '../../machines/common/api/commands.js';
-import { limits } from '../../machines/common/limits.js';
-import type { Entry, Index, Term } from '../../machines/common/raft-types.js';
+import type { RequestId } from '../../common/api/store-types.js';
+import type { CommandBody } from '../../common/api/commands.js';
+import { limits } from '../../common/limits.js';
+import type { Entry, Index, Term } from '../../common/raft-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
 import { compact, Driver, eagerClock, entryOf, plain, put, putRequest, rangeRequest, remove, txn } from './kv-steps.js';

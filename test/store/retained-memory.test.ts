@@ -1,8 +1,8 @@
 /** What a store keeps for long must not keep the buffers alive that it came in: no bound counts those. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { encodeCommand } from '../../machines/common/formats/codec.js';
-import type { Revision } from '../../machines/common/raft-types.js';
+import { encodeCommand } from '../../common/formats/codec.js';
+import type { Revision } from '../../common/raft-types.js';
 import { recordResult } from '../../store/apply/recorded-result.js';
 import { makeValueCache } from '../../store/state/value-cache.js';
 import { kv } from '../compliance/kv-fixture.js';

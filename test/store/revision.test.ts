@@ -1,8 +1,8 @@
 /** What a record in the engine keeps of one change of one key, for readers and for watchers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fromText } from '../../machines/common/base/bytes.js';
-import type { DeleteCause } from '../../machines/common/api/store-types.js';
+import { fromText } from '../../common/base/bytes.js';
+import type { DeleteCause } from '../../common/api/store-types.js';
 import {
   type Change,
   decodeRecord,

@@ -2,8 +2,8 @@
 import 'reflect-metadata';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fromText } from '../../machines/common/base/bytes.js';
-import { type ClusterId, index, type Revision, term } from '../../machines/common/raft-types.js';
+import { fromText } from '../../common/base/bytes.js';
+import { type ClusterId, index, type Revision, term } from '../../common/raft-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { DamagedError } from '../../store/errors.js';
 import type { Engine, EnginePair } from '../../store/engine/ports.js';

@@ -10,17 +10,18 @@ export interface Layer {
 }
 
 const all = /./;
+const serverAndBelow = ['server/', 'client/', 'actors/', 'transport/', 'store/', 'machines/', 'common/'];
 
 export const layers: readonly Layer[] = [
   {
-    prefix: 'machines/common/',
-    imports: ['machines/common/'],
+    prefix: 'common/',
+    imports: ['common/'],
     packages: { '@msgpack/msgpack': /\/codec\.ts$/ },
   },
-  { prefix: 'machines/', imports: ['machines/'], packages: { xstate: all } },
+  { prefix: 'machines/', imports: ['machines/', 'common/'], packages: { xstate: all } },
   {
     prefix: 'store/',
-    imports: ['store/', 'machines/common/'],
+    imports: ['store/', 'common/'],
     packages: {
       'node:': all,
       rocksdb: /\/package-rocksdb\.ts$/,
@@ -33,7 +34,7 @@ export const layers: readonly Layer[] = [
   },
   {
     prefix: 'transport/',
-    imports: ['transport/', 'machines/common/'],
+    imports: ['transport/', 'common/'],
     packages: {
       'node:': all,
       nats: /^transport\/nats\//,
@@ -45,7 +46,7 @@ export const layers: readonly Layer[] = [
   },
   {
     prefix: 'actors/',
-    imports: ['actors/', 'machines/', 'store/ports.ts', 'store/errors.ts', 'transport/ports/'],
+    imports: ['actors/', 'machines/', 'common/', 'store/ports.ts', 'store/errors.ts', 'transport/ports/'],
     packages: { xstate: all, '@statelyai/inspect': /\/(inspector|inspection)\.ts$/ },
   },
   {
@@ -53,6 +54,7 @@ export const layers: readonly Layer[] = [
     imports: [
       'client/',
       'machines/',
+      'common/',
       'transport/ports/',
       'transport/wire/codec.ts',
       'transport/wire/batch.ts',
@@ -63,44 +65,49 @@ export const layers: readonly Layer[] = [
       'transport/subjects.ts',
       'transport/nats/link.ts',
       'transport/nats/link/borrowed-link.ts',
-      'transport/etcd-api/cluster-port.ts',
     ],
     packages: { xstate: all, '@jest/diff-sequences': /\/edits\.ts$/ },
   },
   {
     // It runs in a browser: it knows only the types of what its server sends.
-    prefix: 'deploy/inspector/page/',
+    prefix: 'inspector/page/',
     imports: [
-      'deploy/inspector/page/',
-      'deploy/inspector/feed.ts',
-      'deploy/inspector/keys/protocol.ts',
-      'machines/common/base/bytes.ts',
-      'machines/common/base/file-text.ts',
-      'machines/common/api/inspection.ts',
-      'machines/common/api/feed-names.ts',
+      'inspector/page/',
+      'inspector/feed.ts',
+      'inspector/keys/protocol.ts',
+      'common/base/bytes.ts',
+      'common/base/file-text.ts',
+      'common/api/inspection.ts',
+      'common/api/feed-names.ts',
       'machines/doctor/examination.ts',
       'machines/chart-labels.ts',
     ],
     packages: { react: all, 'react-dom': all, elkjs: all },
   },
   {
-    prefix: 'deploy/',
-    imports: ['machines/', 'store/', 'transport/', 'actors/', 'client/', 'deploy/'],
+    prefix: 'server/',
+    imports: serverAndBelow,
     packages: {
       'node:': all,
       tsyringe: all,
       'reflect-metadata': all,
       bcryptjs: all,
       'fast-jwt': all,
-      commander: all,
       yaml: all,
       pino: all,
       'pino-pretty': all,
-      koffi: /^deploy\/systemd\.ts$/,
-      'cli-table3': /^deploy\/ctl\//,
-      'prom-client': /^deploy\/metrics\//,
+      koffi: /^server\/systemd\.ts$/,
+      'prom-client': /^server\/metrics\//,
     },
   },
+  { prefix: 'test-kit/', imports: ['test-kit/', ...serverAndBelow], packages: { 'node:': all, bcryptjs: all } },
+  { prefix: 'inspector/', imports: ['inspector/', 'cli/', ...serverAndBelow], packages: { 'node:': all } },
+  {
+    prefix: 'cli/',
+    imports: ['cli/', 'inspector/', 'test-kit/', ...serverAndBelow],
+    packages: { 'node:': all, commander: all, yaml: all, 'cli-table3': all },
+  },
+  { prefix: 'scripts/', imports: ['scripts/', ...serverAndBelow], packages: { 'node:': all } },
   { prefix: 'examples/', imports: ['client/', 'examples/'], packages: { 'node:': all } },
 ];
 
@@ -109,21 +116,24 @@ export const layers: readonly Layer[] = [
  * because it is installed without the rest.
  */
 export const confined: readonly { readonly what: string; readonly allowedIn: RegExp }[] = [
-  { what: 'Date.now', allowedIn: /^((deploy|client)\/clock\.ts$|(test|examples)\/)/ },
+  { what: 'Date.now', allowedIn: /^((server\/process|client)\/clock\.ts$|(test|examples)\/)/ },
   { what: 'Math.random', allowedIn: /^test\// },
-  { what: 'performance.now', allowedIn: /^(deploy\/|client\/clock\.ts$|test\/)/ },
-  { what: 'setTimeout', allowedIn: /^((deploy|client)\/clock\.ts$|test\/)/ },
+  { what: 'performance.now', allowedIn: /^((server|cli|inspector|test-kit|scripts)\/|client\/clock\.ts$|test\/)/ },
+  { what: 'setTimeout', allowedIn: /^((server\/process|client)\/clock\.ts$|test\/)/ },
   { what: 'setInterval', allowedIn: /^test\// },
-  { what: 'setImmediate', allowedIn: /^((deploy|client)\/clock\.ts$|test\/)/ },
-  { what: 'process', allowedIn: /^((deploy|test|examples)\/|client\/arguments\/options\.ts$)/ },
-  { what: 'Buffer', allowedIn: /^(store|transport|deploy|test|examples)\// },
+  { what: 'setImmediate', allowedIn: /^((server\/process|client)\/clock\.ts$|test\/)/ },
+  {
+    what: 'process',
+    allowedIn: /^((server|cli|inspector|test-kit|scripts|test|examples)\/|client\/arguments\/options\.ts$)/,
+  },
+  { what: 'Buffer', allowedIn: /^(store|transport|server|cli|inspector|test-kit|scripts|test|examples)\// },
 ];
 
 /** Tables that are read from top to bottom, and better in one piece. */
 export const contractTables: readonly string[] = [
-  'machines/common/raft-types.ts',
+  'common/raft-types.ts',
   'machines/released-raft.ts',
-  'machines/common/api/errors.ts',
+  'common/api/errors.ts',
   'store/ports.ts',
   'client/types.ts',
 ];
@@ -162,11 +172,11 @@ export const releasedNames: readonly { readonly files: RegExp; readonly names: r
 
 /** Begun by a command of their own (package.json, deploy/bin) or by users of the package. */
 export const entrances: readonly RegExp[] = [
-  /^deploy\/(docs-gen\/)?main\.ts$/,
-  /^deploy\/auth\/bcrypt-worker\.ts$/,
-  /^deploy\/inspector\/page\/main\.tsx$/,
-  /^deploy\/ctl\/(main|job\/guard)\.ts$/,
-  /^(client|deploy\/testing)\/index\.ts$/,
+  /^(cli|scripts\/docs-gen)\/main\.ts$/,
+  /^server\/auth\/bcrypt-worker\.ts$/,
+  /^inspector\/page\/main\.tsx$/,
+  /^cli\/quoratectl\/(main|job\/guard)\.ts$/,
+  /^(client|test-kit\/testing)\/index\.ts$/,
   /^machines\/released-raft\.ts$/,
   /^transport\/(nats\/link\/no-dialler|wire\/crc32\.browser)\.ts$/,
   /\.test\.ts$/,

@@ -6,7 +6,8 @@ import { fileURLToPath } from 'node:url';
 import ts from 'typescript';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
-const folders = ['machines', 'store', 'transport', 'actors', 'client', 'deploy', 'examples', 'test'];
+const { include } = JSON.parse(readFileSync(join(root, 'tsconfig.json'), 'utf8')) as { include: string[] };
+const folders = [...include, 'deploy'];
 
 export interface Import {
   /** A path from the project's root with .ts, or a package's name, or node:… */

@@ -9,7 +9,7 @@ import {
   type PeerMessage,
   term,
   type Round,
-} from '../../machines/common/raft-types.js';
+} from '../../common/raft-types.js';
 import { createFrameAuth, setMembership, openFrame } from '../../transport/peers/frame-auth.js';
 import { sealBootstrap, sealMessages } from './sealing.js';
 import { createFrameAssembler, createFramePacker } from '../../transport/peers/pieces.js';

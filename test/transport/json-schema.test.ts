@@ -1,7 +1,7 @@
 /** The request schemas in service discovery agree with the decoders. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { QuorateError } from '../../machines/common/api/errors.js';
+import { QuorateError } from '../../common/api/errors.js';
 import { requestSchema } from '../../transport/wire/json-schema.js';
 import { OPERATIONS } from '../../transport/subjects.js';
 import { decodeOpening } from '../../transport/wire/watch-requests.js';

@@ -1,8 +1,8 @@
 /** Requests in pieces at the request handler: lost pieces, bounds, and the term that they belong to. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fromText, toText } from '../../machines/common/base/bytes.js';
-import { term } from '../../machines/common/raft-types.js';
+import { fromText, toText } from '../../common/base/bytes.js';
+import { term } from '../../common/raft-types.js';
 import { largeRequestBounds } from '../../transport/client-api/large-requests.js';
 import { createRequestHandler } from '../../transport/client-api/request-handler.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';

@@ -1,10 +1,10 @@
 /** Large answers: the same bytes as in one go, made in slices, past small ones, and no faster than they are read. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { realClock } from '../../deploy/clock.js';
-import type { KeyValue, OperationResult } from '../../machines/common/api/store-types.js';
-import { defaultPut, defaultRange } from '../../machines/common/api/default-requests.js';
-import { type ClusterId, memberId, revision } from '../../machines/common/raft-types.js';
+import { realClock } from '../../server/process/clock.js';
+import type { KeyValue, OperationResult } from '../../common/api/store-types.js';
+import { defaultPut, defaultRange } from '../../common/api/default-requests.js';
+import { type ClusterId, memberId, revision } from '../../common/raft-types.js';
 import { createRequestHandler } from '../../transport/client-api/request-handler.js';
 import { writeLater } from '../../transport/wire/long-lists.js';
 import { acknowledgement, wholeOf } from '../../transport/wire/piece-headers.js';

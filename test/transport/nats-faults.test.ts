@@ -3,17 +3,9 @@ import 'reflect-metadata';
 import assert from 'node:assert/strict';
 import { after, afterEach, before, test } from 'node:test';
 import { connect } from 'nats';
-import { pause, realClock } from '../../deploy/clock.js';
-import type { Header } from '../../machines/common/api/store-types.js';
-import {
-  type ClusterId,
-  type Epoch,
-  index,
-  memberId,
-  revision,
-  term,
-  type Round,
-} from '../../machines/common/raft-types.js';
+import { pause, realClock } from '../../server/process/clock.js';
+import type { Header } from '../../common/api/store-types.js';
+import { type ClusterId, type Epoch, index, memberId, revision, term, type Round } from '../../common/raft-types.js';
 import type { ClientLink } from '../../transport/ports/link.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 import type { PeerTransport } from '../../transport/ports/peers.js';

@@ -1,7 +1,7 @@
 /** A connection knows how much it was given that has not passed the server, where nothing else bounds it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { realClock } from '../../deploy/clock.js';
+import { realClock } from '../../server/process/clock.js';
 import { ProbedConnection } from '../../transport/nats/probed-connection.js';
 import { startNatsServer } from '../process/support/nats-server.js';
 

@@ -1,9 +1,9 @@
 /** The request handler's bounds, and its errors beyond them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { limits } from '../../machines/common/limits.js';
-import { type ClusterId, memberId, revision } from '../../machines/common/raft-types.js';
-import { realClock } from '../../deploy/clock.js';
+import { limits } from '../../common/limits.js';
+import { type ClusterId, memberId, revision } from '../../common/raft-types.js';
+import { realClock } from '../../server/process/clock.js';
 import { createRequestHandler } from '../../transport/client-api/request-handler.js';
 import type { Answer, PendingRequest, Request } from '../../transport/ports/client-api.js';
 import type { Endpoint } from '../../transport/subjects.js';

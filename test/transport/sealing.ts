@@ -1,7 +1,7 @@
 /** Peer frames of each kind, sealed as the peer protocol does. */
-import { encodePeerMessages } from '../../machines/common/formats/codec.js';
-import type { Value } from '../../machines/common/formats/msgpack-decode.js';
-import type { MemberId, PeerMessage } from '../../machines/common/raft-types.js';
+import { encodePeerMessages } from '../../common/formats/codec.js';
+import type { Value } from '../../common/formats/msgpack-decode.js';
+import type { MemberId, PeerMessage } from '../../common/raft-types.js';
 import type { FrameAuth } from '../../transport/peers/frame-auth.js';
 import { seal } from '../../transport/peers/frame-sealing.js';
 import type { PullRequest, PullResponse } from '../../transport/peers/payloads.js';

@@ -5,15 +5,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encode } from '@msgpack/msgpack';
-import type { Header, TxnRequest } from '../../machines/common/api/store-types.js';
-import { badRequest, errorOf, QuorateError } from '../../machines/common/api/errors.js';
-import { limits } from '../../machines/common/limits.js';
-import { revision, memberId, type ClusterId } from '../../machines/common/raft-types.js';
+import type { Header, TxnRequest } from '../../common/api/store-types.js';
+import { badRequest, errorOf, QuorateError } from '../../common/api/errors.js';
+import { limits } from '../../common/limits.js';
+import { revision, memberId, type ClusterId } from '../../common/raft-types.js';
 import type { Answer, Operation, Request } from '../../transport/ports/client-api.js';
 import { OPERATIONS } from '../../transport/subjects.js';
 import { decodeWatchMessage, encodeWatchMessage } from '../../transport/wire/watch-responses.js';
-import { watchResponse } from '../../machines/common/api/watch-types.js';
-import { stillSigns } from '../../deploy/testing/simulated/still-vitals.js';
+import { watchResponse } from '../../common/api/watch-types.js';
+import { stillSigns } from '../../test-kit/testing/simulated/still-vitals.js';
 import { decodeBatch, decodeBatchAnswers, encodeBatch, encodeBatchAnswers } from '../../transport/wire/batch.js';
 import {
   decodeAnswer,

@@ -2,7 +2,7 @@
  * Sends the answers to one batch. Answers of one event-loop turn share messages, large ones follow separately, and the
  * last message is marked `done`.
  */
-import type { QuorateError } from '../../machines/common/api/errors.js';
+import type { QuorateError } from '../../common/api/errors.js';
 import { isLarge, rowsOf, weightOf } from '../wire/message-size.js';
 import { encodeIfPossible, type Outbound, SMALL_BYTES, whyHeldBack, withoutResult } from './responses.js';
 import type { RequestMessage } from './types.js';

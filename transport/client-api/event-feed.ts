@@ -1,7 +1,7 @@
 /** Encodes and publishes the event feed, for the NATS and the memory adapter alike. */
-import { limits } from '../../machines/common/limits.js';
-import { writeEvent } from '../../machines/common/api/operations/watch-fields.js';
-import { pairBytes } from '../../machines/common/api/sizes.js';
+import { limits } from '../../common/limits.js';
+import { writeEvent } from '../../common/api/operations/watch-fields.js';
+import { pairBytes } from '../../common/api/sizes.js';
 import type { EventFeed, FeedBeat, FeedEvent } from '../ports/client-api.js';
 import { beatSubject, eventSubject } from '../subjects.js';
 import { messageBytes } from '../wire/codec.js';

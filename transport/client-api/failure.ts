@@ -1,5 +1,5 @@
 /** Turns an exception in handling one request into that request's error. */
-import { QuorateError } from '../../machines/common/api/errors.js';
+import { QuorateError } from '../../common/api/errors.js';
 import type { ClientApiHandlers } from '../ports/client-api.js';
 
 const SHOWN_MAX = 200;

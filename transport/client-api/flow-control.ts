@@ -2,7 +2,7 @@
  * Flow control for large answers, per client connection. A NATS server disconnects a client that has more than 64 MiB
  * pending, however fast it reads, and need not slow the publisher down.
  */
-import type { Clock } from '../../machines/common/base/clock.js';
+import type { Clock } from '../../common/base/clock.js';
 
 const MiB = 1024 * 1024;
 /** Unacknowledged bytes from one member to one client. */

@@ -1,9 +1,9 @@
 /** Reads and validates the headers of a request. */
-import type { RequestId } from '../../machines/common/api/store-types.js';
-import { badRequest, errorOf } from '../../machines/common/api/errors.js';
-import { type Principal, principalOf } from '../../machines/common/api/principal.js';
-import { limits } from '../../machines/common/limits.js';
-import type { ClusterId } from '../../machines/common/raft-types.js';
+import type { RequestId } from '../../common/api/store-types.js';
+import { badRequest, errorOf } from '../../common/api/errors.js';
+import { type Principal, principalOf } from '../../common/api/principal.js';
+import { limits } from '../../common/limits.js';
+import type { ClusterId } from '../../common/raft-types.js';
 import type { RequestMessage } from './types.js';
 import { formatClusterId, headerNames, parseCount, parseRequestId } from '../wire/codec.js';
 

@@ -1,7 +1,7 @@
 /** Handles requests that start an inspection, or a drill on members that allow drills. */
-import { badRequest } from '../../machines/common/api/errors.js';
-import type { Drill } from '../../machines/common/api/inspection.js';
-import { limits } from '../../machines/common/limits.js';
+import { badRequest } from '../../common/api/errors.js';
+import type { Drill } from '../../common/api/inspection.js';
+import { limits } from '../../common/limits.js';
 import type { RequestHandlerOptions, RequestMessage } from './types.js';
 import { failure } from './failure.js';
 import { principalIn } from './headers.js';

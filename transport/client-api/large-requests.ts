@@ -3,8 +3,8 @@
  * NATS checks its permissions and chooses a member. That member names a session, to which the pieces go. The last piece
  * carries the request's headers and reply subject.
  */
-import { fromText } from '../../machines/common/base/bytes.js';
-import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
+import { fromText } from '../../common/base/bytes.js';
+import { errorOf, QuorateError } from '../../common/api/errors.js';
 import { headerNames, parseCount } from '../wire/codec.js';
 import { pieceOf } from '../wire/piece-headers.js';
 import { addPiece, type Assembly } from '../wire/pieces.js';

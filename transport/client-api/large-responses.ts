@@ -1,8 +1,8 @@
 /** Sends large answers: encoded in slices, sent in pieces, and no faster than they are read. */
-import { errorOf, errors, QuorateError } from '../../machines/common/api/errors.js';
-import { concatBytes } from '../../machines/common/base/bytes.js';
-import { limits } from '../../machines/common/limits.js';
-import { makeSlices, makeTurns, type TakeTurn } from '../../machines/common/base/time-slices.js';
+import { errorOf, errors, QuorateError } from '../../common/api/errors.js';
+import { concatBytes } from '../../common/base/bytes.js';
+import { limits } from '../../common/limits.js';
+import { makeSlices, makeTurns, type TakeTurn } from '../../common/base/time-slices.js';
 import type { RequestHandlerOptions, RequestMessage } from './types.js';
 import { failure } from './failure.js';
 import { timeout } from './headers.js';

@@ -2,9 +2,9 @@
  * Requests that are answered when this member learns of its next leader. They tell a client that only watches when to
  * check the member of its stream, and cost no message meanwhile.
  */
-import { EMPTY } from '../../machines/common/base/bytes.js';
-import type { Clock } from '../../machines/common/base/clock.js';
-import { limits } from '../../machines/common/limits.js';
+import { EMPTY } from '../../common/base/bytes.js';
+import type { Clock } from '../../common/base/clock.js';
+import { limits } from '../../common/limits.js';
 import { headerNames } from '../wire/codec.js';
 import type { RequestMessage } from './types.js';
 

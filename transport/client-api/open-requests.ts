@@ -1,6 +1,6 @@
 /** Counts unanswered requests and the large answers that are being sent, so that a node that stops can await them. */
-import type { Clock } from '../../machines/common/base/clock.js';
-import { limits } from '../../machines/common/limits.js';
+import type { Clock } from '../../common/base/clock.js';
+import { limits } from '../../common/limits.js';
 
 export class OpenRequests {
   private count = 0;

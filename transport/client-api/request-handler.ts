@@ -2,10 +2,10 @@
  * Decodes client messages into requests, checks their headers and size, and sends the answers. The NATS and memory
  * adapters only carry the bytes.
  */
-import { errorOf, type QuorateError } from '../../machines/common/api/errors.js';
-import { EMPTY } from '../../machines/common/base/bytes.js';
-import { invariant } from '../../machines/common/base/invariant.js';
-import type { ClusterId } from '../../machines/common/raft-types.js';
+import { errorOf, type QuorateError } from '../../common/api/errors.js';
+import { EMPTY } from '../../common/base/bytes.js';
+import { invariant } from '../../common/base/invariant.js';
+import type { ClusterId } from '../../common/raft-types.js';
 import { BatchAnswers } from './batch-responses.js';
 import { createRequestMemory, type RequestMemory } from './request-memory.js';
 import { type Outbound, replyError, replyOne } from './responses.js';

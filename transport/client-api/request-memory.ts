@@ -1,7 +1,7 @@
 /** Bounds the memory held by messages whose requests are not answered yet. */
-import { errorOf } from '../../machines/common/api/errors.js';
-import { limits } from '../../machines/common/limits.js';
-import { txnSize } from '../../machines/common/api/sizes.js';
+import { errorOf } from '../../common/api/errors.js';
+import { limits } from '../../common/limits.js';
+import { txnSize } from '../../common/api/sizes.js';
 import type { Request } from '../ports/client-api.js';
 import { HeldMessages } from '../wire/held-messages.js';
 

@@ -1,7 +1,7 @@
 /** Sends an answer: whole, in pieces, or shortened if the client accepts no pieces. */
-import { errorOf, type QuorateError } from '../../machines/common/api/errors.js';
-import { limits } from '../../machines/common/limits.js';
-import type { Clock } from '../../machines/common/base/clock.js';
+import { errorOf, type QuorateError } from '../../common/api/errors.js';
+import { limits } from '../../common/limits.js';
+import type { Clock } from '../../common/base/clock.js';
 import type { RequestMessage, SessionMessage } from './types.js';
 import { isLarge, rowsOf, weightOf } from '../wire/message-size.js';
 import { answerTooLarge, type LargeAnswers, pieceBytes, takesPieces, wholeBytes } from './large-responses.js';

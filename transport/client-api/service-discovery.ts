@@ -2,7 +2,7 @@
  * Answers NATS's service discovery (`$SRV.PING`, `$SRV.INFO`, `$SRV.STATS`). The services of nats.js are not used: they
  * take a subscription for each endpoint and nine more, and their statistics miss answers that are sent later.
  */
-import { fromText } from '../../machines/common/base/bytes.js';
+import { fromText } from '../../common/base/bytes.js';
 import type { Endpoint } from '../subjects.js';
 import { requestSchema } from '../wire/json-schema.js';
 import type { EndpointTally } from './metrics.js';

@@ -1,6 +1,6 @@
 /** Describes a node's NATS services: their endpoints, subjects and queue groups. */
-import type { ClusterId, Term } from '../../machines/common/raft-types.js';
-import { DRILLS } from '../../machines/common/api/inspection.js';
+import type { ClusterId, Term } from '../../common/raft-types.js';
+import { DRILLS } from '../../common/api/inspection.js';
 import { NameInUseError, type Self } from '../ports/peers.js';
 import {
   clusterSubject,

@@ -1,7 +1,7 @@
 /** The types through which an adapter (NATS or memory) hands messages to the request handler. */
-import type { Clock } from '../../machines/common/base/clock.js';
-import type { Principal } from '../../machines/common/api/principal.js';
-import type { Term } from '../../machines/common/raft-types.js';
+import type { Clock } from '../../common/base/clock.js';
+import type { Principal } from '../../common/api/principal.js';
+import type { Term } from '../../common/raft-types.js';
 import type { ClientApiHandlers } from '../ports/client-api.js';
 import type { Endpoint } from '../subjects.js';
 import type { EndpointTally } from './metrics.js';

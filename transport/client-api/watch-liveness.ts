@@ -2,8 +2,8 @@
  * Finds the watch streams of dead clients by their silence. NATS reports that an inbox has no subscriber only while no
  * wildcard subscription covers it.
  */
-import { limits } from '../../machines/common/limits.js';
-import type { WatchRequest } from '../../machines/common/api/watch-types.js';
+import { limits } from '../../common/limits.js';
+import type { WatchRequest } from '../../common/api/watch-types.js';
 import { type Encoding, headerNames } from '../wire/codec.js';
 import { takesPieces } from './large-responses.js';
 import type { RequestMessage } from './types.js';

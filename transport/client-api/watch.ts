@@ -1,7 +1,7 @@
 /** Opens watch streams, and decodes the requests that clients send on them. */
-import { concatBytes } from '../../machines/common/base/bytes.js';
-import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
-import { limits } from '../../machines/common/limits.js';
+import { concatBytes } from '../../common/base/bytes.js';
+import { errorOf, QuorateError } from '../../common/api/errors.js';
+import { limits } from '../../common/limits.js';
 import { principalIn } from './headers.js';
 import { pieceBytes, wholeBytes } from './large-responses.js';
 import { partsOf, pieceHeaders } from '../wire/piece-headers.js';

@@ -1,8 +1,8 @@
-/** The port through which the etcd API reaches the cluster. client/etcd-api/ implements it. */
-import type { Header } from '../../machines/common/api/store-types.js';
-import type { QuorateError } from '../../machines/common/api/errors.js';
-import type { Principal } from '../../machines/common/api/principal.js';
-import type { WatchCreate, WatchEvent } from '../../machines/common/api/watch-types.js';
+/** The port through which the etcd API reaches the cluster. server/cluster-client/ implements it. */
+import type { Header } from '../../common/api/store-types.js';
+import type { QuorateError } from '../../common/api/errors.js';
+import type { Principal } from '../../common/api/principal.js';
+import type { WatchCreate, WatchEvent } from '../../common/api/watch-types.js';
 import type { Answer, Request } from '../ports/client-api.js';
 
 export type Answered = Extract<Answer, { readonly ok: true }>;

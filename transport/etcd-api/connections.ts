@@ -1,8 +1,8 @@
 /** What the server knows of a client's connection: the newest state that it has seen, and its certificate's user. */
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { ANONYMOUS, type Principal, userBy } from '../../machines/common/api/principal.js';
-import type { Header } from '../../machines/common/api/store-types.js';
+import { ANONYMOUS, type Principal, userBy } from '../../common/api/principal.js';
+import type { Header } from '../../common/api/store-types.js';
 
 export interface Connection {
   /** The highest index of the log that an answer had. Its serializable reads are never older. */

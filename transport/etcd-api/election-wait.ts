@@ -1,6 +1,6 @@
 /** Lets the check for a leader sit out a quick election, so that calls that require a leader do not fail in it. */
-import type { StatusResult } from '../../machines/common/api/status.js';
-import type { Clock } from '../../machines/common/base/clock.js';
+import type { StatusResult } from '../../common/api/status.js';
+import type { Clock } from '../../common/base/clock.js';
 
 /** A leader whose process has ended is replaced well within this time. */
 const ELECTION_MS = 300;

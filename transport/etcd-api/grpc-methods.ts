@@ -1,8 +1,8 @@
 /** The etcd services as methods of the gRPC server: decodes requests, encodes responses, reads etcd's metadata. */
 import { isUtf8 } from 'node:buffer';
-import { errorOf } from '../../machines/common/api/errors.js';
-import { invariant } from '../../machines/common/base/invariant.js';
-import type { Principal } from '../../machines/common/api/principal.js';
+import { errorOf } from '../../common/api/errors.js';
+import { invariant } from '../../common/base/invariant.js';
+import type { Principal } from '../../common/api/principal.js';
 import type { CallListener, GrpcCall, GrpcMethod } from '../grpc/types.js';
 import type { Logins } from './auth/logins.js';
 import type { Connection } from './connections.js';

@@ -1,6 +1,6 @@
 /** Converts protobufjs's 64-bit integers: revisions and counts to number, ids to bigint. */
-import { EMPTY } from '../../machines/common/base/bytes.js';
-import { badRequest } from '../../machines/common/api/errors.js';
+import { EMPTY } from '../../common/base/bytes.js';
+import { badRequest } from '../../common/api/errors.js';
 
 /** What protobufjs reads a 64-bit field into. */
 export interface Int64 {

@@ -1,5 +1,5 @@
 /** As in etcd, the API of a learner serves its status and serializable ranges, and refuses other calls (B-71). */
-import { errorOf } from '../../machines/common/api/errors.js';
+import { errorOf } from '../../common/api/errors.js';
 import type { Message } from './schema.js';
 import { noopListener, type Service, type StreamMethod, type UnaryMethod, wrapMethods } from './service-types.js';
 

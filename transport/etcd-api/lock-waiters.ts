@@ -1,6 +1,6 @@
 /** Tracks Lock and Campaign calls, which may wait for ever, so that a closing server can end them. */
-import type { Clock } from '../../machines/common/base/clock.js';
-import { errorOf } from '../../machines/common/api/errors.js';
+import type { Clock } from '../../common/base/clock.js';
+import { errorOf } from '../../common/api/errors.js';
 import type { ClusterPort } from './cluster-port.js';
 
 /** The time that a waiter gets to delete its key. Without a quorum it cannot, and the key stays with its lease. */

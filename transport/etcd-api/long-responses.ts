@@ -1,6 +1,6 @@
 /** Encodes long answers of the etcd API as protobuf in slices, so that the event loop stays responsive. */
 import protobuf from 'protobufjs';
-import type { TakeTurn } from '../../machines/common/base/time-slices.js';
+import type { TakeTurn } from '../../common/base/time-slices.js';
 import { LongList } from '../wire/long-lists.js';
 import { encodeMessage } from './protobuf-writer.js';
 import type { Message } from './schema.js';

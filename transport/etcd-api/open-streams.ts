@@ -1,5 +1,5 @@
 /** Tracks open streams, so that a closing server can end them with an error after which clients reconnect. */
-import type { QuorateError } from '../../machines/common/api/errors.js';
+import type { QuorateError } from '../../common/api/errors.js';
 import { type Service, type Streaming, type StreamMethod, whenClosed } from './service-types.js';
 
 export interface OpenStreams {

@@ -1,7 +1,7 @@
 /** Spreads the encoding of responses over turns of the event loop: one read index can release thousands at once. */
-import type { Clock } from '../../machines/common/base/clock.js';
-import { errorOf, truncatedError } from '../../machines/common/api/errors.js';
-import { makeTurns, type TakeTurn } from '../../machines/common/base/time-slices.js';
+import type { Clock } from '../../common/base/clock.js';
+import { errorOf, truncatedError } from '../../common/api/errors.js';
+import { makeTurns, type TakeTurn } from '../../common/base/time-slices.js';
 import { HeldMessages } from '../wire/held-messages.js';
 import { longListOf } from './long-responses.js';
 import type { Message } from './schema.js';

@@ -1,7 +1,7 @@
 /** Decodes a request, unless its few bytes would become too many objects. */
 import protobuf from 'protobufjs';
-import { errors } from '../../machines/common/api/errors.js';
-import { limits } from '../../machines/common/limits.js';
+import { errors } from '../../common/api/errors.js';
+import { limits } from '../../common/limits.js';
 import { Status, StatusError } from '../grpc/status.js';
 import type { Message } from './schema.js';
 

@@ -2,8 +2,8 @@
  * Implements etcd's `hasleader` metadata: such calls fail when there is no leader. Clients treat that error as final,
  * so it is sent for a lost quorum only, not during startup or an election.
  */
-import { errorOf, QuorateError } from '../../machines/common/api/errors.js';
-import type { Clock } from '../../machines/common/base/clock.js';
+import { errorOf, QuorateError } from '../../common/api/errors.js';
+import type { Clock } from '../../common/base/clock.js';
 import { whenClosed, wrapMethods } from './service-types.js';
 import type { Caller, Service, Streaming, StreamListener, StreamMethod, UnaryMethod } from './service-types.js';
 import type { ServiceContext } from './service-context.js';

@@ -1,8 +1,8 @@
 /** The etcd API server: gRPC and JSON over HTTP on one port, in front of a cluster that it reaches over NATS. */
 import type { Server as PlainServer, Socket } from 'node:net';
 import type { TlsOptions } from 'node:tls';
-import { errorOf } from '../../machines/common/api/errors.js';
-import type { Clock } from '../../machines/common/base/clock.js';
+import { errorOf } from '../../common/api/errors.js';
+import type { Clock } from '../../common/base/clock.js';
 import type { HttpListener } from './json/http-types.js';
 import type { MethodMeters } from '../grpc/metrics.js';
 import { createGrpcServer, isGrpc } from '../grpc/server.js';

@@ -1,9 +1,9 @@
 /** The context that all etcd services share: the cluster, and the member in whose name they answer. */
-import type { Header } from '../../machines/common/api/store-types.js';
-import { errorOf, errors, QuorateError, truncatedError, withoutDetail } from '../../machines/common/api/errors.js';
-import type { Clock } from '../../machines/common/base/clock.js';
-import { limits } from '../../machines/common/limits.js';
-import { MEMBER } from '../../machines/common/api/principal.js';
+import type { Header } from '../../common/api/store-types.js';
+import { errorOf, errors, QuorateError, truncatedError, withoutDetail } from '../../common/api/errors.js';
+import type { Clock } from '../../common/base/clock.js';
+import { limits } from '../../common/limits.js';
+import { MEMBER } from '../../common/api/principal.js';
 import type { Request, Result } from '../ports/client-api.js';
 import { refusalOfRequest } from './auth/refusals.js';
 import type { Caller } from './service-types.js';

@@ -1,6 +1,6 @@
 /** The types of services and their calls, shared by gRPC and JSON over HTTP. */
-import type { QuorateError } from '../../machines/common/api/errors.js';
-import type { Principal } from '../../machines/common/api/principal.js';
+import type { QuorateError } from '../../common/api/errors.js';
+import type { Principal } from '../../common/api/principal.js';
 import type { Connection } from './connections.js';
 import type { Message } from './schema.js';
 

@@ -1,5 +1,5 @@
 /** Errors as gRPC has them: the status number of each code, and etcd's text. */
-import { QuorateError } from '../../machines/common/api/errors.js';
+import { QuorateError } from '../../common/api/errors.js';
 import { Status } from '../grpc/status.js';
 import type { GrpcStatus } from '../grpc/types.js';
 

@@ -1,6 +1,6 @@
 /** One gRPC call on an HTTP/2 stream. */
-import type { Clock } from '../../machines/common/base/clock.js';
-import { count } from '../../machines/common/base/histogram.js';
+import type { Clock } from '../../common/base/clock.js';
+import { count } from '../../common/base/histogram.js';
 import type { Http2Stream, StreamHandler } from '../http2/types.js';
 import type { Deadlines, Expiring } from './deadlines.js';
 import { MessageReader, prefixOf } from './messages.js';

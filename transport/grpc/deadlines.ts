@@ -1,5 +1,5 @@
 /** The deadlines of all calls, in a binary heap with one timer: most calls have one, and few reach it. */
-import type { Clock } from '../../machines/common/base/clock.js';
+import type { Clock } from '../../common/base/clock.js';
 import { http2Limits } from '../http2/limits.js';
 
 export interface Expiring {

@@ -1,5 +1,5 @@
 /** The counters of a gRPC method. A call holds those of its own, so counting needs no look-up and no allocation. */
-import { type Buckets, doubling } from '../../machines/common/base/histogram.js';
+import { type Buckets, doubling } from '../../common/base/histogram.js';
 import { Status } from './status.js';
 import type { GrpcMethod } from './types.js';
 

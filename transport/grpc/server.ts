@@ -1,5 +1,5 @@
 /** A gRPC server on HTTP/2 streams: it finds each request's method, or answers as grpc-go does. */
-import type { Clock } from '../../machines/common/base/clock.js';
+import type { Clock } from '../../common/base/clock.js';
 import type { Http2Stream, RequestHead, StreamHandler } from '../http2/types.js';
 import { Call, type CallContext } from './call.js';
 import { Deadlines } from './deadlines.js';

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { createServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
-import type { Clock } from '../../machines/common/base/clock.js';
+import type { Clock } from '../../common/base/clock.js';
 import { type Http2Limits, http2Limits } from './limits.js';
 import { reportRefusals, type TlsRefusal } from './tls-refusals.js';
 import { checkClients, type RenewTls, type ServerTls } from './tls-server.js';

@@ -1,5 +1,5 @@
 /** What the connections of one server share. */
-import type { Clock } from '../../machines/common/base/clock.js';
+import type { Clock } from '../../common/base/clock.js';
 import type { Budget, ChunkBudget } from './budget.js';
 import type { FrameWriter } from './frame-writer.js';
 import type { Http2Limits } from './limits.js';

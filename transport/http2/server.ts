@@ -1,6 +1,6 @@
 /** An HTTP/2 server for sockets that are already accepted. It keeps the bounds that hold across connections. */
 import type { Duplex } from 'node:stream';
-import type { Clock } from '../../machines/common/base/clock.js';
+import type { Clock } from '../../common/base/clock.js';
 import { Budget, ChunkBudget } from './budget.js';
 import { Connection } from './connection.js';
 import type { ServerContext } from './context.js';

@@ -10,7 +10,7 @@ import { areTrailers, type CheckedHead, isPseudo, readHead } from './request-hea
 import type { Sender } from './sender.js';
 import { Stream, type StreamHost } from './stream.js';
 import type { Router } from './types.js';
-import { TransientMap } from '../../machines/common/base/transient-map.js';
+import { TransientMap } from '../../common/base/transient-map.js';
 
 /** About what the objects of an open call take. */
 const STREAM_OVERHEAD = 1_024;

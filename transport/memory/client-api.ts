@@ -1,8 +1,8 @@
 /** The in-process client API: the same request handler and services as on NATS, over a MemoryNetwork. */
-import { EMPTY } from '../../machines/common/base/bytes.js';
-import { userBy } from '../../machines/common/api/principal.js';
-import type { Clock } from '../../machines/common/base/clock.js';
-import type { ClusterId, Term } from '../../machines/common/raft-types.js';
+import { EMPTY } from '../../common/base/bytes.js';
+import { userBy } from '../../common/api/principal.js';
+import type { Clock } from '../../common/base/clock.js';
+import type { ClusterId, Term } from '../../common/raft-types.js';
 import { createFeed } from '../client-api/event-feed.js';
 import { createRequestHandler, type RequestHandler } from '../client-api/request-handler.js';
 import type { SessionMessage } from '../client-api/types.js';

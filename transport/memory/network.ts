@@ -1,6 +1,6 @@
 /** An in-process stand-in for NATS, with a delivery policy that can misbehave as NATS can. */
-import type { Clock } from '../../machines/common/base/clock.js';
-import { limits } from '../../machines/common/limits.js';
+import type { Clock } from '../../common/base/clock.js';
+import { limits } from '../../common/limits.js';
 import type { ServingMember } from '../ports/client-api.js';
 import { type Channel, type JoinRoute, splitUserSubject } from '../subjects.js';
 

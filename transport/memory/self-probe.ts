@@ -1,5 +1,5 @@
 /** Detects a lost link on a MemoryNetwork by messages to itself, as a NATS connection does. */
-import type { Clock } from '../../machines/common/base/clock.js';
+import type { Clock } from '../../common/base/clock.js';
 import type { MemoryMessage, MemoryNetwork } from './network.js';
 
 /** Reports `silent` when no probe has returned for too long, and `heard` when one does again. */

@@ -1,6 +1,6 @@
 /** Converts certificate, key and credentials files to the forms that Node.js and nats.js accept. */
 import { X509Certificate } from 'node:crypto';
-import { textOfFile } from '../../machines/common/base/file-text.js';
+import { textOfFile } from '../../common/base/file-text.js';
 
 const trimmedLines = (bytes: Uint8Array): readonly string[] =>
   textOfFile(bytes)

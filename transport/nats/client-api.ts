@@ -17,9 +17,9 @@
 import { randomBytes } from 'node:crypto';
 import { nuid } from 'nats';
 import { inject, Lifecycle, scoped } from 'tsyringe';
-import { limits } from '../../machines/common/limits.js';
-import { CLOCK, type Clock } from '../../machines/common/base/clock.js';
-import type { ClusterId, Term } from '../../machines/common/raft-types.js';
+import { limits } from '../../common/limits.js';
+import { CLOCK, type Clock } from '../../common/base/clock.js';
+import type { ClusterId, Term } from '../../common/raft-types.js';
 import { createFeed } from '../client-api/event-feed.js';
 import { createRequestHandler } from '../client-api/request-handler.js';
 import { findForeignCluster } from './discovery.js';

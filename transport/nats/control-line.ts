@@ -4,7 +4,7 @@
  * so that is measured, on a connection that serves nothing else.
  */
 import type { NatsConnection } from 'nats';
-import type { Clock } from '../../machines/common/base/clock.js';
+import type { Clock } from '../../common/base/clock.js';
 import { LinkError } from '../ports/link.js';
 import { connectNats } from './connection.js';
 import type { ConnectionOptions } from './credentials.js';

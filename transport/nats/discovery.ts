@@ -1,7 +1,7 @@
 /** Uses NATS service discovery to find another cluster that serves under the same name. */
 import type { Msg, NatsConnection } from 'nats';
-import type { Clock } from '../../machines/common/base/clock.js';
-import type { ClusterId } from '../../machines/common/raft-types.js';
+import type { Clock } from '../../common/base/clock.js';
+import type { ClusterId } from '../../common/raft-types.js';
 import { headersOf } from './headers.js';
 import { DISCOVERY_SUBJECT, readMemberInfo } from '../wire/member-info.js';
 import type { ServingMember } from '../ports/client-api.js';

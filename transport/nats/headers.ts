@@ -3,8 +3,8 @@
  * takes quadratic time over many.
  */
 import type { Msg, MsgHdrs } from 'nats';
-import { badRequest } from '../../machines/common/api/errors.js';
-import { fromText } from '../../machines/common/base/bytes.js';
+import { badRequest } from '../../common/api/errors.js';
+import { fromText } from '../../common/base/bytes.js';
 
 /** A token, a trace and a request id are a fraction of it. */
 const HEADERS_BYTES_MAX = 8 * 1024;

@@ -1,9 +1,9 @@
 /** Passes on the NATS messages of clients: requests, messages to sessions, and questions of service discovery. */
 import { headers as natsHeaders, type Msg } from 'nats';
-import { EMPTY } from '../../machines/common/base/bytes.js';
-import type { Clock } from '../../machines/common/base/clock.js';
-import { badRequest, QuorateError } from '../../machines/common/api/errors.js';
-import { ANONYMOUS, type Principal, userBy } from '../../machines/common/api/principal.js';
+import { EMPTY } from '../../common/base/bytes.js';
+import type { Clock } from '../../common/base/clock.js';
+import { badRequest, QuorateError } from '../../common/api/errors.js';
+import { ANONYMOUS, type Principal, userBy } from '../../common/api/principal.js';
 import { failure } from '../client-api/failure.js';
 import type { RequestHandler } from '../client-api/request-handler.js';
 import { replyError } from '../client-api/responses.js';

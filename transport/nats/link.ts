@@ -1,6 +1,6 @@
 /** Dials NATS for a client's link. Bundlers for browsers take link/no-dialler.ts instead. */
 import { createInbox } from 'nats';
-import type { Clock } from '../../machines/common/base/clock.js';
+import type { Clock } from '../../common/base/clock.js';
 import type { ClientLink } from '../ports/link.js';
 import { connectNats } from './connection.js';
 import type { ConnectionOptions } from './credentials.js';

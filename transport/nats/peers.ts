@@ -4,7 +4,7 @@
  */
 import { type NatsConnection, nuid } from 'nats';
 import { inject, Lifecycle, scoped } from 'tsyringe';
-import { CLOCK, type Clock } from '../../machines/common/base/clock.js';
+import { CLOCK, type Clock } from '../../common/base/clock.js';
 import { type Pack, PeerProtocol } from '../peers/protocol.js';
 import { channelOf, controlSubjects, type Route } from '../peers/routes.js';
 import type { PeerHandlers, PeerMeters, Self } from '../ports/peers.js';

@@ -1,6 +1,6 @@
 /** A NATS connection that sends probes to itself, and is dialled anew when they do not return. */
 import { Events, type NatsConnection, type PublishOptions, type Status } from 'nats';
-import type { Clock } from '../../machines/common/base/clock.js';
+import type { Clock } from '../../common/base/clock.js';
 import { connectNats } from './connection.js';
 import type { ConnectionOptions } from './credentials.js';
 import { Probes } from './probes.js';

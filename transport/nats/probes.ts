@@ -4,7 +4,7 @@
  */
 import type { Socket } from 'node:net';
 import type { NatsConnection } from 'nats';
-import { type Clock, stallMeter } from '../../machines/common/base/clock.js';
+import { type Clock, stallMeter } from '../../common/base/clock.js';
 import { ServerCheck } from './server-check.js';
 
 /** An extra probe follows after this many published bytes. */

@@ -1,6 +1,6 @@
 /** Finds out whether a connection's server is frozen, and then moves to another. */
 import type { NatsConnection } from 'nats';
-import type { Clock } from '../../machines/common/base/clock.js';
+import type { Clock } from '../../common/base/clock.js';
 import { diallerOf } from './connection.js';
 import { atMost, STAGGER_MS } from './waiting.js';
 

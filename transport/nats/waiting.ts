@@ -1,5 +1,5 @@
 /** Waits for a NATS server that may be gone. */
-import type { Clock } from '../../machines/common/base/clock.js';
+import type { Clock } from '../../common/base/clock.js';
 import { LinkError } from '../ports/link.js';
 import type { NatsConnectionLike } from '../ports/nats-connection.js';
 

@@ -2,9 +2,9 @@
  * Authenticates and decodes peer frames; frame-sealing.ts encodes them. A frame is a head (sender, receiver and their
  * epochs), a body and, with a cluster key, an HMAC-SHA256 over both.
  */
-import type { BackupReport, StateHash } from '../../machines/common/api/status.js';
-import { decodePeerMessages, DecodeError, UnknownVersionError } from '../../machines/common/formats/codec.js';
-import type { ClusterId, Configuration, Epoch, MemberId, PeerMessage } from '../../machines/common/raft-types.js';
+import type { BackupReport, StateHash } from '../../common/api/status.js';
+import { decodePeerMessages, DecodeError, UnknownVersionError } from '../../common/formats/codec.js';
+import type { ClusterId, Configuration, Epoch, MemberId, PeerMessage } from '../../common/raft-types.js';
 import type { BootstrapMessage, ClientAddresses, Self } from '../ports/peers.js';
 import { keyOf, SIGNATURE_BYTES, signedContent, type SigningKey } from './signature.js';
 import {
@@ -20,8 +20,8 @@ import {
   readPiece,
   readPull,
 } from './payloads.js';
-import { MalformedError, unpack, type Value } from '../../machines/common/formats/msgpack-decode.js';
-import { isMemberName, type MembershipMessage } from '../../machines/common/api/members.js';
+import { MalformedError, unpack, type Value } from '../../common/formats/msgpack-decode.js';
+import { isMemberName, type MembershipMessage } from '../../common/api/members.js';
 
 export const VERSION = 1;
 export const SIGNED = 0x80;

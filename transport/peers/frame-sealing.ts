@@ -1,5 +1,5 @@
 /** Adds the head and the signature to an outgoing peer frame. frame-auth.ts describes the layout and decodes them. */
-import type { MemberId } from '../../machines/common/raft-types.js';
+import type { MemberId } from '../../common/raft-types.js';
 import { pack } from '../wire/msgpack-encode.js';
 import { type FrameKind, type FrameAuth, PREFIX_BYTES, SIGNED, UNKNOWN, VERSION } from './frame-auth.js';
 import { allocateFrame } from './frame-bytes.js';

@@ -1,7 +1,7 @@
 /** Counts a member's traffic with each peer. */
-import type { Clock } from '../../machines/common/base/clock.js';
-import { count, doubling } from '../../machines/common/base/histogram.js';
-import type { Heartbeat, HeartbeatResponse, MemberId, PeerMessage } from '../../machines/common/raft-types.js';
+import type { Clock } from '../../common/base/clock.js';
+import { count, doubling } from '../../common/base/histogram.js';
+import type { Heartbeat, HeartbeatResponse, MemberId, PeerMessage } from '../../common/raft-types.js';
 import type { Opened } from './frame-auth.js';
 import type { PeerMeters, PeerTraffic } from '../ports/peers.js';
 

@@ -3,7 +3,7 @@
  * the receiver. [safety] With a cluster key each piece is signed and names its frame, in an order that only rises, so
  * that neither forged nor repeated ones disturb what is being put together.
  */
-import type { Epoch, MemberId } from '../../machines/common/raft-types.js';
+import type { Epoch, MemberId } from '../../common/raft-types.js';
 import { allocateFrame } from './frame-bytes.js';
 import { keyOf, SIGNATURE_BYTES, signedContent, type SigningKey, signInPlace } from './signature.js';
 import { addPiece, type Assembly, cutIntoPieces, type Piece } from '../wire/pieces.js';

@@ -1,6 +1,6 @@
 /** Matches snapshot pieces to their requests. */
-import type { Clock } from '../../machines/common/base/clock.js';
-import type { MemberId } from '../../machines/common/raft-types.js';
+import type { Clock } from '../../common/base/clock.js';
+import type { MemberId } from '../../common/raft-types.js';
 import { LinkError } from '../ports/link.js';
 import type { PullResponse } from './payloads.js';
 

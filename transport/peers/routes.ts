@@ -1,6 +1,6 @@
 /** The connection and the subject by which each kind of peer frame travels. */
-import type { MembershipMessage } from '../../machines/common/api/members.js';
-import type { MemberId, PeerMessage } from '../../machines/common/raft-types.js';
+import type { MembershipMessage } from '../../common/api/members.js';
+import type { MemberId, PeerMessage } from '../../common/raft-types.js';
 import type { PeerTransport, Self } from '../ports/peers.js';
 import {
   addressesSubject,

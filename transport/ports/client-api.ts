@@ -1,17 +1,17 @@
 /** The port at which a node serves clients. The NATS and in-memory adapters implement it and pass the same tests. */
-import type { Header, RequestId, StoreEvent } from '../../machines/common/api/store-types.js';
-import type { QuorateError } from '../../machines/common/api/errors.js';
-import type { Drill, InspectionFrame, InspectionRequest } from '../../machines/common/api/inspection.js';
-import type { Operation, Request, Result } from '../../machines/common/api/operations/registry.js';
-import type { WatchCreate, WatchEvent, WatchMessage, WatchRequest } from '../../machines/common/api/watch-types.js';
-import type { Buckets } from '../../machines/common/base/histogram.js';
-import type { ClusterId, Revision, Term } from '../../machines/common/raft-types.js';
-import { isReadOnly } from '../../machines/common/api/transactions.js';
-import type { Principal } from '../../machines/common/api/principal.js';
+import type { Header, RequestId, StoreEvent } from '../../common/api/store-types.js';
+import type { QuorateError } from '../../common/api/errors.js';
+import type { Drill, InspectionFrame, InspectionRequest } from '../../common/api/inspection.js';
+import type { Operation, Request, Result } from '../../common/api/operations/registry.js';
+import type { WatchCreate, WatchEvent, WatchMessage, WatchRequest } from '../../common/api/watch-types.js';
+import type { Buckets } from '../../common/base/histogram.js';
+import type { ClusterId, Revision, Term } from '../../common/raft-types.js';
+import { isReadOnly } from '../../common/api/transactions.js';
+import type { Principal } from '../../common/api/principal.js';
 import type { LinkMeters, Refused, Self } from './peers.js';
 
 export type { Operation, Request, Result };
-export { isWrite } from '../../machines/common/api/operations/registry.js';
+export { isWrite } from '../../common/api/operations/registry.js';
 
 /**
  * A node's reply to one request: a header with the operation's result, or an error. A response is the encoded message

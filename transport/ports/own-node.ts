@@ -1,6 +1,6 @@
 /** The port through which a node's etcd API reaches that node. Everything passes as objects. */
-import type { UserPrincipal } from '../../machines/common/api/principal.js';
-import type { ClusterId, Index } from '../../machines/common/raft-types.js';
+import type { UserPrincipal } from '../../common/api/principal.js';
+import type { ClusterId, Index } from '../../common/raft-types.js';
 import type { ClientApiHandlers, PendingRequest } from './client-api.js';
 
 export interface NodeStatus {

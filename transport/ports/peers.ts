@@ -1,8 +1,8 @@
 /** The port between members. The NATS and in-memory adapters implement it and pass the same tests. */
-import type { Buckets } from '../../machines/common/base/histogram.js';
-import type { ClientAddresses, MembershipMessage } from '../../machines/common/api/members.js';
-import type { BackupReport, StateHash } from '../../machines/common/api/status.js';
-import type { RestoredState } from '../../machines/common/lineage.js';
+import type { Buckets } from '../../common/base/histogram.js';
+import type { ClientAddresses, MembershipMessage } from '../../common/api/members.js';
+import type { BackupReport, StateHash } from '../../common/api/status.js';
+import type { RestoredState } from '../../common/lineage.js';
 import type {
   ClusterId,
   Configuration,
@@ -11,7 +11,7 @@ import type {
   MemberId,
   PeerMessage,
   SnapshotOffer,
-} from '../../machines/common/raft-types.js';
+} from '../../common/raft-types.js';
 
 /** Another cluster serves under this one's name on these servers. */
 export class NameInUseError extends Error {

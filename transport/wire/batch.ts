@@ -1,8 +1,8 @@
 /** Encodes and decodes batches: several requests or answers in one message, with shared fields written once. */
-import { badRequest, QuorateError } from '../../machines/common/api/errors.js';
-import { limits } from '../../machines/common/limits.js';
-import type { Header } from '../../machines/common/api/store-types.js';
-import type { Fields, Value } from '../../machines/common/formats/msgpack-decode.js';
+import { badRequest, QuorateError } from '../../common/api/errors.js';
+import { limits } from '../../common/limits.js';
+import type { Header } from '../../common/api/store-types.js';
+import type { Fields, Value } from '../../common/formats/msgpack-decode.js';
 import {
   describe,
   isMap,
@@ -12,9 +12,9 @@ import {
   readInteger,
   readList,
   readText,
-} from '../../machines/common/formats/read-fields.js';
-import { field } from '../../machines/common/api/operations/field.js';
-import { type WriteList, propertiesOf } from '../../machines/common/api/operations/message.js';
+} from '../../common/formats/read-fields.js';
+import { field } from '../../common/api/operations/field.js';
+import { type WriteList, propertiesOf } from '../../common/api/operations/message.js';
 import { writeLater } from './long-lists.js';
 import { type Answer, isWrite, type Operation, type Request } from '../ports/client-api.js';
 import type { LateFields } from './sliced-encoding.js';

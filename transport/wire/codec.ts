@@ -2,9 +2,9 @@
  * Encodes and decodes single requests and answers, for both node and client. The first byte selects JSON or
  * MessagePack, and an answer uses the encoding of its request. Everything thrown here is a QuorateError.
  */
-import { badRequest, httpStatus, QuorateError } from '../../machines/common/api/errors.js';
-import type { ClusterId } from '../../machines/common/raft-types.js';
-import { shortName } from '../../machines/common/api/operations/operation.js';
+import { badRequest, httpStatus, QuorateError } from '../../common/api/errors.js';
+import type { ClusterId } from '../../common/raft-types.js';
+import { shortName } from '../../common/api/operations/operation.js';
 import { type Answer, isWrite, type Operation, type Request } from '../ports/client-api.js';
 import { readAnswer, writeAnswer } from './responses.js';
 import { type Encoding, encodingOf, parse, parseAnswer, print } from './values.js';

@@ -1,5 +1,5 @@
 /** Bounds the decoded messages that wait: long answers that are not sent yet, or transactions under way. */
-import { limits } from '../../machines/common/limits.js';
+import { limits } from '../../common/limits.js';
 
 export interface MessageSize {
   /** Or the operations of a transaction, each of which takes about as much memory. */

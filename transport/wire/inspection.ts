@@ -1,17 +1,17 @@
 /** Decodes inspection and drill requests, and encodes inspection frames as JSON. */
-import { badRequest } from '../../machines/common/api/errors.js';
+import { badRequest } from '../../common/api/errors.js';
 import {
   type Drill,
   INSPECTION_KINDS,
   type InspectionFrame,
   type InspectionKind,
   type InspectionRequest,
-} from '../../machines/common/api/inspection.js';
-import { limits } from '../../machines/common/limits.js';
-import type { Fields, Value } from '../../machines/common/formats/msgpack-decode.js';
-import { describe, readFields, readInteger, readList } from '../../machines/common/formats/read-fields.js';
-import { field } from '../../machines/common/api/operations/field.js';
-import { propertiesOf } from '../../machines/common/api/operations/message.js';
+} from '../../common/api/inspection.js';
+import { limits } from '../../common/limits.js';
+import type { Fields, Value } from '../../common/formats/msgpack-decode.js';
+import { describe, readFields, readInteger, readList } from '../../common/formats/read-fields.js';
+import { field } from '../../common/api/operations/field.js';
+import { propertiesOf } from '../../common/api/operations/message.js';
 import { parse } from './values.js';
 
 const filterProperties = propertiesOf({

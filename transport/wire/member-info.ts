@@ -1,5 +1,5 @@
 /** Reads a member's metadata from its `$SRV.INFO` response. */
-import { toText } from '../../machines/common/base/bytes.js';
+import { toText } from '../../common/base/bytes.js';
 
 /** Every member of every cluster answers here. */
 export const DISCOVERY_SUBJECT = '$SRV.INFO.quorate';

@@ -1,7 +1,7 @@
 /** The sizes of requests and responses, measured by the keys and values in them. */
-import type { KeyValue, OperationResult, TxnResult } from '../../machines/common/api/store-types.js';
-import { errorOf, type QuorateError } from '../../machines/common/api/errors.js';
-import { eventsBytes, pairBytes, rangeBytes, txnBytes } from '../../machines/common/api/sizes.js';
+import type { KeyValue, OperationResult, TxnResult } from '../../common/api/store-types.js';
+import { errorOf, type QuorateError } from '../../common/api/errors.js';
+import { eventsBytes, pairBytes, rangeBytes, txnBytes } from '../../common/api/sizes.js';
 import type { Answer, Request } from '../ports/client-api.js';
 
 /** The error for a request whose keys and values, without their framing, exceed `bytes_max`. */

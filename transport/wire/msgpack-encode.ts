@@ -1,6 +1,6 @@
 /** A MessagePack encoder that writes into one growing buffer: the counterpart of msgpack-decode.ts. */
-import type { Fields, Value } from '../../machines/common/formats/msgpack-decode.js';
-import { Slab } from '../../machines/common/base/slab.js';
+import type { Fields, Value } from '../../common/formats/msgpack-decode.js';
+import { Slab } from '../../common/base/slab.js';
 
 const TWO_32 = 2 ** 32;
 const KEPT_BYTES = 64 * 1024;

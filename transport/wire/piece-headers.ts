@@ -1,5 +1,5 @@
 /** The NATS headers that mark a message as one piece of a large answer or request. */
-import { limits } from '../../machines/common/limits.js';
+import { limits } from '../../common/limits.js';
 import { crc32 } from './crc32.js';
 import { addPiece, type Assembly, type Piece } from './pieces.js';
 import type { LinkMessage } from '../ports/link.js';

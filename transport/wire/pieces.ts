@@ -2,7 +2,7 @@
  * Splits a message larger than NATS's max_payload into numbered, checksummed pieces, and reassembles them. A piece is a
  * run of bytes that means nothing alone. A fragment, as in etcd, is a watch response with part of a revision.
  */
-import { concatBytes } from '../../machines/common/base/bytes.js';
+import { concatBytes } from '../../common/base/bytes.js';
 import { crc32 } from './crc32.js';
 
 /** `number` counts from 1. */

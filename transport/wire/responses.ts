@@ -1,12 +1,12 @@
 /** Converts between answers (a header and a result, or an error) and maps of etcd's field names. */
-import type { Header } from '../../machines/common/api/store-types.js';
-import { type ErrorCode, httpStatus, QuorateError } from '../../machines/common/api/errors.js';
+import type { Header } from '../../common/api/store-types.js';
+import { type ErrorCode, httpStatus, QuorateError } from '../../common/api/errors.js';
 import type { Answer, Operation, Result } from '../ports/client-api.js';
 import { difference, readHeader, writeHeader } from './response-header.js';
-import type { Fields, Value } from '../../machines/common/formats/msgpack-decode.js';
-import { isMap, readFlag, readMap, readText } from '../../machines/common/formats/read-fields.js';
-import { writeAll, type WriteList } from '../../machines/common/api/operations/message.js';
-import { declarationOf } from '../../machines/common/api/operations/registry.js';
+import type { Fields, Value } from '../../common/formats/msgpack-decode.js';
+import { isMap, readFlag, readMap, readText } from '../../common/formats/read-fields.js';
+import { writeAll, type WriteList } from '../../common/api/operations/message.js';
+import { declarationOf } from '../../common/api/operations/registry.js';
 
 /* ---- writing --------------------------------------------------------------------------------------------------- */
 

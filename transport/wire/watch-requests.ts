@@ -1,12 +1,7 @@
 /** Encodes and decodes the requests of a watch stream, as maps of etcd's field names. */
-import { badRequest } from '../../machines/common/api/errors.js';
-import type { Fields, Value } from '../../machines/common/formats/msgpack-decode.js';
-import {
-  WATCH_FILTERS,
-  type WatchCreate,
-  type WatchFilter,
-  type WatchRequest,
-} from '../../machines/common/api/watch-types.js';
+import { badRequest } from '../../common/api/errors.js';
+import type { Fields, Value } from '../../common/formats/msgpack-decode.js';
+import { WATCH_FILTERS, type WatchCreate, type WatchFilter, type WatchRequest } from '../../common/api/watch-types.js';
 import {
   describe,
   isMap,
@@ -16,11 +11,11 @@ import {
   readInteger,
   readList,
   readText,
-} from '../../machines/common/formats/read-fields.js';
-import { withoutDefaults } from '../../machines/common/api/operations/kv-request-writers.js';
-import { keyRanges, readRanges, writeRanges } from '../../machines/common/api/operations/watch-fields.js';
-import { field } from '../../machines/common/api/operations/field.js';
-import { propertiesOf } from '../../machines/common/api/operations/message.js';
+} from '../../common/formats/read-fields.js';
+import { withoutDefaults } from '../../common/api/operations/kv-request-writers.js';
+import { keyRanges, readRanges, writeRanges } from '../../common/api/operations/watch-fields.js';
+import { field } from '../../common/api/operations/field.js';
+import { propertiesOf } from '../../common/api/operations/message.js';
 import type { WatchOpening } from '../ports/client-api.js';
 import { type Encoding, encodingOf, parse, print } from './values.js';
 

@@ -2,7 +2,7 @@
 import { createActor, fromPromise, waitFor } from 'xstate';
 import type { Claim, OwnKey, QueuePosition } from '../../../machines/client/contender-types.js';
 import { contenderMachine } from '../../../machines/client/contender.machine.js';
-import { errorOf, errors, QuorateError } from '../../../machines/common/api/errors.js';
+import { errorOf, errors, QuorateError } from '../../../common/api/errors.js';
 import { optionsOf } from '../../arguments/options.js';
 import { rejectAtCaller } from '../../caller-stack.js';
 import { clockOf } from '../../clock.js';

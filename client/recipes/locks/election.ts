@@ -1,5 +1,5 @@
 /** An election in etcd's key scheme: candidates queue under a prefix, and the first leads and publishes a value. */
-import { errorOf, QuorateError } from '../../../machines/common/api/errors.js';
+import { errorOf, QuorateError } from '../../../common/api/errors.js';
 import { SIGNAL_OPTION } from '../../arguments/option-names.js';
 import { checkClient, checkSession, objectOf } from '../../arguments/kinds.js';
 import { checkOptions, optionsOf } from '../../arguments/options.js';

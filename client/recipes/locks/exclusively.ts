@@ -1,5 +1,5 @@
 /** Runs a function in one process at a time, and tells it to stop before its lock can pass to another. */
-import { badRequest, isError, QuorateError } from '../../../machines/common/api/errors.js';
+import { badRequest, isError, QuorateError } from '../../../common/api/errors.js';
 import { checkClient } from '../../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../../arguments/options.js';
 import { clockOf } from '../../clock.js';

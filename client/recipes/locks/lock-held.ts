@@ -1,6 +1,6 @@
 /** The error of a call that would have had to wait for a lock. */
-import { QuorateError } from '../../../machines/common/api/errors.js';
-import { brandClass } from '../../../machines/common/base/copies.js';
+import { QuorateError } from '../../../common/api/errors.js';
+import { brandClass } from '../../../common/base/copies.js';
 
 /**
  * Another holds the lock or leads the election, and the call was not to wait. Its `code` is `DeadlineExceeded` after

@@ -1,6 +1,6 @@
 /** The error of a lock that ended before its holder released it. */
-import { QuorateError } from '../../../machines/common/api/errors.js';
-import { brandClass } from '../../../machines/common/base/copies.js';
+import { QuorateError } from '../../../common/api/errors.js';
+import { brandClass } from '../../../common/base/copies.js';
 
 /** Another process may have held the lock before the work under it had ended. Its `code` is `Aborted`. */
 export class LockLostError extends QuorateError {

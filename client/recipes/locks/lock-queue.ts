@@ -4,7 +4,7 @@
  * transactions: it cannot see a NATS caller go away, so its keys wait on a short lease that the leader renews.
  */
 import type { Claim, QueuePosition } from '../../../machines/client/contender-types.js';
-import { compareBytes } from '../../../machines/common/base/bytes.js';
+import { compareBytes } from '../../../common/base/bytes.js';
 import { clockOf } from '../../clock.js';
 import { type RequestOptions, UNTIL_OUTCOME } from '../../connection/call.js';
 import { compare, op } from '../../txn.js';

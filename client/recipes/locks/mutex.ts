@@ -3,7 +3,7 @@
  * transaction guarded by `isOwner()`, or a resource that refuses older fencing tokens, is safe from that.
  */
 import type { QueuePosition } from '../../../machines/client/contender-types.js';
-import { errorOf } from '../../../machines/common/api/errors.js';
+import { errorOf } from '../../../common/api/errors.js';
 import { checkSession } from '../../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../../arguments/options.js';
 import { onAbort } from '../../connection/abort-signals.js';

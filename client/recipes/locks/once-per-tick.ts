@@ -1,5 +1,5 @@
 /** A periodic job that runs in one process of many, and at most once for each tick of the wall clock. */
-import { badRequest } from '../../../machines/common/api/errors.js';
+import { badRequest } from '../../../common/api/errors.js';
 import { checkClient, checkFunction } from '../../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../../arguments/options.js';
 import { clockOf } from '../../clock.js';

@@ -1,5 +1,5 @@
 /** A reader-writer lock in etcd's key scheme: readers wait for earlier writers only. */
-import { errorOf } from '../../../machines/common/api/errors.js';
+import { errorOf } from '../../../common/api/errors.js';
 import { checkSession } from '../../arguments/kinds.js';
 import { optionsOf } from '../../arguments/options.js';
 import { createContender } from './contender.js';

@@ -3,7 +3,7 @@
  * that key, in the order of their calls.
  */
 import type { QueuePosition } from '../../../machines/client/contender-types.js';
-import { toHex } from '../../../machines/common/base/bytes.js';
+import { toHex } from '../../../common/base/bytes.js';
 import { namespacePrefixOf } from '../../namespace.js';
 import { bytesOf } from '../reads.js';
 import type { Client } from '../../types.js';

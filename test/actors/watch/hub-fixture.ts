@@ -1,15 +1,15 @@
 /** The watch hub on a real store, with streams that record what they are sent. */
 import assert from 'node:assert/strict';
 import { createActor, fromCallback, fromTransition, setup } from 'xstate';
-import { toText } from '../../../machines/common/base/bytes.js';
-import type { CommandBody } from '../../../machines/common/api/commands.js';
-import type { Index } from '../../../machines/common/raft-types.js';
-import type { WatchCreate, WatchEvent, WatchMessage, WatchRequest } from '../../../machines/common/api/watch-types.js';
+import { toText } from '../../../common/base/bytes.js';
+import type { CommandBody } from '../../../common/api/commands.js';
+import type { Index } from '../../../common/raft-types.js';
+import type { WatchCreate, WatchEvent, WatchMessage, WatchRequest } from '../../../common/api/watch-types.js';
 import { post, type System } from '../../../actors/dispatch.js';
 import type { WatchHubMessage } from '../../../actors/watch/messages.js';
 import { watchHubActor } from '../../../actors/watch/watch-hub.js';
-import { defaultWatch } from '../../../machines/common/api/default-requests.js';
-import { ANONYMOUS } from '../../../machines/common/api/principal.js';
+import { defaultWatch } from '../../../common/api/default-requests.js';
+import { ANONYMOUS } from '../../../common/api/principal.js';
 import type { WatchStream } from '../../../transport/ports/client-api.js';
 import { bytesOf, Driver, eagerClock } from '../../store/kv-steps.js';
 import { startedAt, testInput, testPorts, testSettings } from '../test-ports.js';

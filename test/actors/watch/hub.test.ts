@@ -1,9 +1,9 @@
 /** The watch hub on a real store, with a recorded stream: windows, catching up, replaced states. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { errors } from '../../../machines/common/api/errors.js';
-import { limits } from '../../../machines/common/limits.js';
-import type { Index } from '../../../machines/common/raft-types.js';
+import { errors } from '../../../common/api/errors.js';
+import { limits } from '../../../common/limits.js';
+import type { Index } from '../../../common/raft-types.js';
 import { bytesOf, compact, put, remove } from '../../store/kv-steps.js';
 import { create, openHub } from './hub-fixture.js';
 import { statusReport, testSelf } from '../test-ports.js';

@@ -1,8 +1,8 @@
 /** The watch hub and revisions that are too large to be delivered at once. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { limits } from '../../../machines/common/limits.js';
-import type { WatchCreate, WatchMessage } from '../../../machines/common/api/watch-types.js';
+import { limits } from '../../../common/limits.js';
+import type { WatchCreate, WatchMessage } from '../../../common/api/watch-types.js';
 import { bytesOf, compact, put, remove } from '../../store/kv-steps.js';
 import { create, openHub, UNENCODABLE } from './hub-fixture.js';
 

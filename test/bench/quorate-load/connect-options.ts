@@ -1,6 +1,6 @@
 /** How Quorate's client reaches a cluster under the benchmark. */
 import type { ConnectOptions } from '../../../client/index.js';
-import { type ClientAccess, readJson } from '../../../deploy/own-nats/files.js';
+import { type ClientAccess, readJson } from '../../../server/own-nats/files.js';
 import type { Target } from '../tasks.js';
 
 export function connectOptions({ servers, cluster_name, user, access_file }: Target): ConnectOptions {

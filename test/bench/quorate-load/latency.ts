@@ -1,6 +1,6 @@
 /** The latencies of single calls to Quorate: see tasks.ts. */
 import type { Client } from '../../../client/index.js';
-import { pause } from '../../../deploy/clock.js';
+import { pause } from '../../../server/process/clock.js';
 import { type DelayTask, KEY_PREFIX, type PageTask, RANGE_KEYS, type Results, WATCHED_KEY } from '../tasks.js';
 
 export async function delay(open: () => Promise<Client>, task: DelayTask): Promise<Results['delay']> {

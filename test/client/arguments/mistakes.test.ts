@@ -4,7 +4,7 @@ import { after, test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import * as quorate from '../../../client/index.js';
-import { testCluster } from '../../../deploy/testing/index.js';
+import { testCluster } from '../../../test-kit/testing/index.js';
 
 const cluster = await testCluster({ seed: 1 });
 after(() => cluster.close());

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { after, test, type TestContext } from 'node:test';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import * as first from '../../../client/index.js';
-import { testCluster } from '../../../deploy/testing/index.js';
+import { testCluster } from '../../../test-kit/testing/index.js';
 import { compile } from '../../examples/documents.js';
 
 const root = fileURLToPath(new URL('../../../../', import.meta.url));

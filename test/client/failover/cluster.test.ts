@@ -1,7 +1,7 @@
 /** What a member's death costs a client of a whole cluster, in the cluster's own time. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { type TestCluster, testCluster } from '../../../deploy/testing/index.js';
+import { type TestCluster, testCluster } from '../../../test-kit/testing/index.js';
 
 async function clusterOf(t: TestContext, seed: number): Promise<TestCluster> {
   const cluster = await testCluster({ seed });

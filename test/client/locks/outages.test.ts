@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { testCluster } from 'quorate/testing';
-import { contend } from '../../../client/etcd-api/lock-by-lease.js';
+import { contend } from '../../../server/cluster-client/lock-by-lease.js';
 import { createElection, createMutex, createRwMutex, openSession, type Session } from '../../../client/index.js';
 import { bytesOf } from '../../store/kv-steps.js';
 import { follow } from '../client-of.js';

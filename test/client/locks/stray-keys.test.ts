@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { testCluster } from 'quorate/testing';
 import * as quorate from '../../../client/index.js';
-import { toText } from '../../../machines/common/base/bytes.js';
+import { toText } from '../../../common/base/bytes.js';
 
 async function withKeys(...keys: readonly string[]) {
   const cluster = await testCluster({ members: 1, seed: 1 });

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { getEventListeners } from 'node:events';
 import { testCluster } from 'quorate/testing';
 import * as quorate from '../../../client/index.js';
-import { errorOf } from '../../../machines/common/api/errors.js';
+import { errorOf } from '../../../common/api/errors.js';
 import { errorOfCall, follow } from '../client-of.js';
 import { turn } from '../manual-clock.js';
 import { modelCluster } from '../model-client.js';

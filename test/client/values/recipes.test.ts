@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { z } from 'zod';
 import * as quorate from '../../../client/index.js';
-import { testCluster } from '../../../deploy/testing/index.js';
+import { testCluster } from '../../../test-kit/testing/index.js';
 
 const STRAY = ['', '10.0.0.2:80', 'null', '[]', '{}', Buffer.from('\uFEFF{}', 'utf16le'), Buffer.alloc(200_000, 0xff)];
 const edited = (record: object): string => `\uFEFF${JSON.stringify(record, null, 2).replaceAll('\n', '\r\n')}\r\n`;

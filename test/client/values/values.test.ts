@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import * as v from 'valibot';
 import { z } from 'zod';
 import { InvalidValueError, QuorateError, type ValueEvent } from '../../../client/index.js';
-import { testCluster } from '../../../deploy/testing/index.js';
+import { testCluster } from '../../../test-kit/testing/index.js';
 
 const cluster = await testCluster({ members: 1 });
 const root = await cluster.client();

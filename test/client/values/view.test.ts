@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { z } from 'zod';
 import { type Client, compare, op, openView, type ViewChange, ViewTooLargeError } from '../../../client/index.js';
-import { testCluster } from '../../../deploy/testing/index.js';
+import { testCluster } from '../../../test-kit/testing/index.js';
 
 const putAll = (client: Client, keys: readonly string[], value: string) =>
   client.kv

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { on } from 'node:events';
 import { type ChannelCredentials, Client, credentials, Metadata } from '@grpc/grpc-js';
-import { prefixEnd } from '../../../machines/common/base/bytes.js';
+import { prefixEnd } from '../../../common/base/bytes.js';
 import { methodsOf } from '../../../transport/etcd-api/schema.js';
 
 /** The fields of etcd's responses that the tests read. */

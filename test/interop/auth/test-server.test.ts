@@ -1,7 +1,7 @@
 /** Users at the etcd API of `quorate test-server`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startServer } from '../../test-server/running-server.js';
+import { startServer } from '../../test-kit/test-server/running-server.js';
 import { below, bytes, Caller, DENIED, enableAuth, NOBODY } from './calls.js';
 
 test('the test server checks calls, watchers and locks that wait', async (t) => {

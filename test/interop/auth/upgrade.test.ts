@@ -4,10 +4,10 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { freePorts } from '../../../deploy/up/nats-server.js';
-import { isJwt } from '../../../machines/common/auth/tokens.js';
+import { freePorts } from '../../../cli/up/nats-server.js';
+import { isJwt } from '../../../common/auth/tokens.js';
 import { withCluster } from '../../process/support/with-cluster.js';
-import { buildReleased, releasedIsMissing as skip } from '../../process/tests/faults/released-build.js';
+import { buildReleased, releasedIsMissing as skip } from '../../process/faults/released-build.js';
 import { bytes, Caller, DENIED, enableAuth, INVALID } from './calls.js';
 
 test('tokens hold at every member of either version, and end with auth disable', { skip }, async (t) => {

@@ -1,7 +1,7 @@
 /** The command-line programs that save and restore: Quorate's, and those of the etcd release on PATH. */
 import { execFile, spawnSync } from 'node:child_process';
 import { promisify } from 'node:util';
-import { program } from '../../../deploy/up/node-process.js';
+import { program } from '../../../cli/up/node-process.js';
 import type { TestCluster } from '../../process/support/cluster.js';
 
 /** Node 20 parses the extra certificates at every start. etcd's variables could name another cluster. */

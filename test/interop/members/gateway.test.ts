@@ -1,8 +1,8 @@
 /** A gateway and a watch through it outlast every member that the cluster had when they began. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { exitCodes } from '../../../deploy/exit-codes.js';
-import { freePorts } from '../../../deploy/up/nats-server.js';
+import { exitCodes } from '../../../server/process/exit-codes.js';
+import { freePorts } from '../../../cli/up/nats-server.js';
 import { ctl } from '../../access/people.js';
 import { withCluster } from '../../process/support/with-cluster.js';
 import { gatewayBefore, startGateway } from '../../transport/etcd-api/gateway-process.js';

@@ -1,7 +1,7 @@
 /** The cause that a member announces with its role, for the operator's log. */
 import assert from 'node:assert/strict';
-import type { Effect, Entry } from '../../../machines/common/raft-types.js';
-import { index, term } from '../../../machines/common/raft-types.js';
+import type { Effect, Entry } from '../../../common/raft-types.js';
+import { index, term } from '../../../common/raft-types.js';
 import { effectsOf, members, n1, n2, n3, storybook } from './stage.js';
 import type { Stage } from './stage.js';
 import { messages } from './states.js';

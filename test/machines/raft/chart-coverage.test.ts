@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { RaftEventType } from '../../../machines/common/raft-types.js';
+import type { RaftEventType } from '../../../common/raft-types.js';
 import { raftChart } from '../../../machines/raft/raft.machine.js';
 import { readScenario, scenarioNames } from '../../scenarios/files.js';
 import { play } from '../../scenarios/scenario.js';

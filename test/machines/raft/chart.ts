@@ -1,5 +1,5 @@
 /** The raft chart read as a table: its states, its arrows, and the same chart with one thing in it changed. */
-import type { RaftEventType } from '../../../machines/common/raft-types.js';
+import type { RaftEventType } from '../../../common/raft-types.js';
 import { raftChart } from '../../../machines/raft/raft.machine.js';
 import { raft } from '../../../machines/raft/setup.js';
 import type { RaftMachine } from './player.js';

@@ -1,8 +1,8 @@
 /** Corners of the protocol, one story each: what a handler would get wrong without anything else noticing. */
 import assert from 'node:assert/strict';
-import type { ConfigurationChange, Entry, ProposalId, ReadId, Round } from '../../../machines/common/raft-types.js';
-import { index, term } from '../../../machines/common/raft-types.js';
-import { limits } from '../../../machines/common/limits.js';
+import type { ConfigurationChange, Entry, ProposalId, ReadId, Round } from '../../../common/raft-types.js';
+import { index, term } from '../../../common/raft-types.js';
+import { limits } from '../../../common/limits.js';
 import { command, effectsOf, members, n1, n2, n3, n4, n5, promised, sent, storybook } from './stage.js';
 import type { Stage, StageOptions, Stages } from './stage.js';
 

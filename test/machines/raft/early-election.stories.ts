@@ -1,7 +1,7 @@
 /** Members that start together, or whose leader is gone: none waits for an election timeout, and one campaigns. */
 import assert from 'node:assert/strict';
-import type { MemberId, Round } from '../../../machines/common/raft-types.js';
-import { index, term } from '../../../machines/common/raft-types.js';
+import type { MemberId, Round } from '../../../common/raft-types.js';
+import { index, term } from '../../../common/raft-types.js';
 import { members, n1, n2, n3, sent, storybook } from './stage.js';
 import type { Stage } from './stage.js';
 

@@ -1,6 +1,6 @@
 /** Elections, event by event (Raft §5.2, §5.4.1; thesis §9.6). */
 import assert from 'node:assert/strict';
-import { index, term, type MemberId, type Round } from '../../../machines/common/raft-types.js';
+import { index, term, type MemberId, type Round } from '../../../common/raft-types.js';
 import { effectsOf, members, n1, n2, n3, n4, promised, sent, storybook } from './stage.js';
 
 const { story, stories } = storybook();

@@ -1,7 +1,7 @@
 /** What holds in every state of the chart: the term gate, and what a member does that does not lead. */
 import assert from 'node:assert/strict';
-import type { ProposalId, ReadId } from '../../../machines/common/raft-types.js';
-import { index, term } from '../../../machines/common/raft-types.js';
+import type { ProposalId, ReadId } from '../../../common/raft-types.js';
+import { index, term } from '../../../common/raft-types.js';
 import { lastIndex } from '../../../machines/raft/unstable-log.js';
 import { effectsOf, n1, n2, n3, promised, sent, storybook } from './stage.js';
 import type { Stage } from './stage.js';

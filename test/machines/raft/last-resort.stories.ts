@@ -1,7 +1,7 @@
 /** A member whose state is gone leads if no other can, until a whole member has its log. */
 import assert from 'node:assert/strict';
-import type { Effect, MemberId, ProposalId, ReadId } from '../../../machines/common/raft-types.js';
-import { index, term } from '../../../machines/common/raft-types.js';
+import type { Effect, MemberId, ProposalId, ReadId } from '../../../common/raft-types.js';
+import { index, term } from '../../../common/raft-types.js';
 import { effectsOf, members, n1, n2, n3, n4, n5, sent, storybook } from './stage.js';
 import type { Stage, StageOptions, Stages } from './stage.js';
 import { messages, snapshot, stagesByState } from './states.js';

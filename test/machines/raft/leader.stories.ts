@@ -1,7 +1,7 @@
 /** Leading, event by event: reads, check quorum, handing over, membership, snapshots. */
 import assert from 'node:assert/strict';
-import type { ProposalId, ReadId, Round, MemberId } from '../../../machines/common/raft-types.js';
-import { index, term } from '../../../machines/common/raft-types.js';
+import type { ProposalId, ReadId, Round, MemberId } from '../../../common/raft-types.js';
+import { index, term } from '../../../common/raft-types.js';
 import { createActor } from 'xstate';
 import { command, effectsOf, members, n1, n2, n3, n4, promised, sent, storybook } from './stage.js';
 

@@ -1,8 +1,8 @@
 /** The log, event by event: appends, own durability, commit, apply, trim (Raft §5.3, §5.4). */
 import assert from 'node:assert/strict';
-import type { Entry, ProposalId, MemberId, Round } from '../../../machines/common/raft-types.js';
-import { index, term } from '../../../machines/common/raft-types.js';
-import { limits } from '../../../machines/common/limits.js';
+import type { Entry, ProposalId, MemberId, Round } from '../../../common/raft-types.js';
+import { index, term } from '../../../common/raft-types.js';
+import { limits } from '../../../common/limits.js';
 import { lastIndex } from '../../../machines/raft/unstable-log.js';
 import { command, effectsOf, members, n1, n2, n3, n4, promised, sent, storybook } from './stage.js';
 

@@ -1,6 +1,6 @@
 /** Runs raft charts for tests and passes on their effects. Each chart is provided once, since that is slow. */
 import { createActor, type Actor } from 'xstate';
-import type { Effect } from '../../../machines/common/raft-types.js';
+import type { Effect } from '../../../common/raft-types.js';
 import type { RaftInput } from '../../../machines/raft/context.js';
 import type { raftChart } from '../../../machines/raft/raft.machine.js';
 

@@ -1,7 +1,7 @@
 /** What only some states do: learners, members that install a snapshot, candidates, leaders that leave. */
 import assert from 'node:assert/strict';
-import type { Entry, EventOf, ProposalId, ReadId, Round, MemberId } from '../../../machines/common/raft-types.js';
-import { index, term } from '../../../machines/common/raft-types.js';
+import type { Entry, EventOf, ProposalId, ReadId, Round, MemberId } from '../../../common/raft-types.js';
+import { index, term } from '../../../common/raft-types.js';
 import { effectsOf, members, n1, n2, n3, promised, sent, storybook } from './stage.js';
 import type { Stage, Stages } from './stage.js';
 import { messages, pending, snapshot, stagesByState } from './states.js';

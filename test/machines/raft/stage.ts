@@ -11,8 +11,8 @@ import type {
   RaftEvent,
   Role,
   Round,
-} from '../../../machines/common/raft-types.js';
-import { index, memberId, term } from '../../../machines/common/raft-types.js';
+} from '../../../common/raft-types.js';
+import { index, memberId, term } from '../../../common/raft-types.js';
 import type { RaftContext } from '../../../machines/raft/context.js';
 import { roleOf } from '../../../machines/raft/raft.machine.js';
 import { atBootstrap, MemoryLog } from '../../model/memory-log.js';

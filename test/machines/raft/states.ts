@@ -1,6 +1,6 @@
 /** One stage for every state of the chart: its own term is 4, n2 leads where a leader is known, n3 is a rival. */
-import type { EventOf, MemberId, PeerMessage, ReadId, Round, ProposalId } from '../../../machines/common/raft-types.js';
-import { index, term } from '../../../machines/common/raft-types.js';
+import type { EventOf, MemberId, PeerMessage, ReadId, Round, ProposalId } from '../../../common/raft-types.js';
+import { index, term } from '../../../common/raft-types.js';
 import { lastIndex } from '../../../machines/raft/unstable-log.js';
 import { command, members, n1, n2, n3 } from './stage.js';
 import type { Stage, StageOptions, Stages } from './stage.js';

@@ -4,8 +4,8 @@
  */
 import { compare, connect, op, QuorateError } from '../../../client/index.js';
 import type { Client, KeyValue, OpResponse } from '../../../client/index.js';
-import { pause } from '../../../deploy/clock.js';
-import type { Chance } from '../../../deploy/testing/simulated/random.js';
+import { pause } from '../../../server/process/clock.js';
+import type { Chance } from '../../../test-kit/testing/simulated/random.js';
 import type { Recorded } from '../../simulation/checks/checker.js';
 import { isRead } from '../../simulation/checks/model.js';
 import type { Input, ModelKv, Output } from '../../simulation/checks/model.js';

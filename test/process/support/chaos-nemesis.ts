@@ -1,6 +1,6 @@
 /** What a chaos run does to a cluster: drawn from a seed, one trouble after the other, each healed before the next. */
-import { pause, within } from '../../../deploy/clock.js';
-import type { Chance } from '../../../deploy/testing/simulated/random.js';
+import { pause, within } from '../../../server/process/clock.js';
+import type { Chance } from '../../../test-kit/testing/simulated/random.js';
 import type { ChaosClients } from './chaos-clients.js';
 import type { TestCluster } from './cluster.js';
 import { flipOneBit } from './flipped-files.js';

@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { connect } from '../../../client/index.js';
 import type { Client } from '../../../client/index.js';
-import { within } from '../../../deploy/clock.js';
-import { createChance } from '../../../deploy/testing/simulated/random.js';
+import { within } from '../../../server/process/clock.js';
+import { createChance } from '../../../test-kit/testing/simulated/random.js';
 import type { Recorded } from '../../simulation/checks/checker.js';
 import { startChaosClients } from './chaos-clients.js';
 import type { ChaosClients } from './chaos-clients.js';

@@ -7,11 +7,11 @@ import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Client } from '../../../client/index.js';
-import { pause, within } from '../../../deploy/clock.js';
-import { freePorts, startNatsServers } from '../../../deploy/up/nats-server.js';
-import type { NatsServer } from '../../../deploy/up/nats-server.js';
-import { program, runtimeFlags } from '../../../deploy/up/node-process.js';
-import { endChild, hasEnded } from '../../../deploy/process-control.js';
+import { pause, within } from '../../../server/process/clock.js';
+import { freePorts, startNatsServers } from '../../../cli/up/nats-server.js';
+import type { NatsServer } from '../../../cli/up/nats-server.js';
+import { program, runtimeFlags } from '../../../cli/up/node-process.js';
+import { endChild, hasEnded } from '../../../server/process/process-control.js';
 import { endWithThisProcess } from './processes.js';
 import { makeRealDirectory } from './real-directory.js';
 

@@ -1,10 +1,10 @@
 /** An etcd API server in the test's process, in front of a cluster, as in `quorate gateway`. */
 import assert from 'node:assert/strict';
 import type { AddressInfo } from 'node:net';
-import { openClusterClient } from '../../../client/etcd-api/cluster-client.js';
-import { realClock } from '../../../deploy/clock.js';
-import { listenAt } from '../../../deploy/listen.js';
-import { limits } from '../../../machines/common/limits.js';
+import { openClusterClient } from '../../../server/cluster-client/cluster-client.js';
+import { realClock } from '../../../server/process/clock.js';
+import { listenAt } from '../../../server/process/listen.js';
+import { limits } from '../../../common/limits.js';
 import { openEtcdServer } from '../../../transport/etcd-api/server.js';
 import { connectLink } from '../../../transport/nats/link.js';
 import type { TestCluster } from './cluster.js';

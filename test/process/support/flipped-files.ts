@@ -1,7 +1,7 @@
 /** Damage to the files of a stopped member's state. */
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Chance } from '../../../deploy/testing/simulated/random.js';
+import type { Chance } from '../../../test-kit/testing/simulated/random.js';
 
 /** The files of the state that is current, by their paths. */
 export function stateFiles(dataDirectory: string): readonly string[] {

@@ -5,12 +5,12 @@
  */
 import 'reflect-metadata';
 import { parseArgs } from 'node:util';
-import { pause } from '../../../deploy/clock.js';
-import { composeNode } from '../../../deploy/container.js';
-import { exitCodeOf } from '../../../deploy/exit-codes.js';
-import { serveOptions } from '../../../deploy/options/node-options.js';
-import { errorText } from '../../../deploy/error-text.js';
-import { serve } from '../../../deploy/serve/serve.js';
+import { pause } from '../../../server/process/clock.js';
+import { composeNode } from '../../../server/serve/container.js';
+import { exitCodeOf } from '../../../server/process/exit-codes.js';
+import { serveOptions } from '../../../server/options/node-options.js';
+import { errorText } from '../../../server/process/error-text.js';
+import { serve } from '../../../server/serve/serve.js';
 import { FileDisk } from '../../../store/engine/file-disk.js';
 import { DATA_DIRECTORY, DISK, type Disk, type DiskFile } from '../../../store/engine/ports.js';
 

@@ -1,8 +1,8 @@
 /** `quorate inspect` beside a test's cluster, on a free port; it ends with the test. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { program } from '../../../deploy/up/node-process.js';
-import { endChild } from '../../../deploy/process-control.js';
+import { program } from '../../../cli/up/node-process.js';
+import { endChild } from '../../../server/process/process-control.js';
 import type { TestCluster } from './cluster.js';
 
 export interface Inspecting {

@@ -1,7 +1,7 @@
 /** Writers that remember what was acknowledged to them, so that a test can ask whether all of it is still there. */
 import assert from 'node:assert/strict';
 import type { Client } from '../../../client/index.js';
-import { pause } from '../../../deploy/clock.js';
+import { pause } from '../../../server/process/clock.js';
 
 const full_speed_ms = 300;
 const rest_ms = 200;

@@ -4,9 +4,9 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { findNatsServer } from '../../../deploy/nats-program.js';
-import { freePorts } from '../../../deploy/up/nats-server.js';
-import { pause } from '../../../deploy/clock.js';
+import { findNatsServer } from '../../../server/process/nats-program.js';
+import { freePorts } from '../../../cli/up/nats-server.js';
+import { pause } from '../../../server/process/clock.js';
 
 export interface NatsServerOptions {
   readonly max_payload?: number;

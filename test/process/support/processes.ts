@@ -2,7 +2,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
-import { commandLineOf } from '../../../deploy/process-control.js';
+import { commandLineOf } from '../../../server/process/process-control.js';
 
 export interface Listed {
   readonly pid: number;

@@ -1,7 +1,7 @@
 /** A shell on a terminal, into which a test types as people do. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { endChild } from '../../../deploy/process-control.js';
+import { endChild } from '../../../server/process/process-control.js';
 
 export interface TypedShell {
   /** Types a command line, and returns all that the terminal shows until it is done. */

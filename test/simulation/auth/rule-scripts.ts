@@ -1,8 +1,8 @@
 /** A script for each safety rule of users and roles that random faults do not reach. */
-import type { ClientAddresses } from '../../../machines/common/api/members.js';
-import { errors } from '../../../machines/common/api/errors.js';
-import { ANONYMOUS, principalOf, userBy } from '../../../machines/common/api/principal.js';
-import { fromText } from '../../../machines/common/base/bytes.js';
+import type { ClientAddresses } from '../../../common/api/members.js';
+import { errors } from '../../../common/api/errors.js';
+import { ANONYMOUS, principalOf, userBy } from '../../../common/api/principal.js';
+import { fromText } from '../../../common/base/bytes.js';
 import type { AuthTable } from '../../../store/state/auth-table.js';
 import type { ClientApiHandlers } from '../../../transport/ports/client-api.js';
 import { replace } from '../../model/replace.js';

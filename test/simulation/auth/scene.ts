@@ -2,8 +2,8 @@
 import '../engine/small-limits.js';
 import type { NodePorts } from '../../../actors/ports.js';
 import type { Client } from '../../../client/index.js';
-import type { Principal } from '../../../machines/common/api/principal.js';
-import type { RequestId } from '../../../machines/common/api/store-types.js';
+import type { Principal } from '../../../common/api/principal.js';
+import type { RequestId } from '../../../common/api/store-types.js';
 import type { Answer, Request } from '../../../transport/ports/client-api.js';
 import { replace } from '../../model/replace.js';
 import { rangeRequest } from '../../store/kv-steps.js';

@@ -1,7 +1,7 @@
 /** The linearizability checker against histories whose verdict is known. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createChance } from '../../../deploy/testing/simulated/random.js';
+import { createChance } from '../../../test-kit/testing/simulated/random.js';
 import { checkHistory, type Recorded } from './checker.js';
 import { emptyState, type Input, type Output, step } from './model.js';
 

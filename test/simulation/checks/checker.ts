@@ -8,7 +8,7 @@
  * nothing moves past r while an answer made at r waits; and an unanswered change must not contradict what anybody saw
  * at r+1.
  */
-import { createChance } from '../../../deploy/testing/simulated/random.js';
+import { createChance } from '../../../test-kit/testing/simulated/random.js';
 import { emptyState, isRead, sameOutput, type Input, type Output, type State, step } from './model.js';
 
 export interface Recorded {

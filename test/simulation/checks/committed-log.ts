@@ -2,10 +2,10 @@
  * The ground truth: the committed entries, replayed by the model. Every member's results, states and local reads are
  * compared with it.
  */
-import type { Command, CommandResult, CommandBody } from '../../../machines/common/api/commands.js';
-import { decodeCommand } from '../../../machines/common/formats/codec.js';
-import { toHex } from '../../../machines/common/base/bytes.js';
-import type { Entry } from '../../../machines/common/raft-types.js';
+import type { Command, CommandResult, CommandBody } from '../../../common/api/commands.js';
+import { decodeCommand } from '../../../common/formats/codec.js';
+import { toHex } from '../../../common/base/bytes.js';
+import type { Entry } from '../../../common/raft-types.js';
 import type { AppliedEntry, KvStore } from '../../../store/ports.js';
 import { replace } from '../../model/replace.js';
 import { AuthModel } from './auth-model.js';

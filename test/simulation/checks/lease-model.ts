@@ -2,10 +2,10 @@
  * What leases, and transactions with them, should do: the part of the model that only the replayed log needs. The
  * histories are judged by what it came to (`changes`), so that the checker knows of no lease.
  */
-import { toText } from '../../../machines/common/base/bytes.js';
-import type { Compare, PutRequest, TxnOperation } from '../../../machines/common/api/store-types.js';
-import type { CommandBody } from '../../../machines/common/api/commands.js';
-import type { ErrorName } from '../../../machines/common/api/errors.js';
+import { toText } from '../../../common/base/bytes.js';
+import type { Compare, PutRequest, TxnOperation } from '../../../common/api/store-types.js';
+import type { CommandBody } from '../../../common/api/commands.js';
+import type { ErrorName } from '../../../common/api/errors.js';
 import { changeKeys, type KeyChange, type State } from './model.js';
 
 /** Leases that are there, and which key hangs on which. */

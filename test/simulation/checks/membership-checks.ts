@@ -1,8 +1,8 @@
 /** The rules for a membership change, checked on each configuration that a leader appends. */
 import { raftNow } from '../../../actors/raft/raft.js';
 import type { System } from '../../../actors/dispatch.js';
-import { findMember, hasVoter, membersOf } from '../../../machines/common/api/members.js';
-import type { Configuration, ConfigurationAt, EffectOf, Entry } from '../../../machines/common/raft-types.js';
+import { findMember, hasVoter, membersOf } from '../../../common/api/members.js';
+import type { Configuration, ConfigurationAt, EffectOf, Entry } from '../../../common/raft-types.js';
 import { must } from './failure.js';
 
 /** Adds the configurations among applied `entries` that no member has applied before. */

@@ -10,7 +10,7 @@ import {
   type PeerMessage,
   type Role,
   type Term,
-} from '../../../machines/common/raft-types.js';
+} from '../../../common/raft-types.js';
 import { must } from './failure.js';
 
 /** A node as the checks see it, dead or alive. */

@@ -1,6 +1,6 @@
 /** Compares the events that a watcher of all keys received with the replayed log. */
 import type { WatchResponse } from '../../../client/index.js';
-import { toText } from '../../../machines/common/base/bytes.js';
+import { toText } from '../../../common/base/bytes.js';
 import { must } from './failure.js';
 import type { State } from './model.js';
 import type { Truth } from './committed-log.js';

@@ -2,9 +2,9 @@
  * A simulated client API and the network in front of it. A request goes to one member, or to every serving leader, as
  * the queue groups of old and new terms both receive it. Requests and answers suffer the same faults as peer messages.
  */
-import type { RequestId } from '../../../machines/common/api/store-types.js';
-import type { Term } from '../../../machines/common/raft-types.js';
-import { ANONYMOUS } from '../../../machines/common/api/principal.js';
+import type { RequestId } from '../../../common/api/store-types.js';
+import type { Term } from '../../../common/raft-types.js';
+import { ANONYMOUS } from '../../../common/api/principal.js';
 import type {
   Answer,
   PendingRequest,
@@ -13,9 +13,9 @@ import type {
   Request,
 } from '../../../transport/ports/client-api.js';
 import { must } from '../checks/failure.js';
-import type { Incarnation } from '../../../deploy/testing/simulated/incarnation.js';
+import type { Incarnation } from '../../../test-kit/testing/simulated/incarnation.js';
 import type { Network } from '../faults/network.js';
-import type { World } from '../../../deploy/testing/simulated/world.js';
+import type { World } from '../../../test-kit/testing/simulated/world.js';
 import { createClientApiCounter } from '../../../transport/client-api/metrics.js';
 
 export interface Question {

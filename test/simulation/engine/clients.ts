@@ -1,12 +1,12 @@
 /** Simulated clients: few keys, unique values, one operation at a time each, retries under the same request id. */
-import { errors } from '../../../machines/common/api/errors.js';
-import type { RequestId } from '../../../machines/common/api/store-types.js';
-import type { Chance } from '../../../deploy/testing/simulated/random.js';
+import { errors } from '../../../common/api/errors.js';
+import type { RequestId } from '../../../common/api/store-types.js';
+import type { Chance } from '../../../test-kit/testing/simulated/random.js';
 import type { Answerer, Question, ClientNetwork } from './client-api.js';
 import type { History } from '../checks/history.js';
 import { type Input, isRead, type Output, type ReadInput } from '../checks/model.js';
 import { isRefusal, outputOf, outputOfError, requestOf, tagOf } from './operations.js';
-import type { World } from '../../../deploy/testing/simulated/world.js';
+import type { World } from '../../../test-kit/testing/simulated/world.js';
 
 export interface ClientSettings {
   readonly clients: number;

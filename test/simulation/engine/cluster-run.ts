@@ -4,7 +4,7 @@
 // First: the rest reads these limits when it is loaded.
 import { request_window } from './small-limits.js';
 import { oldestForgotten } from '../../../store/apply/request-dedup.js';
-import type { RaftEvent } from '../../../machines/common/raft-types.js';
+import type { RaftEvent } from '../../../common/raft-types.js';
 import { checkHistory, type Recorded } from '../checks/checker.js';
 import { startClients, type ClientSettings } from './clients.js';
 import { type Cluster, type ClusterMember, type ClusterTwist, createCluster } from './cluster.js';

@@ -1,7 +1,7 @@
 /** Drives a whole cluster from a script instead of a seed: partitions, stops and requests in a fixed order. */
 import './small-limits.js';
-import type { RequestId } from '../../../machines/common/api/store-types.js';
-import type { RaftEvent } from '../../../machines/common/raft-types.js';
+import type { RequestId } from '../../../common/api/store-types.js';
+import type { RaftEvent } from '../../../common/raft-types.js';
 import type { Answer } from '../../../transport/ports/client-api.js';
 import { type Cluster, type ClusterMember, type ClusterTwist, createCluster } from './cluster.js';
 import type { Addressee } from './client-api.js';

@@ -2,7 +2,7 @@
 import './small-limits.js';
 import type { AnyActorRef, EventObject } from 'xstate';
 import { raftChart } from '../../../machines/raft/raft.machine.js';
-import type { ConfigurationAt, Effect, MemberId, Role } from '../../../machines/common/raft-types.js';
+import type { ConfigurationAt, Effect, MemberId, Role } from '../../../common/raft-types.js';
 import { dispatch, type System } from '../../../actors/dispatch.js';
 import { startNode, type RunningNode } from '../../../actors/node.js';
 import type { NodePorts, NodeSettings } from '../../../actors/ports.js';
@@ -17,25 +17,25 @@ import { StateDirectories } from '../../../store/snapshot/state-directories.js';
 import { MemoryNetwork, type MemoryPolicy } from '../../../transport/memory/network.js';
 import { MemoryClientApi } from '../../../transport/memory/client-api.js';
 import { MemoryPeers } from '../../../transport/memory/peers.js';
-import { MemoryCopyFiles } from '../../../deploy/testing/simulated/memory-copy-files.js';
-import { stillVitals } from '../../../deploy/testing/simulated/still-vitals.js';
+import { MemoryCopyFiles } from '../../../test-kit/testing/simulated/memory-copy-files.js';
+import { stillVitals } from '../../../test-kit/testing/simulated/still-vitals.js';
 import { bothClientApis } from './both-client-apis.js';
 import { type ClusterWitness, createClusterWitness } from '../checks/cluster-witness.js';
 import { checkAppended, noteConfigurations } from '../checks/membership-checks.js';
-import { createDisk, type SimulatedDisk } from '../../../deploy/testing/simulated/disk.js';
+import { createDisk, type SimulatedDisk } from '../../../test-kit/testing/simulated/disk.js';
 import { clients, createClientNetwork, type ClientNetwork } from './client-api.js';
 import { SimulationFailure } from '../checks/failure.js';
-import { createIncarnation, type Incarnation } from '../../../deploy/testing/simulated/incarnation.js';
-import { createChance } from '../../../deploy/testing/simulated/random.js';
+import { createIncarnation, type Incarnation } from '../../../test-kit/testing/simulated/incarnation.js';
+import { createChance } from '../../../test-kit/testing/simulated/random.js';
 import { createNetwork, type Network } from '../faults/network.js';
 import { createRaftChecks, type RaftChecks } from '../checks/raft-checks.js';
 import { createTruth, type Truth } from '../checks/committed-log.js';
 import { replace } from '../../model/replace.js';
-import { createWorld, type World } from '../../../deploy/testing/simulated/world.js';
+import { createWorld, type World } from '../../../test-kit/testing/simulated/world.js';
 import type { changeMachine } from '../../../machines/members/change.machine.js';
 import type { Ending } from '../../../machines/node-lifecycle.machine.js';
 import { JoinRefusedError } from '../../../actors/members/join.js';
-import { instantSecrets } from '../../../deploy/testing/simulated/instant-secrets.js';
+import { instantSecrets } from '../../../test-kit/testing/simulated/instant-secrets.js';
 
 /** One thing of the honest system replaced by a broken one, in one incarnation of a member. */
 export interface IncarnationTwist {

@@ -1,5 +1,5 @@
 /** The globals that libraries take time and chance from (XState calls both), controlled while a simulation runs. */
-import type { World } from '../../../deploy/testing/simulated/world.js';
+import type { World } from '../../../test-kit/testing/simulated/world.js';
 
 /** setImmediate as it was before anything could replace it: a turn of the loop, which handles signals and messages. */
 const endOfTurn = globalThis.setImmediate;

@@ -1,5 +1,5 @@
 /** Converts the model's operations to requests, and results to the model's outputs. */
-import { EMPTY, fromText, NUL, toHex, toText } from '../../../machines/common/base/bytes.js';
+import { EMPTY, fromText, NUL, toHex, toText } from '../../../common/base/bytes.js';
 import type {
   KeyValue,
   OperationResult,
@@ -7,10 +7,10 @@ import type {
   RangeRequest,
   RequestId,
   TxnRequest,
-} from '../../../machines/common/api/store-types.js';
-import type { Command, CommandResult } from '../../../machines/common/api/commands.js';
-import { errors, type QuorateError } from '../../../machines/common/api/errors.js';
-import { defaultCompare, defaultPut, defaultRange } from '../../../machines/common/api/default-requests.js';
+} from '../../../common/api/store-types.js';
+import type { Command, CommandResult } from '../../../common/api/commands.js';
+import { errors, type QuorateError } from '../../../common/api/errors.js';
+import { defaultCompare, defaultPut, defaultRange } from '../../../common/api/default-requests.js';
 import { isOutcome } from '../../../client/connection/retry-policy.js';
 import type { Request, Result } from '../../../transport/ports/client-api.js';
 import type { Input, ModelKv, Output } from '../checks/model.js';

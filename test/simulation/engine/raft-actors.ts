@@ -6,9 +6,9 @@ import {
   type Envelope,
   type RaftEvent,
   type SnapshotMark,
-} from '../../../machines/common/raft-types.js';
+} from '../../../common/raft-types.js';
 import { SimulationFailure } from '../checks/failure.js';
-import type { Incarnation } from '../../../deploy/testing/simulated/incarnation.js';
+import type { Incarnation } from '../../../test-kit/testing/simulated/incarnation.js';
 import type { Batch } from './raft-log.js';
 import type { RaftDisk, RaftPorts } from './raft-ports.js';
 

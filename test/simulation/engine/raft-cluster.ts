@@ -12,8 +12,8 @@ import {
   type PeerMessage,
   type ProposalId,
   type ReadId,
-} from '../../../machines/common/raft-types.js';
-import { EMPTY, toHex } from '../../../machines/common/base/bytes.js';
+} from '../../../common/raft-types.js';
+import { EMPTY, toHex } from '../../../common/base/bytes.js';
 import { raftChart } from '../../../machines/raft/raft.machine.js';
 import { must, SimulationFailure } from '../checks/failure.js';
 import { createNetwork, type Network } from '../faults/network.js';
@@ -21,7 +21,7 @@ import { createRaftChecks, type RaftChecks } from '../checks/raft-checks.js';
 import { createLog } from './raft-log.js';
 import { startRaftNode, type RaftNode } from './raft-node.js';
 import type { RaftDisk, RaftPorts, RaftWatch } from './raft-ports.js';
-import { createWorld, type World } from '../../../deploy/testing/simulated/world.js';
+import { createWorld, type World } from '../../../test-kit/testing/simulated/world.js';
 
 /** One thing of the honest system replaced by a broken one. */
 export interface RaftTwist {

@@ -9,7 +9,7 @@ import {
   type LogView,
   type SnapshotMark,
   type Term,
-} from '../../../machines/common/raft-types.js';
+} from '../../../common/raft-types.js';
 
 export interface Batch {
   readonly hardState: HardState;

@@ -1,6 +1,6 @@
 /** One raft machine with the thinnest possible actors around it: a log, a state that is one number, messages. */
 import { createActor } from 'xstate';
-import { unreachable } from '../../../machines/common/base/invariant.js';
+import { unreachable } from '../../../common/base/invariant.js';
 import type {
   Configuration,
   Effect,
@@ -10,11 +10,11 @@ import type {
   Role,
   SnapshotOffer,
   Term,
-} from '../../../machines/common/raft-types.js';
+} from '../../../common/raft-types.js';
 import type { RaftContext, RaftInput } from '../../../machines/raft/context.js';
 import { withDirectSteps } from '../../../machines/raft/direct-steps.js';
 import { termAt } from '../../../machines/raft/unstable-log.js';
-import { createIncarnation, type Incarnation } from '../../../deploy/testing/simulated/incarnation.js';
+import { createIncarnation, type Incarnation } from '../../../test-kit/testing/simulated/incarnation.js';
 import { createLogActor, createStateActor } from './raft-actors.js';
 import type { RaftDisk, RaftPorts } from './raft-ports.js';
 

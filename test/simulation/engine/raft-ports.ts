@@ -8,11 +8,11 @@ import type {
   PeerMessage,
   ProposalId,
   SnapshotMark,
-} from '../../../machines/common/raft-types.js';
+} from '../../../common/raft-types.js';
 import type { RaftSettings } from '../../../machines/raft/context.js';
 import type { RaftChecks } from '../checks/raft-checks.js';
 import type { TinyLog } from './raft-log.js';
-import type { World } from '../../../deploy/testing/simulated/world.js';
+import type { World } from '../../../test-kit/testing/simulated/world.js';
 
 /** What survives the death of a member's process. */
 export interface RaftDisk {

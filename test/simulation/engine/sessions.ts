@@ -5,15 +5,15 @@
 import { clientOver } from '../../../client/client.js';
 import type { Client, Watcher, WatchResponse } from '../../../client/index.js';
 import { CompactedWatchError } from '../../../client/watch/watcher.js';
-import { fromText, toText } from '../../../machines/common/base/bytes.js';
-import { QuorateError } from '../../../machines/common/api/errors.js';
+import { fromText, toText } from '../../../common/base/bytes.js';
+import { QuorateError } from '../../../common/api/errors.js';
 import { LinkError } from '../../../transport/ports/link.js';
 import { MemoryLink } from '../../../transport/memory/link.js';
-import type { Chance } from '../../../deploy/testing/simulated/random.js';
+import type { Chance } from '../../../test-kit/testing/simulated/random.js';
 import type { Cluster } from './cluster.js';
 import { clients } from './client-api.js';
 import { must } from '../checks/failure.js';
-import { createIncarnation } from '../../../deploy/testing/simulated/incarnation.js';
+import { createIncarnation } from '../../../test-kit/testing/simulated/incarnation.js';
 import { judgeWatched, type Watched } from '../checks/watch-check.js';
 
 /** A grant or renewal that was answered: the lease lives this long at least, counted from the question. */

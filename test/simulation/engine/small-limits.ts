@@ -1,5 +1,5 @@
 /** Limits small enough for a run of ten seconds to reach. Import this before any module that reads them as it loads. */
-import { limits } from '../../../machines/common/limits.js';
+import { limits } from '../../../common/limits.js';
 
 /** Log indexes for which a request id is remembered: few enough that some retries come too late. */
 export const request_window = 60;

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Disk } from '../../../store/engine/ports.js';
-import { createDisk, type SimulatedDisk } from '../../../deploy/testing/simulated/disk.js';
+import { createDisk, type SimulatedDisk } from '../../../test-kit/testing/simulated/disk.js';
 import { settled } from '../engine/globals.js';
-import { createIncarnation } from '../../../deploy/testing/simulated/incarnation.js';
-import { createWorld, type World } from '../../../deploy/testing/simulated/world.js';
+import { createIncarnation } from '../../../test-kit/testing/simulated/incarnation.js';
+import { createWorld, type World } from '../../../test-kit/testing/simulated/world.js';
 
 /** Runs the world until the promise is settled. */
 async function during<T>(world: World, promise: Promise<T>): Promise<T> {

@@ -1,7 +1,7 @@
 /** The fault "no responders" from NATS about a leader that may well be alive: false, late and repeated. */
-import type { RaftEvent } from '../../../machines/common/raft-types.js';
+import type { RaftEvent } from '../../../common/raft-types.js';
 import type { RaftContext } from '../../../machines/raft/context.js';
-import type { World } from '../../../deploy/testing/simulated/world.js';
+import type { World } from '../../../test-kit/testing/simulated/world.js';
 
 /** A member's Raft, whichever incarnation runs at the time of the call. */
 interface HintTarget {

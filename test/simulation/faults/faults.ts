@@ -1,9 +1,9 @@
 /** Swarm testing: each seed draws a few kinds of faults, their frequency and their victims. */
-import type { Chance } from '../../../deploy/testing/simulated/random.js';
+import type { Chance } from '../../../test-kit/testing/simulated/random.js';
 import { clients } from '../engine/client-api.js';
-import type { Incarnation } from '../../../deploy/testing/simulated/incarnation.js';
+import type { Incarnation } from '../../../test-kit/testing/simulated/incarnation.js';
 import { fairWeather, type Network, partition } from './network.js';
-import type { World } from '../../../deploy/testing/simulated/world.js';
+import type { World } from '../../../test-kit/testing/simulated/world.js';
 
 /** A node as faults see it. */
 export interface Actor {

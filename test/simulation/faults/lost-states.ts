@@ -1,6 +1,6 @@
 /** A fault that takes the states of members, not their logs, and leaves one whole member that can heal the others. */
-import { index, term } from '../../../machines/common/raft-types.js';
-import type { Chance } from '../../../deploy/testing/simulated/random.js';
+import { index, term } from '../../../common/raft-types.js';
+import type { Chance } from '../../../test-kit/testing/simulated/random.js';
 import { comeBack, type Actor } from './faults.js';
 import type { RaftCluster, RaftMember } from '../engine/raft-cluster.js';
 

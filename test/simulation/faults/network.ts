@@ -1,6 +1,6 @@
 /** The simulated network, which guarantees nothing about a message. Two nodes may be cut off in one direction only. */
-import type { Chance } from '../../../deploy/testing/simulated/random.js';
-import type { World } from '../../../deploy/testing/simulated/world.js';
+import type { Chance } from '../../../test-kit/testing/simulated/random.js';
+import type { World } from '../../../test-kit/testing/simulated/world.js';
 
 export interface Weather {
   /** Usual delay, and what chance adds to it at most. */

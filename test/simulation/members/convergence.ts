@@ -1,6 +1,6 @@
 /** Once faults have stopped, every join and replacement must finish, and every removed node must end. */
 import { JoinRefusedError } from '../../../actors/members/join.js';
-import { membersOf } from '../../../machines/common/api/members.js';
+import { membersOf } from '../../../common/api/members.js';
 import { must } from '../checks/failure.js';
 import type { Cluster, ClusterMember } from '../engine/cluster.js';
 import {

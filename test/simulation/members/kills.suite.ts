@@ -2,7 +2,7 @@
 import '../engine/small-limits.js';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { QuorateError } from '../../../machines/common/api/errors.js';
+import { QuorateError } from '../../../common/api/errors.js';
 import type { ClusterMember } from '../engine/cluster.js';
 import { leftToDo } from './convergence.js';
 import { announced, committed, currentMachines, raftOf, volunteer } from './machines.js';

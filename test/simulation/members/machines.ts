@@ -3,15 +3,15 @@ import { raftNow } from '../../../actors/raft/raft.js';
 import type { NodeSettings } from '../../../actors/ports.js';
 import { clientOver } from '../../../client/client.js';
 import type { Client, ConnectOptions } from '../../../client/index.js';
-import { findMember, membersOf } from '../../../machines/common/api/members.js';
-import type { Configuration, Member } from '../../../machines/common/raft-types.js';
+import { findMember, membersOf } from '../../../common/api/members.js';
+import type { Configuration, Member } from '../../../common/raft-types.js';
 import type { RaftContext } from '../../../machines/raft/context.js';
 import { isQuorum } from '../../../machines/raft/quorum.js';
 import { RemovedError } from '../../../store/errors.js';
 import { MemoryLink } from '../../../transport/memory/link.js';
 import { clients } from '../engine/client-api.js';
 import type { Cluster, ClusterMember } from '../engine/cluster.js';
-import { createIncarnation } from '../../../deploy/testing/simulated/incarnation.js';
+import { createIncarnation } from '../../../test-kit/testing/simulated/incarnation.js';
 
 /** As started with `--join`. */
 export const volunteer = { initial_members: [], join: true };

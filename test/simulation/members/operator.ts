@@ -1,8 +1,8 @@
 /** An impatient operator, who changes the membership at random without waiting for earlier changes. */
 import type { Client } from '../../../client/index.js';
-import { QuorateError } from '../../../machines/common/api/errors.js';
-import { hasVoter, membersOf } from '../../../machines/common/api/members.js';
-import type { Configuration, Member } from '../../../machines/common/raft-types.js';
+import { QuorateError } from '../../../common/api/errors.js';
+import { hasVoter, membersOf } from '../../../common/api/members.js';
+import type { Configuration, Member } from '../../../common/raft-types.js';
 import { must } from '../checks/failure.js';
 import type { Cluster, ClusterMember } from '../engine/cluster.js';
 import {

@@ -2,15 +2,15 @@
 import '../engine/small-limits.js';
 import { CHANGE_PROPOSAL } from '../../../actors/dispatch.js';
 import type { NodePorts } from '../../../actors/ports.js';
-import { hex16 } from '../../../machines/common/base/bytes.js';
-import { index, memberId, term } from '../../../machines/common/raft-types.js';
+import { hex16 } from '../../../common/base/bytes.js';
+import { index, memberId, term } from '../../../common/raft-types.js';
 import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
 import { LOG_DIRECTORY } from '../../../store/log/log-segments.js';
 import { replace } from '../../model/replace.js';
 import { must } from '../checks/failure.js';
 import { postToRaft } from '../engine/cluster-script.js';
 import type { ClusterMember, ClusterTwist } from '../engine/cluster.js';
-import { createIncarnation } from '../../../deploy/testing/simulated/incarnation.js';
+import { createIncarnation } from '../../../test-kit/testing/simulated/incarnation.js';
 import { announced, committed, raftOf, volunteer } from './machines.js';
 import { type Scene, scripted } from './scene.js';
 

@@ -1,12 +1,12 @@
 /** The stage for scripted membership changes: three members with a leader, and the product's client. */
 import '../engine/small-limits.js';
 import type { NodeSettings } from '../../../actors/ports.js';
-import type { PeerMessage } from '../../../machines/common/raft-types.js';
+import type { PeerMessage } from '../../../common/raft-types.js';
 import { activeConfiguration } from '../../../machines/raft/membership.js';
 import { playCluster, type Stage } from '../engine/cluster-script.js';
 import type { ClusterMember, ClusterTwist } from '../engine/cluster.js';
 import { committed, connectClient, raftOf, startMachine } from './machines.js';
-import { hasVoter } from '../../../machines/common/api/members.js';
+import { hasVoter } from '../../../common/api/members.js';
 
 export type Scene = Awaited<ReturnType<typeof sceneOf>>;
 

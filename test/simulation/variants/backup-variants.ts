@@ -7,7 +7,7 @@ import { MemoryLink } from '../../../transport/memory/link.js';
 import { must, type SimulationFailure } from '../checks/failure.js';
 import { clients } from '../engine/client-api.js';
 import { onlyTwoHaveIt, playCluster } from '../engine/cluster-script.js';
-import { createIncarnation } from '../../../deploy/testing/simulated/incarnation.js';
+import { createIncarnation } from '../../../test-kit/testing/simulated/incarnation.js';
 import type { ClusterVariant } from './cluster-variants.js';
 
 export const playBackupApart = (

@@ -6,7 +6,7 @@ import {
   type Envelope,
   type ReadId,
   type Round,
-} from '../../../machines/common/raft-types.js';
+} from '../../../common/raft-types.js';
 import type { Handler, Step, RaftContext } from '../../../machines/raft/context.js';
 import { commitTo } from '../../../machines/raft/commit.js';
 import { quorumMatch } from '../../../machines/raft/quorum.js';

@@ -1,8 +1,8 @@
 /** Ways to break one part of the membership code. */
 import { assign } from 'xstate';
 import type { NodePorts } from '../../../actors/ports.js';
-import { findMember, membersOf } from '../../../machines/common/api/members.js';
-import type { Configuration, Member, MemberId, PeerMessage } from '../../../machines/common/raft-types.js';
+import { findMember, membersOf } from '../../../common/api/members.js';
+import type { Configuration, Member, MemberId, PeerMessage } from '../../../common/raft-types.js';
 import { changeMachine } from '../../../machines/members/change.machine.js';
 import { type ChangeProposal, decide, type Decision } from '../../../machines/members/policy.js';
 import type { Intent, View } from '../../../machines/members/types.js';

@@ -1,8 +1,8 @@
 /** Parts of a node, broken, for the variants of the cluster. */
-import { decodeCommand, encodeCommand } from '../../../machines/common/formats/codec.js';
-import type { RequestId } from '../../../machines/common/api/store-types.js';
-import { errors, QuorateError } from '../../../machines/common/api/errors.js';
-import type { ClusterId, SnapshotMark } from '../../../machines/common/raft-types.js';
+import { decodeCommand, encodeCommand } from '../../../common/formats/codec.js';
+import type { RequestId } from '../../../common/api/store-types.js';
+import { errors, QuorateError } from '../../../common/api/errors.js';
+import type { ClusterId, SnapshotMark } from '../../../common/raft-types.js';
 import type { NodePorts } from '../../../actors/ports.js';
 import { wholeBatch } from '../../../store/engine/batch-pages.js';
 import { journalPrefix, requestsPrefix } from '../../../store/state/keys.js';

@@ -1,13 +1,6 @@
 /** Broken variants of whole nodes: one real part of the product replaced, and the whole cluster must show it. */
-import { decodeCommand, encodeCommand } from '../../../machines/common/formats/codec.js';
-import {
-  type Entry,
-  type Epoch,
-  type EventOf,
-  index,
-  memberId,
-  type Term,
-} from '../../../machines/common/raft-types.js';
+import { decodeCommand, encodeCommand } from '../../../common/formats/codec.js';
+import { type Entry, type Epoch, type EventOf, index, memberId, type Term } from '../../../common/raft-types.js';
 import { mayPreVote, mayVote } from '../../../machines/raft/election.js';
 import { isLearner } from '../../../machines/raft/membership.js';
 import { raftChart } from '../../../machines/raft/raft.machine.js';

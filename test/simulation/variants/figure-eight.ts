@@ -1,5 +1,5 @@
 /** The history of figure 8 of the Raft paper, played on purpose: chance finds it only now and then. */
-import { limits } from '../../../machines/common/limits.js';
+import { limits } from '../../../common/limits.js';
 import { must, SimulationFailure } from '../checks/failure.js';
 import { controlled } from '../engine/globals.js';
 import { createRaftCluster, type RaftCluster, type RaftMember, type RaftTwist } from '../engine/raft-cluster.js';

@@ -1,5 +1,5 @@
 /** Broken variants of the rules for a leader that NATS reports gone. */
-import type { EventOf } from '../../../machines/common/raft-types.js';
+import type { EventOf } from '../../../common/raft-types.js';
 import { goneLeader } from '../../../machines/raft/election.js';
 import { isQuorumActive, quorumGranted } from '../../../machines/raft/quorum.js';
 import { raftChart } from '../../../machines/raft/raft.machine.js';

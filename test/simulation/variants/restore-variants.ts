@@ -1,13 +1,13 @@
 /** Scripts in which members are restored from a backup, and the broken variants that they catch. */
 import type { NodePorts } from '../../../actors/ports.js';
-import { hex16 } from '../../../machines/common/base/bytes.js';
+import { hex16 } from '../../../common/base/bytes.js';
 import type { Disk } from '../../../store/engine/ports.js';
 import { type ImportSource, importState } from '../../../store/restore/import-state.js';
 import { restoreDirectory } from '../../../store/restore/restore-directory.js';
 import { replace } from '../../model/replace.js';
 import { must } from '../checks/failure.js';
 import type { ClusterMember, ClusterTwist } from '../engine/cluster.js';
-import { createIncarnation } from '../../../deploy/testing/simulated/incarnation.js';
+import { createIncarnation } from '../../../test-kit/testing/simulated/incarnation.js';
 import type { ClusterVariant } from './cluster-variants.js';
 import { claiming, type Scene, succession } from './succession-variants.js';
 

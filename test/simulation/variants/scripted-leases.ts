@@ -3,7 +3,7 @@ import type { Answer, Request } from '../../../transport/ports/client-api.js';
 import { must, type SimulationFailure } from '../checks/failure.js';
 import type { ClusterMember, ClusterTwist } from '../engine/cluster.js';
 import { playCluster, postToRaft, type Stage } from '../engine/cluster-script.js';
-import { ANONYMOUS } from '../../../machines/common/api/principal.js';
+import { ANONYMOUS } from '../../../common/api/principal.js';
 
 const id = 7n;
 const ttl_ms = 3_000;

@@ -3,16 +3,16 @@ import { raftNow } from '../../../actors/raft/raft.js';
 import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
 import { frameAt, FRAME_HEAD } from '../../../store/log/log-frames.js';
 import { decodeSegmentHead, LOG_DIRECTORY } from '../../../store/log/log-segments.js';
-import type { ConfigurationChange, ProposalId, Term } from '../../../machines/common/raft-types.js';
+import type { ConfigurationChange, ProposalId, Term } from '../../../common/raft-types.js';
 import type { Answer } from '../../../transport/ports/client-api.js';
 import type { ClusterMember, ClusterTwist } from '../engine/cluster.js';
 import { onlyTwoHaveIt, playCluster, type Sent, type Stage, postToRaft, trimBeyond } from '../engine/cluster-script.js';
-import { createDisk } from '../../../deploy/testing/simulated/disk.js';
+import { createDisk } from '../../../test-kit/testing/simulated/disk.js';
 import { clients } from '../engine/client-api.js';
 import { must, type SimulationFailure } from '../checks/failure.js';
 import { fairWeather } from '../faults/network.js';
 import { isRefusal, tagOf } from '../engine/operations.js';
-import { createIncarnation } from '../../../deploy/testing/simulated/incarnation.js';
+import { createIncarnation } from '../../../test-kit/testing/simulated/incarnation.js';
 
 export type Script = (seed: number, twist?: ClusterTwist) => Promise<SimulationFailure | null>;
 

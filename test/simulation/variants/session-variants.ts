@@ -1,5 +1,5 @@
 /** Broken variants of leases and watches, caught through the responses that clients receive. */
-import type { Term } from '../../../machines/common/raft-types.js';
+import type { Term } from '../../../common/raft-types.js';
 import { raftChart } from '../../../machines/raft/raft.machine.js';
 import type { OwnProposal, RequestsMessage } from '../../../actors/requests/messages.js';
 import type { KvStore, FlushResult } from '../../../store/ports.js';

@@ -1,14 +1,14 @@
 /** Scripts in which a second cluster takes the name of the first, and the broken variants that they catch. */
 import type { NodePorts, NodeSettings } from '../../../actors/ports.js';
 import { clientOver } from '../../../client/client.js';
-import { hex16 } from '../../../machines/common/base/bytes.js';
+import { hex16 } from '../../../common/base/bytes.js';
 import { MemoryLink } from '../../../transport/memory/link.js';
 import { replace } from '../../model/replace.js';
 import { must } from '../checks/failure.js';
 import { clients } from '../engine/client-api.js';
 import { playCluster, type Stage } from '../engine/cluster-script.js';
 import type { ClusterMember, ClusterTwist } from '../engine/cluster.js';
-import { createIncarnation } from '../../../deploy/testing/simulated/incarnation.js';
+import { createIncarnation } from '../../../test-kit/testing/simulated/incarnation.js';
 import type { ClusterVariant } from './cluster-variants.js';
 import type { Script } from './scripted-variants.js';
 

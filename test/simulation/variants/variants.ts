@@ -2,7 +2,7 @@
  * Broken variants: the honest product with one thing replaced, so that it loses data in one particular way. Each must
  * be caught by the simulation; what does not catch these cannot be trusted to catch anything.
  */
-import { index, type EventOf } from '../../../machines/common/raft-types.js';
+import { index, type EventOf } from '../../../common/raft-types.js';
 import { termAt } from '../../../machines/raft/unstable-log.js';
 import * as election from '../../../machines/raft/election.js';
 import { acceptEntries, acceptEntriesBy } from '../../../machines/raft/append-entries.js';

@@ -2,7 +2,7 @@
  * RocksDB for tests, from the npm package that QUORATE_ROCKSDB_PACKAGE names, as a node takes it: with `rocksdb-js` the
  * whole suite runs on that one.
  */
-import { loadRocksdb } from '../../../deploy/serve/rocksdb-package.js';
+import { loadRocksdb } from '../../../server/serve/rocksdb-package.js';
 import { RocksEngineFactory } from '../../../store/engine/rocks-engine.js';
 
 const wanted = process.env.QUORATE_ROCKSDB_PACKAGE;

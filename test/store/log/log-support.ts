@@ -1,6 +1,6 @@
 /** Entries, marks and a log on a small scale, for the tests of the raft log. */
-import { fromText } from '../../../machines/common/base/bytes.js';
-import { type Entry, index, memberId, type SnapshotMark, term } from '../../../machines/common/raft-types.js';
+import { fromText } from '../../../common/base/bytes.js';
+import { type Entry, index, memberId, type SnapshotMark, term } from '../../../common/raft-types.js';
 import type { Disk } from '../../../store/engine/ports.js';
 import type { LogOptions } from '../../../store/log/log-options.js';
 import { RaftLog } from '../../../store/log/raft-log.js';

@@ -5,8 +5,8 @@
 import 'reflect-metadata';
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { fromText } from '../../../machines/common/base/bytes.js';
-import type { ClusterId } from '../../../machines/common/raft-types.js';
+import { fromText } from '../../../common/base/bytes.js';
+import type { ClusterId } from '../../../common/raft-types.js';
 import { segmentPath } from '../../../store/log/log-segments.js';
 import { DiskError } from '../../../store/errors.js';
 import type { DiskFile } from '../../../store/engine/ports.js';

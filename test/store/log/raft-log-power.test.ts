@@ -5,14 +5,14 @@
 import 'reflect-metadata';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type ClusterId, index, term } from '../../../machines/common/raft-types.js';
+import { type ClusterId, index, term } from '../../../common/raft-types.js';
 import type { LogState } from '../../../store/ports.js';
 import type { Disk } from '../../../store/engine/ports.js';
 import { RaftLog } from '../../../store/log/raft-log.js';
-import { type Chance, createChance } from '../../../deploy/testing/simulated/random.js';
-import { createDisk, type SimulatedDisk } from '../../../deploy/testing/simulated/disk.js';
-import { createIncarnation, type Incarnation } from '../../../deploy/testing/simulated/incarnation.js';
-import { createWorld, type World } from '../../../deploy/testing/simulated/world.js';
+import { type Chance, createChance } from '../../../test-kit/testing/simulated/random.js';
+import { createDisk, type SimulatedDisk } from '../../../test-kit/testing/simulated/disk.js';
+import { createIncarnation, type Incarnation } from '../../../test-kit/testing/simulated/incarnation.js';
+import { createWorld, type World } from '../../../test-kit/testing/simulated/world.js';
 import { entry, hardState, held, mark } from './log-support.js';
 import { memoryDisk } from '../engine/memory-disk.js';
 

@@ -2,7 +2,7 @@
 import 'reflect-metadata';
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { UnknownVersionError } from '../../../machines/common/formats/codec.js';
+import { UnknownVersionError } from '../../../common/formats/codec.js';
 import { frameAt, sealFrame } from '../../../store/log/log-frames.js';
 import { encodeRecords } from '../../../store/log/log-records.js';
 import { DamagedError, DirectoryError } from '../../../store/errors.js';

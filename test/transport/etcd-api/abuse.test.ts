@@ -4,7 +4,7 @@ import { after, before, test } from 'node:test';
 import { status } from '@grpc/grpc-js';
 import { messageType } from '../../../transport/etcd-api/schema.js';
 import { startTestCluster, type TestCluster } from '../../process/support/cluster.js';
-import { createChance } from '../../../deploy/testing/simulated/random.js';
+import { createChance } from '../../../test-kit/testing/simulated/random.js';
 import { abuseInEveryWay } from './abuse.js';
 import { gatewayBefore, type GatewayProcess, startGateway } from './gateway-process.js';
 import { answerOf, cut, framed, openSession } from './raw-client.js';

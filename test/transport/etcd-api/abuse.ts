@@ -1,6 +1,6 @@
 /** Misbehaving clients of the etcd API: they send invalid input, disconnect, or do not read. */
 import type { ClientHttp2Stream } from 'node:http2';
-import type { Chance } from '../../../deploy/testing/simulated/random.js';
+import type { Chance } from '../../../test-kit/testing/simulated/random.js';
 import { messageType, type Message } from '../../../transport/etcd-api/schema.js';
 import { answerOf, bodiesOf, cut, framed, openSession, type RawSession, sendBytes } from './raw-client.js';
 

@@ -2,9 +2,9 @@
 import { spawn } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
-import { freePorts } from '../../../deploy/up/nats-server.js';
-import { program } from '../../../deploy/up/node-process.js';
-import { endChild, hasEnded } from '../../../deploy/process-control.js';
+import { freePorts } from '../../../cli/up/nats-server.js';
+import { program } from '../../../cli/up/node-process.js';
+import { endChild, hasEnded } from '../../../server/process/process-control.js';
 import type { TestCluster } from '../../process/support/cluster.js';
 
 export interface GatewayProcess {

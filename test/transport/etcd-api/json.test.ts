@@ -1,7 +1,7 @@
 /** etcd's messages as JSON, and JSON values that follow each other, without a server. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { QuorateError } from '../../../machines/common/api/errors.js';
+import { QuorateError } from '../../../common/api/errors.js';
 import { fromJson, toJson } from '../../../transport/etcd-api/json/json-codec.js';
 import { createJsonCutter, parse } from '../../../transport/etcd-api/json/json-stream.js';
 import { fromId, toCount, toId, toNumber } from '../../../transport/etcd-api/int64.js';

@@ -1,9 +1,9 @@
 /** How an API server renews tokens, and what it makes of a refusal. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { errorOf } from '../../../machines/common/api/errors.js';
-import { ANONYMOUS, type Principal, userBy } from '../../../machines/common/api/principal.js';
-import { writeToken } from '../../../machines/common/auth/tokens.js';
+import { errorOf } from '../../../common/api/errors.js';
+import { ANONYMOUS, type Principal, userBy } from '../../../common/api/principal.js';
+import { writeToken } from '../../../common/auth/tokens.js';
 import { createLogins, Login } from '../../../transport/etcd-api/auth/logins.js';
 import { refusalFor } from '../../../transport/etcd-api/auth/refusals.js';
 import { manualClock, turn } from '../../client/manual-clock.js';

@@ -1,8 +1,8 @@
 /** Long answers of etcd's services have the same bytes as in one go, for gRPC and as JSON. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { KeyValue, TxnResult } from '../../../machines/common/api/store-types.js';
-import { revision } from '../../../machines/common/raft-types.js';
+import type { KeyValue, TxnResult } from '../../../common/api/store-types.js';
+import { revision } from '../../../common/raft-types.js';
 import { toJson } from '../../../transport/etcd-api/json/json-codec.js';
 import { writeDelete, writePut, writeRange, writeTxn } from '../../../transport/etcd-api/services/kv-responses.js';
 import { isLong, writeLong } from '../../../transport/etcd-api/long-responses.js';
@@ -11,7 +11,7 @@ import { LongList, writeLater } from '../../../transport/wire/long-lists.js';
 import { HeldMessages } from '../../../transport/wire/held-messages.js';
 import { textsOf } from '../../../transport/etcd-api/json/long-json.js';
 import { Pacer } from '../../../transport/etcd-api/pacer.js';
-import { realClock } from '../../../deploy/clock.js';
+import { realClock } from '../../../server/process/clock.js';
 
 const pairs = (count: number, bytes: number): readonly KeyValue[] =>
   Array.from({ length: count }, (_, n) => ({

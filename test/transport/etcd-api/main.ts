@@ -1,7 +1,7 @@
 /** Runs abuse.ts for any length of time: `node dist/test/transport/etcd-api/main.js --minutes 60 --seed 7`. */
 import { parseArgs } from 'node:util';
 import { startTestCluster } from '../../process/support/cluster.js';
-import { createChance } from '../../../deploy/testing/simulated/random.js';
+import { createChance } from '../../../test-kit/testing/simulated/random.js';
 import { abuseOnce, type Counts } from './abuse.js';
 import { gatewayBefore, startGateway } from './gateway-process.js';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encode } from '@msgpack/msgpack';
-import { limits } from '../../../machines/common/limits.js';
+import { limits } from '../../../common/limits.js';
 import { parse as parseJson } from '../../../transport/etcd-api/json/json-stream.js';
 import { decodeMessage } from '../../../transport/etcd-api/protobuf-reader.js';
 import { messageType } from '../../../transport/etcd-api/schema.js';

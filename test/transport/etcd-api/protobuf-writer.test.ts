@@ -5,7 +5,7 @@ import protobuf from 'protobufjs';
 import { fromId } from '../../../transport/etcd-api/int64.js';
 import { encodeMessage } from '../../../transport/etcd-api/protobuf-writer.js';
 import { type Message, messageType } from '../../../transport/etcd-api/schema.js';
-import { createChance } from '../../../deploy/testing/simulated/random.js';
+import { createChance } from '../../../test-kit/testing/simulated/random.js';
 
 const chance = createChance(1);
 const edges = [0, 7, 14, 28, 31, 32, 35, 52].flatMap((bits) => [2 ** bits - 1, 2 ** bits, -(2 ** bits)]);

@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, test } from 'node:test';
 import { clientClock } from '../../../client/clock.js';
-import { openClusterClient, type ClusterClient } from '../../../client/etcd-api/cluster-client.js';
-import { realClock } from '../../../deploy/clock.js';
-import { makeTurns } from '../../../machines/common/base/time-slices.js';
-import { fromText } from '../../../machines/common/base/bytes.js';
-import { limits } from '../../../machines/common/limits.js';
-import { revision } from '../../../machines/common/raft-types.js';
-import { type WatchEvent, watchResponse } from '../../../machines/common/api/watch-types.js';
+import { openClusterClient, type ClusterClient } from '../../../server/cluster-client/cluster-client.js';
+import { realClock } from '../../../server/process/clock.js';
+import { makeTurns } from '../../../common/base/time-slices.js';
+import { fromText } from '../../../common/base/bytes.js';
+import { limits } from '../../../common/limits.js';
+import { revision } from '../../../common/raft-types.js';
+import { type WatchEvent, watchResponse } from '../../../common/api/watch-types.js';
 import type { StreamListener } from '../../../transport/etcd-api/service-types.js';
 import { newConnection } from '../../../transport/etcd-api/connections.js';
 import { createServiceContext } from '../../../transport/etcd-api/service-context.js';
@@ -17,7 +17,7 @@ import { messageType } from '../../../transport/etcd-api/schema.js';
 import { watchService } from '../../../transport/etcd-api/services/watch.js';
 import { turn } from '../../client/manual-clock.js';
 import { type Opened, type ScriptedLink, scriptedLink } from '../../client/scripted-link.js';
-import { ANONYMOUS } from '../../../machines/common/api/principal.js';
+import { ANONYMOUS } from '../../../common/api/principal.js';
 
 const type = () => messageType('etcdserverpb.WatchResponse');
 

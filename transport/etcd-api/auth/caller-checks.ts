@@ -2,8 +2,8 @@
  * The rights that etcd's API asks for where Quorate's operation asks for none (B-86). Nodes of earlier versions know
  * no `auth.*` operation, so none is sent for a check before auth is known to have been enabled.
  */
-import { isError } from '../../../machines/common/api/errors.js';
-import { ANONYMOUS, type Principal } from '../../../machines/common/api/principal.js';
+import { isError } from '../../../common/api/errors.js';
+import { ANONYMOUS, type Principal } from '../../../common/api/principal.js';
 import { isCertified } from '../connections.js';
 import type { ServiceContext } from '../service-context.js';
 import type { Caller } from '../service-types.js';

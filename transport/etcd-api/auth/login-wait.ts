@@ -1,6 +1,6 @@
 /** Lets a login wait for its turn and for a leader, because etcd's clients do not repeat one that has failed. */
-import { isError, QuorateError } from '../../../machines/common/api/errors.js';
-import type { Clock } from '../../../machines/common/base/clock.js';
+import { isError, QuorateError } from '../../../common/api/errors.js';
+import type { Clock } from '../../../common/base/clock.js';
 import type { ServiceContext } from '../service-context.js';
 import type { UnaryMethod } from '../service-types.js';
 

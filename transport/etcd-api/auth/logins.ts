@@ -3,11 +3,11 @@
  * a signed expiry, which only a member that receives it extends. So calls go with a fresh token in its place, which
  * holds at every member.
  */
-import { isError } from '../../../machines/common/api/errors.js';
-import { ANONYMOUS, type Principal, principalOf } from '../../../machines/common/api/principal.js';
-import { expiryOf, isOwnToken } from '../../../machines/common/auth/tokens.js';
-import type { Clock } from '../../../machines/common/base/clock.js';
-import { limits } from '../../../machines/common/limits.js';
+import { isError } from '../../../common/api/errors.js';
+import { ANONYMOUS, type Principal, principalOf } from '../../../common/api/principal.js';
+import { expiryOf, isOwnToken } from '../../../common/auth/tokens.js';
+import type { Clock } from '../../../common/base/clock.js';
+import { limits } from '../../../common/limits.js';
 import type { Renewals } from './renewals.js';
 
 const RETRY_MS = 1_000;

@@ -1,7 +1,7 @@
 /** Lets a trusted certificate that names no user pass `etcdctl endpoint health`, also with `--cluster`, as in etcd. */
-import { errorOf, isError } from '../../../machines/common/api/errors.js';
-import { MEMBER } from '../../../machines/common/api/principal.js';
-import { toText } from '../../../machines/common/base/bytes.js';
+import { errorOf, isError } from '../../../common/api/errors.js';
+import { MEMBER } from '../../../common/api/principal.js';
+import { toText } from '../../../common/base/bytes.js';
 import { isCertified, NAMELESS } from '../connections.js';
 import { type FieldBytes, toBytes } from '../int64.js';
 import type { UnaryMethod } from '../service-types.js';

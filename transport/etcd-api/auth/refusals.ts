@@ -1,6 +1,6 @@
 /** Puts the cluster's refusals of a caller into the form by which etcd's clients decide to log in again. */
-import { errorOf, isError, type QuorateError } from '../../../machines/common/api/errors.js';
-import type { Principal } from '../../../machines/common/api/principal.js';
+import { errorOf, isError, type QuorateError } from '../../../common/api/errors.js';
+import type { Principal } from '../../../common/api/principal.js';
 import type { Request } from '../../ports/client-api.js';
 
 const REFUSALS = ['PermissionDenied', 'UserEmpty', 'InvalidAuthToken'] as const;

@@ -1,6 +1,6 @@
 /** etcd's JSON gateway: its services over HTTP, with the paths of grpc-gateway. */
 import { STATUS_CODES } from 'node:http';
-import { badRequest, errorOf, httpStatus, type QuorateError } from '../../../machines/common/api/errors.js';
+import { badRequest, errorOf, httpStatus, type QuorateError } from '../../../common/api/errors.js';
 import { parseTimeout } from '../../grpc/metadata.js';
 import { Status } from '../../grpc/status.js';
 import type { HttpListener, HttpRequest, HttpResponse, HttpRoutes } from './http-types.js';

@@ -1,10 +1,10 @@
 /** etcd's messages as JSON, as its gateway has them: bytes in base64, 64-bit numbers as text, zero values left out. */
 import protobuf from 'protobufjs';
-import { badRequest, errorOf } from '../../../machines/common/api/errors.js';
-import { limits } from '../../../machines/common/limits.js';
-import { isText } from '../../../machines/common/formats/decode-checks.js';
-import type { Value } from '../../../machines/common/formats/msgpack-decode.js';
-import { SECRET_FIELD } from '../../../machines/common/formats/read-fields.js';
+import { badRequest, errorOf } from '../../../common/api/errors.js';
+import { limits } from '../../../common/limits.js';
+import { isText } from '../../../common/formats/decode-checks.js';
+import type { Value } from '../../../common/formats/msgpack-decode.js';
+import { SECRET_FIELD } from '../../../common/formats/read-fields.js';
 import { LongList } from '../../wire/long-lists.js';
 import { fromId, type Int64, readWhole, toId } from '../int64.js';
 import { isLargeValue } from '../long-responses.js';

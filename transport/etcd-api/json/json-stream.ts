@@ -1,6 +1,6 @@
 /** Splits a text stream into consecutive JSON values, and parses them without rounding 64-bit integers. */
-import { badRequest, errorOf } from '../../../machines/common/api/errors.js';
-import { limits } from '../../../machines/common/limits.js';
+import { badRequest, errorOf } from '../../../common/api/errors.js';
+import { limits } from '../../../common/limits.js';
 import { hasMoreValues } from '../../wire/values.js';
 import { readWhole } from '../int64.js';
 

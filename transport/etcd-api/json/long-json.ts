@@ -1,5 +1,5 @@
 /** Sends a long JSON response piece by piece. A piece is encoded only when the client has taken the one before. */
-import type { TakeTurn } from '../../../machines/common/base/time-slices.js';
+import type { TakeTurn } from '../../../common/base/time-slices.js';
 import { LongList } from '../../wire/long-lists.js';
 import type { HttpResponse } from './http-types.js';
 import { LargeBytes } from './json-codec.js';

@@ -1,5 +1,5 @@
 /** etcd's Auth service: users, roles and logins. */
-import { detailedError, errorOf, QuorateError } from '../../../machines/common/api/errors.js';
+import { detailedError, errorOf, QuorateError } from '../../../common/api/errors.js';
 import { readRequest } from '../../wire/requests.js';
 import type { CallerChecks } from '../auth/caller-checks.js';
 import { waitingLogin } from '../auth/login-wait.js';

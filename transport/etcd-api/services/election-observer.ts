@@ -1,9 +1,9 @@
 /** Finds the leader of an election, and streams its changes for the Observe method. */
-import { prefixEnd } from '../../../machines/common/base/bytes.js';
-import type { KeyValue, RangeRequest } from '../../../machines/common/api/store-types.js';
-import { hasLeaderChanged } from '../../../machines/common/api/election-leader.js';
-import { errorOf, QuorateError } from '../../../machines/common/api/errors.js';
-import { defaultRange, defaultWatch } from '../../../machines/common/api/default-requests.js';
+import { prefixEnd } from '../../../common/base/bytes.js';
+import type { KeyValue, RangeRequest } from '../../../common/api/store-types.js';
+import { hasLeaderChanged } from '../../../common/api/election-leader.js';
+import { errorOf, QuorateError } from '../../../common/api/errors.js';
+import { defaultRange, defaultWatch } from '../../../common/api/default-requests.js';
 import { type Caller, type Streaming, type StreamListener, noopListener } from '../service-types.js';
 import { type ServiceContext, resultOf } from '../service-context.js';
 import { writePair } from './kv-responses.js';

@@ -1,8 +1,8 @@
 /** etcd's Election service. */
-import { EMPTY } from '../../../machines/common/base/bytes.js';
-import type { Compare, TxnOperation } from '../../../machines/common/api/store-types.js';
-import { errorOf, QuorateError } from '../../../machines/common/api/errors.js';
-import { defaultCompare, defaultPut } from '../../../machines/common/api/default-requests.js';
+import { EMPTY } from '../../../common/base/bytes.js';
+import type { Compare, TxnOperation } from '../../../common/api/store-types.js';
+import { errorOf, QuorateError } from '../../../common/api/errors.js';
+import { defaultCompare, defaultPut } from '../../../common/api/default-requests.js';
 import type { Caller, Service } from '../service-types.js';
 import { contend, type ContendMessage, unmapped } from './lock-acquire.js';
 import { type ServiceContext, resultOf } from '../service-context.js';

@@ -1,7 +1,7 @@
 /** Sends ranges and transactions, and repeats serializable ones that a member answered from too old a state. */
-import type { TxnOperation } from '../../../machines/common/api/store-types.js';
-import { errors, QuorateError } from '../../../machines/common/api/errors.js';
-import { isSerializable } from '../../../machines/common/api/transactions.js';
+import type { TxnOperation } from '../../../common/api/store-types.js';
+import { errors, QuorateError } from '../../../common/api/errors.js';
+import { isSerializable } from '../../../common/api/transactions.js';
 import type { Request } from '../../ports/client-api.js';
 import type { Answered } from '../cluster-port.js';
 import type { ServiceContext } from '../service-context.js';

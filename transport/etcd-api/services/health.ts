@@ -1,5 +1,5 @@
 /** gRPC's health service. A running server always reports that it is serving. */
-import { QuorateError } from '../../../machines/common/api/errors.js';
+import { QuorateError } from '../../../common/api/errors.js';
 import { type Service, noopListener } from '../service-types.js';
 
 interface HealthMessage {

@@ -6,15 +6,15 @@ import type {
   RangeRequest,
   TxnOperation,
   TxnRequest,
-} from '../../../machines/common/api/store-types.js';
-import { badRequest, errorOf } from '../../../machines/common/api/errors.js';
-import type { RequestBody } from '../../../machines/common/api/operations/registry.js';
+} from '../../../common/api/store-types.js';
+import { badRequest, errorOf } from '../../../common/api/errors.js';
+import type { RequestBody } from '../../../common/api/operations/registry.js';
 import {
   COMPARE_RESULTS,
   COMPARE_TARGETS,
   SORT_ORDERS,
   SORT_TARGETS,
-} from '../../../machines/common/api/operations/kv-request-codec.js';
+} from '../../../common/api/operations/kv-request-codec.js';
 import { type FieldBytes, type Int64, toBytes, toCount, toId } from '../int64.js';
 
 export interface RangeMessage {

@@ -6,8 +6,8 @@ import type {
   PutResult,
   RangeResult,
   TxnResult,
-} from '../../../machines/common/api/store-types.js';
-import type { Fields } from '../../../machines/common/formats/msgpack-decode.js';
+} from '../../../common/api/store-types.js';
+import type { Fields } from '../../../common/formats/msgpack-decode.js';
 import { type MessageSize, FEW_PAIRS } from '../../wire/held-messages.js';
 import { areMany, ROWS_AT_ONCE, weightOfAll } from '../../wire/message-size.js';
 import { LongList } from '../../wire/long-lists.js';

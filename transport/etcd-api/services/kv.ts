@@ -1,7 +1,7 @@
 /** etcd's KV service. */
-import { errorOf } from '../../../machines/common/api/errors.js';
-import { txnSize } from '../../../machines/common/api/sizes.js';
-import type { TakeTurn } from '../../../machines/common/base/time-slices.js';
+import { errorOf } from '../../../common/api/errors.js';
+import { txnSize } from '../../../common/api/sizes.js';
+import type { TakeTurn } from '../../../common/base/time-slices.js';
 import type { HeldMessages } from '../../wire/held-messages.js';
 import type { Service } from '../service-types.js';
 import { type ServiceContext, resultOf } from '../service-context.js';

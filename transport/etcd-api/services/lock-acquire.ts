@@ -1,5 +1,5 @@
 /** The part that etcd's Lock and Election services share: waiting in a queue of keys that are bound to leases. */
-import { QuorateError } from '../../../machines/common/api/errors.js';
+import { QuorateError } from '../../../common/api/errors.js';
 import { refusalFor } from '../auth/refusals.js';
 import type { Caller } from '../service-types.js';
 import type { QueuedKey } from '../cluster-port.js';

@@ -1,5 +1,5 @@
 /** etcd's Lock service. */
-import { EMPTY } from '../../../machines/common/base/bytes.js';
+import { EMPTY } from '../../../common/base/bytes.js';
 import type { Service } from '../service-types.js';
 import { contend, type ContendMessage, unmapped } from './lock-acquire.js';
 import type { ServiceContext } from '../service-context.js';

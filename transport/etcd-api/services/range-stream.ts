@@ -1,8 +1,8 @@
 /** etcd 3.7's KV.RangeStream: a range that is read page by page at one revision, no faster than the client takes it. */
-import { concatBytes, NUL } from '../../../machines/common/base/bytes.js';
-import type { Header, KeyValue, RangeRequest, RangeResult } from '../../../machines/common/api/store-types.js';
-import { errorOf, QuorateError } from '../../../machines/common/api/errors.js';
-import type { TakeTurn } from '../../../machines/common/base/time-slices.js';
+import { concatBytes, NUL } from '../../../common/base/bytes.js';
+import type { Header, KeyValue, RangeRequest, RangeResult } from '../../../common/api/store-types.js';
+import { errorOf, QuorateError } from '../../../common/api/errors.js';
+import type { TakeTurn } from '../../../common/base/time-slices.js';
 import type { Message } from '../schema.js';
 import { resultOf, type ServiceContext } from '../service-context.js';
 import { type Caller, noopListener, type StreamMethod } from '../service-types.js';

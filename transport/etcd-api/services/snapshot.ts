@@ -1,16 +1,16 @@
 /** etcd's Maintenance.Snapshot: streams the file that a member writes, no faster than the client reads. */
-import type { Clock } from '../../../machines/common/base/clock.js';
-import { errorOf, QuorateError } from '../../../machines/common/api/errors.js';
-import { limits } from '../../../machines/common/limits.js';
-import type { ResultBody } from '../../../machines/common/api/operations/registry.js';
+import type { Clock } from '../../../common/base/clock.js';
+import { errorOf, QuorateError } from '../../../common/api/errors.js';
+import { limits } from '../../../common/limits.js';
+import type { ResultBody } from '../../../common/api/operations/registry.js';
 import {
   type Download,
   isOptional,
   OPTIONAL_MS,
   openDownload,
   type SendRequest,
-} from '../../../machines/common/api/snapshot-download.js';
-import { STORAGE_VERSION } from '../../../machines/common/api/status.js';
+} from '../../../common/api/snapshot-download.js';
+import { STORAGE_VERSION } from '../../../common/api/status.js';
 import type { Request } from '../../ports/client-api.js';
 import { resultOf, type ServiceContext } from '../service-context.js';
 import type { Streaming, StreamMethod } from '../service-types.js';

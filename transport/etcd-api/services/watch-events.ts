@@ -1,8 +1,8 @@
 /** Passes a watcher's events on to its stream. The watcher pauses when its client or the server's memory is behind. */
-import type { Header } from '../../../machines/common/api/store-types.js';
-import { revisionTooLarge } from '../../../machines/common/api/errors.js';
-import { limits } from '../../../machines/common/limits.js';
-import type { WatchEvent } from '../../../machines/common/api/watch-types.js';
+import type { Header } from '../../../common/api/store-types.js';
+import { revisionTooLarge } from '../../../common/api/errors.js';
+import { limits } from '../../../common/limits.js';
+import type { WatchEvent } from '../../../common/api/watch-types.js';
 import type { Hold } from './watch-memory.js';
 import { responsesOf, writeChunks } from './watch-responses.js';
 import { resume, type Stream, type WatcherRecord } from './watch-state.js';

@@ -2,8 +2,8 @@
  * The large revisions that a server holds for its watchers. etcd's clients need a revision in one message, or in
  * fragments with nothing between them, so it is held whole: encoded, and once for all watchers that get the same.
  */
-import { limits } from '../../../machines/common/limits.js';
-import type { WatchEvent } from '../../../machines/common/api/watch-types.js';
+import { limits } from '../../../common/limits.js';
+import type { WatchEvent } from '../../../common/api/watch-types.js';
 import { writeChunks } from './watch-responses.js';
 
 interface HeldRevision {

@@ -1,8 +1,8 @@
 /** Answers the progress requests of a stream of etcd's Watch service. */
-import type { Header } from '../../../machines/common/api/store-types.js';
-import { NO_WATCH_ID } from '../../../machines/common/api/watch-types.js';
-import { NUL } from '../../../machines/common/base/bytes.js';
-import { defaultRange } from '../../../machines/common/api/default-requests.js';
+import type { Header } from '../../../common/api/store-types.js';
+import { NO_WATCH_ID } from '../../../common/api/watch-types.js';
+import { NUL } from '../../../common/base/bytes.js';
+import { defaultRange } from '../../../common/api/default-requests.js';
 import { resultOf } from '../service-context.js';
 import { endIfDone, type Progress, sendResponse, type Stream, type WatcherRecord } from './watch-state.js';
 

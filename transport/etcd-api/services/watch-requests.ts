@@ -1,7 +1,7 @@
 /** Converts etcd's request to create a watcher to Quorate's. */
-import { EMPTY, NUL } from '../../../machines/common/base/bytes.js';
-import { defaultWatch } from '../../../machines/common/api/default-requests.js';
-import type { WatchCreate } from '../../../machines/common/api/watch-types.js';
+import { EMPTY, NUL } from '../../../common/base/bytes.js';
+import { defaultWatch } from '../../../common/api/default-requests.js';
+import type { WatchCreate } from '../../../common/api/watch-types.js';
 import { type FieldBytes, type Int64, toCount } from '../int64.js';
 
 export interface CreateMessage {

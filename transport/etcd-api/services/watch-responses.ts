@@ -1,6 +1,6 @@
 /** Encodes events for etcd's Watch service, once for all watchers of a server that receive them. */
-import { grouped } from '../../../machines/common/api/sizes.js';
-import type { WatchEvent } from '../../../machines/common/api/watch-types.js';
+import { grouped } from '../../../common/api/sizes.js';
+import type { WatchEvent } from '../../../common/api/watch-types.js';
 import { writePair } from './kv-responses.js';
 import { encodeMessage } from '../protobuf-writer.js';
 import { type Message, messageType } from '../schema.js';

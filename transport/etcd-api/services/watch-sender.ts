@@ -1,8 +1,8 @@
 /** Sends the responses of one Watch stream in order: small ones at once, a large revision as the client reads it. */
-import type { Clock } from '../../../machines/common/base/clock.js';
-import { QuorateError } from '../../../machines/common/api/errors.js';
-import { limits } from '../../../machines/common/limits.js';
-import type { TakeTurn } from '../../../machines/common/base/time-slices.js';
+import type { Clock } from '../../../common/base/clock.js';
+import { QuorateError } from '../../../common/api/errors.js';
+import { limits } from '../../../common/limits.js';
+import type { TakeTurn } from '../../../common/base/time-slices.js';
 import type { Message } from '../schema.js';
 import type { Streaming } from '../service-types.js';
 import { asQuorateError } from '../status-codes.js';

@@ -1,5 +1,5 @@
 /** The state of one stream of etcd's Watch service, and the functions that send on it. */
-import type { Header } from '../../../machines/common/api/store-types.js';
+import type { Header } from '../../../common/api/store-types.js';
 import type { Streaming } from '../service-types.js';
 import type { ClusterWatch } from '../cluster-port.js';
 import type { ServiceContext } from '../service-context.js';

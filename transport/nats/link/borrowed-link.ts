@@ -1,5 +1,5 @@
 /** A client's link over a NATS connection that the program owns. It imports no NATS package, and nothing of Node.js. */
-import type { Clock } from '../../../machines/common/base/clock.js';
+import type { Clock } from '../../../common/base/clock.js';
 import type { ClientLink, LinkError } from '../../ports/link.js';
 import type { NatsConnectionLike } from '../../ports/nats-connection.js';
 import { atMost } from '../waiting.js';

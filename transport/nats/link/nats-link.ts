@@ -1,7 +1,7 @@
 /** A client's link over a NATS connection, its own or the program's: requests and their answers, on one inbox. */
 import type { Msg } from 'nats';
-import { EMPTY, toHex } from '../../../machines/common/base/bytes.js';
-import type { Clock } from '../../../machines/common/base/clock.js';
+import { EMPTY, toHex } from '../../../common/base/bytes.js';
+import type { Clock } from '../../../common/base/clock.js';
 import { BaseLink } from '../../base-link.js';
 import { LinkError, type LinkMessage } from '../../ports/link.js';
 import type { NatsConnectionLike } from '../../ports/nats-connection.js';

@@ -1,5 +1,5 @@
 /** Bundlers for browsers take this file for ../link.ts, which needs TCP sockets: see `browser` in package.json. */
-import { badRequest } from '../../../machines/common/api/errors.js';
+import { badRequest } from '../../../common/api/errors.js';
 
 export function connectLink(): Promise<never> {
   const how = "connect({ nats: await wsconnect({ servers: 'wss://…' }) }), with wsconnect of @nats-io/nats-core";

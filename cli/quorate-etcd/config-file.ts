@@ -1,0 +1,86 @@
+/** Reads etcd's configuration file. Its keys are the names of the flags, but for a few sections. */
+import { flagOf } from '../../server/options/config-file.js';
+import { ConfigError } from '../../server/options/config.js';
+import { readPath } from '../../server/options/spellings.js';
+import { etcdFlags } from './flags.js';
+import type { Note, Setting, Settings } from './types.js';
+import { isSet, keyOf, type Leaf, readLeaves } from './yaml-keys.js';
+
+/** What each section puts before its keys to make them flags. */
+const SECTIONS = new Map([
+  ['client-transport-security', ''],
+  ['peer-transport-security', 'peer-'],
+  ['socket-options', 'socket-'],
+  ['discovery-config', 'discovery-'],
+  ['discovery-config.client', 'discovery-'],
+]);
+
+/** The keys of those sections whose flags are named otherwise. */
+const FLAG_OF_KEY = new Map([
+  ['allowed-cn', 'client-cert-allowed-cn'],
+  ['allowed-hostname', 'client-cert-allowed-hostname'],
+  ['crl-file', 'client-crl-file'],
+  ['peer-allowed-cn', 'peer-cert-allowed-cn'],
+  ['peer-allowed-hostname', 'peer-cert-allowed-hostname'],
+  ['discovery-discovery-token', 'discovery-token'],
+  ['discovery-discovery-endpoints', 'discovery-endpoints'],
+]);
+
+/** [safety] etcd also obeys these names of its Go fields, such as `ClientTLSInfo.CRLFile`. Each has a usual key. */
+const KEY_OF_GO_FIELD = new Map([
+  ['clienttlsinfo', 'client-transport-security'],
+  ['peertlsinfo', 'peer-transport-security'],
+  ['hostwhitelist', 'host-whitelist'],
+  ['listenclienturls', 'listen-client-urls'],
+  ['listenclienthttpurls', 'listen-client-http-urls'],
+  ['listenpeerurls', 'listen-peer-urls'],
+]);
+
+/** In the file, Go writes a duration as a number of nanoseconds. */
+const DURATION = /(watch-progress-notify-interval|corrupt-check-time)$/;
+
+export function readEtcdFile(given: string, notes: Note[]): Settings {
+  const file = readPath(given);
+  const settings = new Map<string, Setting>();
+  const unknown: string[] = [];
+  for (const leaf of readLeaves(file, notes)) {
+    checkShape(leaf, file);
+    const [name, text, source] = [flagAt(leaf.path), leaf.text, `${keyOf(leaf)} in ${file}`];
+    if (name === undefined && !isSection(leaf.path)) unknown.push(keyOf(leaf));
+    if (name === undefined || text === undefined || text === '') continue;
+    if (text.includes('\uFFFD')) {
+      throw new ConfigError(`${source}: has characters that are not UTF-8: save the file as UTF-8`);
+    }
+    const other = settings.get(name);
+    if (other !== undefined) throw new ConfigError(`${source} and ${other.source} set the same: leave one out`);
+    settings.set(name, { text: DURATION.test(name) && /^\d+$/.test(text) ? `${text}ns` : text, source });
+  }
+  if (unknown.length > 0) notes.push(['warn', 'unknown keys of --config-file are ignored', { file, keys: unknown }]);
+  if (settings.size === 0) notes.push(['warn', '--config-file has no settings', { file }]);
+  return settings;
+}
+
+const prefixOf = (section: readonly string[]): string | undefined => SECTIONS.get(section.map(flagOf).join('.'));
+const isSection = (path: readonly string[]): boolean => prefixOf(path) !== undefined;
+
+function flagAt(path: readonly string[]): string | undefined {
+  const [prefix, key] = [prefixOf(path.slice(0, -1)), flagOf(path.at(-1) ?? '')];
+  if (prefix === undefined && path.length > 1) return undefined;
+  const name = prefix === undefined ? key : (FLAG_OF_KEY.get(prefix + key) ?? prefix + key);
+  return etcdFlags.has(name) && name !== 'config-file' ? name : undefined;
+}
+
+function checkShape(leaf: Leaf, file: string): void {
+  const { path, text } = leaf;
+  const refusal = (at: readonly string[], what: string) =>
+    new ConfigError(`${keyOf({ path: at })} in ${file}: ${what}`);
+  const usual = KEY_OF_GO_FIELD.get(flagOf(path[0] ?? ''));
+  if (usual !== undefined && (isSet(leaf) || (usual === 'host-whitelist' && (path[1] ?? '*') !== '*'))) {
+    throw refusal(path, `the names of Go's fields are not read: use ${usual}`);
+  }
+  if (isSection(path) && text !== '') throw refusal(path, 'takes indented keys, such as cert-file');
+  const flag = path.map((_, at) => path.slice(0, at + 1)).find((each) => flagAt(each) !== undefined);
+  if (flag !== undefined && (text === undefined || flag.length < path.length)) {
+    throw refusal(flag, 'takes one value, or a list of them');
+  }
+}

@@ -1,0 +1,66 @@
+/** The entry point of `quorate-etcd`: `quorate serve` behind etcd's command line. */
+import { writeFileSync, writeSync } from 'node:fs';
+import { basename } from 'node:path';
+import { errorText } from '../../server/process/error-text.js';
+import { exitCodeOf, exitCodes, failureText } from '../../server/process/exit-codes.js';
+import { openLogger } from '../../server/process/logger.js';
+import { resolveOptions } from '../../server/options/config.js';
+import { nodeSettings, serveOptions } from '../../server/options/node-options.js';
+import { recordFailure } from '../../server/serve/run-record.js';
+import { isOn, readCommandLine } from './settings.js';
+import { translate, type Translation } from './translate.js';
+import { helpText, versionText } from './usage.js';
+
+const program = basename(process.argv[1] ?? 'quorate-etcd');
+let sources: Translation['sources'] = new Map();
+
+async function run(words: readonly string[]): Promise<number> {
+  const commandLine = readCommandLine(words);
+  const wantsHelp = isOn(commandLine, 'help') || isOn(commandLine, 'h');
+  if (wantsHelp || isOn(commandLine, 'version')) {
+    writeSync(1, wantsHelp ? helpText() : versionText());
+    return exitCodes.stopped;
+  }
+  const { given, notes, ...rest } = translate(commandLine, process.env);
+  sources = rest.sources;
+  nameProcess(words);
+  const values = resolveOptions(serveOptions, given);
+  const logger = openLogger(
+    nodeSettings(values).name,
+    values['log-level'],
+    values['log-format'],
+    values['log-outputs'],
+  );
+  for (const [level, text, fields] of notes) logger[level](text, fields);
+  const { serve } = await import('../../server/serve/serve.js');
+  return serve(given);
+}
+
+/** Scripts find etcd by the start of its command line or by its process name, and both would be `node`. */
+function nameProcess(words: readonly string[]): void {
+  process.title = [program, ...words].join(' ');
+  try {
+    writeFileSync('/proc/self/comm', program);
+  } catch {
+    // Only Linux has a name apart from the title.
+  }
+}
+
+/** An error begins with a flag of `quorate serve`, which the user may have written in another way. */
+const inUsersWords = (text: string): string =>
+  text
+    .replace(/^--([\w-]+)(?=[: ])/gm, (flag, name: string) =>
+      name === 'peer-key-file' ? 'QUORATE_PEER_KEY_FILE' : (sources.get(name) ?? flag),
+    )
+    .replaceAll('--peer-cert-key-file', '--peer-key-file');
+
+try {
+  process.exitCode = await run(process.argv.slice(2));
+} catch (error) {
+  process.stderr.write(`${program}: ${inUsersWords(failureText(error))}\n`);
+  process.exitCode = exitCodeOf(error);
+  const text = inUsersWords(errorText(error));
+  await recordFailure({ words: process.argv, variable: process.env['ETCD_DATA_DIR'] }, exitCodeOf(error), text);
+}
+// Leftover timers and sockets must not keep the process alive.
+process.exit();

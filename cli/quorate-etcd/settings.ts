@@ -1,0 +1,74 @@
+/** Collects etcd's settings from its command line, its variables and its configuration file, with etcd's precedence. */
+import { ConfigError, type Given } from '../../server/options/config.js';
+import { bare, readTruth } from '../../server/options/spellings.js';
+import { isEtcdSetting } from '../../server/serve/startup-warnings.js';
+import { readEtcdFile } from './config-file.js';
+import { etcdFlags } from './flags.js';
+import type { Note, Setting, Settings } from './types.js';
+
+const GUARDING_SWITCH = /(client-cert-auth|enable-grpc-gateway)$/;
+
+/** The rules of Go's package flag: one dash or two, a switch never takes the next word, and the last value counts. */
+export function readCommandLine(words: readonly string[]): Settings {
+  const settings = new Map<string, Setting>();
+  for (let at = 0; at < words.length; at++) {
+    if (words[at] === '--' && at === words.length - 1) break;
+    const [, name, attached] = /^--?([^-=][^=]*)(?:=(.*))?$/s.exec(words[at] ?? '') ?? [];
+    // The word is not shown: it may be a part of a secret.
+    if (name === undefined) {
+      throw new ConfigError(
+        `argument ${at + 1} is not a flag: write --flag=value, and a switch as --flag or --flag=false`,
+      );
+    }
+    const flag = etcdFlags.get(name);
+    if (flag === undefined) throw new ConfigError(`flag provided but not defined: -${name} (--help lists the flags)`);
+    const text = attached ?? (flag.isSwitch ? 'true' : words[++at]);
+    if (text === undefined) throw new ConfigError(`flag needs an argument: -${name}`);
+    // [safety] `--client-cert-auth=$UNSET` must not mean false.
+    if (GUARDING_SWITCH.test(name) && bare(text) === '')
+      throw new ConfigError(`--${name} is empty: it takes true or false`);
+    settings.set(name, { text, source: `--${name}` });
+  }
+  return settings;
+}
+
+export function isOn(settings: Settings, name: string): boolean {
+  const { text, source } = settings.get(name) ?? { text: 'false', source: '' };
+  const truth = readTruth(text);
+  if (truth !== undefined) return truth;
+  throw new ConfigError(`${source}: ${JSON.stringify(text)} is not what it takes: true or false`);
+}
+
+/** A file replaces all else; without one, a flag wins over its variable. Empty values are left out. */
+export function collectSettings(flags: Settings, environment: Given['environment'], notes: Note[]): Settings {
+  const variables = readVariables(environment, notes);
+  const given = withoutEmpty(new Map([...variables, ...flags]));
+  // As in etcd, an empty flag does not hide the file that the variable names.
+  const file = given.get('config-file') ?? variables.get('config-file');
+  const unused = file
+    ? [...given.values()].filter((setting) => setting !== file)
+    : [...variables].filter(([name]) => flags.has(name)).map(([, setting]) => setting);
+  if (unused.length > 0) {
+    const text = file ? 'settings beside the configuration file are ignored' : 'flags override these variables';
+    notes.push(['warn', text, { settings: unused.map(({ source }) => source) }]);
+  }
+  return file ? withoutEmpty(readEtcdFile(file.text, notes)) : given;
+}
+
+const withoutEmpty = (settings: Settings): Settings =>
+  new Map([...settings].filter(([, { text }]) => bare(text) !== ''));
+
+function readVariables(environment: Given['environment'], notes: Note[]): Settings {
+  const settings = new Map<string, Setting>();
+  const unknown: string[] = [];
+  for (const [source, text = ''] of Object.entries(environment)) {
+    if (!isEtcdSetting(source) || bare(text) === '') continue;
+    const name = source.slice('ETCD_'.length).toLowerCase().replaceAll('_', '-');
+    // Images set ETCD_VERSION to the version that they hold.
+    if (etcdFlags.has(name) && !['version', 'help', 'h'].includes(name)) settings.set(name, { text, source });
+    else unknown.push(source);
+  }
+  if (unknown.length > 0)
+    notes.push(['warn', 'unknown variables in the environment are ignored', { variables: unknown }]);
+  return settings;
+}

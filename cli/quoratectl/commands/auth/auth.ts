@@ -1,0 +1,72 @@
+/** `auth enable | disable | status`: whether the cluster checks its callers' rights. */
+import type { Command } from 'commander';
+import type { Client } from '../../../../client/types.js';
+import { isError } from '../../../../common/api/errors.js';
+import { ROOT } from '../../../../common/auth/accounts.js';
+import { omitEmpty } from '../../go-format/json.js';
+import { defineCommand, defineGroup, type Run } from '../../support/command-context.js';
+import { authOutput, expectWords } from './shared.js';
+
+const enableDescription = `From then on every request needs a user. The user root must exist; it is given
+the role root if it lacks it. Every member needs a --peer-key-file.`;
+
+export const authCommand = (): Command =>
+  defineGroup('auth', 'Turns the check of users and roles on or off')
+    .addCommand(defineCommand('enable', 'Enables authentication', enable).summary(enableDescription))
+    .addCommand(defineCommand('disable', 'Disables authentication; users and roles are kept', disable))
+    .addCommand(defineCommand('status', 'Shows whether authentication is enabled', status));
+
+const expectNone = (words: readonly string[], name: string): void =>
+  expectWords(words, 0, `auth ${name} command does not accept any arguments`, `auth ${name}`);
+
+const enable: Run<unknown> = async (context, words) => {
+  expectNone(words, 'enable');
+  const client = await context.client();
+  const { auth } = client;
+  // Listed first, because afterwards this caller may have no right to.
+  const roots = new Set([ROOT, ...(await usersWithRoot(client))]);
+  await auth.enable().catch(async (error: unknown) => {
+    if (!isError(error, 'RootRoleNotExist')) throw error;
+    await auth.roleAdd(ROOT).catch((failure: unknown) => {
+      if (!isError(failure, 'RoleAlreadyExist')) throw failure;
+    });
+    await auth.userGrantRole(ROOT, ROOT);
+    await auth.enable();
+  });
+  context.terminal.out('Authentication Enabled\n');
+  context.terminal.complain(`Users with the role root, who may do everything: ${[...roots].join(', ')}\n`);
+  if (client.isOpenToAll === true) {
+    context.terminal.complain(
+      'Warning: the NATS servers ask for no credentials, so anybody who reaches them can read passwords, tokens and ' +
+        'answers as they pass. Give NATS users and permissions: docs/access.md\n',
+    );
+  }
+};
+
+async function usersWithRoot({ auth }: Client): Promise<readonly string[]> {
+  const { users } = await auth.userList();
+  const found = await Promise.all(users.map((name) => auth.userGet(name)));
+  return users.filter((_, at) => found[at]?.roles.includes(ROOT));
+}
+
+const disable: Run<unknown> = async (context, words) => {
+  expectNone(words, 'disable');
+  await (await context.client()).auth.disable();
+  context.terminal.out('Authentication Disabled\n');
+};
+
+const status: Run<unknown> = async (context, words) => {
+  expectNone(words, 'status');
+  const response = await (await context.client()).auth.status();
+  const { enabled, authRevision } = response;
+  const lines = [`Authentication Status: ${enabled}`, `AuthRevision: ${authRevision}`];
+  const shape = omitEmpty({ enabled, authRevision });
+  await context.print(
+    authOutput(
+      'Status',
+      () => lines,
+      () => shape,
+    ),
+    response,
+  );
+};

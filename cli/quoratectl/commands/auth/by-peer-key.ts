@@ -1,0 +1,34 @@
+/** `--peer-key-file`: the way back in when root's password is lost. Loaded on demand. */
+import type { Auth } from '../../../../client/auth-types.js';
+import { isError } from '../../../../common/api/errors.js';
+import type { ClusterId } from '../../../../common/raft-types.js';
+import { rootToken } from '../../../../server/auth/as-root.js';
+import { signerOf } from '../../../../server/auth/secrets.js';
+import { peerKeyIn } from '../../../../server/options/peer-key.js';
+import type { CommandContext } from '../../support/command-context.js';
+import { badArguments, CommandFailure, exitCodes } from '../../support/command-error.js';
+import { NO_LOGIN } from '../../support/login.js';
+
+/** Reads the file at once, so that a wrong path is reported before a password is asked for. */
+export function byPeerKey(context: CommandContext, file: string) {
+  const key = readKey(file, context.globals.clusterName);
+  return async <T>(call: (auth: Auth) => Promise<T>): Promise<T> => {
+    // A context may still have the lost password.
+    const client = await context.connect({ ...context.globals, ...NO_LOGIN });
+    const { header } = await client.maintenance.status();
+    const token = rootToken(signerOf(key)(header.clusterId as ClusterId));
+    return call(client.authWith(token)).catch((error: unknown) => {
+      if (!isError(error, 'InvalidAuthToken')) throw error;
+      const causes = `${file} is not the members' --peer-key-file, or this machine's clock is minutes behind theirs`;
+      throw new CommandFailure(exitCodes.error, `${(error as Error).message}; ${causes}`);
+    });
+  };
+}
+
+function readKey(file: string, cluster: string): Uint8Array {
+  try {
+    return peerKeyIn(file, cluster);
+  } catch (error) {
+    throw badArguments((error as Error).message);
+  }
+}

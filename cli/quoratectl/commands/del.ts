@@ -1,0 +1,74 @@
+/** `del`: removes a key or a range of keys. */
+import type { Command } from 'commander';
+import type { DeleteResponse } from '../../../client/types.js';
+import { fromText } from '../../../common/base/bytes.js';
+import { pause } from '../../../server/process/clock.js';
+import { omitEmpty } from '../go-format/json.js';
+import type { JsonObject } from '../go-format/json.js';
+import { quote } from '../go-format/quote.js';
+import type { Output } from '../output/printer.js';
+import { field, headerFields, headerShape, pairFields, pairLines, pairShape } from '../output/response-parts.js';
+import { defineCommand } from '../support/command-context.js';
+import type { Run, ToBytes } from '../support/command-context.js';
+import { wrongWords } from '../support/command-error.js';
+import { boolFlag } from '../support/flags.js';
+import type { Terminal } from '../support/terminal.js';
+import { prefixAndFromKey, rangeOf } from './get.js';
+
+export interface DelFlags {
+  readonly prefix: boolean;
+  readonly prevKv: boolean;
+  readonly fromKey: boolean;
+  readonly range: boolean;
+}
+
+export const delCommand = (): Command =>
+  defineCommand('del', 'Removes the specified key or range of keys [key, range_end)', del, ['keys', 'keys'])
+    .usage('[options] <key> [range_end]')
+    .addOption(boolFlag('--prefix', false, 'delete keys with matching prefix'))
+    .addOption(boolFlag('--prev-kv', false, 'return deleted key-value pairs'))
+    .addOption(
+      boolFlag('--from-key', false, 'delete keys that are greater than or equal to the given key using byte compare'),
+    )
+    .addOption(boolFlag('--range', false, 'delete range of keys'));
+
+const del: Run<DelFlags> = async (context, words, flags) => {
+  const { key, options } = await delOperation(words, flags, fromText, context.terminal);
+  const response = await (await context.client()).kv.delete(key, options);
+  await context.print(delOutput, response);
+};
+
+const warningDelay_ms = 2_000;
+
+export async function delOperation(words: readonly string[], flags: DelFlags, toBytes: ToBytes, terminal: Terminal) {
+  const [keyWord, endWord] = words;
+  if (keyWord === undefined || words.length > 2) {
+    throw wrongWords('del command needs one argument as key and an optional argument as range_end', 'a key', 'del foo');
+  }
+  if (flags.prefix && flags.fromKey) throw prefixAndFromKey();
+  const { key, options } = rangeOf(keyWord, endWord, flags, toBytes);
+  // A second argument may be meant as a second key, so without --range the user gets time to cancel.
+  if (endWord !== undefined && !flags.range) {
+    terminal.complain(
+      `Warning: Keys between ${quote(key)} and ${quote(toBytes(endWord))} will be deleted. ` +
+        'Please interrupt the command within next 2 seconds to cancel. ' +
+        'You can provide `--range` flag to avoid the delay.\n',
+    );
+    await pause(warningDelay_ms);
+  }
+  return { key, options: { ...options, prevKv: flags.prevKv } };
+}
+
+const shape = ({ header, deleted, prevKvs }: DeleteResponse): JsonObject =>
+  omitEmpty({ header: headerShape(header), deleted, prev_kvs: prevKvs.map(pairShape) });
+
+export const delOutput = {
+  simple: ({ deleted, prevKvs }, hex) => [String(deleted), ...prevKvs.flatMap((kv) => pairLines(kv, hex))],
+  json: shape,
+  fields: ({ header, deleted, prevKvs }, hex) => [
+    ...headerFields(header, hex),
+    field('Deleted', deleted),
+    ...prevKvs.flatMap((kv) => pairFields('Prev', kv, hex)),
+  ],
+  protobuf: (response) => ['DeleteRangeResponse', shape(response)],
+} satisfies Output<DeleteResponse>;

@@ -1,0 +1,54 @@
+/** `elect`: takes part in an election until it is interrupted, or prints each leader. */
+import type { Command } from 'commander';
+import { fromText } from '../../../common/base/bytes.js';
+import { defineCommand } from '../support/command-context.js';
+import type { Run, CommandContext } from '../support/command-context.js';
+import { badArguments, CommandFailure, exitCodes, wrongWords } from '../support/command-error.js';
+import { boolFlag } from '../support/flags.js';
+import { getOutput } from './get.js';
+import { isInterrupted, showHeld, unlessInterrupted, whileHeld } from './lock.js';
+
+const TTL_MS = 60_000;
+
+export const electCommand = (): Command =>
+  defineCommand('elect', 'Observes and participates in leader election', elect)
+    .usage('<election-name> [proposal]')
+    .addOption(boolFlag('-l, --listen', false, 'observation mode'));
+
+const elect: Run<{ readonly listen: boolean }> = async (context, words, { listen }) => {
+  const [name, proposal] = words;
+  if (name === undefined || words.length > 2) {
+    const needed = 'elect takes one election name argument and an optional proposal argument';
+    throw wrongWords(needed, 'a name and what the leader says', 'elect scheduler host1');
+  }
+  if (proposal === undefined && !listen) {
+    throw badArguments(
+      'no proposal argument but -l not set; it takes a proposal to take part, or -l to follow who leads',
+    );
+  }
+  if (proposal !== undefined && listen) throw badArguments('proposal given but -l is set');
+  const signal = context.terminal.interruption();
+  await (proposal === undefined ? observe(context, name, signal) : campaign(context, name, proposal, signal));
+};
+
+async function campaign(context: CommandContext, name: string, proposal: string, signal: AbortSignal): Promise<void> {
+  const client = await context.client();
+  const held = await unlessInterrupted(signal, client.campaign(name, proposal, { ttlMs: TTL_MS, signal }));
+  await whileHeld(held, async () => {
+    await showHeld(context, held, 'elect: session expired');
+    if (!(await isInterrupted(held, signal))) throw new CommandFailure(exitCodes.error, 'elect: session expired');
+  });
+}
+
+/** A leader's value is printed as in etcdctl: as a get without a count. */
+async function observe(context: CommandContext, name: string, signal: AbortSignal): Promise<void> {
+  const client = await context.client();
+  const { header } = await client.kv.get(fromText(`${name}/`));
+  const print = await context.printer(getOutput);
+  for await (const kv of client.observe(name, signal)) {
+    const revision = Math.max(header.revision, kv.modRevision);
+    print({ header: { ...header, revision }, kvs: [kv], more: false, count: 0 });
+    context.terminal.flush();
+  }
+  if (!signal.aborted) throw new CommandFailure(exitCodes.error, 'elect: observer lost');
+}

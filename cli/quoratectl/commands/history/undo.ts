@@ -1,0 +1,67 @@
+/** `undo`: makes a key what it was at an earlier revision. */
+import type { Command } from 'commander';
+import type { UndoResponse } from '../../../../client/history/types.js';
+import { QuorateError } from '../../../../common/api/errors.js';
+import { omitEmpty } from '../../go-format/json.js';
+import { leaseHex } from '../../output/format-lease.js';
+import { type Output, unsupportedFormat } from '../../output/printer.js';
+import { field, headerFields, headerShape, idText } from '../../output/response-parts.js';
+import { defineCommand, type Run } from '../../support/command-context.js';
+import { CommandFailure, exitCodes, wrongWords } from '../../support/command-error.js';
+import { countFlag, nameFlag } from '../../support/flags.js';
+import { leaseOf } from '../put.js';
+import { keyOf, refuseNegative } from './arguments.js';
+
+interface UndoFlags {
+  readonly to: number;
+  readonly seen: number;
+  readonly lease: string;
+}
+
+interface Undone extends UndoResponse {
+  readonly to: number;
+}
+
+export const undoCommand = (): Command =>
+  defineCommand('undo', 'Makes a key what it was at a revision, by a new write', undo, ['keys'])
+    .usage('[options] <key> --to <revision>')
+    .summary('A key that did not exist at that revision is deleted. quoratectl log lists the revisions.')
+    .addOption(countFlag('--to', 'revision to go back to'))
+    .addOption(countFlag('--seen', 'refuse if the key has changed since this revision (default: the latest)'))
+    .addOption(nameFlag('--lease', '', 'lease ID (in hexadecimal) to attach, 0 for none (default: the one it had)'));
+
+const undo: Run<UndoFlags> = async (context, words, { to, seen, lease }) => {
+  const key = keyOf('undo', words, '--to 42');
+  refuseNegative({ to, seen });
+  if (to === 0) throw wrongWords('undo command needs --to', 'a revision that quoratectl log lists', 'undo foo --to 42');
+  // An unset variable in a script must not turn the guard off.
+  if (seen === 0 && context.settings.has('seen')) {
+    throw wrongWords('--seen is empty or 0', 'the newest revision that you saw', 'undo foo --to 42 --seen 45');
+  }
+  const options = { to, seen: seen || undefined, lease: lease === '' ? undefined : leaseOf(lease) };
+  const format = context.format();
+  // Before the write, so that a command that fails has changed nothing.
+  if (!(format in undoOutput)) throw unsupportedFormat(format);
+  const response = await (await context.client()).kv.undo(key, options).catch((error: unknown) => {
+    if (!(error instanceof QuorateError) || error.code !== 'NotFound' || lease !== '') throw error;
+    throw new CommandFailure(exitCodes.error, `${error.message}: --lease ID or --lease 0`);
+  });
+  await context.print(undoOutput, { ...response, to });
+};
+
+function outcomeOf({ header, action, lease, to }: Undone): string {
+  if (action === 'none') return `nothing to undo: the key did not exist at revision ${to}, and does not now`;
+  if (action === 'delete') return `deleted at revision ${header.revision}: the key did not exist at revision ${to}`;
+  const attached = lease === 0n ? '' : `, with lease ${leaseHex(lease)}`;
+  return `restored revision ${to} as revision ${header.revision}${attached}`;
+}
+
+const undoOutput: Output<Undone> = {
+  simple: (undone) => [outcomeOf(undone)],
+  json: ({ header, action, lease }) => omitEmpty({ header: headerShape(header), action, lease }),
+  fields: ({ header, action, lease }, hex) => [
+    ...headerFields(header, hex),
+    field('Action', `"${action}"`),
+    field('Lease', idText(lease, hex)),
+  ],
+};

@@ -1,0 +1,213 @@
+/** `lease grant | revoke | timetolive | list | keep-alive`. */
+import type { Command } from 'commander';
+import type {
+  GrantResponse,
+  KeepAlive,
+  KeepAliveResponse,
+  LeasesResponse,
+  RevokeResponse,
+  TimeToLiveResponse,
+} from '../../../client/lease-types.js';
+import { readDuration_ms } from '../../../server/options/spellings.js';
+import { parseInt64, toCount } from '../go-format/numbers.js';
+import { quote } from '../go-format/quote.js';
+import {
+  leaseFields,
+  leaseHex,
+  leaseJson,
+  leaseMessage,
+  shownSeconds,
+  ttlFields,
+  ttlShape,
+  wholeSeconds,
+} from '../output/format-lease.js';
+import type { Output, Printer } from '../output/printer.js';
+import { field, headerFields, headerShape, idText } from '../output/response-parts.js';
+import { defineCommand, defineGroup } from '../support/command-context.js';
+import type { Run } from '../support/command-context.js';
+import { badArguments, CommandFailure, exitCodes, wrongWords } from '../support/command-error.js';
+import { boolFlag, timeFlag } from '../support/flags.js';
+import type { Terminal } from '../support/terminal.js';
+
+export const leaseCommand = (): Command =>
+  defineGroup('lease', 'Lease related commands')
+    .addCommand(
+      defineCommand('grant', 'Creates leases', grant)
+        .usage('<ttl>')
+        .addOption(timeFlag('--ttl-ms', 1, 'the TTL in milliseconds, in place of the argument in seconds')),
+    )
+    .addCommand(defineCommand('revoke', 'Revokes leases', revoke, ['leases']).usage('<leaseID>'))
+    .addCommand(
+      defineCommand('timetolive', 'Get lease information', timeToLive, ['leases'])
+        .usage('<leaseID> [options]')
+        .addOption(boolFlag('--keys', false, 'Get keys attached to this lease')),
+    )
+    .addCommand(defineCommand('list', 'List all active leases', list))
+    .addCommand(
+      defineCommand('keep-alive', 'Keeps leases alive (renew)', keepAlive, ['leases'])
+        .usage('[options] <leaseID>')
+        .addOption(boolFlag('--once', false, 'Resets the keep-alive time to its original value and exits immediately')),
+    );
+
+const grant: Run<{ readonly ttlMs: number }> = async (context, words, flags) => {
+  const ttl_ms = grantedTtl_ms(words, flags.ttlMs);
+  const { lease } = await context.client();
+  await context.print(grantOutput, await failingAs(exitCodes.error, 'failed to grant lease', lease.grant(ttl_ms)));
+};
+
+/** A TTL of 0 or less asks for the shortest that there is, as with etcd. */
+function grantedTtl_ms(words: readonly string[], flag_ms: number): number {
+  const [word] = words;
+  if (flag_ms !== 0) {
+    if (flag_ms < 0) throw badArguments(`--ttl-ms is ${flag_ms}; it must be a number of milliseconds above 0`);
+    if (word !== undefined) throw badArguments('lease grant command takes a TTL argument or --ttl-ms, not both');
+    return flag_ms;
+  }
+  if (word === undefined || words.length > 1) {
+    throw wrongWords('lease grant command needs TTL argument', 'a TTL in seconds', 'lease grant 60');
+  }
+  try {
+    return Math.max(1, toCount(parseInt64(word, 10) * 1_000n));
+  } catch (error) {
+    const ttl_ms = readDuration_ms(word);
+    if (ttl_ms !== undefined) return Math.max(1, Math.ceil(ttl_ms));
+    throw badArguments(`bad TTL (${(error as Error).message}); it takes seconds, or a duration such as 1m30s`);
+  }
+}
+
+const revoke: Run<unknown> = async (context, words) => {
+  const id = leaseArgument(words, 'revoke', 'lease revoke command needs 1 argument');
+  const { lease } = await context.client();
+  const response = await failingAs(exitCodes.error, 'failed to revoke lease', lease.revoke(id));
+  await context.print(revokeOutput, { ...response, id });
+};
+
+const timeToLive: Run<{ readonly keys: boolean }> = async (context, words, { keys }) => {
+  const id = leaseArgument(words, 'timetolive', 'lease timetolive command needs lease ID as argument');
+  const { lease } = await context.client();
+  const response = await failingAs(exitCodes.badConnection, '', lease.timeToLive(id, { keys }));
+  await context.print(timeToLiveOutput, { ...response, withKeys: keys });
+};
+
+const list: Run<unknown> = async (context) => {
+  const { lease } = await context.client();
+  await context.print(listOutput, await failingAs(exitCodes.badConnection, '', lease.list()));
+};
+
+const keepAlive: Run<{ readonly once: boolean }> = async (context, words, { once }) => {
+  const id = leaseArgument(words, 'keep-alive', 'lease keep-alive command needs lease ID as argument');
+  const format = context.format();
+  const { lease } = await context.client();
+  if (once) {
+    const response = await failingAs(exitCodes.badConnection, '', lease.keepAliveOnce(id));
+    return context.print(keepAliveOutput, response);
+  }
+  const print = await context.printer(keepAliveOutput);
+  await untilLost(context.terminal, print, lease.keepAlive(id));
+  if (format === 'simple') context.terminal.out(`lease ${leaseHex(id)} expired or revoked.\n`);
+};
+
+/** Prints every renewal. */
+async function untilLost(terminal: Terminal, print: Printer<KeepAliveResponse>, kept: KeepAlive): Promise<void> {
+  try {
+    await new Promise<void>((resolve, reject) => {
+      kept.onRenewed((response) => {
+        try {
+          print(response);
+          terminal.flush();
+        } catch (error) {
+          reject(error instanceof Error ? error : new Error(String(error)));
+        }
+      });
+      void kept.lost.then(() => resolve());
+    });
+  } finally {
+    kept.stop();
+  }
+}
+
+function leaseArgument(words: readonly string[], command: string, needed: string): bigint {
+  const [word] = words;
+  if (word === undefined || words.length > 1) {
+    throw wrongWords(needed, 'an ID as lease list shows it', `lease ${command} 326963a02758b527`);
+  }
+  try {
+    return parseInt64(word, 16);
+  } catch (error) {
+    throw badArguments(`bad lease ID arg (${(error as Error).message}), expecting ID in Hex`);
+  }
+}
+
+/** etcdctl has a separate exit code for each of these commands, and prefixes some of their errors. */
+async function failingAs<T>(exitCode: number, what: string, pending: Promise<T>): Promise<T> {
+  try {
+    return await pending;
+  } catch (error) {
+    const { message } = error as Error;
+    throw new CommandFailure(exitCode, what === '' ? message : `${what} (${message})`, { cause: error });
+  }
+}
+
+const grantOutput: Output<GrantResponse> = {
+  simple: ({ id, ttlMs }) => [`lease ${leaseHex(id)} granted with TTL(${shownSeconds(ttlMs, ttlMs)}s)`],
+  json: (response) => ({ ...leaseJson(response), Error: '' }),
+  fields: leaseFields,
+  protobuf: (response) => ['LeaseGrantResponse', leaseMessage(response)],
+};
+
+const keepAliveOutput: Output<KeepAliveResponse> = {
+  simple: ({ id, ttlMs }) => [`lease ${leaseHex(id)} keepalived with TTL(${shownSeconds(ttlMs, ttlMs)})`],
+  json: leaseJson,
+  fields: leaseFields,
+  protobuf: (response) => ['LeaseKeepAliveResponse', leaseMessage(response)],
+};
+
+const revokeOutput: Output<RevokeResponse & { readonly id: bigint }> = {
+  simple: ({ id }) => [`lease ${leaseHex(id)} revoked`],
+  json: ({ header }) => ({ header: headerShape(header) }),
+  fields: ({ header }, hex) => headerFields(header, hex),
+  protobuf: ({ header }) => ['LeaseRevokeResponse', { header: headerShape(header) }],
+};
+
+const timeToLiveOutput: Output<TimeToLiveResponse & { readonly withKeys: boolean }> = {
+  simple: (response) => [Buffer.from(timeToLiveText(response, response.withKeys), 'latin1')],
+  json: ({ header, id, ttlMs, grantedTtlMs, keys }) => ({
+    ...headerShape(header),
+    id,
+    ...ttlShape('ttl', 'ttl-ms', ttlMs, grantedTtlMs),
+    ...ttlShape('granted-ttl', 'granted-ttl-ms', grantedTtlMs, grantedTtlMs),
+    keys: keys.length === 0 ? null : keys,
+  }),
+  fields: ({ grantedTtlMs, keys, ...lease }, hex) => [
+    ...leaseFields(lease, hex, grantedTtlMs),
+    ...ttlFields('GrantedTTL', grantedTtlMs, grantedTtlMs),
+    ...keys.map((key) => field('Key', quote(key))),
+  ],
+  protobuf: ({ grantedTtlMs, keys, ...lease }) => [
+    'LeaseTimeToLiveResponse',
+    { ...leaseMessage(lease), grantedTTL: wholeSeconds(grantedTtlMs), keys },
+  ],
+};
+
+const listOutput: Output<LeasesResponse> = {
+  simple: ({ leases }) => [`found ${leases.length} leases`, ...leases.map(leaseHex)],
+  json: ({ header, leases }) => ({ ...headerShape(header), leases: leases.map((id) => ({ id })) }),
+  fields: ({ header, leases }, hex) => [
+    ...headerFields(header, hex),
+    ...leases.map((id) => field('ID', idText(id, hex))),
+  ],
+  protobuf: ({ header, leases }) => [
+    'LeaseLeasesResponse',
+    { header: headerShape(header), leases: leases.map((ID) => ({ ID })) },
+  ],
+};
+
+/** In latin-1, so that the bytes of keys pass through unchanged. */
+function timeToLiveText({ id, ttlMs, grantedTtlMs, keys }: TimeToLiveResponse, withKeys: boolean): string {
+  if (wholeSeconds(ttlMs) === -1) return `lease ${leaseHex(id)} already expired`;
+  const [granted, left] = [grantedTtlMs, ttlMs].map((ms) => shownSeconds(ms, grantedTtlMs));
+  const attached = withKeys
+    ? `, attached keys([${keys.map((key) => Buffer.from(key).toString('latin1')).join(' ')}])`
+    : '';
+  return `lease ${leaseHex(id)} granted with TTL(${granted}s), remaining(${left}s)${attached}`;
+}

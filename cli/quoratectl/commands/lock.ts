@@ -1,0 +1,92 @@
+/** `lock`: holds a named lock until it is interrupted, or for as long as a program runs. */
+import type { Command } from 'commander';
+import { fromText } from '../../../common/base/bytes.js';
+import type { Held } from '../support/lock-session.js';
+import { defineCommand } from '../support/command-context.js';
+import type { Run, CommandContext } from '../support/command-context.js';
+import { CommandFailure, exitCodes, wrongWords } from '../support/command-error.js';
+import { timeFlag } from '../support/flags.js';
+import { getOutput } from './get.js';
+
+const description = `Acquires a lock with the given name. Once it is acquired, the key of the lock
+is shown, and the lock is held until this command is interrupted (SIGINT, SIGTERM, SIGHUP).
+
+With a command, the lock is held while that runs. It finds the key of the lock in ETCD_LOCK_KEY, and in
+ETCD_LOCK_REV a number that is greater for each later holder; its exit code is that of this command. The
+command and all that it has started end before the lock is passed on: by SIGTERM, and then by SIGKILL.`;
+
+const DEFAULT_TTL_SECONDS = 10;
+/** Used when no TTL is given. */
+const SESSION_TTL_SECONDS = 60;
+const KILL_AFTER_SECONDS = 10;
+
+export const lockCommand = (): Command =>
+  defineCommand('lock', 'Acquires a named lock', lock)
+    .usage('<lockname> [exec-command arg1 arg2 ...]')
+    .summary(description)
+    .addOption(timeFlag('--ttl', 1_000, 'timeout for session').default(DEFAULT_TTL_SECONDS))
+    .addOption(
+      timeFlag('--kill-after', 1_000, 'seconds that the command has to end after a signal').default(KILL_AFTER_SECONDS),
+    );
+
+const lock: Run<{ readonly ttl: number; readonly killAfter: number }> = async (context, words, { ttl, killAfter }) => {
+  const [name, ...program] = words;
+  if (name === undefined) {
+    const needed = 'lock takes a lock name argument and an optional command to execute';
+    throw wrongWords(needed, 'a name', 'lock nightly -- ./backup.sh');
+  }
+  const signal = context.terminal.interruption();
+  const client = await context.client();
+  const held = await unlessInterrupted(
+    signal,
+    client.lock(name, { ttlMs: (ttl > 0 ? ttl : SESSION_TTL_SECONDS) * 1_000, signal }),
+  );
+  await whileHeld(held, async () => {
+    if (program.length === 0) return show(context, held, signal);
+    const { runLocked } = await import('../job/locked-job.js');
+    await runLocked(context.terminal, held, program, killAfter * 1_000);
+  });
+};
+
+/** An interrupted wait fails with Go's error text. */
+export async function unlessInterrupted(signal: AbortSignal, taking: Promise<Held>): Promise<Held> {
+  try {
+    return await taking;
+  } catch (error) {
+    throw signal.aborted ? new CommandFailure(exitCodes.error, 'context canceled') : error;
+  }
+}
+
+/** Always releases at the end. An earlier error takes precedence over a failed release. */
+export async function whileHeld(held: Held, work: () => Promise<void>): Promise<void> {
+  try {
+    await work();
+  } catch (error) {
+    await held.release().catch(() => undefined);
+    throw error;
+  }
+  await held.release();
+}
+
+async function show(context: CommandContext, held: Held, signal: AbortSignal): Promise<void> {
+  await showHeld(context, held, 'lock lost on init');
+  if (!(await isInterrupted(held, signal))) throw new CommandFailure(exitCodes.error, 'session expired');
+}
+
+/** Prints the key as it is stored, unless it is lost before the answer comes. */
+export async function showHeld(context: CommandContext, held: Held, lost: string): Promise<void> {
+  const client = await context.client();
+  const response = await Promise.race([client.kv.get(fromText(held.key)), held.lost]);
+  if (response instanceof Error || response.kvs.length === 0) throw new CommandFailure(exitCodes.error, lost);
+  await context.print(getOutput, response);
+  context.terminal.flush();
+}
+
+/** Waits until the lock or leadership is lost, or the signal aborts. */
+export async function isInterrupted(held: Held, signal: AbortSignal): Promise<boolean> {
+  const interrupted = new Promise<true>((resolve) => {
+    if (signal.aborted) resolve(true);
+    else signal.addEventListener('abort', () => resolve(true), { once: true });
+  });
+  return Promise.race([interrupted, held.lost.then(() => false)]);
+}

@@ -1,0 +1,123 @@
+/** `member add` and `member replace`: announce a new member, and print the command that starts it. */
+import type { Command } from 'commander';
+import type { Client, Member, MemberAddResponse } from '../../../../client/types.js';
+import { isPeerUrl, tidyPeerUrl } from '../../../../machines/members/peer-urls.js';
+import { quoted } from '../../../../server/options/spellings.js';
+import { quoteText } from '../../go-format/quote.js';
+import { type Globals, namesIn, shownServers } from '../../globals.js';
+import type { Output } from '../../output/printer.js';
+import { defineCommand } from '../../support/command-context.js';
+import type { Run } from '../../support/command-context.js';
+import { badArguments, wrongWords } from '../../support/command-error.js';
+import { boolFlag, nameFlag } from '../../support/flags.js';
+import { knownName } from '../../support/member-names.js';
+import { checkFormat, findMembers, memberWord } from './arguments.js';
+import { changeLine, membersShape } from './shapes.js';
+
+interface AddFlags {
+  readonly peerUrls: string;
+  readonly learner: boolean;
+}
+
+export const addCommand = (): Command =>
+  defineCommand('add', 'Adds a member into the cluster', add)
+    .usage('<memberName> [options]')
+    .addOption(boolFlag('--learner', false, 'the new member stays a learner until member promote'))
+    .addOption(
+      nameFlag(
+        '--peer-urls',
+        '',
+        'comma separated peer URLs to list it with; needed where nodes run their own NATS servers',
+      ),
+    );
+
+export const replaceCommand = (): Command =>
+  defineCommand('replace', "Lets a node with an empty directory take a member's name and place", replace, ['anyMember'])
+    .usage('<name or ID>')
+    .addOption(nameFlag('--peer-urls', '', "comma separated peer URLs of the new node (default: the old one's)"));
+
+const add: Run<AddFlags> = async (context, words, { peerUrls, learner }) => {
+  const [name = ''] = words;
+  if (name === '' || words.length > 1) {
+    const mistake = name === '' ? 'member name not provided' : 'too many arguments';
+    throw wrongWords(mistake, 'the name of the new member', 'member add n4');
+  }
+  checkFormat(context);
+  const client = await context.client();
+  const ownNats = await runsOwnNats(client);
+  if (ownNats && namesIn(peerUrls).length === 0) {
+    throw badArguments(
+      `the members dial each other, so a new one needs an address: member add ${name} --peer-urls https://HOST:2380`,
+    );
+  }
+  const response = await client.cluster.memberAdd({ name, peerUrls: namesIn(peerUrls), isLearner: learner });
+  await context.print(outputOf(context.globals, ownNats), response);
+};
+
+/** Repeating the command is harmless: for either of two namesakes the cluster answers with the announced one. */
+const replace: Run<Pick<AddFlags, 'peerUrls'>> = async (context, words, flags) => {
+  const word = memberWord(words, 'member replace n2');
+  checkFormat(context);
+  const [{ id }] = await findMembers(context, word);
+  const client = await context.client();
+  const peerUrls = namesIn(flags.peerUrls);
+  // The replacement is announced first, so a wrong URL must be refused before that.
+  const wrong = peerUrls.find((url) => !isPeerUrl(tidyPeerUrl(url)));
+  if (wrong !== undefined) throw badArguments(`--peer-urls: ${quoteText(wrong)} is no URL such as https://n2:2380`);
+  const ownNats = await runsOwnNats(client);
+  let response = await client.cluster.memberReplace(id);
+  if (peerUrls.length > 0 && peerUrls.join() !== response.member.peerUrls.join()) {
+    const { members } = await client.cluster.memberUpdate(response.member.id, peerUrls);
+    response = { ...response, members, member: { ...response.member, peerUrls } };
+  }
+  await context.print(outputOf(context.globals, ownNats), response);
+};
+
+/** False also if the NATS user may not ask for a status: the change itself needs no such permission. */
+const runsOwnNats = (client: Client): Promise<boolean> =>
+  client.maintenance.status().then(
+    ({ ownNats }) => ownNats === true,
+    () => false,
+  );
+
+const outputOf = (globals: Globals, ownNats: boolean): Output<MemberAddResponse> => ({
+  simple: (response) => [
+    changeLine(response.member.id, changeOf(response.member), response),
+    '',
+    ownNats
+      ? "Start it on an empty data directory, with the other members' peer key, and their peer certificate " +
+        'flags if they have any:'
+      : "Start it on an empty data directory, adding the other members' --peer-key-file and NATS credentials:",
+    startCommand(response, globals, ownNats),
+  ],
+  json: membersShape,
+  protobuf: (response) => ['MemberAddResponse', membersShape(response)],
+});
+
+function changeOf({ replaces, isLearner }: Member): string {
+  if (replaces) return `will replace ${replaces.toString(16)} in`;
+  return isLearner ? 'added as learner to' : 'added to';
+}
+
+/** A member that an etcd client added has no name yet, and is recognised by its peer URLs. */
+function startCommand({ member, members }: MemberAddResponse, globals: Globals, ownNats: boolean): string {
+  const name = knownName(member);
+  const urls = name === '' || ownNats ? ['--initial-advertise-peer-urls', member.peerUrls.join(',')] : [];
+  const way = ownNats ? peerFlags(member, members) : ['--servers', shownServers(globals.servers)];
+  const words = ['quorate', 'serve', '--name', name || 'NAME', ...urls, '--cluster-name', globals.clusterName, ...way];
+  return [...words, '--initial-cluster-state', 'existing'].map(quoted).join(' ');
+}
+
+function peerFlags({ name, peerUrls }: Member, members: readonly Member[]): readonly string[] {
+  const others = members.filter((other) => other.name !== '' && other.name !== name && other.state !== 'unstarted');
+  const listed = others.flatMap((other) => other.peerUrls.filter(isPeerUrl).map((url) => `${other.name}=${url}`));
+  const port = /\d+$/.exec(peerUrls[0] ?? '')?.[0] ?? '2380';
+  return [
+    '--listen-peer-urls',
+    `https://0.0.0.0:${port}`,
+    '--initial-cluster',
+    listed.join(','),
+    '--peer-key-file',
+    'peer.key',
+  ];
+}

@@ -1,0 +1,98 @@
+/** `member list`: the members of the cluster. */
+import type { Command } from 'commander';
+import type { Member, MemberListResponse } from '../../../../client/types.js';
+import { QuorateError } from '../../../../common/api/errors.js';
+import { omitEmpty } from '../../go-format/json.js';
+import type { Json } from '../../go-format/json.js';
+import { quoteText } from '../../go-format/quote.js';
+import { tabular } from '../../output/printer.js';
+import type { Output } from '../../output/printer.js';
+import { field, headerFields, idText, withoutRevision } from '../../output/response-parts.js';
+import type { Rows } from '../../output/table.js';
+import { defineCommand } from '../../support/command-context.js';
+import type { Run } from '../../support/command-context.js';
+import { type MemberReply, settle } from '../endpoint/each-member.js';
+import { localMemberList, statusOf } from '../endpoint/without-quorum.js';
+import { consistencyFlag, isSerializable } from '../get.js';
+import { withProgress } from './progress.js';
+import { membersShape } from './shapes.js';
+
+interface MemberListFlags {
+  readonly consistency: string;
+}
+
+const description = `When --write-out is set to simple, this command prints out comma-separated
+member lists for each member. The items in the lists are ID, Status, Name, Peer Addrs, Client Addrs, Is Learner.`;
+
+export const listCommand = (): Command =>
+  defineCommand('list', 'Lists all members in the cluster', list).summary(description).addOption(consistencyFlag());
+
+const list: Run<MemberListFlags> = async (context, _words, { consistency }) => {
+  if (!isSerializable(consistency)) {
+    return context.print(listOutput, await (await context.client()).cluster.memberList({ linearizable: true }));
+  }
+  const response = await localMemberList(context);
+  await context.print(listOutput, response);
+  context.terminal.flush();
+  const started = response.members.map(({ name }) => name).filter((name) => name !== '');
+  const outcomes = await Promise.all(started.map((name) => settle(statusOf(context, name))));
+  // A caller whom NATS denies the question learns nothing about the member.
+  const silent = started.filter((_, at) => isUnavailable(outcomes[at]));
+  for (const name of silent) context.terminal.complain(`Warning: member ${name} does not answer\n`);
+};
+
+const isUnavailable = (outcome: MemberReply<unknown> | undefined): boolean =>
+  outcome !== undefined &&
+  'error' in outcome &&
+  outcome.error instanceof QuorateError &&
+  outcome.error.code === 'Unavailable';
+
+const memberRows = ({ members }: MemberListResponse): Rows => ({
+  titles: ['ID', 'STATUS', 'NAME', 'PEER ADDRS', 'CLIENT ADDRS', 'IS LEARNER'],
+  rows: members.map((member) => [
+    member.id.toString(16),
+    member.name === '' ? 'unstarted' : 'started',
+    member.name,
+    member.peerUrls.join(','),
+    member.clientUrls.join(','),
+    String(member.isLearner),
+  ]),
+});
+
+const listOutput: Output<MemberListResponse> = {
+  ...tabular(memberRows),
+  table: (response) => withProgress(memberRows(response), response.members),
+  json: (response, hex) => (hex ? listShapeInHex(response) : membersShape(response)),
+  fields: ({ header, members }, hex) => [
+    ...headerFields(withoutRevision(header), hex),
+    ...members.flatMap((member) => memberFields(member, hex)),
+  ],
+  protobuf: (response) => ['MemberListResponse', membersShape(response)],
+};
+
+const memberFields = (member: Member, hex: boolean): string[] => [
+  field('ID', idText(member.id, hex)),
+  field('Name', quoteText(member.name)),
+  ...member.peerUrls.map((url) => field('PeerURL', quoteText(url))),
+  ...member.clientUrls.map((url) => field('ClientURL', quoteText(url))),
+  field('IsLearner', member.isLearner),
+  '',
+];
+
+/** Unlike etcdctl, this marks learners here too. */
+const listShapeInHex = ({ header, members: list }: MemberListResponse): Json => ({
+  header: {
+    cluster_id: header.clusterId.toString(16),
+    member_id: header.memberId.toString(16),
+    raft_term: header.raftTerm,
+  },
+  ...omitEmpty({
+    members: list.map((member) => ({
+      ID: member.id.toString(16),
+      name: member.name,
+      peerURLs: member.peerUrls,
+      clientURLs: member.clientUrls,
+      ...omitEmpty({ isLearner: member.isLearner }),
+    })),
+  }),
+});

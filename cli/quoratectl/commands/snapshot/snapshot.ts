@@ -1,0 +1,61 @@
+/** `snapshot`: the commands for etcd snapshot files. Their code is loaded on demand. */
+import type { Command } from 'commander';
+import { quoted } from '../../../../server/options/spellings.js';
+import { defineCommand, defineGroup } from '../../support/command-context.js';
+import type { Run } from '../../support/command-context.js';
+import { CommandFailure, exitCodes, wrongWords } from '../../support/command-error.js';
+import { boolFlag, nameFlag } from '../../support/flags.js';
+
+export const snapshotCommand = (): Command =>
+  defineGroup('snapshot', "Saves and checks snapshot files, in etcd's format")
+    .addCommand(
+      defineCommand('save', 'Stores a snapshot of the cluster in a file', save, ['files'])
+        .usage('<filename>')
+        .addOption(boolFlag('--serializable', false, 'save without a quorum; the latest writes may be missing')),
+    )
+    .addCommand(
+      defineCommand('status', 'Checks a snapshot file and prints its status', status, ['files'])
+        .usage('<filename>')
+        .addOption(
+          boolFlag('--skip-hash-check', false, "accept a file without a SHA-256, such as etcd's member/snap/db"),
+        ),
+    )
+    .addCommand(restoreCommand());
+
+const save: Run<{ readonly serializable: boolean }> = async (context, words, { serializable }) => {
+  const path = fileArgument(words, 'snapshot save expects one argument', 'save');
+  await (await import('./save.js')).saveSnapshot(context, path, serializable);
+};
+
+const status: Run<{ readonly skipHashCheck: boolean }> = async (context, words, { skipHashCheck }) => {
+  const path = fileArgument(words, 'snapshot status requires exactly one argument', 'status');
+  await (await import('./status.js')).printStatus(context, path, skipHashCheck);
+};
+
+function fileArgument([path = '', ...more]: readonly string[], complaint: string, command: string): string {
+  if (path !== '' && path !== '-' && more.length === 0) return path;
+  throw wrongWords(complaint, 'the name of a file', `snapshot ${command} backup.db`);
+}
+
+const RESTORE_VALUES = [
+  ...['--bump-revision', '--initial-advertise-peer-urls', '--initial-cluster', '--initial-cluster-token'],
+  ...['--initial-members', '--name', '--wal-dir'],
+];
+const RESTORE_SWITCHES = ['--mark-compacted', '--skip-hash-check'];
+
+/** It accepts the flags of a restore, so that a complete command line also gets the pointer. */
+function restoreCommand(): Command {
+  const command = defineCommand('restore', 'Use "quorate restore" on the machine of each member', restore);
+  const help = 'see: quorate restore --help';
+  for (const name of RESTORE_VALUES) command.addOption(nameFlag(name, '', help));
+  for (const name of RESTORE_SWITCHES) command.addOption(boolFlag(name, false, help));
+  return command;
+}
+
+const restore: Run<unknown> = (_context, [path = 'FILE']) => {
+  throw new CommandFailure(
+    exitCodes.error,
+    'a snapshot is restored by the server program, once for each member, for example: ' +
+      `quorate restore ${quoted(path)} --name n1 --initial-members n1,n2,n3 --data-dir DIR`,
+  );
+};

@@ -1,0 +1,25 @@
+/** `watch`: shows what happens to keys, and runs a program at each event. */
+import type { Command } from 'commander';
+import { fromText } from '../../../common/base/bytes.js';
+import { defineCommand } from '../support/command-context.js';
+import type { Run } from '../support/command-context.js';
+import { CommandFailure, exitCodes } from '../support/command-error.js';
+import { boolFlag } from '../support/flags.js';
+import { targetOf, watchFlags, watchArguments } from './watch-arguments.js';
+import type { WatchFlags } from './watch-arguments.js';
+import { optionsOf, showWatch } from './watch-run.js';
+
+export const watchCommand = (): Command =>
+  watchFlags(defineCommand('watch', 'Watches events stream on keys or prefixes', watch, ['keys', 'keys'])).addOption(
+    boolFlag('-i, --interactive', false, 'Interactive mode'),
+  );
+
+const watch: Run<WatchFlags & { readonly interactive: boolean }> = async (context, words, flags) => {
+  const target = targetOf(context.environment);
+  if (flags.interactive) return (await import('./watch-interactive.js')).watchInteractively(context, target);
+  const named = watchArguments(words, context.dashAt, target);
+  const { key, ...options } = optionsOf(named, flags, fromText);
+  const client = await context.client();
+  await showWatch(context, client.watch(key, options), named.program);
+  throw new CommandFailure(exitCodes.interrupted, 'watch is canceled by the server');
+};

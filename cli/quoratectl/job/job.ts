@@ -1,0 +1,113 @@
+/** A job: a program and all that it starts, none of which may outlast a deadline or this process. */
+import { spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { closeSync, existsSync, openSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { realClock } from '../../../server/process/clock.js';
+import type { ChildEnd, ChildRun } from '../support/child-process.js';
+import type { Terminal } from '../support/terminal.js';
+import type { GuardOrder } from './guard.js';
+import { listProcesses } from './process-table.js';
+import { machineTime_ms, MARK_DESCRIPTOR, scan, signalAll, untilEnded } from './process-tree.js';
+import type { ProcessTree } from './process-tree.js';
+
+/** Children that drop both marks are found only while their parent runs. */
+const SCAN_MS = 2_000;
+/** What the program leaves behind may end by itself for so long, as a `tee` of its output does. */
+const LINGER_MS = 1_000;
+
+export interface JobTimes {
+  /** When the job is killed unless `extend` moves that, in `machineTime_ms`. */
+  readonly deadline_ms: number;
+  /** From a signal until the job is killed. */
+  readonly grace_ms: number;
+}
+
+export class Job {
+  /** Resolves with the program's end, once all processes have ended. */
+  readonly ended: Promise<ChildEnd>;
+  private readonly tree: ProcessTree;
+  private signal: NodeJS.Signals | undefined;
+  private graceEnd_ms = Infinity;
+  private timer: unknown;
+
+  /** Rejects, and runs nothing, if the guard cannot be started. */
+  static async start(terminal: Terminal, program: ChildRun, times: JobTimes): Promise<Job> {
+    const guard = startGuard();
+    await once(guard, 'spawn');
+    return new Job(terminal, guard, program, times);
+  }
+
+  private constructor(
+    private readonly terminal: Terminal,
+    private readonly guard: ReturnType<typeof startGuard>,
+    program: ChildRun,
+    private times: JobTimes,
+  ) {
+    // Any file will do that no other process has open.
+    const marks = { variable: `_QUORATE_JOB_${randomBytes(8).toString('hex')}`, file: `/proc/${guard.pid}/statm` };
+    this.tree = { marks, since: ownProcess()?.started ?? 0, known: [] };
+    guard.stdin.on('error', () => undefined); // this process goes on without a guard that was killed
+    this.update();
+    const descriptor = existsSync(marks.file) ? openSync(marks.file, 'r') : undefined;
+    const exited = terminal.run({
+      ...program,
+      environment: { ...program.environment, [marks.variable]: '1' },
+      descriptors: descriptor === undefined ? {} : { [MARK_DESCRIPTOR]: descriptor },
+      onStart: (pid) => this.tree.known.push([pid, null]),
+    });
+    if (descriptor !== undefined) closeSync(descriptor);
+    this.update();
+    this.ended = exited.finally(() => this.endRest());
+  }
+
+  extend(deadline_ms: number): void {
+    this.times = { ...this.times, deadline_ms };
+    this.update();
+  }
+
+  /** Signals all processes, and kills those that are left after the grace period. */
+  stop(signal: NodeJS.Signals, grace_ms = this.times.grace_ms): void {
+    // A repeated signal would hit the steps of a clean-up.
+    if (signal !== this.signal) signalAll(scan(this.tree), signal);
+    this.signal = signal;
+    this.graceEnd_ms = Math.min(this.graceEnd_ms, machineTime_ms() + grace_ms);
+    this.update();
+  }
+
+  /** Kills the job if that is due, and gives the guard what it needs to take over. */
+  private update(): void {
+    if (this.guard.killed) return;
+    const { tree, times } = this;
+    const kill_ms = Math.min(times.deadline_ms, this.graceEnd_ms);
+    const left_ms = kill_ms - machineTime_ms();
+    const pids = scan(tree);
+    if (left_ms <= 0) signalAll(pids, 'SIGKILL');
+    const order: GuardOrder = { tree, kill_ms, grace_ms: times.grace_ms, isEnding: this.signal === 'SIGTERM' };
+    this.guard.stdin.write(`${JSON.stringify(order)}\n`);
+    realClock.clearTimeout(this.timer);
+    this.timer = realClock.setTimeout(() => this.update(), left_ms > 0 ? Math.min(left_ms, SCAN_MS) : SCAN_MS);
+  }
+
+  private async endRest(): Promise<void> {
+    const stop_ms = machineTime_ms() + LINGER_MS;
+    await untilEnded(this.tree, (pids) => {
+      if (machineTime_ms() >= Math.min(this.times.deadline_ms, this.graceEnd_ms)) return signalAll(pids, 'SIGKILL');
+      if (machineTime_ms() < stop_ms || this.signal === 'SIGTERM') return;
+      this.terminal.complain(`Ending the processes that the command has left behind: ${pids.join(', ')}\n`);
+      this.stop('SIGTERM');
+    });
+    realClock.clearTimeout(this.timer);
+    this.guard.kill('SIGKILL');
+  }
+}
+
+export const ownProcess = () => listProcesses().find(({ pid }) => pid === process.pid);
+
+/** In a session of its own, where no signal to this process's group reaches it. */
+const startGuard = () =>
+  spawn(process.execPath, [fileURLToPath(new URL('./guard.js', import.meta.url))], {
+    detached: true,
+    stdio: ['pipe', 'ignore', 'ignore'],
+  });

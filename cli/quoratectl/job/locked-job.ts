@@ -1,0 +1,76 @@
+/** Runs the command of `lock` as a job that has ended before the lock's lease can. */
+import { realClock } from '../../../server/process/clock.js';
+import type { Held } from '../support/lock-session.js';
+import { CommandFailure, exitCodes } from '../support/command-error.js';
+import type { Terminal } from '../support/terminal.js';
+import { Job, ownProcess } from './job.js';
+import { machineTime_ms } from './process-tree.js';
+
+/** The time to end for a job whose lock may have another holder already. */
+const LOST_GRACE_MS = 500;
+const RETRY_MS = 100;
+
+/** In `machineTime_ms`. */
+interface LeaseTimes {
+  readonly renew_ms: number;
+  /** Without a renewal the job gets SIGTERM then, and SIGKILL at `kill_ms`. */
+  readonly stop_ms: number;
+  readonly kill_ms: number;
+}
+
+/** Renewals are twice as frequent as the session's, which makes up for stopping before the lease ends. */
+async function renew(held: Held): Promise<LeaseTimes> {
+  const sent_ms = machineTime_ms();
+  const ttl_ms = await held.renew();
+  return {
+    renew_ms: sent_ms + ttl_ms / 6,
+    stop_ms: sent_ms + ttl_ms - Math.min(ttl_ms / 5, 2_000),
+    kill_ms: sent_ms + ttl_ms - Math.min(ttl_ms / 10, 500),
+  };
+}
+
+export async function runLocked(terminal: Terminal, held: Held, words: readonly string[], grace_ms: number) {
+  const environment = { ETCD_LOCK_KEY: held.key, ETCD_LOCK_REV: String(held.revision) };
+  let times = await renew(held);
+  // [safety] A late answer does not show that the lease still lasts.
+  while (machineTime_ms() >= times.stop_ms) times = await renew(held);
+  const job = await Job.start(terminal, { words, environment }, { deadline_ms: times.kill_ms, grace_ms });
+  let state: 'running' | 'lost' | 'ended' = 'running';
+  const lose = (left_ms: number): void => {
+    if (state === 'ended') return;
+    state = 'lost';
+    job.stop('SIGTERM', left_ms);
+  };
+  const timers: Partial<Record<'renew' | 'stop', unknown>> = {};
+  const at = (name: keyof typeof timers, time_ms: number, run: () => void): void => {
+    realClock.clearTimeout(timers[name]);
+    if (state === 'running') timers[name] = realClock.setTimeout(run, Math.max(0, time_ms - machineTime_ms()));
+  };
+  const keep = (): void => void renew(held).then(renewed, () => at('renew', machineTime_ms() + RETRY_MS, keep));
+  const renewed = (next: LeaseTimes): void => {
+    if (state !== 'running') return;
+    times = next;
+    job.extend(next.kill_ms);
+    at('renew', next.renew_ms, keep);
+    at('stop', next.stop_ms, () => lose(Infinity));
+  };
+  renewed(times);
+  void held.lost.then(() => lose(LOST_GRACE_MS));
+  forwardInterruption(terminal.interruption(), job);
+  const { code, error } = await job.ended;
+  // After a pause of this process, the job's end may be seen before the timer.
+  const isLost = state !== 'running' || machineTime_ms() >= times.kill_ms;
+  state = 'ended';
+  for (const timer of Object.values(timers)) realClock.clearTimeout(timer);
+  if (isLost) throw new CommandFailure(exitCodes.error, 'session expired');
+  if (error !== '') throw new CommandFailure(code, error);
+}
+
+/** Ctrl-C has reached the command too, and the command decides whether that ends it. */
+function forwardInterruption(interruption: AbortSignal, job: Job): void {
+  if (interruption.aborted) return job.stop('SIGTERM');
+  interruption.addEventListener('abort', () => {
+    if (interruption.reason !== 'SIGINT') job.stop('SIGTERM');
+    else if (ownProcess()?.isForeground !== true) job.stop('SIGINT');
+  });
+}

@@ -1,0 +1,139 @@
+/** Runs one command line from its words to an exit code. */
+import type { Command } from 'commander';
+import { isError } from '../../common/api/errors.js';
+import { readCommandLine } from './support/arguments.js';
+import type { CommandLine } from './support/arguments.js';
+import { unknownCommandText } from './support/command-names.js';
+import type { Connection } from './support/connect.js';
+import { explanationOf } from './output/explain-errors.js';
+import { CommandFailure, exitCodes, SilentFailure } from './support/command-error.js';
+import { shownSetting, variableOf } from './globals.js';
+import type { Globals } from './globals.js';
+import { formatOf, loadPrinter } from './output/printer.js';
+import { buildProgram } from './program.js';
+import { type CommandContext, runOf } from './support/command-context.js';
+import { completeLogin, type Login } from './support/login.js';
+import { settingsBeside } from './support/settings.js';
+import type { Terminal } from './support/terminal.js';
+import { usageOf } from './output/usage.js';
+
+export interface RunOptions {
+  readonly terminal: Terminal;
+  readonly environment: Readonly<Record<string, string | undefined>>;
+  readonly connect: (globals: Globals) => Promise<Connection>;
+}
+
+/** The hidden command that completion scripts call. */
+export const COMPLETING = '__complete';
+
+export async function runCommandLine(words: readonly string[], surroundings: RunOptions): Promise<number> {
+  const { terminal, environment } = surroundings;
+  const connections: Connection[] = [];
+  let firstGlobals: Globals | undefined;
+  let interrupt: (error: unknown) => void = () => undefined;
+  const interrupted = new Promise<never>((_, reject) => (interrupt = reject));
+  const connect = async (globals: Globals): Promise<Connection> => {
+    firstGlobals ??= globals;
+    const connection = await surroundings.connect(globals);
+    connections.push(connection);
+    void connection.absence?.suspected.then((found) => terminal.complain(`${found}. Waiting in case it is starting\n`));
+    connection.absence?.known.catch(interrupt);
+    return connection;
+  };
+  const program = buildProgram();
+  try {
+    if (words[0] === COMPLETING) {
+      const { complete } = await import('./completion/complete.js');
+      terminal.out(await complete(words.slice(1), { ...surroundings, program }));
+      return exitCodes.success;
+    }
+    warnOfVariables(program, surroundings);
+    const line = readCommandLine(program, words, (command, flags) =>
+      settingsBeside(program, environment, command, flags),
+    );
+    await Promise.race([runCommand(program, line, { terminal, environment, connect }), interrupted]);
+    return exitCodes.success;
+  } catch (error) {
+    const absent = connections.map(({ absence }) => absence?.suspicion()).find((found) => found !== undefined);
+    return report(error, terminal, absent, firstGlobals);
+  } finally {
+    for (const connection of connections) await connection.close();
+    terminal.flush();
+  }
+}
+
+/** Variables that have no flag. */
+const otherVariables = ['watch-key', 'watch-range-end', 'completion-timeout'].map(variableOf);
+
+function warnOfVariables(program: Command, { environment, terminal }: RunOptions): void {
+  const known = new Set([...program.options.map((option) => variableOf(option.name())), ...otherVariables]);
+  const prefix = variableOf('');
+  for (const name of Object.keys(environment)) {
+    if (!name.startsWith(prefix) || known.has(name)) continue;
+    const flag = name.slice(prefix.length).toLowerCase().replaceAll('_', '-');
+    terminal.complain(`Warning: ${name} in the environment sets nothing: quoratectl has no flag --${flag}\n`);
+  }
+}
+
+async function runCommand(program: Command, line: CommandLine, surroundings: RunOptions): Promise<void> {
+  const { command, words, flags, helpWanted } = line;
+  const run = runOf(command);
+  if (helpWanted || (run === undefined && words.length === 0)) surroundings.terminal.out(usageOf(command, program));
+  else if (run === undefined) throw new CommandFailure(exitCodes.error, unknownCommandText(command, words[0] ?? ''));
+  else await run(openContext(program, line, surroundings), words, flags);
+}
+
+function openContext(
+  program: Command,
+  line: CommandLine,
+  { terminal, environment, connect }: RunOptions,
+): CommandContext {
+  const globals = line.flags as Globals;
+  let connecting: Promise<Connection> | undefined;
+  let asking: Promise<Login> | undefined;
+  const login = (): Promise<Login> => (asking ??= completeLogin(globals, terminal, ''));
+  const connectOnce = async (): Promise<Connection> => {
+    format();
+    if (globals.debug) showSettings(program, globals, terminal);
+    return connect({ ...globals, ...(await login()) });
+  };
+  const format = (): ReturnType<typeof formatOf> => formatOf(globals.writeOut);
+  const printer: CommandContext['printer'] = (output) => loadPrinter(output, format(), globals.hex, terminal);
+  return {
+    program,
+    globals,
+    terminal,
+    environment,
+    dashAt: line.dashAt,
+    settings: line.settings,
+    format,
+    login,
+    connect,
+    client: () => (connecting ??= connectOnce()),
+    printer,
+    print: async (output, result) => (await printer(output))(result),
+  };
+}
+
+function showSettings(program: Command, globals: Globals, terminal: Terminal): void {
+  for (const option of program.options) {
+    const value = globals[option.attributeName() as keyof Globals];
+    terminal.complain(`${variableOf(option.name())}=${shownSetting(option.name(), String(value))}\n`);
+  }
+}
+
+/** If the cluster is `absent`, that replaces the usual explanation of the error. */
+function report(
+  error: unknown,
+  terminal: Terminal,
+  absent: string | undefined,
+  firstGlobals: Globals | undefined,
+): number {
+  if (error instanceof SilentFailure) return error.exitCode;
+  const message = error instanceof Error ? error.message : String(error);
+  const reason = absent === undefined ? explanationOf(error, firstGlobals) : message === absent ? '' : `: ${absent}`;
+  terminal.complain(`Error: ${message}${reason}\n`);
+  // etcdctl logs in while it connects.
+  if (isError(error, 'AuthFailed')) return exitCodes.badConnection;
+  return error instanceof CommandFailure ? error.exitCode : exitCodes.error;
+}

@@ -1,0 +1,43 @@
+/** The flags of `quorate restore`. */
+import { REVISION_JUMP } from '../../actors/succession/successor.js';
+import type { Options, Values } from '../../server/options/config.js';
+import { path, wholeNumber, yesOrNo } from '../../server/options/flag-types.js';
+import { serveOptions } from '../../server/options/node-options.js';
+
+export const restoreOptions = {
+  name: serveOptions.name,
+  'initial-members': {
+    ...serveOptions['initial-members'],
+    help: 'names of all nodes that restore this file (default: this one alone)',
+  },
+  'data-dir': { help: 'new or empty directory of this node (default: NAME.quorate)', kind: path },
+  'cluster-name': serveOptions['cluster-name'],
+  'bump-revision': {
+    help: 'added to the revision; 0 keeps revisions, history and lease ids, for the last state of a stopped cluster',
+    kind: wholeNumber(0, 10 ** 15),
+    preset: REVISION_JUMP,
+  },
+  'mark-compacted': { help: "etcdutl's flag; implied unless --bump-revision is 0", kind: yesOrNo },
+  'skip-hash-check': {
+    help: 'accept a wrong or missing SHA-256; needed for the member/snap/db of a stopped etcd',
+    kind: yesOrNo,
+    preset: false,
+  },
+  'wal-dir': { help: "etcd's write-ahead log, if it is not in member/wal beside member/snap/db", kind: path },
+  'discard-auth': {
+    help: "leave out the file's users and roles: every client may read and write",
+    kind: yesOrNo,
+    preset: false,
+  },
+  'peer-key-file': {
+    ...serveOptions['peer-key-file'],
+    help: "the new cluster's peer key; needed if the file has authentication enabled, because it signs the tokens",
+  },
+  'auto-peer-key': {
+    ...serveOptions['auto-peer-key'],
+    help: 'in place of --peer-key-file: the new members draw their peer key, as those of quorate-etcd do',
+  },
+  'rocksdb-package': serveOptions['rocksdb-package'],
+  'config-file': { help: 'YAML file with flags as keys, such as that of `quorate serve`', kind: path },
+} satisfies Options;
+export type RestoreValues = Values<typeof restoreOptions>;

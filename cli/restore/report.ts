@@ -1,0 +1,62 @@
+/** Prints what was restored, and the command that starts the node. */
+import { limits } from '../../common/limits.js';
+import type { FileAccounts } from '../../store/etcd-file/accounts.js';
+import type { Imported } from '../../store/restore/import-state.js';
+import type { RestoreTarget } from '../../store/restore/restore-directory.js';
+import { formatSize } from '../quoratectl/output/format-bytes.js';
+import { commandLine } from '../up/node-process.js';
+import type { RestoreValues } from './options.js';
+import { listNames } from './source-checks.js';
+
+export interface RestoreReport extends Imported {
+  readonly auth: FileAccounts | null;
+  readonly file_revision: number;
+  readonly size_bytes: number;
+  readonly warnings: readonly string[];
+}
+
+/** [safety] Names, never hashes. */
+const authLines = ({ enabled, users, roles }: FileAccounts): string[] => [
+  `  auth      ${enabled ? 'enabled' : 'disabled'}`,
+  `  users     ${listNames(users.map(({ name }) => name))}`,
+  `  roles     ${listNames(roles.map(({ name }) => name))}`,
+];
+
+export function printReport(
+  { revision, file_revision, keys, leases, detached, size_bytes, digest, auth, warnings }: RestoreReport,
+  directory: string,
+  { name, members, cluster_name }: RestoreTarget,
+  values: RestoreValues,
+): void {
+  const orphans = detached > 0 ? [`keys kept without their lease, which the file lacks: ${detached}`] : [];
+  for (const warning of [...warnings, ...orphans]) process.stderr.write(`warning: ${warning}\n`);
+  const jumped = revision > file_revision;
+  const others = members.filter((each) => each !== name);
+  const keyFile = values['peer-key-file'];
+  const drawsKey = keyFile === undefined && values['auto-peer-key'];
+  const toAdd = drawsKey ? 'peer URLs and --auto-peer-key' : `--servers${keyFile ? '' : ' and --peer-key-file'}`;
+  const flags = {
+    name,
+    'initial-members': members.join(),
+    'cluster-name': cluster_name,
+    'data-dir': directory,
+    ...(values['config-file'] !== undefined && { 'config-file': values['config-file'] }),
+    ...(keyFile !== undefined && { 'peer-key-file': keyFile }),
+    ...(values['rocksdb-package'] !== undefined && { 'rocksdb-package': values['rocksdb-package'] }),
+    // With the default quota a large state would soon refuse puts.
+    ...(2 * size_bytes > limits.quota_bytes && { 'quota-backend-bytes': `${Math.ceil(size_bytes / 2 ** 29)}GiB` }),
+  };
+  const lines = [
+    `restored ${name} in ${directory}`,
+    `  revision  ${revision}${jumped ? ` (${file_revision} in the file; older revisions count as compacted)` : ''}`,
+    `  keys      ${keys}`,
+    `  leases    ${leases}${jumped && leases > 0 ? ' (with new ids)' : ''}`,
+    ...(auth === null ? [] : authLines(auth)),
+    `  size      ${formatSize(size_bytes)}`,
+    `  state     ${digest}`,
+    ...(others.length > 0 ? [`Restore the same file for ${others.join(', ')}: the cluster begins once all run.`] : []),
+    `Stop the old cluster, then start this node, adding your ${toAdd}:`,
+    `  ${commandLine(['quorate', 'serve'], Object.entries(flags))}`,
+  ];
+  process.stdout.write(`${lines.join('\n')}\n`);
+}

@@ -1,0 +1,117 @@
+/** `quorate restore FILE`: makes the data directory of one member of a new cluster from a backup. */
+import { existsSync } from 'node:fs';
+import { rmdir, stat } from 'node:fs/promises';
+import { dirname, resolve } from 'node:path';
+import { BadFileError } from '../../store/bolt/format.js';
+import { SocketLock } from '../../store/engine/directory-lock.js';
+import { openEtcdFile } from '../../store/etcd-file/etcd-file.js';
+import type { Scratch } from '../../store/etcd-file/unpack.js';
+import { DamagedError, DirectoryError, DiskError } from '../../store/errors.js';
+import type { Engine } from '../../store/engine/ports.js';
+import { importState } from '../../store/restore/import-state.js';
+import { requireEmpty, restoreDirectory, type RestoreTarget } from '../../store/restore/restore-directory.js';
+import { composeStorage } from '../../server/serve/container.js';
+import { errorText } from '../../server/process/error-text.js';
+import { exitCodes } from '../../server/process/exit-codes.js';
+import { ConfigError, type Given, required, resolveOptions } from '../../server/options/config.js';
+import { defaultDirectory } from '../../server/options/data-directory.js';
+import { firstMembers } from '../../server/options/member-options.js';
+import { serveOptions } from '../../server/options/node-options.js';
+import { onStop } from '../../server/process/process-control.js';
+import { loadRocksdb } from '../../server/serve/rocksdb-package.js';
+import { restoreOptions, type RestoreValues } from './options.js';
+import { printReport, type RestoreReport } from './report.js';
+import { checkSource } from './source-checks.js';
+import { makePrivate } from '../../server/options/private-directory.js';
+
+const SPACE_ADVICE = "keep twice the file's size free, or for a packed file three times its unpacked size";
+
+class InterruptedError extends Error {}
+
+export async function restore(given: Given, [path = '']: readonly string[]): Promise<number> {
+  // With the flags of `serve`, so that the node's own configuration file is accepted.
+  const values = resolveOptions({ ...serveOptions, ...restoreOptions }, given);
+  const name = required('name', values.name, restoreOptions.name.kind);
+  const members = firstMembers(name, { ...values, join: false, 'initial-cluster-state': 'new' });
+  if (values['mark-compacted'] === (values['bump-revision'] === 0)) {
+    throw new ConfigError('--mark-compacted: history is compacted exactly if --bump-revision is above 0: leave it out');
+  }
+  const directory = resolve(values['data-dir'] ?? defaultDirectory(name));
+  const storage = composeStorage(directory, await loadRocksdb(values['rocksdb-package']));
+  const target = { ...storage, name, members, cluster_name: values['cluster-name'] };
+  const stop = new AbortController();
+  onStop((why) => stop.abort(new InterruptedError(`interrupted by ${why}`)));
+  try {
+    const fill = (engine: Engine) => readInto(engine, path, values, { directory, signal: stop.signal });
+    printReport(await whileLocked(directory, target, () => restoreDirectory(target, fill)), directory, target, values);
+    return exitCodes.stopped;
+  } catch (error) {
+    const [code, text] = describeFailure(error, directory);
+    process.stderr.write(`quorate restore: ${text}\nNothing was restored.\n`);
+    return code;
+  }
+}
+
+/** After a failure, removes the directories that it made. */
+async function whileLocked<T>(directory: string, { disk }: RestoreTarget, work: () => Promise<T>): Promise<T> {
+  await requireEmpty(disk);
+  const missing: string[] = [];
+  for (let each = directory; !existsSync(each); each = dirname(each)) missing.push(each);
+  const lock = new SocketLock(directory);
+  try {
+    await disk.makeDirectory('.');
+    makePrivate(directory, (text) => process.stderr.write(`quorate restore: ${text}\n`));
+    await lock.acquire();
+    return await work().finally(() => lock.release());
+  } catch (error) {
+    for (const each of missing) await rmdir(each).catch(() => undefined);
+    throw error;
+  }
+}
+
+async function readInto(
+  engine: Engine,
+  path: string,
+  values: RestoreValues,
+  scratch: Required<Scratch>,
+): Promise<RestoreReport> {
+  const before = await versionOf(path);
+  const file = await openEtcdFile(path, { hash: values['skip-hash-check'] ? 'ignored' : 'required', scratch });
+  try {
+    const auth = values['discard-auth'] ? null : file.accounts();
+    const warnings = await checkSource(path, file, auth, values);
+    const imported = await importState({ ...file, auth }, engine, values['bump-revision'], () =>
+      scratch.signal.throwIfAborted(),
+    );
+    if ((await versionOf(path)) !== before) {
+      throw new ConfigError(`${path} changed while it was read: stop the program that writes it`);
+    }
+    return { ...imported, auth, file_revision: file.revision, size_bytes: await engine.size_bytes(), warnings };
+  } finally {
+    await file.close();
+  }
+}
+
+async function versionOf(path: string): Promise<string> {
+  const found = await stat(path).catch((error: unknown) => {
+    throw new ConfigError(`${JSON.stringify(path)} cannot be read: ${errorText(error)}`);
+  });
+  if (found.isFile()) return `${found.size} ${found.mtimeMs}`;
+  throw new ConfigError(`${path} is not a regular file: give a snapshot, or the member/snap/db of a stopped etcd`);
+}
+
+/** Rethrows unexpected errors. */
+function describeFailure(error: unknown, directory: string): readonly [code: number, text: string] {
+  const text = errorText(error);
+  const { code = '', syscall } = error as NodeJS.ErrnoException;
+  if (error instanceof InterruptedError) return [exitCodes.failed, text];
+  if (error instanceof BadFileError || error instanceof DamagedError) return [exitCodes.damaged, text];
+  if (error instanceof DirectoryError) return [exitCodes.badConfiguration, `--data-dir ${directory}: ${text}`];
+  if (code === 'ENOTDIR') return [exitCodes.badConfiguration, `--data-dir ${directory}: it is not a directory`];
+  if (code === 'ENOSPC' || code === 'EDQUOT') {
+    return [exitCodes.disk, `the disk of ${directory} is full: ${SPACE_ADVICE} (${text})`];
+  }
+  if (error instanceof DiskError || code === 'EIO') return [exitCodes.disk, text];
+  if (error instanceof ConfigError || syscall !== undefined) return [exitCodes.badConfiguration, text];
+  throw error;
+}

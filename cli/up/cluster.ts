@@ -1,0 +1,130 @@
+/** The processes of one `quorate up`: its NATS servers and its nodes, started again when they end. */
+import { join } from 'node:path';
+import { describeEnd, exitCodes } from '../../server/process/exit-codes.js';
+import { hasEnded } from '../../server/process/process-control.js';
+import type { NatsServer } from './nats-server.js';
+import { nodeCommand } from './node-process.js';
+import type { NodeFlags } from './node-process.js';
+import { supervise } from './supervisor.js';
+import type { Ending, Supervised } from './supervisor.js';
+import { NodeLog } from './node-logs.js';
+
+export interface UpOptions {
+  /** Whether a process that ended is restarted. */
+  readonly restart: boolean;
+  /** Where the nodes' logs are kept. */
+  readonly logs: string;
+  /** Whether they are on the terminal as well. */
+  readonly showLogs: boolean;
+}
+
+export interface NodeEvents {
+  /** Called at every start of a node's process. */
+  launched(name: string, isRunning: () => boolean): void;
+  /** A node has ended because it was removed from the cluster. */
+  removed(): void;
+}
+
+const drain_max_ms = 10_000;
+/** A node that has never served is given up after so many starts, and at once where its configuration is at fault. */
+const FIRST_STARTS_MAX = 5;
+
+export class UpCluster {
+  /** The nodes that were started and not removed from the cluster. */
+  names: readonly string[] = [];
+  private readonly natsServers: Supervised[] = [];
+  private readonly nodes: Supervised[] = [];
+  /** Resolve when a node serves for the first time, or is left down. */
+  private readonly settling: Promise<void>[] = [];
+  private readonly warned = new Set<string>();
+  private givenUp = 0;
+  private stopping = false;
+  private end: (code: number) => void = () => undefined;
+  readonly ended = new Promise<number>((settle) => {
+    this.end = settle;
+  });
+
+  constructor(private readonly options: UpOptions) {}
+
+  /** Takes over a server that runs. */
+  keepNats(server: NatsServer): void {
+    const ended = (ending: Ending, pause_ms: number): boolean =>
+      this.startAgain(`${server.name} ended: ${describe(ending)}, see ${server.log}`, pause_ms, server.command);
+    this.natsServers.push(supervise({ launch: server.launch, ended }, server.process));
+  }
+
+  startNode(own: NodeFlags, shared: ReadonlyMap<string, string>, events: NodeEvents): void {
+    if (this.stopping) return;
+    this.names = [...this.names, own.name];
+    const command = nodeCommand(own, shared);
+    const { logs, showLogs } = this.options;
+    const log = new NodeLog(own.name, join(logs, `${own.name}.log`), showLogs, this.warned);
+    let served = false;
+    let settle: () => void = () => undefined;
+    this.settling.push(new Promise((resolve) => (settle = resolve)));
+    const launch = () => {
+      const child = command.launch((line) => {
+        log.line(line);
+        if (!line.startsWith('ready: ')) return;
+        served = true;
+        log.served();
+        settle();
+      });
+      events.launched(own.name, () => !this.stopping && !hasEnded(child));
+      return child;
+    };
+    const ended = (ending: Ending, pause_ms: number, times: number): boolean => {
+      const what = `${own.name} ended: ${describe(ending)}`;
+      const hopeless = !this.options.restart || times >= FIRST_STARTS_MAX || ending.code === exitCodes.badConfiguration;
+      if (ending.code === exitCodes.removed) {
+        this.names = this.names.filter((name) => name !== own.name);
+        events.removed();
+      }
+      if (isFinal(ending) || (!served && hopeless)) {
+        settle();
+        this.giveUp(what, ending, command.text);
+        return false;
+      }
+      return this.startAgain(what, pause_ms, command.text);
+    };
+    this.nodes.push(supervise({ launch, ended }));
+  }
+
+  /** Resolves when each node has served, or is left down. */
+  async settled(): Promise<void> {
+    await Promise.all(this.settling);
+  }
+
+  private startAgain(what: string, pause_ms: number, command: string): boolean {
+    if (this.options.restart) report(`${what}. It is started again in ${pause_ms / 1000} s`);
+    else report(`${what}. To start it again:\n  ${command}`);
+    return this.options.restart;
+  }
+
+  private giveUp(what: string, ending: Ending, command: string): void {
+    const advice = isFinal(ending) ? '' : `. Once the cause is mended, start it again:\n  ${command}`;
+    report(`${what}. It is not started again${advice}`);
+    this.givenUp++;
+    if (this.givenUp < this.nodes.length) return;
+    report('no node can be started: stopping');
+    this.end(exitCodes.failed);
+  }
+
+  /** Stops nodes first, so that they can hand over and drain, then NATS. A second call also stops later processes. */
+  async stop(): Promise<void> {
+    this.stopping = true;
+    await Promise.all(this.nodes.map((node) => node.stop(drain_max_ms)));
+    await Promise.all(this.natsServers.map((server) => server.stop(drain_max_ms)));
+    this.end(exitCodes.stopped);
+  }
+}
+
+/** No node runs on that directory again. */
+const isFinal = ({ code }: Ending): boolean => code === exitCodes.damaged || code === exitCodes.removed;
+
+const describe = ({ code, signal, error }: Ending): string =>
+  error === undefined ? describeEnd(code, signal) : `it could not be started (${error.message})`;
+
+export function report(what: string): void {
+  process.stderr.write(`quorate up: ${what}\n`);
+}

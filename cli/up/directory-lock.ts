@@ -1,0 +1,63 @@
+/** Allows one `quorate up` per directory, by a lock file with the owner's process id. */
+import { open, readFile, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { isInUse } from '../../store/engine/directory-lock.js';
+import { pause } from '../../server/process/clock.js';
+import { ConfigError } from '../../server/options/config.js';
+import { commandLineOf, isAlive } from '../../server/process/process-control.js';
+
+/** Longer than a clean shutdown takes. If an old node is still there then, the node reports it. */
+const LEFT_NODES_WAIT_MS = 20_000;
+const LOOK_EVERY_MS = 50;
+
+/** Returns a function that releases the directory. */
+export async function claimDirectory(directory: string): Promise<() => Promise<void>> {
+  const file = fileIn(directory);
+  for (;;) {
+    const claimed = await open(file, 'wx').catch((error: NodeJS.ErrnoException) => {
+      if (error.code === 'EEXIST') return undefined;
+      throw new ConfigError(`--data-dir: ${directory} cannot be written to: ${error.message}`);
+    });
+    if (claimed !== undefined) {
+      await claimed.writeFile(`${process.pid}\n`);
+      await claimed.close();
+      return () => rm(file, { force: true });
+    }
+    const owner = await ownerOf(directory);
+    if (owner !== undefined && owner !== process.pid && runsUp(owner)) {
+      throw new ConfigError(
+        `--data-dir: ${directory} is in use by another quorate up (process ${owner}): ` +
+          'stop that one, or give another directory',
+      );
+    }
+    await rm(file, { force: true }); // left by one that was killed
+  }
+}
+
+/**
+ * Nodes whose `quorate up` was killed hand over and drain before they end. They need their NATS server for that, and
+ * have their directories and ports until then. `waits` is called where there are such nodes.
+ */
+export async function awaitLeftNodes(directory: string, names: readonly string[], waits: () => void): Promise<void> {
+  const owner = await ownerOf(directory);
+  if (owner === undefined || runsUp(owner)) return;
+  const isLeft = async (): Promise<boolean> =>
+    (await Promise.all(names.map((name) => isInUse(join(directory, name))))).includes(true);
+  for (let waited_ms = 0; waited_ms < LEFT_NODES_WAIT_MS && (await isLeft()); waited_ms += LOOK_EVERY_MS) {
+    if (waited_ms === 0) waits();
+    await pause(LOOK_EVERY_MS);
+  }
+}
+
+/** Undefined: the directory is not locked. */
+async function ownerOf(directory: string): Promise<number | undefined> {
+  const text = await readFile(fileIn(directory), 'utf8').catch(() => undefined);
+  return text === undefined ? undefined : Number(text);
+}
+
+const fileIn = (directory: string): string => join(directory, 'up.pid');
+
+/** After a restart of the machine the number may be another program's. */
+function runsUp(pid: number): boolean {
+  return pid > 0 && isAlive(pid) && / up( |$)/.test(commandLineOf(pid));
+}

@@ -1,0 +1,74 @@
+/** Follows the nodes of `quorate up` as they join and leave, and reports when the cluster is ready. */
+import { withoutSecrets } from '../../transport/nats/server-urls.js';
+import { realClock } from '../../server/process/clock.js';
+import { errorText } from '../../server/process/error-text.js';
+import { report, type NodeEvents, type UpCluster } from './cluster.js';
+import type { ClusterAddress } from './membership.js';
+import { readNode, readNodes, writeList } from './node-directories.js';
+import type { NodePlan } from './node-plan.js';
+import { commandFor, ownShell, type Running } from './output.js';
+
+const LEADER_EXPECTED_MS = 15_000;
+
+export function reportPlan({ joining, removed }: NodePlan): void {
+  if (removed.length > 0) {
+    report(`removed from the cluster, and not started: ${removed.join(', ')}. Deleting a directory frees its name`);
+  }
+  if (joining.length > 0) report(`joining the cluster: ${joining.join(', ')}`);
+}
+
+export const nodeEvents = (cluster: UpCluster, address: ClusterAddress): NodeEvents => ({
+  launched: (name, isRunning) => {
+    const { directory } = address;
+    if (readNode(directory, name).cluster !== null || readNodes(directory).every(({ id }) => id === null)) return;
+    import('./membership.js')
+      .then(({ replaceIfWiped }) => replaceIfWiped(address, name, isRunning))
+      .catch((error: unknown) => report(`the membership of ${name} cannot be checked: ${errorText(error)}`));
+  },
+  removed: () => {
+    try {
+      writeList(address.directory, cluster.names);
+    } catch (error) {
+      report(`the list of nodes cannot be written: ${errorText(error)}`);
+    }
+  },
+});
+
+/** Prints the one line that scripts wait for; false if the cluster never became ready. */
+export async function untilReady(cluster: UpCluster, running: Running, address: ClusterAddress): Promise<boolean> {
+  const { clusterName, servers } = running;
+  // Loaded while the nodes start.
+  const { awaitLeader, memberNames } = await import('./membership.js');
+  const timer = realClock.setTimeout(() => reportLostMajority(running), LEADER_EXPECTED_MS);
+  const elected = awaitLeader(address).finally(() => realClock.clearTimeout(timer));
+  const ready = Promise.all([elected, cluster.settled()]).then(() => memberNames(address));
+  const members = await Promise.race([cluster.ended, ready]);
+  realClock.clearTimeout(timer);
+  if (typeof members === 'number') return false;
+  reportOtherMembers(running, members);
+  process.stdout.write(
+    `ready: cluster ${clusterName}, ${cluster.names.length} nodes, ${servers.map(withoutSecrets).join(',')}\n`,
+  );
+  return true;
+}
+
+function reportLostMajority({ names, directory }: Running): void {
+  const empty = names.filter((name) => readNode(directory, name).cluster === null);
+  if (readNodes(directory).every(({ cluster }) => cluster === null)) return;
+  report(
+    `no leader yet${empty.length === 0 ? '' : `, and no data in ${empty.join(', ')}`}. A majority of the members ` +
+      'must run with their data. If those are lost, see docs/disaster-recovery.md, or give another --data-dir',
+  );
+}
+
+function reportOtherMembers(running: Running, members: readonly string[]): void {
+  const others = members.filter((name) => !running.names.includes(name));
+  if (others.length === 0) return;
+  const commands = others.map(
+    (name) => `\n  ${commandFor(running, ownShell(), 'quoratectl', ['member', 'remove', name])}`,
+  );
+  report(
+    `the cluster has ${members.length} members, and these are not started here: ${others.join(', ')}. ` +
+      `Unless they run elsewhere, give --nodes ${members.length}, or shrink the cluster:${commands.join('')}`,
+  );
+}

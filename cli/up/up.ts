@@ -1,0 +1,219 @@
+/** `quorate up`: a NATS server and the nodes of a cluster on this machine, in the foreground, until Ctrl-C. */
+import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import { collectTexts, ConfigError, resolveOptions } from '../../server/options/config.js';
+import type { Given, Options, Values } from '../../server/options/config.js';
+import { prepareDirectory } from '../../server/options/data-directory.js';
+import { checkListenable } from '../../server/process/listen.js';
+import { findNatsServer } from '../../server/process/nats-program.js';
+import { ownNatsOptions } from '../../server/own-nats/options.js';
+import { greets, NATS_PORT, startNatsServers } from './nats-server.js';
+import type { NatsServer } from './nats-server.js';
+import { hasCredentials, natsAccess } from '../../server/options/nats-options.js';
+import { clusterOptions } from '../../server/options/node-options.js';
+import type { NodeFlags } from './node-process.js';
+import { etcdApiOptions, etcdApiAccessOptions } from '../../server/etcd-api/options.js';
+import { advertisedUrls, etcdApiListeners } from '../../server/etcd-api/listeners.js';
+import { report, UpCluster } from './cluster.js';
+import { awaitLeftNodes, claimDirectory } from './directory-lock.js';
+import { readNodes, writeList } from './node-directories.js';
+import { membershipFlags, type NodePlan, planNodes } from './node-plan.js';
+import { nodeEvents, reportPlan, untilReady } from './nodes.js';
+import { ownShell, whatRuns, whatToTry } from './output.js';
+import type { Running } from './output.js';
+import { clientUrl, listenUrl, listOf, oneOf, path, wholeNumber, yesOrNo } from '../../server/options/flag-types.js';
+
+export const upOptions = {
+  nodes: {
+    help: 'how many nodes; new ones join the cluster (default: those of --data-dir, or 3)',
+    kind: wholeNumber(1, 31),
+  },
+  'data-dir': { help: 'directory for everything', kind: path, preset: 'data' },
+  'nats-port': {
+    help: 'port of the NATS server to start (default: 4222, or the next free one)',
+    kind: wholeNumber(1, 65_000),
+  },
+  'nats-nodes': { help: '1, or 3 for a NATS cluster on the ports from there on', kind: oneOf('1', '3'), preset: '1' },
+  'nats-server-path': ownNatsOptions['nats-server-path'],
+  'listen-metrics-urls': {
+    help: 'where each node answers /metrics, /health, /livez, /readyz and /version, one for each, in order',
+    kind: listOf(listenUrl, 31),
+  },
+  'listen-client-urls': {
+    ...etcdApiOptions['listen-client-urls'],
+    help: 'where each node answers etcd clients, gRPC and JSON (docs/etcd-api.md), one for each, in order',
+  },
+  'advertise-client-urls': {
+    help:
+      'where etcd clients reach each node, one for each, in order, or one for all, such as that of a load balancer ' +
+      '(default: --listen-client-urls)',
+    kind: listOf(clientUrl, 31, true),
+  },
+  ...etcdApiAccessOptions,
+  ...clusterOptions,
+  servers: {
+    ...clusterOptions.servers,
+    help: 'running NATS servers to use instead of starting one',
+    preset: undefined,
+  },
+  restart: {
+    help: 'start a node or NATS server again when it has ended (default: true; false with --drill)',
+    kind: yesOrNo,
+  },
+  'config-file': { help: 'YAML file with flags as keys', kind: path },
+} satisfies Options;
+type UpValues = Values<typeof upOptions>;
+
+/** Runs until everything has ended, and returns the exit code. */
+export async function up(given: Given): Promise<number> {
+  const values = resolveOptions(upOptions, given);
+  checkAccess(values);
+  const directory = resolve(values['data-dir']);
+  const earlier = readNodes(directory).map(({ name }) => name);
+  await awaitLeftNodes(directory, earlier, () => report('waiting for the nodes of one that was killed to end'));
+  const plan = planNodes(readNodes(directory), values.nodes);
+  const { names } = plan;
+  await checkUrls(values, names.length);
+  prepareDirectory(directory, report);
+  const release = await claimDirectory(directory);
+  const logs = join(directory, 'logs');
+  const showLogs = values['log-format'] !== undefined;
+  const cluster = new UpCluster({ restart: values.restart ?? !values.drill, logs, showLogs });
+  stopOnSignals(cluster);
+  try {
+    const servers = values.servers ?? (await startNats(cluster, directory, values));
+    const peerKeyFile = await makePeerKey(directory);
+    const nodes = nodeFlags(plan, directory, { ...values, servers }, peerKeyFile);
+    const shared = forwardedTexts(given);
+    const running: Running = {
+      names,
+      clusterName: values['cluster-name'],
+      servers,
+      access: values.servers === undefined ? new Map() : shared,
+      directory,
+      logs,
+      clientUrls: values['listen-client-urls'] ?? [],
+      metricsUrls: values['listen-metrics-urls'] ?? [],
+    };
+    process.stderr.write(whatRuns(running, ownShell()));
+    reportPlan(plan);
+    writeList(directory, names);
+    const address = { clusterName: running.clusterName, access: natsAccess(values, servers), directory, peerKeyFile };
+    for (const flags of nodes) cluster.startNode(flags, shared, nodeEvents(cluster, address));
+    if (await untilReady(cluster, running, address)) process.stderr.write(whatToTry(running, ownShell()));
+    return await cluster.ended;
+  } finally {
+    await cluster.stop();
+    await release();
+  }
+}
+
+/** The NATS servers that `up` starts take no credentials, and only local connections. */
+function checkAccess(values: UpValues): void {
+  const access = natsAccess(values, values.servers ?? []);
+  if (values.servers !== undefined) return;
+  const tls = (['cacert', 'cert', 'key'] as const).find((flag) => values[flag] !== undefined);
+  if (tls !== undefined) {
+    throw new ConfigError(
+      `--${tls}: the NATS server that quorate up starts has no TLS: leave it out, or give --servers with running ones`,
+    );
+  }
+  if (hasCredentials(access))
+    report('the NATS credentials are only for --servers: this NATS server lets every local client in');
+}
+
+const urlFlags = ['listen-metrics-urls', 'listen-client-urls', 'advertise-client-urls'] as const;
+
+/** Checks that each node's URLs are valid and can be bound, before anything is started. */
+async function checkUrls(values: UpValues, nodes: number): Promise<void> {
+  for (const flag of urlFlags) {
+    const urls = values[flag];
+    const forAll = flag === 'advertise-client-urls';
+    if (urls === undefined || urls.length === nodes || (forAll && urls.length === 1)) continue;
+    throw new ConfigError(
+      `--${flag}: ${urls.length} given for ${nodes} nodes (${urls.join(',')}): it takes one for each node, in ` +
+        `order, ${forAll ? 'or one for all, ' : ''}or leave it out`,
+    );
+  }
+  etcdApiListeners(values);
+  advertisedUrls(values);
+  const listening = (['listen-metrics-urls', 'listen-client-urls'] as const).flatMap((flag) =>
+    (values[flag] ?? []).map((url) => [flag, url] as const),
+  );
+  await checkListenable(listening);
+}
+
+async function startNats(cluster: UpCluster, directory: string, values: UpValues): Promise<readonly string[]> {
+  const program = findNatsServer(values['nats-server-path']);
+  const servers = await startNatsServers(
+    join(directory, 'nats'),
+    Number(values['nats-nodes']),
+    values['nats-port'],
+    values['max-request-bytes'],
+    program.path,
+  );
+  for (const server of servers) cluster.keepNats(server);
+  report(`the NATS server is ${program.path}, version ${program.version}`);
+  if (values['nats-port'] === undefined) await reportOtherPort(servers);
+  return servers.map((server) => server.url);
+}
+
+/** Another program has the default port, where clients will look first. */
+async function reportOtherPort([first, ...others]: readonly NatsServer[]): Promise<void> {
+  const usual = `nats://127.0.0.1:${NATS_PORT}`;
+  if (first === undefined || first.url === usual) return;
+  const wanted =
+    others.length === 0 ? `port ${NATS_PORT}` : `one of the ports ${NATS_PORT} to ${NATS_PORT + others.length}`;
+  const other = (await greets(NATS_PORT)) ? ` (to use the NATS server that is there: --servers ${usual})` : '';
+  report(`${wanted} is in use, so the cluster has its NATS at ${first.url}${other}`);
+}
+
+/** Each node's own flags, beside the shared ones. */
+function nodeFlags(
+  plan: NodePlan,
+  directory: string,
+  values: UpValues & { readonly servers: readonly string[] },
+  peerKeyFile: string,
+): readonly NodeFlags[] {
+  return plan.names.map((name, index) => ({
+    name,
+    ...membershipFlags(plan, name),
+    'data-dir': join(directory, name),
+    'peer-key-file': peerKeyFile,
+    servers: values.servers.join(','),
+    ...ownUrls(values, index),
+  }));
+}
+
+/** The URLs of the node at this index. */
+const ownUrls = (values: UpValues, index: number): Readonly<Record<string, string>> =>
+  Object.fromEntries(
+    urlFlags.flatMap((flag) => {
+      const urls = values[flag] ?? [];
+      const url = urls.length === 1 ? urls[0] : urls[index];
+      return url === undefined ? [] : [[flag, url]];
+    }),
+  );
+
+/** Ctrl-C, the system's request, or the terminal closed. */
+function stopOnSignals(cluster: UpCluster): void {
+  const stop = () => void cluster.stop();
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, stop);
+  // A terminal that is gone takes no more output; that is no reason to end before the nodes have.
+  for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
+}
+
+/** The given flags that are the same for every node, as they were written. */
+function forwardedTexts(given: Given): ReadonlyMap<string, string> {
+  const shared = { ...clusterOptions, ...etcdApiAccessOptions };
+  const texts = [...collectTexts(upOptions, given)].filter(([flag]) => flag in shared && flag !== 'servers');
+  return new Map(texts.map(([flag, { text }]) => [flag, text]));
+}
+
+async function makePeerKey(directory: string): Promise<string> {
+  const file = join(directory, 'peer.key');
+  if (!existsSync(file)) await writeFile(file, `${randomBytes(32).toString('hex')}\n`, { mode: 0o600 });
+  return file;
+}

@@ -1,0 +1,80 @@
+/** Examines the cluster again and again while a page is open, and sends each diagnosis to the feed. */
+import type { Clock } from '../common/base/clock.js';
+import { diagnose } from '../machines/doctor/diagnose.js';
+import type { Examination, Finding, LoggedWarning } from '../machines/doctor/examination.js';
+import { errorText } from '../server/process/error-text.js';
+import type { DiagnosisMessage } from './feed.js';
+
+/** Between the end of one examination and the start of the next. */
+const PAUSE_MS = 2_000;
+
+type Outcome = Omit<DiagnosisMessage, 'kind' | 'age_ms'> & { readonly findings: readonly Finding[] };
+
+export class Examiner {
+  private isWatched = false;
+  private isExamining = false;
+  private timer: unknown;
+  private last: (Outcome & { readonly began_ms: number }) | null = null;
+
+  constructor(
+    private readonly examine: () => Promise<Examination>,
+    private readonly clock: Clock,
+    private readonly broadcast: (message: DiagnosisMessage) => void,
+  ) {}
+
+  watched(anybody: boolean): void {
+    this.isWatched = anybody;
+    this.clock.clearTimeout(this.timer);
+    if (!anybody) this.last = null;
+    else if (!this.isExamining) void this.run();
+  }
+
+  /** The last diagnosis, for a page that connects later. */
+  known(): readonly DiagnosisMessage[] {
+    if (this.last === null) return [];
+    const { diagnosis, error, isRedacted, began_ms } = this.last;
+    return [{ kind: 'diagnosis', diagnosis, error, isRedacted, age_ms: this.clock.now_ms() - began_ms }];
+  }
+
+  /** [safety] These name key prefixes: only for a page that may read keys. */
+  findings(): readonly Finding[] {
+    return this.last?.findings ?? [];
+  }
+
+  private async run(): Promise<void> {
+    const began_ms = this.clock.now_ms();
+    this.isExamining = true;
+    const outcome = await this.examine().then(outcomeOf).catch(failureOf);
+    this.isExamining = false;
+    if (!this.isWatched) return;
+    this.last = { ...outcome, began_ms };
+    for (const message of this.known()) this.broadcast(message);
+    this.timer = this.clock.setTimeout(() => void this.run(), PAUSE_MS);
+  }
+}
+
+/** What may name a key is removed before the rules run, so that no rule can pass it on to the feed. */
+function outcomeOf(examination: Examination): Outcome {
+  const answers = examination.answers.map((answer) => ({
+    ...answer,
+    report: answer.report && { ...answer.report, prefixes: [], warnings: withoutDetails(answer.report.warnings) },
+  }));
+  const local = examination.local && {
+    ...examination.local,
+    end: examination.local.end && { ...examination.local.end, error: '' },
+    warnings: withoutDetails(examination.local.warnings),
+  };
+  const diagnosis = diagnose({ ...examination, answers, local });
+  const { findings } = diagnose(examination);
+  const isRedacted = JSON.stringify(findings) !== JSON.stringify(diagnosis.findings);
+  return { diagnosis, error: '', isRedacted, findings };
+}
+
+const withoutDetails = (warnings: readonly LoggedWarning[]) => warnings.map((each) => ({ ...each, details: '' }));
+
+const failureOf = (error: unknown): Outcome => ({
+  diagnosis: null,
+  error: `the examination failed: ${errorText(error)}`,
+  isRedacted: false,
+  findings: [],
+});

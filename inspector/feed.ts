@@ -1,0 +1,67 @@
+/** The messages from the inspector's server to its pages (`/feed`), and its responses to `/drill` and `/put`. */
+import type { InspectionFrame } from '../common/api/inspection.js';
+import type { Diagnosis } from '../machines/doctor/examination.js';
+
+export interface MemberShown {
+  readonly name: string;
+  /** It has reported something lately; false: silent or dead. */
+  readonly heard: boolean;
+  /** Time since its last report; null: none since a page was opened. */
+  readonly silent_ms: number | null;
+  /** Whether the member accepts drills. */
+  readonly drill: boolean;
+}
+
+export interface DiagnosisMessage {
+  readonly kind: 'diagnosis';
+  /** Without key prefixes, as the feed has no login. Null: the examination failed. */
+  readonly diagnosis: Diagnosis | null;
+  /** Why it failed; empty if it did not. */
+  readonly error: string;
+  /** Prefixes were left out. The call `/keys/findings` has them. */
+  readonly isRedacted: boolean;
+  /** Time since the examination began. */
+  readonly age_ms: number;
+}
+
+/** As whom the inspector asks. A name is absent if none was given. */
+export interface Caller {
+  readonly user?: string | undefined;
+  readonly natsUser?: string | undefined;
+}
+
+/** Why members cannot be inspected. */
+export interface Trouble {
+  /** Empty: the trouble has ended. */
+  readonly text: string;
+  /** Absent if it passes by itself, or if the diagnosis has the remedy. */
+  readonly remedy?: string;
+}
+
+export type FeedMessage =
+  /** Also twice a second where nothing has changed: a page that receives none of these has lost its server. */
+  | {
+      readonly kind: 'members';
+      readonly cluster: string;
+      readonly caller?: Caller;
+      readonly members: readonly MemberShown[];
+    }
+  | { readonly kind: 'frame'; readonly frame: InspectionFrame }
+  /** The page was too slow, and so many frames were not sent to it. */
+  | { readonly kind: 'skipped'; readonly frames: number }
+  | DiagnosisMessage
+  | ({ readonly kind: 'trouble' } & Trouble);
+
+export type DrillAnswer = { readonly ok: true; readonly said: string } | { readonly ok: false; readonly error: string };
+
+/** An acknowledged put, with the log position by which it is traced in the feed. */
+export interface PutDone {
+  readonly ok: true;
+  readonly key: string;
+  readonly index: number;
+  readonly term: number;
+  readonly revision: number;
+  /** From the request to its answer, as the inspector's server saw it. */
+  readonly took_ms: number;
+}
+export type PutAnswer = PutDone | { readonly ok: false; readonly error: string };

@@ -1,0 +1,135 @@
+/** `quorate inspect`: the inspector of a running cluster, as a web page on this machine, until Ctrl-C. */
+import { resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { clientOn, connectionOver } from '../client/client.js';
+import { isError } from '../common/api/errors.js';
+import { connectLink } from '../transport/nats/link.js';
+import { secretsIn } from '../transport/nats/server-urls.js';
+import { shownServers } from '../cli/quoratectl/globals.js';
+import { realClock } from '../server/process/clock.js';
+import { loginOf } from '../cli/quoratectl/globals.js';
+import { examine, withLocalNode } from '../cli/doctor/examine.js';
+import { ConfigError, type Given, type Options, resolveOptions, type Values } from '../server/options/config.js';
+import { isLoopback } from '../server/etcd-api/listeners.js';
+import { exitCodes } from '../server/process/exit-codes.js';
+import { hasCredentials, natsAccess } from '../server/options/nats-options.js';
+import { clusterOptions, inboxOptions, natsOptions, serveOptions } from '../server/options/node-options.js';
+import { openLogger } from '../server/process/logger.js';
+import { onStop } from '../server/process/process-control.js';
+import { anyText, oneOf, pageUrl, path, secretText, wholeNumber } from '../server/options/flag-types.js';
+import { warnOfVariables } from '../server/serve/startup-warnings.js';
+import { Examiner } from './examiner.js';
+import type { FeedMessage } from './feed.js';
+import { KEY_MODES, keyAccess } from './keys/access.js';
+import { Readable } from './keys/readable.js';
+import { keyRoutes } from './keys/routes.js';
+import { userLink } from './login.js';
+import { withOwnServer } from './own-server.js';
+import { openRelay } from './relay.js';
+import { servePage } from './server.js';
+
+export const inspectOptions = {
+  'cluster-name': clusterOptions['cluster-name'],
+  servers: clusterOptions.servers,
+  'data-dir': { help: 'data directory of a node with a NATS server of its own, to connect to that server', kind: path },
+  host: {
+    help: 'address that the page is served on; the page has no authentication',
+    kind: anyText,
+    preset: '127.0.0.1',
+  },
+  port: { help: 'port of the page; 0: any', kind: wholeNumber(0, 65_535), preset: 4280 },
+  keys: {
+    help: 'what everybody who reaches the page may do with keys; by default the printed link reads them, on loopback',
+    kind: { ...oneOf(...KEY_MODES), takes: 'off, read or edit (read where nothing is said)', alone: 'read' },
+  },
+  user: { help: 'name[:password] of a user of the cluster, if authentication is enabled', kind: secretText },
+  password: { help: 'password of --user', kind: secretText },
+  stately: {
+    help: 'also forward the feed to the Stately inspector, a page hosted by Stately',
+    kind: pageUrl,
+  },
+  ...inboxOptions,
+  ...natsOptions,
+  'config-file': { help: 'YAML file with flags as keys', kind: path },
+} satisfies Options;
+
+/** Runs until it is stopped, and returns the exit code. */
+export async function inspect(given: Given): Promise<number> {
+  const completed = withOwnServer(inspectOptions, given);
+  const values = resolveOptions(inspectOptions, completed);
+  const known = Object.keys({ ...serveOptions, ...inspectOptions });
+  const logger = openLogger('inspect', 'warn', undefined);
+  warnOfVariables(given.environment, known, logger);
+  const access = { ...natsAccess(values, values.servers), inbox_prefix: values['inbox-prefix'] };
+  const options = { clusterName: values['cluster-name'], ...credentialsIn(values) };
+  const connection = await connectionOver(options, () => connectLink(access, realClock)).catch((error: unknown) => {
+    throw isError(error, 'AuthFailed') ? new ConfigError(`--user: ${(error as Error).message}`) : error;
+  });
+  const client = clientOn(connection);
+  const { login } = connection.state;
+  const readable = new Readable(client, () => (login?.principal.token ? login.name : undefined));
+  const onLoopback = isLoopback(values.host) || values.host === '::1';
+  const identity = identityOf(values, completed !== given);
+  const keys = keyAccess(
+    { mode: values.keys, onLoopback, hasUser: login !== null, hasNatsCredentials: hasCredentials(access), identity },
+    given.environment,
+  );
+  if (!onLoopback && login !== null) {
+    logger.warn("the Cluster view has no login: everybody who reaches it uses it with the user's rights", {
+      host: values.host,
+    });
+  } else if (!onLoopback && keys.mode !== 'off') {
+    logger.warn(`the page has no login: everybody who reaches it can ${keys.mode} all keys`, { host: values.host });
+  }
+  const cluster = values['cluster-name'];
+  const broadcast = (message: FeedMessage): void => page.broadcast(message);
+  const servers = shownServers(values.servers.join(','));
+  const examineNow = async () =>
+    withLocalNode(
+      await examine(connection.state.link, { cluster, servers, token: login?.principal.token }),
+      values['data-dir'],
+    );
+  const examiner = new Examiner(examineNow, realClock, broadcast);
+  const link = userLink(connection.state, values['nats-user']);
+  const page = await servePage({
+    host: values.host,
+    port: values.port,
+    directory: fileURLToPath(new URL('page', import.meta.url)),
+    framed: values.stately === undefined ? [] : [new URL(values.stately).origin],
+    keys: keyRoutes(client, readable, { cluster, caller: link.caller }, keys, examiner),
+  });
+  const relay = openRelay(link, cluster, realClock, examiner, broadcast);
+  page.open(relay);
+  process.stdout.write(`inspecting cluster ${cluster}: open ${page.url}\n`);
+  if (values.stately !== undefined) {
+    const query = new URLSearchParams({ inspector: values.stately });
+    process.stdout.write(`in the Stately inspector: open ${page.url}/stately.html?${query.toString()}\n`);
+  }
+  if (keys.mode !== 'off') {
+    const query = keys.token === undefined ? '' : `?token=${keys.token}`;
+    process.stdout.write(`browse its keys: ${page.url}/#keys${query}\n`);
+  }
+  await new Promise<string>(onStop);
+  relay.close();
+  await page.close();
+  await client.close();
+  return exitCodes.stopped;
+}
+
+/** A node's own server may get another port at each start, so its directory stands for it. */
+function identityOf(values: Values<typeof inspectOptions>, isOwnServer: boolean): object {
+  return {
+    cluster: values['cluster-name'],
+    servers: isOwnServer ? resolve(values['data-dir'] ?? '') : values.servers,
+    login: credentialsIn(values),
+    nats: [values['nats-user'], values['nats-token'], secretsIn(values.servers)],
+    files: [values['nats-nkey'], values['nats-creds'], values.cert].map((file) => file && resolve(file)),
+  };
+}
+
+function credentialsIn({ user = '', password = '' }: Values<typeof inspectOptions>) {
+  if (user === '') return {};
+  const login = loginOf({ user, password });
+  if (login.name !== '' && login.password) return { username: login.name, userPassword: login.password };
+  throw new ConfigError('--user: it takes name:password, or a name and the password in QUORATE_PASSWORD or --password');
+}

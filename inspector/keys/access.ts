@@ -1,0 +1,103 @@
+/**
+ * Decides who may read and change keys. Without `--keys`, reading takes a token even on loopback: a proxy or tunnel in
+ * front of the inspector cannot be told from a local browser, and its users were never meant to see values.
+ */
+import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import type { IncomingMessage } from 'node:http';
+import { dirname, join } from 'node:path';
+import { toHex } from '../../common/base/bytes.js';
+import { realRandom } from '../../server/process/clock.js';
+import type { Environment } from '../../cli/quoratectl/globals.js';
+import { configDirectory } from '../../cli/quoratectl/support/context-files.js';
+import { isFromOwnPage } from '../json-http.js';
+
+export const KEY_MODES = ['off', 'read', 'edit'] as const;
+
+export interface KeyAccess {
+  readonly mode: (typeof KEY_MODES)[number];
+  /** What a request must present, if anything. */
+  readonly token?: string;
+  /** Also accepted: the token that earlier versions printed, which is the same for all inspectors of an account. */
+  readonly sharedToken?: string;
+  /** The inspector has a `--user`, so no flag waives the token. */
+  readonly hasUser?: boolean;
+}
+
+interface Given {
+  /** `--keys`. */
+  readonly mode: KeyAccess['mode'] | undefined;
+  readonly onLoopback: boolean;
+  readonly hasUser: boolean;
+  readonly hasNatsCredentials: boolean;
+  /** The cluster and the credentials: all that decides which keys the inspector can reach. */
+  readonly identity: object;
+}
+
+/**
+ * [safety] A user's rights are lent only to a browser that has the token, whatever `--keys` says. The token opens no
+ * inspector with other rights, and is derived from a secret that no link has ever held.
+ */
+export function keyAccess(given: Given, environment: Environment): KeyAccess {
+  const { onLoopback, hasUser, hasNatsCredentials, identity } = given;
+  const mode = given.mode ?? (onLoopback ? 'read' : 'off');
+  if (mode === 'off' || (given.mode !== undefined && !hasUser)) return { mode };
+  const directory = configDirectory(environment);
+  const sharedToken = lastingSecret(directory, 'inspector-token');
+  // With the shared token in it, deleting that token's file ends all links.
+  const token = createHmac('sha256', lastingSecret(directory, 'inspector-secret'))
+    .update(JSON.stringify([sharedToken, mode, identity]))
+    .digest('hex')
+    .slice(0, 32);
+  return hasUser || hasNatsCredentials ? { mode, token, hasUser } : { mode, token, sharedToken };
+}
+
+/** Kept in a file if possible, so that open pages and bookmarks outlast a restart. */
+function lastingSecret(directory: string | undefined, name: string): string {
+  const fresh = toHex(realRandom.bytes(16));
+  if (directory === undefined) return fresh;
+  const file = join(directory, 'quorate', name);
+  try {
+    mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
+    writeFileSync(file, `${fresh}\n`, { flag: 'wx', mode: 0o600 });
+    return fresh;
+  } catch {
+    return savedSecret(file) ?? fresh;
+  }
+}
+
+function savedSecret(file: string): string | undefined {
+  try {
+    return /^[\da-f]{32}$/.exec(readFileSync(file, 'utf8').trim())?.[0];
+  } catch {
+    return undefined;
+  }
+}
+
+/** Why a request is refused, or undefined if it is allowed. */
+export function refusalOf(
+  { mode, token, sharedToken, hasUser }: KeyAccess,
+  request: IncomingMessage,
+  writes: boolean,
+): string | undefined {
+  if (!isFromOwnPage(request) || !isSameOrigin(request)) return 'Keys are served by POST to the inspector’s own page.';
+  if (mode === 'off') {
+    return 'This inspector shows no keys. Start it with --keys to show them to everybody who can reach this page.';
+  }
+  const presented = digest(String(request.headers['x-quorate-token']));
+  const matches = (right?: string): boolean => right !== undefined && timingSafeEqual(digest(right), presented);
+  if (token !== undefined && !matches(token) && !matches(sharedToken)) {
+    const open = 'Open the “browse its keys” link that quorate inspect printed, once in this browser.';
+    return hasUser ? open : `${open} Or start it with --keys to show them to everybody who can reach this page.`;
+  }
+  return writes && mode !== 'edit' ? 'This inspector only reads keys. Start it with --keys edit.' : undefined;
+}
+
+const digest = (text: string): Buffer => createHash('sha256').update(text).digest();
+
+/** Browsers send `Sec-Fetch-Site` only to HTTPS and loopback. Other programs send neither header. */
+function isSameOrigin({ headers }: IncomingMessage): boolean {
+  const { origin, host, 'sec-fetch-site': site, 'x-forwarded-host': forwarded } = headers;
+  if (site !== undefined) return site === 'same-origin';
+  return origin === undefined || (URL.canParse(origin) && [host, forwarded].includes(new URL(origin).host));
+}

@@ -1,0 +1,131 @@
+/**
+ * The key browser's requests (`POST /keys/NAME`) and their results. Keys travel in the spelling of `key-text.ts`, and
+ * values as base64.
+ */
+import type { Finding } from '../../machines/doctor/examination.js';
+import type { Caller } from '../feed.js';
+
+export interface KeyCalls {
+  /** Those of the last diagnosis, with the key prefixes that the feed leaves out. */
+  findings(request: object): readonly Finding[];
+  status(request: object): StoreStatus;
+  list(request: ListRequest & Consistency): Listing;
+  facts(request: OfKey & Consistency): KeyFacts;
+  value(request: OfKey & Consistency): StoredValue;
+  /** The changes up to `revision`; 0 is the latest. */
+  history(request: OfKey & { readonly revision: number }): HistoryPage;
+  oldValue(request: OfKey & { readonly revision: number }): StoredValue;
+  diff(request: OfKey & { readonly from: number; readonly to: number }): ShownDifference;
+  put(request: Guarded & { readonly value: string }): WriteOutcome;
+  delete(request: Guarded): WriteOutcome;
+  undo(request: Guarded & { readonly to: number; readonly withoutLease: boolean }): WriteOutcome;
+}
+export type CallName = keyof KeyCalls;
+export type RequestOf<Name extends CallName> = Parameters<KeyCalls[Name]>[0];
+export type ResultOf<Name extends CallName> = ReturnType<KeyCalls[Name]>;
+
+export type KeyAnswer<Result> = { readonly ok: true; readonly result: Result } | KeyFailure;
+
+export interface KeyFailure {
+  readonly ok: false;
+  /** That of a `QuorateError`. `PermissionDenied` also for what the inspector's flags forbid. */
+  readonly code: string;
+  readonly error: string;
+}
+
+interface OfKey {
+  readonly key: string;
+}
+
+interface Consistency {
+  /** Read from any member, because no leader answers. */
+  readonly stale: boolean;
+}
+
+interface Guarded extends OfKey {
+  /** The key's mod revision that the user saw. For a missing key: 0 in `put`, the store's revision in `undo`. */
+  readonly seen: number;
+}
+
+export interface StoreStatus extends Consistency {
+  readonly cluster: string;
+  readonly caller: Caller;
+  readonly clusterId: string;
+  readonly revision: number;
+  readonly count: number;
+  readonly editable: boolean;
+}
+
+/** A page begins at the key `from`, or ends before the key `before`. An empty one is the folder's start or end. */
+export type Cursor = { readonly from: string } | { readonly before: string };
+export type ListRequest = Cursor & { readonly prefix: string };
+
+export interface Listing {
+  readonly entries: readonly Entry[];
+  /** The number of keys with the prefix before and after this page. */
+  readonly earlier: number;
+  readonly later: number;
+  /** Where the next page begins. */
+  readonly next: string;
+}
+
+/** A folder's path ends with its slash. A key with the same path is the first entry inside it. */
+export type Entry =
+  | { readonly kind: 'folder'; readonly path: string; readonly count: number }
+  | { readonly kind: 'key'; readonly path: string; readonly modRevision: number; readonly leased: boolean };
+
+/** The numbers of a missing key are 0. */
+export interface KeyFacts {
+  /** The store's revision. */
+  readonly revision: number;
+  readonly createRevision: number;
+  readonly modRevision: number;
+  readonly version: number;
+  readonly lease: LeaseFacts | null;
+}
+
+export interface LeaseFacts {
+  readonly id: string;
+  /** Null without a leader, or without the permission. */
+  readonly time: { readonly remaining_ms: number; readonly granted_ms: number } | null;
+}
+
+export interface StoredValue {
+  /** 0: the key does not exist. */
+  readonly modRevision: number;
+  readonly value: string;
+}
+
+export interface HistoryPage {
+  readonly changes: readonly Change[];
+  /** The revision at which the next page begins; 0: there is none. */
+  readonly older: number;
+  readonly compactRevision: number;
+}
+
+export interface Change {
+  readonly revision: number;
+  readonly what: 'created' | 'changed' | 'deleted' | 'lease expired' | 'lease revoked';
+  /** Null for a deletion. */
+  readonly value: { readonly bytes: number; readonly preview: string } | null;
+}
+
+export interface ShownDifference {
+  readonly lines: readonly DiffLine[];
+  /** The number of lines that were left out. */
+  readonly omitted: number;
+}
+
+export interface DiffLine {
+  readonly type: 'heading' | 'same' | 'removed' | 'added';
+  readonly text: string;
+}
+
+export interface WriteOutcome {
+  /** False: the key is no longer as it was seen, and nothing was written. */
+  readonly written: boolean;
+  /** That of the write, or else the key's mod revision now. */
+  readonly revision: number;
+  /** In its canonical spelling. */
+  readonly key: string;
+}

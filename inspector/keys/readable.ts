@@ -1,0 +1,87 @@
+/** Narrows the key browser's range reads to what its user may read. A cluster refuses a range that is partly denied. */
+import type { CallOptions, Client, GetOptions, GetResponse, KeyValue } from '../../client/index.js';
+import { isError } from '../../common/api/errors.js';
+import { normalize, type Span, spanOf } from '../../common/api/ranges.js';
+import { ROOT } from '../../common/auth/accounts.js';
+import { NUL } from '../../common/base/bytes.js';
+
+/** The reads of a listing: a count, or the first or last keys up to a limit. */
+export type GetRange = (
+  key: Uint8Array,
+  options: GetOptions & CallOptions & { readonly rangeEnd: Uint8Array },
+) => Promise<RangePart>;
+type RangePart = Pick<GetResponse, 'header' | 'kvs' | 'more' | 'count'>;
+
+export class Readable {
+  /** In order. Null: all keys. Undefined: not known yet. */
+  #spans: readonly Span[] | null | undefined;
+
+  /** `user` gives the name that the client is logged in with, if it is. */
+  constructor(
+    private readonly client: Client,
+    private readonly user: () => string | undefined,
+  ) {}
+
+  /** Reads the user's permissions again. This needs a leader; until there is one, the last ones count. */
+  async refresh(timeoutMs?: number): Promise<void> {
+    const name = this.user();
+    const { auth } = this.client;
+    const roles =
+      name === undefined ? [ROOT] : await auth.userGet(name, { timeoutMs }).then(({ roles }) => roles, ifGone);
+    if (roles.includes(ROOT)) return void (this.#spans = null);
+    const found = await Promise.all(roles.map((role) => auth.roleGet(role, { timeoutMs })));
+    const granted = found.flatMap(({ perm }) => perm).filter(({ type }) => type !== 'write');
+    this.#spans = normalize(granted.map(({ key, rangeEnd }) => ({ key, range_end: rangeEnd }))).map(spanOf);
+  }
+
+  /** The permissions may have shrunk, or the client may have logged in only for this read. */
+  readonly get: GetRange = (key, options) =>
+    this.#getWithin(key, options).catch(async (error: unknown) => {
+      if (!isError(error, 'PermissionDenied')) throw error;
+      await this.refresh(options.timeoutMs);
+      return this.#getWithin(key, options);
+    });
+
+  readonly #getWithin: GetRange = async (key, options) => {
+    if (this.#spans === undefined) await this.refresh(options.timeoutMs);
+    const { kv } = this.client;
+    if (this.#spans === null || this.#spans === undefined) return kv.get(key, options);
+    const parts = within(this.#spans, spanOf({ key, range_end: options.rangeEnd }));
+    const read = ({ from, to }: Span, limit?: number) =>
+      kv.get(bytesOf(from), { ...options, rangeEnd: bytesOf(to), limit });
+    // Every client may have the header of this read.
+    const { header } = await kv.get(NUL, {
+      serializable: options.serializable,
+      timeoutMs: options.timeoutMs,
+      keysOnly: true,
+      limit: 1,
+    });
+    if (options.countOnly === true) {
+      const counts = await Promise.all(parts.map((part) => read(part)));
+      return { header, kvs: [], more: false, count: counts.reduce((sum, { count }) => sum + count, 0) };
+    }
+    const kvs: KeyValue[] = [];
+    const limit = options.limit ?? Number.MAX_SAFE_INTEGER;
+    for (const part of options.sortOrder === 'descend' ? parts.reverse() : parts) {
+      const found = await read(part, Math.max(1, limit - kvs.length));
+      const space = limit - kvs.length;
+      kvs.push(...found.kvs.slice(0, space));
+      if (found.more || found.kvs.length > space) return { header, kvs, more: true, count: kvs.length };
+    }
+    return { header, kvs, more: false, count: kvs.length };
+  };
+}
+
+/** A caller is told that it does not exist only while auth is disabled. */
+function ifGone(error: unknown): readonly string[] {
+  if (isError(error, 'UserNotFound')) return [ROOT];
+  throw error;
+}
+
+const within = (spans: readonly Span[], wanted: Span): Span[] =>
+  spans
+    .map(({ from, to }) => ({ from: from > wanted.from ? from : wanted.from, to: to < wanted.to ? to : wanted.to }))
+    .filter(({ from, to }) => from < to);
+
+/** The end of a span that has none is no byte. */
+const bytesOf = (bound: string): Uint8Array => (bound.charCodeAt(0) > 0xff ? NUL : Buffer.from(bound, 'latin1'));

@@ -1,0 +1,80 @@
+/** The key browser's reads. None keeps any state, so a page carries on with a restarted inspector. */
+import { pairAt } from '../../client/history/reads.js';
+import type { Client, GetOptions, KeyChange, KeyValue } from '../../client/index.js';
+import { EMPTY, hex16, hexPairs, NUL, toText } from '../../common/base/bytes.js';
+import type { JsonBody } from '../json-http.js';
+import { shownDifference } from './diff-lines.js';
+import { keyIn, revisionIn, textIn } from './fields.js';
+import { listFolder } from './listing.js';
+import type { Change, LeaseFacts, ResultOf, StoredValue, StoreStatus } from './protocol.js';
+import type { GetRange, Readable } from './readable.js';
+
+const LEADER_WITHIN_MS = 2_000;
+const HISTORY_PAGE_CHANGES = 20;
+const PREVIEW_LENGTH = 120;
+
+const getter = (client: Client, body: JsonBody) => (key: Uint8Array, options?: GetOptions) =>
+  client.kv.get(key, { ...options, serializable: body['stale'] === true });
+
+/** Without a leader, any member's state is better than none. */
+export async function readStatus(readable: Readable): Promise<Omit<StoreStatus, 'cluster' | 'caller' | 'editable'>> {
+  const read = async (stale: boolean) => {
+    if (!stale) await readable.refresh(LEADER_WITHIN_MS);
+    const options = { rangeEnd: NUL, countOnly: true, serializable: stale, timeoutMs: LEADER_WITHIN_MS };
+    const { header, count } = await readable.get(NUL, options);
+    return { clusterId: hex16(header.clusterId), revision: header.revision, count, stale };
+  };
+  return read(false).catch((error: Error) => read(true).catch(() => Promise.reject(error)));
+}
+
+export function readListing(readable: Readable, body: JsonBody): Promise<ResultOf<'list'>> {
+  const cursor = 'before' in body ? { before: textIn(body, 'before') } : { from: textIn(body, 'from') };
+  const get: GetRange = (key, options) => readable.get(key, { ...options, serializable: body['stale'] === true });
+  return listFolder(get, { prefix: textIn(body, 'prefix'), ...cursor });
+}
+
+export async function readFacts(client: Client, body: JsonBody): Promise<ResultOf<'facts'>> {
+  const { header, kvs } = await getter(client, body)(keyIn(body), { keysOnly: true });
+  const { createRevision = 0, modRevision = 0, version = 0, lease: id = 0n } = kvs[0] ?? {};
+  const time = id === 0n || body['stale'] === true ? null : await leaseTime(client, id);
+  const lease = id === 0n ? null : { id: hex16(BigInt.asUintN(64, id)), time };
+  return { revision: header.revision, createRevision, modRevision, version, lease };
+}
+
+const leaseTime = (client: Client, id: bigint): Promise<LeaseFacts['time']> =>
+  client.lease.timeToLive(id, { timeoutMs: LEADER_WITHIN_MS }).then(
+    ({ ttlMs, grantedTtlMs }) => ({ remaining_ms: Math.max(0, ttlMs), granted_ms: grantedTtlMs }),
+    () => null,
+  );
+
+const storedValue = (kv: KeyValue | null | undefined): StoredValue => ({
+  modRevision: kv?.modRevision ?? 0,
+  value: Buffer.from(kv?.value ?? EMPTY).toString('base64'),
+});
+
+export async function readValue(client: Client, body: JsonBody): Promise<StoredValue> {
+  return storedValue((await getter(client, body)(keyIn(body))).kvs[0]);
+}
+
+export async function readHistory(client: Client, body: JsonBody): Promise<ResultOf<'history'>> {
+  const options = { revision: revisionIn(body, 'revision', 0), limit: HISTORY_PAGE_CHANGES };
+  const { events, more, nextRevision, compactRevision } = await client.kv.history(keyIn(body), options);
+  return { changes: events.map(changeOf), older: more ? nextRevision : 0, compactRevision };
+}
+
+function changeOf({ type, kv: { modRevision: revision, version, value }, cause }: KeyChange): Change {
+  if (type === 'delete') return { revision, what: cause === 'user' ? 'deleted' : cause, value: null };
+  const text = toText(value) ?? hexPairs(value.subarray(0, PREVIEW_LENGTH));
+  const preview = text.slice(0, PREVIEW_LENGTH).replace(/\s+/g, ' ');
+  return { revision, what: version === 1 ? 'created' : 'changed', value: { bytes: value.length, preview } };
+}
+
+export async function readDifference(client: Client, body: JsonBody): Promise<ResultOf<'diff'>> {
+  const range = { from: revisionIn(body, 'from', 1), to: revisionIn(body, 'to', 1) };
+  return shownDifference((await client.kv.diff(keyIn(body), range)).difference);
+}
+
+export async function readOldValue(client: Client, body: JsonBody): Promise<StoredValue> {
+  const revision = revisionIn(body, 'revision', 1);
+  return storedValue((await pairAt(client.kv, keyIn(body), revision, {})).pair);
+}

@@ -1,0 +1,52 @@
+/** The inspector's user, for the requests that it sends without the client: inspections, drills and its put. */
+import { logIn } from '../client/connection/login.js';
+import type { ConnectionState } from '../client/connection/state.js';
+import { errors } from '../common/api/errors.js';
+import type { ClientLink } from '../transport/ports/link.js';
+import { headerNames } from '../transport/wire/codec.js';
+import type { Caller, Trouble } from './feed.js';
+
+/** After a refused login. Each attempt costs a member a run of bcrypt. */
+const LOGIN_PAUSE_MS = 10_000;
+
+export interface UserLink extends Pick<ClientLink, 'request' | 'requestMany' | 'stream'> {
+  readonly caller: Caller;
+  /**
+   * Handles the error that refused or ended an inspection, and gets a fresh token if that may help. Returns a notice
+   * for the page; null if the error is not about rights.
+   */
+  refused(message: string): Trouble | null;
+}
+
+/** Shares the token of the client's connection. */
+export function userLink(state: ConnectionState, natsUser: string | undefined): UserLink {
+  const { link, login, clock } = state;
+  let failure = { message: '', at_ms: -Infinity };
+  const withToken = (headers: ReadonlyMap<string, string>): ReadonlyMap<string, string> =>
+    login?.principal.token ? new Map([...headers, [headerNames.token, login.principal.token]]) : headers;
+  return {
+    caller: { user: login?.name, natsUser },
+    request: (subject, body, headers, timeout_ms) => link.request(subject, body, withToken(headers), timeout_ms),
+    stream: (subject, body, headers, handlers) => link.stream(subject, body, withToken(headers), handlers),
+    // Service discovery reaches other clusters too, so it carries no token.
+    requestMany: (...given) => link.requestMany(...given),
+    refused: (message) => {
+      const isDenied = message === errors.PermissionDenied.message;
+      if (!isDenied && message !== errors.UserEmpty.message && message !== errors.InvalidAuthToken.message) return null;
+      const remedy =
+        'start quorate inspect --user NAME for a user with the role root, with its password in QUORATE_PASSWORD';
+      const needs = `${message}: this view and its drills need the role root`;
+      if (login === null) return { text: `${needs}. Start quorate inspect with --user`, remedy };
+      if (isDenied) {
+        return { text: `${needs}, which user ${JSON.stringify(login.name)} lacks. Keys has what it may read`, remedy };
+      }
+      if (clock.now_ms() - failure.at_ms > LOGIN_PAUSE_MS) {
+        void logIn(state, login).then((refusal) => {
+          failure = { message: refusal?.message ?? '', at_ms: refusal === null ? -Infinity : clock.now_ms() };
+        });
+      }
+      if (failure.message === '') return { text: `${message}: logging in again` };
+      return { text: `${failure.message}. Start quorate inspect again with the present password`, remedy };
+    },
+  };
+}

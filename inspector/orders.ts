@@ -1,0 +1,74 @@
+/** Sends the page's commands to the cluster: a drill at one member, and the put of one key. */
+import { fromText, toText } from '../common/base/bytes.js';
+import type { Drill } from '../common/api/inspection.js';
+import { limits } from '../common/limits.js';
+import type { Clock } from '../common/base/clock.js';
+import { LinkError } from '../transport/ports/link.js';
+import { clusterSubject, memberSubject } from '../transport/subjects.js';
+import { errorText } from '../server/process/error-text.js';
+import type { PutAnswer } from './feed.js';
+import type { UserLink } from './login.js';
+
+const DRILL_WITHIN_MS = 2_000;
+const PUT_WITHIN_MS = 5_000;
+const NO_HEADERS: ReadonlyMap<string, string> = new Map();
+
+/** The one key that the inspector ever writes, so that looking at a cluster does not fill it. */
+const HELLO_KEY = 'quorate/inspector/hello';
+
+interface Failure {
+  readonly error?: { readonly message: string };
+}
+
+/** Returns the member's response; throws if the member refuses or is absent. */
+export async function requestDrill(
+  link: UserLink,
+  cluster: string,
+  member: string,
+  drill: Drill,
+  for_ms: number,
+): Promise<string> {
+  const subject = memberSubject(cluster, member, `drill.${drill}`);
+  const body = fromText(JSON.stringify({ for_ms: Math.min(for_ms, limits.drill_ms_max) }));
+  const answer = await link.request(subject, body, NO_HEADERS, DRILL_WITHIN_MS);
+  const response = JSON.parse(toText(answer.body) ?? '{}') as Failure & { readonly said?: string };
+  if (response.said === undefined) throw new Error(response.error?.message ?? 'it said nothing');
+  return response.said;
+}
+
+/** One attempt without retries, so that the page traces exactly this request. */
+export async function putHello(link: UserLink, cluster: string, clock: Clock): Promise<PutAnswer> {
+  const began_ms = clock.now_ms();
+  const value = `hello at ${new Date(clock.wall_ms()).toISOString()}`;
+  const body = fromText(JSON.stringify({ key: HELLO_KEY, value }));
+  try {
+    const answer = await link.request(clusterSubject(cluster, 'kv.put'), body, NO_HEADERS, PUT_WITHIN_MS);
+    const took_ms = clock.now_ms() - began_ms;
+    const { error, header } = JSON.parse(toText(answer.body) ?? '{}') as Failure & { readonly header?: Header };
+    if (header === undefined) return { ok: false, error: error?.message ?? 'the answer is not understood' };
+    const { raft_index, raft_term, revision } = header;
+    return { ok: true, key: HELLO_KEY, index: raft_index, term: raft_term, revision, took_ms };
+  } catch (error) {
+    return { ok: false, error: whyNotPut(error) };
+  }
+}
+
+interface Header {
+  readonly raft_index: number;
+  readonly raft_term: number;
+  readonly revision: number;
+}
+
+function whyNotPut(error: unknown): string {
+  if (!(error instanceof LinkError)) return errorText(error);
+  switch (error.reason) {
+    case 'noResponders':
+      return 'no member leads at the moment, and only a leader takes writes (an election takes a second or two)';
+    case 'timeout':
+      return `no answer came in ${PUT_WITHIN_MS / 1000} s; the key may have been written all the same`;
+    case 'denied':
+      return `this inspector may look, but not write: ${error.message}`;
+    default:
+      return error.message;
+  }
+}

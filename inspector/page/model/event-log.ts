@@ -1,0 +1,215 @@
+/** The event log in plain words (campaigns, new leaders, silent members), and each member's roles over time. */
+import type { Inspected, InspectionFrame, MemberSummaryReport } from '../../../common/api/inspection.js';
+import { topOf } from './chart.js';
+import { createFailoverTimer, type FailoverTimer } from './failover.js';
+import { isRaft } from './member.js';
+import { changesBetween, hasLeft, type ListedMember, type Membership, nextMembership, shortId } from './membership.js';
+
+/** One line of the log. */
+export interface LoggedEvent {
+  readonly at_ms: number;
+  readonly member: string;
+  readonly text: string;
+}
+/** From here on a member was in this role; '' while it was silent. */
+export interface RoleSpan {
+  readonly at_ms: number;
+  readonly role: string;
+  readonly term: number;
+}
+export interface SummaryPoint {
+  readonly at_ms: number;
+  readonly summary: MemberSummaryReport;
+}
+
+export interface MemberHistory {
+  /** When it last reported anything. */
+  readonly until_ms: number;
+  readonly roles: readonly RoleSpan[];
+  readonly summaries: readonly SummaryPoint[];
+}
+export interface EventLog {
+  add(frame: InspectionFrame): void;
+  /** Records whether a member is reporting, from `at_ms` on. */
+  heard(member: string, isReporting: boolean, at_ms: number): void;
+  /** Leaves a gap in every member's roles until it reports again, and logs no silence. */
+  suspend(): void;
+  note(member: string, text: string, at_ms: number): void;
+  /** Drops older entries. */
+  forget(before_ms: number): void;
+  readonly entries: readonly LoggedEvent[];
+  of(member: string): MemberHistory;
+  readonly members: readonly string[];
+  membershipAt(at_ms: number): readonly ListedMember[];
+}
+
+interface TrackedHistory {
+  until_ms: number;
+  roles: RoleSpan[];
+  summaries: SummaryPoint[];
+  /** The session ids of Raft actors, for one run of the member. */
+  raft: Set<string>;
+  life: string;
+  /** Undefined: not known yet. */
+  isReporting: boolean | undefined;
+}
+
+const entries_max = 2_000;
+
+const unheard = (): TrackedHistory => ({
+  until_ms: 0,
+  roles: [],
+  summaries: [],
+  raft: new Set(),
+  life: '',
+  isReporting: undefined,
+});
+
+const became: Readonly<Record<string, string>> = {
+  follower: 'follows',
+  learner: 'is a learner: it takes entries, and has no vote',
+  preCandidate: 'asks whether others would vote for it (preCandidate)',
+  candidate: 'stands for leader (candidate)',
+  leader: 'leads from now on',
+  removed: 'is not in the membership that it knows',
+};
+
+export function createEventLog(): EventLog {
+  const members = new Map<string, TrackedHistory>();
+  const memberships: Membership[] = [];
+  const failover = createFailoverTimer();
+  let entries: LoggedEvent[] = [];
+  const log = (member: string, text: string | undefined, at_ms: number): void => {
+    if (text === undefined) return;
+    // Members' frames arrive interleaved, so entries are ordered by time.
+    const index = entries.findLastIndex((each) => each.at_ms <= at_ms) + 1;
+    entries.splice(index, 0, { at_ms, member, text });
+    if (entries.length > entries_max) entries = entries.slice(-entries_max / 2);
+  };
+  const historyOf = (member: string): TrackedHistory => {
+    const history = members.get(member) ?? unheard();
+    members.set(member, history);
+    return history;
+  };
+  return {
+    add(frame) {
+      const history = historyOf(frame.member);
+      if (history.life !== '' && history.life !== frame.life) log(frame.member, 'was started anew', frame.at_ms);
+      if (history.life !== frame.life) history.raft = new Set();
+      history.life = frame.life;
+      history.until_ms = Math.max(history.until_ms, frame.at_ms);
+      for (const event of frame.events) {
+        const role = roleIn(event, history.raft);
+        const at_ms = Number(event.createdAt);
+        const logOwn = (text: string | undefined): void => log(frame.member, text, at_ms);
+        if (event.type === 'quorate.standing') {
+          addSummary(history, event, at_ms, logOwn);
+          addMembership(memberships, event, log);
+        }
+        logOwn(failover.step(event));
+        logOwn(addRole(history, role, at_ms, failover));
+      }
+      log(frame.member, failover.ended(frame, history.roles.at(-1)?.role), frame.at_ms);
+    },
+    heard(member, isReporting, at_ms) {
+      const history = historyOf(member);
+      const isFirst = history.isReporting === undefined;
+      // A member that never reported cannot fall silent.
+      if (history.isReporting === isReporting || (isFirst && !isReporting)) return;
+      history.isReporting = isReporting;
+      const isRemoved = hasLeft(memberships.at(-1)?.members ?? [], member, history.summaries.at(-1)?.summary.id);
+      if (!isFirst && !isRemoved)
+        log(member, isReporting ? 'is heard again' : 'is silent: dead, paused or cut off', at_ms);
+      history.until_ms = Math.max(history.until_ms, at_ms);
+      // Its next reports will give its role.
+      if (!isReporting) history.roles.push({ at_ms, role: isRemoved ? 'removed' : '', term: termOf(history) });
+    },
+    suspend: () => members.forEach(beginGap),
+    note: log,
+    forget(before_ms) {
+      entries = entries.filter(({ at_ms }) => at_ms >= before_ms);
+      while ((memberships[1]?.at_ms ?? Infinity) <= before_ms) memberships.shift();
+      for (const history of members.values()) forgetBefore(history, before_ms);
+    },
+    get entries() {
+      return entries;
+    },
+    membershipAt: (at_ms) => memberships.findLast((each) => each.at_ms <= at_ms)?.members ?? [],
+    of: (member) => historyOf(member),
+    get members() {
+      return [...members.keys()].sort();
+    },
+  };
+}
+
+function forgetBefore(history: TrackedHistory, before_ms: number): void {
+  const first = history.roles.findLastIndex(({ at_ms }) => at_ms <= before_ms);
+  history.roles = history.roles.slice(Math.max(0, first));
+  const start = history.summaries.findIndex(({ at_ms }) => at_ms >= before_ms);
+  history.summaries = start < 0 ? history.summaries.slice(-1) : history.summaries.slice(start);
+}
+
+function beginGap(history: TrackedHistory): void {
+  if (history.isReporting !== true) return;
+  history.isReporting = undefined;
+  history.roles.push({ at_ms: history.until_ms, role: '', term: termOf(history) });
+}
+
+/** Returns a line for the log if the role is new. */
+function addRole(history: TrackedHistory, role: string, at_ms: number, failover: FailoverTimer): string | undefined {
+  if (role === '' || history.roles.at(-1)?.role === role) return undefined;
+  // After a silence the role may be unchanged.
+  const isNew = history.roles.findLast((span) => span.role !== '')?.role !== role;
+  history.roles.push({ at_ms, role, term: termOf(history) });
+  return isNew ? (became[role] ?? `is ${role}`) + (role === 'leader' ? failover.elected(at_ms) : '') : undefined;
+}
+
+function addMembership(memberships: Membership[], summary: MemberSummaryReport, log: EventLog['note']): void {
+  const last = memberships.at(-1);
+  const next = nextMembership(last, summary);
+  if (next === undefined) return;
+  memberships.push(next);
+  for (const { member, text } of changesBetween(last, next)) log(member, text, next.at_ms);
+}
+
+/** '' where an event says nothing of the role. `raft`: session ids that are Raft's, learnt here. */
+function roleIn(event: Inspected, raft: Set<string>): string {
+  switch (event.type) {
+    case '@xstate.actor':
+      if (!isRaft(event.name)) return '';
+      raft.add(event.sessionId);
+      return topOf(event.snapshot.value);
+    case '@xstate.snapshot':
+      return raft.has(event.sessionId) ? topOf(event.snapshot.value) : '';
+    case 'quorate.microstep':
+      return raft.has(event.sessionId) ? topOf(event.value) : '';
+    case 'quorate.standing':
+      return event.role;
+    case '@xstate.event':
+    case 'quorate.mailboxes':
+    case 'quorate.letter':
+      return '';
+  }
+}
+
+const termOf = (history: TrackedHistory): number => history.summaries.at(-1)?.summary.term ?? 0;
+
+/** A role is reported before its term is known here; the next summary supplies the term. */
+function addSummary(
+  history: TrackedHistory,
+  summary: MemberSummaryReport,
+  at_ms: number,
+  log: (text: string) => void,
+): void {
+  const before = history.summaries.at(-1)?.summary;
+  history.summaries.push({ at_ms, summary });
+  if (before?.id !== undefined && summary.id !== undefined && before.id !== summary.id) {
+    log(`now reports as ${shortId(summary.id)}, no longer as ${shortId(before.id)}`);
+  }
+  const last = history.roles.at(-1);
+  if (last !== undefined && last.role === summary.role && last.term !== summary.term) {
+    history.roles[history.roles.length - 1] = { ...last, term: summary.term };
+  }
+  if (before === undefined || before.leader === summary.leader || summary.leader === null) return;
+  if (summary.role !== 'leader') log(`hears ${summary.leader} as its leader, term ${summary.term}`);
+}

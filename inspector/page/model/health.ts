@@ -1,0 +1,87 @@
+/** The page's one verdict: the last diagnosis while it holds, together with what keeps the page from seeing. */
+import type { Diagnosis, Finding } from '../../../machines/doctor/examination.js';
+import type { DiagnosisMessage, Trouble } from '../../feed.js';
+import { type Freshness, member_silent_ms } from './freshness.js';
+import type { ListedMember } from './membership.js';
+
+/** Two examinations of up to 3 s and the pause between them, with a margin. */
+const outdated_ms = 10_000;
+
+export interface Examined extends DiagnosisMessage {
+  /** When the examination began, by the page's clock. */
+  readonly at_ms: number;
+}
+
+export interface Health extends Omit<Diagnosis, 'health'> {
+  readonly state: Diagnosis['health'] | 'unknown';
+  /** The findings lack key prefixes. */
+  readonly isRedacted: boolean;
+  /** What is wrong with the inspector, and not with the cluster. */
+  readonly obstacle: Finding | null;
+}
+
+const obstacleOf = (what: string, remedy: string, ...evidence: string[]): Finding => ({
+  kind: 'inspector',
+  severity: 'warning',
+  members: [],
+  what,
+  evidence,
+  remedy: [remedy],
+});
+
+const unknown = (reason: string, remedy?: string): Health => ({
+  state: 'unknown',
+  verdict: `Health unknown: ${reason}`,
+  findings: [],
+  facts: [],
+  isRedacted: false,
+  obstacle: remedy === undefined ? null : obstacleOf(reason, remedy),
+});
+
+const run_doctor = 'if this lasts, run quoratectl doctor with the same connection flags';
+
+export function healthOf(
+  examined: Examined | null,
+  freshness: Freshness,
+  membership: readonly Pick<ListedMember, 'name' | 'state'>[],
+  now_ms: number,
+  trouble?: Trouble,
+): Health {
+  if (freshness.state === 'broken') {
+    const remedy = 'start quorate inspect again; this page connects by itself, and until then shows what it heard last';
+    return unknown('quorate inspect does not answer', remedy);
+  }
+  if (examined === null || freshness.state === 'connecting') return unknown('examining the cluster …');
+  const { diagnosis, error, isRedacted, at_ms } = examined;
+  const age_ms = now_ms - at_ms;
+  if (age_ms > outdated_ms) return unknown(`the last examination was ${Math.round(age_ms / 1000)} s ago`, run_doctor);
+  if (diagnosis === null) return unknown(error, run_doctor);
+  const obstacle =
+    trouble?.remedy === undefined
+      ? null
+      : obstacleOf('this page may not inspect its members', trouble.remedy, trouble.text);
+  const health = { ...diagnosis, state: diagnosis.health, isRedacted, obstacle };
+  if (health.state === 'down') {
+    const [first] = health.findings;
+    // The members report, so it is only the examination that NATS keeps out.
+    const isKeptOut =
+      first?.kind === 'missing-permission' && health.is_unreached === true && freshness.state === 'live';
+    return isKeptOut ? { ...unknown('NATS does not let this page examine the cluster'), findings: [first] } : health;
+  }
+  if (obstacle !== null) {
+    return health.state === 'healthy'
+      ? { ...health, state: 'warning', verdict: `The cluster serves, but ${obstacle.what}` }
+      : health;
+  }
+  const voters = membership.filter(({ state }) => state === 'voter');
+  const silent = voters
+    .map(({ name }) => freshness.ages_ms.get(name) ?? Infinity)
+    .filter((ms) => ms > member_silent_ms);
+  // The feed shows a loss seconds before the next examination does. Of an earlier silence the examination knows more.
+  const isNew = silent.some((ms) => ms - member_silent_ms < age_ms);
+  if (isNew && (health.state === 'healthy' || silent.length * 2 >= voters.length)) {
+    return unknown('a member has fallen silent; examining again …');
+  }
+  const isUnheard = health.state === 'healthy' && freshness.state === 'silent';
+  return isUnheard ? unknown('the members answer, but none reports to this page', run_doctor) : health;
+}

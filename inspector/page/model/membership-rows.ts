@@ -1,0 +1,48 @@
+/** The rows of the membership table: each id's state, with its progress as the leader reports it. */
+import type { MemberSummaryReport } from '../../../common/api/inspection.js';
+import { countText } from './format.js';
+import { statusOf } from './member-status.js';
+import type { Member } from './member.js';
+import { type ListedMember, shortId } from './membership.js';
+
+export interface MembershipRow extends ListedMember {
+  /** The share of the committed log that a started learner has; null for others, and without a leader. */
+  readonly progress: number | null;
+  readonly note: string;
+}
+
+export function membershipRows(
+  listed: readonly ListedMember[],
+  members: ReadonlyMap<string, Member>,
+  ages_ms: ReadonlyMap<string, number>,
+): readonly MembershipRow[] {
+  const leader = [...members.values()].find(({ name }) => {
+    const { kind, role } = statusOf(name, members, ages_ms.get(name));
+    return kind === 'reporting' && role === 'leader';
+  });
+  return listed
+    .map((member) => rowOf(member, listed, leader?.summary ?? null))
+    .sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
+}
+
+function rowOf(
+  member: ListedMember,
+  listed: readonly ListedMember[],
+  leader: MemberSummaryReport | null,
+): MembershipRow {
+  const { id, state, replaces } = member;
+  const peer = state === 'unstarted' ? undefined : leader?.peers.find((each) => each.id === id);
+  const successor = listed.find((each) => each.replaces === id);
+  const commit = Math.max(1, leader?.commit ?? 0);
+  const received = peer !== undefined && state !== 'voter' ? Math.min(peer.match, commit) : null;
+  const notes = [
+    leader?.id === id && 'leads',
+    replaces !== undefined && `replaces ${shortId(replaces)}`,
+    successor !== undefined && `is being replaced by ${shortId(successor.id)}`,
+    state === 'unstarted' && 'waits for its node to start',
+    peer?.responsive === false && 'does not answer the leader',
+    peer?.responsive === true && peer.state === 'snapshotting' && 'receives a snapshot',
+    received !== null && `has ${countText(received)} of ${countText(commit)} entries`,
+  ];
+  return { ...member, progress: received === null ? null : received / commit, note: notes.filter(Boolean).join('; ') };
+}

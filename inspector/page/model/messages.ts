@@ -1,0 +1,181 @@
+/** Selects the messages for the sequence view: between the actors of a member, and between members. */
+import { inRaftWords } from '../../../common/api/feed-names.js';
+import type { EventReport, InspectionFrame, PeerMessageReport } from '../../../common/api/inspection.js';
+
+/** One arrow of the sequence. */
+export interface Message {
+  readonly key: string;
+  readonly at_ms: number;
+  /** Columns: `n1` for a member as a whole, `n1/raft` for an actor of it. */
+  readonly from: string;
+  readonly to: string;
+  readonly type: string;
+  readonly fields: Readonly<Record<string, unknown>>;
+  readonly isBetweenMembers: boolean;
+}
+
+export interface MessageFilter {
+  /** Messages inside one member, between members, or both for all members. */
+  readonly scope:
+    | { readonly kind: 'inside'; readonly member: string }
+    | { readonly kind: 'between' }
+    /** `onlyWrites`: only between the actors that a write goes through. */
+    | { readonly kind: 'all'; readonly onlyWrites?: boolean };
+  /** Only kinds, senders and receivers with this in their name. */
+  readonly words: string;
+  /** Ticks and heartbeats, which come all the time. */
+  readonly withTicks: boolean;
+}
+
+/** How many frames are looked through at most, for a picture ten times a second. */
+const frames_max = 240;
+
+export interface Selection {
+  readonly messages: readonly Message[];
+  /** Older ones were left out. */
+  readonly isCut: boolean;
+}
+
+/** The last messages up to a moment, the newest last. */
+export function selectMessages(
+  newestFirst: Iterable<InspectionFrame>,
+  nameOf: (member: string, sessionId: string) => string,
+  filter: MessageFilter,
+  window: { readonly from_ms: number; readonly until_ms: number; readonly most: number },
+): Selection {
+  const found: Message[] = [];
+  let looked = 0;
+  let isCut = false;
+  for (const frame of newestFirst) {
+    if (frame.at_ms < window.from_ms) break;
+    if (looked++ >= frames_max || found.length >= window.most * 2) {
+      isCut = true;
+      break;
+    }
+    frame.events.forEach((report, index) => {
+      const at_ms = Number(report.createdAt);
+      if (at_ms > window.until_ms || at_ms < window.from_ms) return;
+      if (report.type !== '@xstate.event' && report.type !== 'quorate.letter') return;
+      const key = `${frame.member} ${frame.life} ${frame.number} ${index}`;
+      const message =
+        report.type === 'quorate.letter'
+          ? between(frame.member, report, key, filter.scope.kind === 'all')
+          : inside(frame.member, report, key, nameOf);
+      if (fits(message, report, filter)) found.push(message);
+    });
+  }
+  found.sort((a, b) => a.at_ms - b.at_ms);
+  const messages = found.slice(-window.most);
+  return { messages, isCut: isCut || messages.length < found.length };
+}
+
+function inside(
+  member: string,
+  { createdAt, event, sourceId, sessionId }: EventReport,
+  key: string,
+  nameOf: (member: string, sessionId: string) => string,
+): Message {
+  const { type, ...fields } = inRaftWords(event);
+  const from = sourceId === undefined ? 'outside' : nameOf(member, sourceId);
+  return {
+    key,
+    at_ms: Number(createdAt),
+    from: `${member}/${from}`,
+    to: `${member}/${nameOf(member, sessionId)}`,
+    type,
+    fields,
+    isBetweenMembers: false,
+  };
+}
+
+/** When actors are shown, the arrow goes from the sender's peers actor to the receiver's Raft. */
+function between(
+  member: string,
+  { createdAt, message, peer, way: route }: PeerMessageReport,
+  key: string,
+  withActors: boolean,
+): Message {
+  const { type, ...fields } = inRaftWords(message);
+  const [from, to] = route === 'sent' ? [member, peer] : [peer, member];
+  const at_ms = Number(createdAt);
+  if (!withActors) return { key, at_ms, from, to, type, fields, isBetweenMembers: true };
+  return { key, at_ms, from: `${from}/peers`, to: `${to}/raft`, type, fields, isBetweenMembers: true };
+}
+
+function fits(
+  message: Message,
+  report: EventReport | PeerMessageReport,
+  { scope, words, withTicks }: MessageFilter,
+): boolean {
+  // Both sender and receiver report a message between members; the sender's report is shown.
+  if (report.type === 'quorate.letter' && (scope.kind === 'inside' || report.way === 'heard')) return false;
+  if (report.type === '@xstate.event' && scope.kind === 'between') return false;
+  if (report.type === '@xstate.event' && scope.kind === 'all' && isFromMember(message)) return false;
+  if (scope.kind === 'all' && scope.onlyWrites === true && !isOfWrite(message)) return false;
+  if (scope.kind === 'inside' && !message.to.startsWith(`${scope.member}/`)) return false;
+  if (!withTicks && isRoutine(message.type)) return false;
+  const wanted = words.trim().toLowerCase();
+  return wanted === '' || [message.type, message.from, message.to].some((name) => name.toLowerCase().includes(wanted));
+}
+
+const isRoutine = (type: string): boolean => type === 'tick' || /^(heartbeat|xstate\.|link\.)/.test(type);
+
+/** A message that Raft receives from another member is already drawn from its sender. */
+const isFromMember = ({ from, to, fields }: Message): boolean =>
+  from.endsWith('/outside') && to.endsWith('/raft') && 'from' in fields;
+
+const actors_of_writes: ReadonlySet<string> = new Set(['requests', 'raft', 'peers', 'log', 'apply']);
+const isOfWrite = ({ from, to }: Message): boolean =>
+  [from, to].every((column) => actors_of_writes.has(column.split('/')[1] ?? '')) && from !== to;
+
+/**
+ * The columns of a sequence: members in order, and each one's actors in the order that a request passes them. `first`:
+ * the member to put first, because the sequence begins there.
+ */
+export function columnsOf(messages: readonly Message[], first = ''): readonly string[] {
+  const seen = new Set(messages.flatMap(({ from, to }) => [from, to]));
+  const memberOf = (column: string): string => column.split('/')[0] ?? column;
+  const index = (column: string): number => (memberOf(column) === first ? 0 : 1);
+  return [...seen].sort((a, b) => index(a) - index(b) || memberOf(a).localeCompare(memberOf(b)) || rank(a) - rank(b));
+}
+
+/** As a request goes through a member. */
+const usual_order = ['outside', 'requests', 'raft', 'peers', 'log', 'apply', 'state'];
+const rank = (column: string): number => {
+  const actor = column.split('/')[1];
+  if (actor === undefined) return -1;
+  const index = usual_order.indexOf(actor);
+  return index < 0 ? usual_order.length : index;
+};
+
+/** One traced put: all messages from its proposal until it is applied, without the periodic ones. */
+export interface Followed {
+  /** The leader at the time. */
+  readonly member: string;
+  readonly from_ms: number;
+  readonly until_ms: number;
+}
+
+/** Earlier versions call the message `decided`. */
+export const isApplied = ({ type }: { readonly type: string }): boolean => type === 'applied' || type === 'decided';
+
+/** The last put that a leader received and applied; undefined if none was reported completely. */
+export function lastPut(
+  newestFirst: Iterable<InspectionFrame>,
+  nameOf: (member: string, sessionId: string) => string,
+): Followed | undefined {
+  const applied = new Map<string, number>();
+  for (const frame of newestFirst) {
+    for (const report of [...frame.events].reverse()) {
+      if (report.type !== '@xstate.event') continue;
+      const name = nameOf(frame.member, report.sessionId);
+      const at_ms = Number(report.createdAt);
+      if (isApplied(report.event) && name === 'requests') applied.set(frame.member, at_ms);
+      const end_ms = applied.get(frame.member);
+      if (inRaftWords(report.event).type === 'propose' && name === 'raft' && end_ms !== undefined) {
+        return { member: frame.member, from_ms: at_ms - 2, until_ms: end_ms + 1 };
+      }
+    }
+  }
+  return undefined;
+}

@@ -1,0 +1,94 @@
+/** The drill buttons: they inject a fault at a member, to show how the protocol reacts. */
+import { useRef, useState } from 'react';
+import type { Drill } from '../../../common/api/inspection.js';
+import type { PageStore } from '../store.js';
+
+const drills: readonly {
+  readonly drill: Drill;
+  readonly word: string;
+  readonly for_ms: number;
+  readonly what: string;
+}[] = [
+  {
+    drill: 'pause',
+    word: 'Pause 3 s',
+    for_ms: 3_000,
+    what: 'It stands still, as a process does that hangs, and then goes on',
+  },
+  {
+    drill: 'isolate',
+    word: 'Isolate 5 s',
+    for_ms: 5_000,
+    what: 'It can neither send nor receive, as with a cut cable',
+  },
+  {
+    drill: 'transfer',
+    word: 'Hand over',
+    for_ms: 0,
+    what: 'A leader hands its leadership to another member; others do nothing',
+  },
+  { drill: 'campaign', word: 'Campaign', for_ms: 0, what: 'It stands for leader at once' },
+  { drill: 'stop', word: 'Stop …', for_ms: 0, what: 'It leaves in good order, and its process ends' },
+  { drill: 'kill', word: 'Kill …', for_ms: 0, what: 'Its process ends at once. If it led, NATS tells the others' },
+];
+
+const endsProcess = (drill: Drill): drill is 'stop' | 'kill' => drill === 'stop' || drill === 'kill';
+
+export function Drills({ store, name }: { readonly store: PageStore; readonly name: string }) {
+  const [notice, setNotice] = useState<{ readonly text: string; readonly isOk: boolean } | null>(null);
+  const [ending, setEnding] = useState<'stop' | 'kill'>('stop');
+  const verb = ending === 'stop' ? 'Stop' : 'Kill';
+  const dialog = useRef<HTMLDialogElement>(null);
+  const run = (drill: Drill, for_ms: number): void => {
+    setNotice({ text: `${drill}: asked …`, isOk: true });
+    void store.drill(name, drill, for_ms).then((answer) => {
+      setNotice({
+        text: answer.ok ? `${drill}: ${answer.said}` : `${drill} was refused: ${answer.error}`,
+        isOk: answer.ok,
+      });
+    });
+  };
+  const press = (drill: Drill, for_ms: number): void => {
+    if (!endsProcess(drill)) return run(drill, for_ms);
+    setEnding(drill);
+    dialog.current?.showModal();
+  };
+  return (
+    <div className="drills" role="group" aria-label={`Drills for ${name}`}>
+      {drills.map(({ drill, word, for_ms, what }) => (
+        <button
+          key={drill}
+          type="button"
+          className={endsProcess(drill) ? 'small danger' : 'small'}
+          title={what}
+          data-drill={drill}
+          onClick={() => press(drill, for_ms)}
+        >
+          {word}
+        </button>
+      ))}
+      {notice !== null && (
+        <p className={notice.isOk ? 'drill-said' : 'drill-said refused'} role="status">
+          {notice.text}
+        </p>
+      )}
+      <dialog ref={dialog} aria-label={`${verb} ${name}?`}>
+        <h3>
+          {verb} {name}?
+        </h3>
+        <p>
+          Its process ends. It comes back only when somebody starts it again; with too few members the cluster stands
+          still.
+        </p>
+        <form method="dialog">
+          <button type="submit" autoFocus>
+            Let it run
+          </button>
+          <button type="submit" className="danger" onClick={() => run(ending, 0)}>
+            {verb} {name}
+          </button>
+        </form>
+      </dialog>
+    </div>
+  );
+}

@@ -1,0 +1,157 @@
+/** A member's card: its role and the age of that report, its numbers, its drills and its chart. */
+import type { MemberSummaryReport } from '../../../common/api/inspection.js';
+import type { PageStore } from '../store.js';
+import { type Member, raftOf } from '../model/member.js';
+import { type MemberStatus, statusOf } from '../model/member-status.js';
+import { shortId } from '../model/membership.js';
+import { agoText, bytesText, countText, timeText } from '../model/format.js';
+import type { View } from '../view.js';
+import { ChartView } from './chart-view.js';
+import { Drills } from './drills.js';
+
+interface Props {
+  readonly store: PageStore;
+  readonly view: View;
+  readonly name: string;
+}
+
+export function MemberCard({ store, view, name }: Props) {
+  const member = view.members.get(name);
+  const status = statusOf(name, view.members, view.ages_ms.get(name));
+  const raft = member === undefined ? undefined : raftOf(member);
+  const id = member?.summary?.id;
+  const takesDrills = view.heard.find((each) => each.name === name)?.drill === true;
+  return (
+    <article
+      className={status.kind === 'reporting' ? 'card' : 'card old'}
+      data-member={name}
+      data-role={roleShown(status)}
+      aria-label={`Member ${name}`}
+    >
+      <h3>
+        <span className="name">{name}</span>
+        {id !== undefined && (
+          <span className="term" title={`Member id ${id}`}>
+            {shortId(id)}
+          </span>
+        )}
+        <Badge status={status} />
+        <span className="space" />
+        {status.term > 0 && <span className="term">term {status.term}</span>}
+      </h3>
+      <p className="last-heard">{lastReportText(status)}</p>
+      {member?.summary && <Numbers summary={member.summary} />}
+      {takesDrills && view.isLive && view.file === null && <Drills store={store} name={name} />}
+      {member !== undefined && raft !== undefined ? (
+        <>
+          <ChartView actor={raft} at_ms={view.at_ms} unfolded={status.role} />
+          <Trail member={member} />
+        </>
+      ) : (
+        <p className="quiet">
+          {member === undefined ? 'It has reported nothing yet.' : 'It has not begun its Raft protocol yet.'}
+        </p>
+      )}
+      {member?.summary && <Progress summary={member.summary} />}
+    </article>
+  );
+}
+
+/** The card's label and colour. A role is shown only while it is known to hold. */
+const roleShown = ({ kind, role }: MemberStatus): string => (kind === 'reporting' ? role : kind);
+
+function Badge({ status }: { readonly status: MemberStatus }) {
+  const { kind, role } = status;
+  return (
+    <span className="badge" data-role={roleShown(status)}>
+      {kind === 'reporting' ? role || 'starting' : kind === 'outdated' ? <s>{role}</s> : kind}
+    </span>
+  );
+}
+
+/** A report younger than this is shown as "now". */
+const now_ms = 700;
+
+/** Describes the member's last report and its age. */
+function lastReportText({ kind, role, age_ms, successor }: MemberStatus): string {
+  if (kind === 'unheard') return 'Not heard yet.';
+  const heard = age_ms < now_ms ? 'Reports now' : `Last heard ${agoText(age_ms)}`;
+  const as = age_ms < now_ms || role === '' ? '' : `, as ${role}`;
+  const after =
+    successor === null ? '' : `; ${successor.name} ${successor.isLeader ? 'leads' : 'is in'} term ${successor.term}`;
+  return `${heard}${as}${after}.`;
+}
+
+/** The path it has taken through the chart. */
+function Trail({ member }: { readonly member: Member }) {
+  return (
+    <p className="trail" data-trail={member.trail.map(({ state }) => state).join(' ')}>
+      <span className="quiet">Has been </span>
+      {member.trail.slice(-6).map(({ state, at_ms }, i) => (
+        <span key={at_ms + state}>
+          {i > 0 && <span aria-label="then"> → </span>}
+          <span className="step" data-role={state} title={`since ${timeText(at_ms)}`}>
+            {state}
+          </span>
+        </span>
+      ))}
+    </p>
+  );
+}
+
+function Numbers({ summary }: { readonly summary: MemberSummaryReport }) {
+  const facts: readonly (readonly [string, string, string])[] = [
+    ['leader', summary.leader ?? 'none', 'Which member it takes for the leader'],
+    ['vote', summary.vote ?? 'none', 'For which member it voted in this term'],
+    ['commit', countText(summary.commit), 'The last entry of its log that it knows to be safe on a majority'],
+    ['applied', countText(summary.applied), 'The last entry that its data shows'],
+    ['log end', countText(summary.last), 'The last entry in its log, safe or not'],
+    ['revision', countText(summary.revision), 'How often the data has been written'],
+    ['data', bytesText(summary.db_size), 'Size of the database'],
+    ['requests', countText(summary.requests), 'Requests that came to it since it is inspected'],
+  ];
+  return (
+    <dl className="facts">
+      {facts.map(([what, value, why]) => (
+        <div key={what} title={why}>
+          <dt>{what}</dt>
+          <dd>{value}</dd>
+        </div>
+      ))}
+    </dl>
+  );
+}
+
+/** Each follower's progress, as the leader knows it. */
+function Progress({ summary }: { readonly summary: MemberSummaryReport }) {
+  if (summary.peers.length === 0) return null;
+  return (
+    <table className="progress">
+      <caption>How far the others are, as this leader knows</caption>
+      <tbody>
+        {summary.peers.map(({ id, name, state, match, voter }) => {
+          const behind = Math.max(0, summary.last - match);
+          const hasNamesake = summary.peers.some((peer) => peer.name === name && peer.id !== id);
+          return (
+            <tr key={id ?? name}>
+              <th scope="row">{hasNamesake ? `${name} (${shortId(id ?? '')})` : name}</th>
+              <td>
+                <meter
+                  min={0}
+                  max={Math.max(1, summary.last)}
+                  value={match}
+                  aria-label={`${name} has ${match} of ${summary.last} entries`}
+                />
+              </td>
+              <td>{behind === 0 ? 'has all' : `${countText(behind)} behind`}</td>
+              <td className="quiet">
+                {state}
+                {voter ? '' : ', no vote'}
+              </td>
+            </tr>
+          );
+        })}
+      </tbody>
+    </table>
+  );
+}

@@ -1,0 +1,230 @@
+/**
+ * Merges all members' inspections into one stream: it finds the members, starts an inspection at each, restarts those
+ * that end, and reports how long a member has been silent.
+ */
+import type { Drill, InspectionFrame } from '../common/api/inspection.js';
+import { fromText, toText } from '../common/base/bytes.js';
+import type { Clock } from '../common/base/clock.js';
+import { LinkError } from '../transport/ports/link.js';
+import { DISCOVERY_SUBJECT, readMemberInfo } from '../transport/wire/member-info.js';
+import { memberSubject } from '../transport/subjects.js';
+import { errorText } from '../server/process/error-text.js';
+import type { Examiner } from './examiner.js';
+import type { FeedMessage, PutAnswer, Trouble } from './feed.js';
+import { frameOf, type Known, remember } from './known-actors.js';
+import type { UserLink } from './login.js';
+import { requestDrill, putHello } from './orders.js';
+
+export interface Relay {
+  /** Whether a page is open; members are inspected and examined only then. */
+  watched(anybody: boolean): void;
+  /** The current state, for a page that connects later. */
+  known(): readonly FeedMessage[];
+  drill(member: string, drill: Drill, for_ms: number): Promise<string>;
+  /** Writes the inspector's own key. */
+  put(): Promise<PutAnswer>;
+  close(): void;
+}
+
+const LOOK_EVERY_MS = 1_000;
+const TICK_EVERY_MS = 500;
+const ANSWERS_WITHIN_MS = 500;
+const SILENT_AFTER_MS = 1_500;
+const INSPECT_FOR_MS = 600_000;
+const NO_HEADERS: ReadonlyMap<string, string> = new Map();
+const NO_TROUBLE: Trouble = { text: '' };
+
+interface TrackedMember {
+  readonly name: string;
+  /** The time of its last report; -Infinity: none since a page was opened. */
+  reported_ms: number;
+  drill: boolean;
+  /** Null: none is under way. */
+  stop: (() => void) | null;
+  requested_ms: number;
+  known: Known | null;
+  /** Why it, or NATS, refused its last inspection. */
+  refusal: Trouble | null;
+}
+
+interface Watch {
+  readonly link: UserLink;
+  readonly cluster: string;
+  readonly clock: Clock;
+  readonly trackedMembers: Map<string, TrackedMember>;
+  readonly broadcast: (message: FeedMessage) => void;
+  trouble: Trouble;
+  watched: boolean;
+  closed: boolean;
+}
+
+export function openRelay(
+  link: UserLink,
+  cluster: string,
+  clock: Clock,
+  examiner: Examiner,
+  broadcast: (message: FeedMessage) => void,
+): Relay {
+  const watch: Watch = {
+    link,
+    cluster,
+    clock,
+    trackedMembers: new Map(),
+    broadcast,
+    trouble: NO_TROUBLE,
+    watched: false,
+    closed: false,
+  };
+  let looking: unknown;
+  let beating: unknown;
+  const look = (): void => {
+    void findMembers(watch)
+      .catch((error: unknown) => reportTrouble(watch, denialOf(watch, error) ?? { text: errorText(error) }))
+      .then(() => {
+        if (watch.closed) return;
+        if (watch.watched) for (const tracked of watch.trackedMembers.values()) keepInspecting(watch, tracked);
+        looking = clock.setTimeout(look, LOOK_EVERY_MS);
+      });
+  };
+  const tick = (): void => {
+    if (watch.watched) broadcast(membersOf(watch));
+    beating = clock.setTimeout(tick, TICK_EVERY_MS);
+  };
+  look();
+  tick();
+  return {
+    watched: (anybody) => {
+      watch.watched = anybody;
+      examiner.watched(anybody);
+      for (const tracked of watch.trackedMembers.values()) {
+        if (anybody) keepInspecting(watch, tracked);
+        else forget(tracked);
+      }
+    },
+    known: () => [
+      membersOf(watch),
+      ...[...watch.trackedMembers.values()].flatMap(knownOf),
+      ...troubleOf(watch),
+      ...examiner.known(),
+    ],
+    drill: (member, drill, for_ms) => requestDrill(link, cluster, member, drill, for_ms),
+    put: () => putHello(link, cluster, clock),
+    close: () => {
+      watch.closed = true;
+      examiner.watched(false);
+      clock.clearTimeout(looking);
+      clock.clearTimeout(beating);
+      for (const tracked of watch.trackedMembers.values()) tracked.stop?.();
+    },
+  };
+}
+
+function membersOf({ link, cluster, trackedMembers, clock }: Watch): FeedMessage {
+  const members = [...trackedMembers.values()].map(({ name, reported_ms, drill }) => {
+    const silent_ms = clock.now_ms() - reported_ms;
+    return { name, heard: silent_ms <= SILENT_AFTER_MS, silent_ms: silent_ms === Infinity ? null : silent_ms, drill };
+  });
+  members.sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
+  return { kind: 'members', cluster, caller: link.caller, members };
+}
+
+const troubleOf = ({ trouble }: Watch): readonly FeedMessage[] =>
+  trouble.text === '' ? [] : [{ kind: 'trouble', ...trouble }];
+
+const knownOf = ({ name, drill, known }: TrackedMember): readonly FeedMessage[] =>
+  known === null ? [] : [{ kind: 'frame', frame: frameOf(known, name, drill) }];
+
+function forget(tracked: TrackedMember): void {
+  tracked.stop?.();
+  tracked.reported_ms = -Infinity;
+  tracked.known = null;
+}
+
+function reportTrouble(watch: Watch, trouble: Trouble): void {
+  if (watch.closed || watch.trouble.text === trouble.text) return;
+  watch.trouble = trouble;
+  watch.broadcast({ kind: 'trouble', ...trouble });
+}
+
+const firstRefusal = ({ trackedMembers }: Watch): Trouble =>
+  [...trackedMembers.values()].find(({ refusal }) => refusal !== null)?.refusal ?? NO_TROUBLE;
+
+function denialOf({ cluster }: Watch, error: unknown): Trouble | null {
+  if (!(error instanceof LinkError) || error.reason !== 'denied') return null;
+  const remedy =
+    `let the inspector's NATS user publish to ${DISCOVERY_SUBJECT} and ${cluster}.member.*.inspect.start, ` +
+    'and subscribe below its --inbox-prefix (docs/access.md); then reload NATS';
+  return { text: errorText(error), remedy };
+}
+
+/** Finds members by NATS service discovery. A member that was found stays in the list. */
+async function findMembers(watch: Watch): Promise<void> {
+  const { link, cluster, trackedMembers } = watch;
+  const before = trackedMembers.size;
+  const receive = (body: Uint8Array): void => {
+    const { cluster: of, member: name } = readMemberInfo(body);
+    if (of !== cluster || name === undefined || trackedMembers.has(name)) return;
+    trackedMembers.set(name, {
+      name,
+      reported_ms: -Infinity,
+      drill: false,
+      stop: null,
+      requested_ms: -Infinity,
+      known: null,
+      refusal: null,
+    });
+  };
+  try {
+    const question = new Uint8Array(0);
+    await link.requestMany(DISCOVERY_SUBJECT, question, NO_HEADERS, ANSWERS_WITHIN_MS, ({ body }) => {
+      receive(body);
+      return 'more';
+    });
+  } catch (error) {
+    // Discovery always ends by timing out.
+    if (!(error instanceof LinkError) || error.reason === 'denied') throw error;
+    if (error.reason === 'disconnected') return reportTrouble(watch, { text: 'no connection to the NATS servers' });
+  }
+  if (trackedMembers.size === 0)
+    return reportTrouble(watch, { text: `no member of a cluster ${JSON.stringify(cluster)} answers` });
+  reportTrouble(watch, firstRefusal(watch));
+  if (trackedMembers.size > before) watch.broadcast(membersOf(watch));
+}
+
+/** Keeps one inspection per member: a new one starts when the last has ended or fallen silent. */
+function keepInspecting(watch: Watch, tracked: TrackedMember): void {
+  const now_ms = watch.clock.now_ms();
+  const silent = now_ms - Math.max(tracked.reported_ms, tracked.requested_ms) > SILENT_AFTER_MS;
+  if (tracked.stop !== null && !silent) return;
+  // An inspection that is still open was not refused.
+  if (tracked.stop !== null) tracked.refusal = null;
+  tracked.stop?.();
+  tracked.requested_ms = now_ms;
+  const body = fromText(JSON.stringify({ for_ms: INSPECT_FOR_MS }));
+  const stream = watch.link.stream(memberSubject(watch.cluster, tracked.name, 'inspect.start'), body, NO_HEADERS, {
+    message: (message) => receiveFrame(watch, tracked, message.body),
+    ended: (error) => {
+      tracked.stop = null;
+      tracked.refusal = denialOf(watch, error);
+    },
+  });
+  tracked.stop = () => {
+    tracked.stop = null;
+    stream.close();
+  };
+}
+
+function receiveFrame(watch: Watch, tracked: TrackedMember, body: Uint8Array): void {
+  const frame = JSON.parse(toText(body) ?? '{}') as InspectionFrame | { readonly error: { readonly message: string } };
+  tracked.refusal = watch.link.refused('error' in frame ? frame.error.message : frame.ended);
+  if (tracked.refusal !== null) reportTrouble(watch, firstRefusal(watch));
+  if ('error' in frame) return tracked.stop?.();
+  const now_ms = watch.clock.now_ms();
+  const changed = now_ms - tracked.reported_ms > SILENT_AFTER_MS || tracked.drill !== frame.drill;
+  tracked.reported_ms = now_ms;
+  tracked.drill = frame.drill;
+  tracked.known = remember(tracked.known, frame);
+  if (changed) watch.broadcast(membersOf(watch));
+  watch.broadcast({ kind: 'frame', frame });
+  if (frame.ended !== '') tracked.stop?.();
+}

@@ -1,0 +1,41 @@
+/** Builds the inspector's page into dist/inspector/page/: plain files, which one server hands out by itself. */
+import { appendFileSync, rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import react from '@vitejs/plugin-react';
+import { build } from 'vite';
+
+const here = dirname(fileURLToPath(import.meta.url));
+const page = join(here, '..', 'inspector', 'page');
+const outDir = join(here, '..', 'dist', 'inspector', 'page');
+
+// Removes only the earlier bundle: tsc writes the modules that tests import into the same folder.
+rmSync(join(outDir, 'assets'), { recursive: true, force: true });
+
+await build({
+  configFile: false,
+  root: page,
+  // Works under any base path.
+  base: './',
+  plugins: [react()],
+  logLevel: 'warn',
+  build: {
+    outDir,
+    emptyOutDir: false,
+    license: { fileName: 'LICENSES.md' },
+    target: 'es2022',
+    rolldownOptions: { input: ['index.html', 'stately.html'].map((name) => join(page, name)) },
+    // The page's policy allows files of its own origin alone: nothing inline, nothing as data.
+    assetsInlineLimit: 0,
+    modulePreload: { polyfill: false },
+    // The layout engine is one file of 1.5 MB, loaded once, from the same machine.
+    chunkSizeWarningLimit: 2000,
+  },
+});
+
+// The licence of elkjs asks that whoever gets the built code is told where its sources are.
+appendFileSync(
+  join(outDir, 'LICENSES.md'),
+  '\n# Sources\n\nThe source code of elkjs is available under the EPL-2.0 at https://github.com/kieler/elkjs, ' +
+    'and that of the Eclipse Layout Kernel in it at https://github.com/eclipse/elk.\n',
+);

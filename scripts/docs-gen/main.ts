@@ -1,0 +1,61 @@
+/** `npm run draw`: regenerates the charts, flags, limits and metrics between their marks in the documents. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { raftChart } from '../../machines/raft/raft.machine.js';
+import { drawCharts, mermaid } from './charts.js';
+import { clientLimits, nodeLimits } from './limits-table.js';
+import { metricTable } from './metrics-table.js';
+import { yesOrNo } from '../../server/options/flag-types.js';
+import { serveOptions } from '../../server/options/node-options.js';
+
+interface Drawing {
+  readonly mark: string;
+  readonly documents: readonly string[];
+  readonly draw: () => string;
+}
+
+const drawings: readonly Drawing[] = [
+  { mark: 'raft chart', documents: ['docs/architecture.md'], draw: () => mermaid(raftChart.root) },
+  { mark: 'machines', documents: ['docs/diagrams.md'], draw: drawCharts },
+  { mark: 'flags', documents: ['docs/running.md'], draw: flagTable },
+  { mark: 'metrics', documents: ['docs/metrics.md'], draw: metricTable },
+  { mark: 'limits', documents: ['docs/LIMITS.md'], draw: nodeLimits },
+  { mark: 'client limits', documents: ['docs/LIMITS.md'], draw: clientLimits },
+];
+
+/** Every document with a generated part, with its current and its expected text. */
+export function drawDocuments(): readonly {
+  readonly document: string;
+  readonly is: string;
+  readonly shouldBe: string;
+}[] {
+  const documents = [...new Set(drawings.flatMap((drawing) => drawing.documents))];
+  return documents.map((document) => {
+    const is = readFileSync(pathOf(document), 'utf8');
+    const own = drawings.filter((drawing) => drawing.documents.includes(document));
+    return { document, is, shouldBe: own.reduce((text, drawing) => withDrawing(text, drawing, document), is) };
+  });
+}
+
+function withDrawing(text: string, { mark, draw }: Drawing, document: string): string {
+  const begin = `<!-- ${mark}: drawn by npm run draw -->`;
+  const end = `<!-- end of ${mark} -->`;
+  const [from, to] = [text.indexOf(begin), text.indexOf(end)];
+  if (from < 0 || to < from) throw new Error(`${document}: the marks ${begin} and ${end} are missing`);
+  return `${text.slice(0, from + begin.length)}\n\n${draw()}\n\n${text.slice(to)}`;
+}
+
+function flagTable(): string {
+  const rows = Object.entries(serveOptions).map(([flag, option]) => {
+    const preset = 'preset' in option ? `\`${String(option.preset)}\`` : '';
+    const value = option.kind === yesOrNo ? 'true or false' : option.kind.takes;
+    return `| \`--${flag}\` | ${option.help} | ${value} | ${preset} |`;
+  });
+  return ['| flag | meaning | value | default |', '|---|---|---|---|', ...rows].join('\n');
+}
+
+const pathOf = (document: string): string => fileURLToPath(new URL(`../../../${document}`, import.meta.url));
+
+if (process.argv[1] === fileURLToPath(import.meta.url)) {
+  for (const { document, shouldBe } of drawDocuments()) writeFileSync(pathOf(document), shouldBe);
+}

@@ -1,0 +1,304 @@
+/**
+ * Brings a fresh clone to where `quorate` runs: packages, the NATS server, the build. Each step looks first and does
+ * nothing when there is nothing to do. Plain JavaScript on Node's own modules, because nothing else is there yet.
+ */
+import { spawnSync } from 'node:child_process';
+import {
+  accessSync,
+  constants,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readFileSync,
+  readdirSync,
+  realpathSync,
+  renameSync,
+  statSync,
+  unlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { delimiter, dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { bindPrebuilds } from './bind-locally.mjs';
+import { hasCurrentCopy, makeCopy } from '../deploy/nats-package/into-clone.mjs';
+
+const root = dirname(dirname(fileURLToPath(import.meta.url)));
+const installedStamp = join(root, 'node_modules', '.package-lock.json');
+const builtStamp = join(root, 'dist', '.built');
+const packageStamp = join(root, 'dist', '.package-built');
+const pageFolder = join(root, 'inspector', 'page');
+const pageStamp = join(root, 'dist', '.page-built');
+const bindingFolder = join(root, 'node_modules', 'rocksdb');
+const sourceFolders = JSON.parse(readFileSync(join(root, 'tsconfig.json'), 'utf8')).include;
+
+/** How each package manager gets a program, and what it calls the package. */
+const managers = [
+  { program: 'apt-get', before: ['update'], install: ['install', '-y', '--no-install-recommends'] },
+  { program: 'dnf', install: ['install', '-y'] },
+  { program: 'apk', install: ['add', '--no-cache'] },
+  { program: 'pacman', install: ['-Sy', '--noconfirm', '--needed'] },
+  { program: 'zypper', install: ['--non-interactive', 'install'] },
+  { program: 'brew', install: ['install'], asUser: true },
+];
+const compilers = {
+  'apt-get': ['build-essential', 'python3'],
+  dnf: ['gcc-c++', 'make', 'python3'],
+  apk: ['build-base', 'python3', 'linux-headers'],
+  pacman: ['base-devel', 'python'],
+  zypper: ['gcc-c++', 'make', 'python3'],
+  brew: ['python3'],
+};
+
+function main() {
+  checkNode();
+  installPackages();
+  if (process.argv.includes('--package')) return preparePackage();
+  checkStorageBinding();
+  if (process.argv.includes('--built')) {
+    buildPage();
+    return writeFileSync(builtStamp, '');
+  }
+  installNatsServer();
+  build();
+  buildPage();
+}
+
+/**
+ * Builds the package for `npm pack` and for an installation from a git URL: the programs without their tests, and
+ * RocksDB with binaries that every Node loads, so that installing compiles nothing.
+ */
+function preparePackage() {
+  const compiler = inRoot('node_modules/typescript/bin/tsc');
+  if (!existsSync(compiler)) return report('not built: the packages for development were left out');
+  bindPrebuilds(bindingFolder);
+  compileNothing(bindingFolder);
+  // npm asks twice when it installs from a git URL.
+  if (!isBuilt(builtStamp) && !isBuilt(packageStamp)) {
+    report('building the package (tsc)');
+    for (const args of [[compiler, '-p', inRoot('scripts/package.tsconfig.json')], [inRoot('scripts/bundle.mjs')]]) {
+      const { status } = spawnSync(process.execPath, args, { cwd: root, stdio: toStderr });
+      if (status !== 0) fail('the package could not be built.');
+    }
+    writeFileSync(packageStamp, '');
+  }
+  buildPage();
+  removeLinkToTemporaryClone();
+}
+
+/**
+ * For `npm install -g GIT-URL`, npm runs a second npm in a temporary clone. That one inherits "global" and replaces the
+ * package's folder with a link to the clone, which is deleted afterwards. The first npm needs its empty folder back.
+ */
+function removeLinkToTemporaryClone() {
+  const { npm_config_global_prefix: prefix, _PACOTE_NO_PREPARE_: fromGit } = process.env;
+  // The link of `npm link` or `npm install -g .` is wanted.
+  if (prefix === undefined || fromGit === undefined) return;
+  const folder = join(prefix, 'lib', 'node_modules', 'quorate');
+  if (!existsSync(folder) || !lstatSync(folder).isSymbolicLink() || realpathSync(folder) !== root) return;
+  unlinkSync(folder);
+  mkdirSync(folder);
+}
+
+/** Where its binary does not load, npm would compile it for minutes, and another package takes its place there. */
+function compileNothing(folder) {
+  const path = join(folder, 'package.json');
+  const description = JSON.parse(readFileSync(path, 'utf8'));
+  // Not in place: npm may have linked the file from elsewhere.
+  writeFileSync(`${path}.next`, `${JSON.stringify({ ...description, scripts: {}, gypfile: false }, null, 2)}\n`);
+  renameSync(`${path}.next`, path);
+}
+
+function checkNode() {
+  const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
+  if (major > 20 || (major === 20 && minor >= 19)) return;
+  fail(`Node.js ${process.versions.node} is too old: Quorate needs 20.19 or newer (https://nodejs.org).`);
+}
+
+function installPackages() {
+  const isFresh = existsSync(installedStamp) && modified(installedStamp) >= modified(join(root, 'package-lock.json'));
+  // npm leaves an optional package out, without a word, when its install script fails.
+  if (isFresh && existsSync(bindingFolder)) return;
+  report('installing packages (npm ci)');
+  // No install scripts: the packages with one bring their binaries along, and may compile needlessly. "global" and
+  // "dry run" are not inherited from the calling npm: this installs into this folder.
+  npm(['ci', '--include=dev', '--ignore-scripts', '--no-audit', '--no-fund', '--no-global', '--no-dry-run']);
+  if (!existsSync(installedStamp))
+    fail('npm ci left no node_modules/.package-lock.json: is this really npm 7 or newer?');
+}
+
+/**
+ * RocksDB's first package comes compiled for x64 (Linux, macOS, Windows) and arm64 (macOS), its second one for arm64 on
+ * Linux too. Where neither has a binary, it is compiled here, once.
+ */
+function checkStorageBinding() {
+  // The ready-made binaries clash with newer Nodes' symbols; see bind-locally.mjs.
+  if (process.platform === 'linux') bindPrebuilds(bindingFolder);
+  if (bindingLoads()) return;
+  if (loads("import('@harperfast/rocksdb-js')")) return;
+  if (process.arch === 'arm64') {
+    // npm leaves the second package's binary out where the Node that installs is too old for it.
+    fail(
+      `RocksDB does not load on this machine with Node.js ${process.versions.node}. It takes 22.18 or newer here. ` +
+        'After changing Node.js, run: npm ci --ignore-scripts',
+    );
+  }
+  report('RocksDB has no ready-made binary for this machine: compiling it, which takes a while');
+  const manager = managers.find((candidate) => which(candidate.program));
+  if (!which('make') || !which('g++') || !which('python3')) {
+    const packages = compilers[manager?.program];
+    if (manager && !installSystemPackages(manager, packages)) fail(installByHand(manager, packages));
+  }
+  npm(['rebuild', 'rocksdb', '--foreground-scripts']);
+  if (!bindingLoads()) {
+    fail('RocksDB could not be loaded. Install a C++ compiler, make and python3, then run: npm rebuild rocksdb');
+  }
+}
+
+/** Remembered in a file: loading it takes longer than all the rest of a set-up with nothing to do. */
+function bindingLoads() {
+  const stamp = join(bindingFolder, '.loads');
+  const machine = `${process.versions.node} ${process.platform} ${process.arch}`;
+  if (existsSync(stamp) && readFileSync(stamp, 'utf8') === machine) return true;
+  if (!loads("require('rocksdb')")) return false;
+  writeFileSync(stamp, machine);
+  return true;
+}
+
+/** In a process of its own: a binding that does not fit may abort the one that loads it. */
+function loads(script) {
+  return spawnSync(process.execPath, ['-e', script], { cwd: root, stdio: 'ignore' }).status === 0;
+}
+
+function installNatsServer() {
+  if (process.env.QUORATE_SETUP_NATS === 'no' || hasCurrentCopy() || which('nats-server')) return;
+  const manager = managers.find((candidate) => which(candidate.program));
+  if (manager && elevated([], manager)) {
+    report(`installing the NATS server (${manager.program})`);
+    if (installSystemPackages(manager, ['nats-server'])) {
+      // Debian's package starts a server of its own on port 4222. Quorate starts the one that it needs.
+      if (existsSync('/run/systemd/system'))
+        runQuietly(elevated(['systemctl', 'disable', '--now', 'nats-server'], manager));
+      if (which('nats-server')) return;
+      report(`${manager.program} installed nats-server, but it is not on PATH.`);
+    }
+  }
+  if (makeCopy(which, report)) return;
+  const withGo = 'Or install Go (https://go.dev/dl), with which it is built here without root.';
+  if (manager) fail(`${installByHand(manager, ['nats-server'])}\n${withGo}`);
+  fail(
+    'nats-server is not on PATH, and no known package manager is here ' +
+      `(${managers.map((candidate) => candidate.program).join(', ')}).\n` +
+      'Install the NATS server, 2.9 or newer, so that `nats-server -v` works: ' +
+      `https://github.com/nats-io/nats-server/releases\n${withGo}`,
+  );
+}
+
+const installCommands = (manager, packages) => [
+  ...(manager.before ? [[manager.program, ...manager.before]] : []),
+  [manager.program, ...manager.install, ...packages],
+];
+
+/** False if it has failed, or takes rights that cannot be had. */
+function installSystemPackages(manager, packages) {
+  return installCommands(manager, packages).every((command) => {
+    const whole = elevated(command, manager);
+    return whole && spawnSync(whole[0], whole.slice(1), { stdio: toStderr, env: unattended }).status === 0;
+  });
+}
+
+function installByHand(manager, packages) {
+  const lines = installCommands(manager, packages).map((each) => `  ${manager.asUser ? '' : 'sudo '}${each.join(' ')}`);
+  return `${packages.join(', ')} could not be installed from here. Please run:\n${lines.join('\n')}`;
+}
+
+/** The command with the rights that it needs, or undefined when they cannot be had without asking. */
+function elevated(command, manager) {
+  if (manager.asUser || process.getuid?.() === 0) return command;
+  if (which('sudo') && spawnSync('sudo', ['-n', 'true'], { stdio: 'ignore' }).status === 0) {
+    return ['sudo', '-n', ...command];
+  }
+  return undefined;
+}
+
+function isBuilt(stamp) {
+  return existsSync(stamp) && modified(stamp) >= newestSource(sourceFolders.map(inRoot), ['.ts']);
+}
+
+function build() {
+  if (isBuilt(builtStamp)) return;
+  report('building (tsc)');
+  npm(['run', '--silent', 'build']);
+}
+
+/** The inspector's page, whose parts take a bundler longer than all the rest takes the compiler. */
+function buildPage() {
+  const sources = [pageFolder, inRoot('machines'), inRoot('common')];
+  const newest = Math.max(
+    newestSource(sources, ['.ts', '.tsx', '.css', '.html', '.svg']),
+    modified(inRoot('scripts/build-page.mjs')),
+  );
+  if (existsSync(pageStamp) && modified(pageStamp) >= newest) return;
+  report("building the inspector's page (vite)");
+  const done = spawnSync(process.execPath, [inRoot('scripts/build-page.mjs')], { cwd: root, stdio: toStderr });
+  if (done.status !== 0) fail("the inspector's page could not be built.");
+  writeFileSync(pageStamp, '');
+}
+
+function inRoot(path) {
+  return join(root, path);
+}
+
+function newestSource(folders, endings) {
+  let newest = Math.max(modified(join(root, 'tsconfig.json')), modified(join(root, 'package.json')));
+  const walk = (folder) => {
+    if (!existsSync(folder)) return;
+    for (const found of readdirSync(folder, { withFileTypes: true })) {
+      const path = join(folder, found.name);
+      if (found.isDirectory()) walk(path);
+      else if (endings.some((ending) => found.name.endsWith(ending))) newest = Math.max(newest, modified(path));
+    }
+  };
+  for (const folder of folders) walk(folder);
+  return newest;
+}
+
+const toStderr = ['ignore', 2, 2];
+const unattended = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' };
+
+function npm(args) {
+  const [program, ...before] = process.env.npm_execpath ? [process.execPath, process.env.npm_execpath] : ['npm'];
+  const done = spawnSync(program, [...before, ...args], { cwd: root, stdio: toStderr });
+  if (done.status !== 0) fail(`npm ${args.join(' ')} failed${done.error ? `: ${done.error.message}` : ''}.`);
+}
+
+function runQuietly(command) {
+  if (command !== undefined) spawnSync(command[0], command.slice(1), { stdio: 'ignore' });
+}
+
+function which(program) {
+  // Debian keeps servers in sbin, which is on the administrator's PATH only.
+  const folders = [...(process.env.PATH ?? '').split(delimiter), '/usr/sbin', '/usr/local/sbin', '/usr/local/bin'];
+  return folders.some((folder) => {
+    try {
+      accessSync(join(folder, program), constants.X_OK);
+      return statSync(join(folder, program)).isFile();
+    } catch {
+      return false; // not in this folder
+    }
+  });
+}
+
+function modified(path) {
+  return statSync(path).mtimeMs;
+}
+
+function report(what) {
+  process.stderr.write(`quorate: ${what}\n`);
+}
+
+function fail(what) {
+  process.stderr.write(`quorate: ${what}\n`);
+  process.exit(1);
+}
+
+main();

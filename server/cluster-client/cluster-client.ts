@@ -1,0 +1,109 @@
+/** Implements the etcd API's `ClusterPort`: with the client, and on a node with the direct way into that node. */
+import type { Principal } from '../../common/api/principal.js';
+import type { WatchCreate } from '../../common/api/watch-types.js';
+import type { Clock } from '../../common/base/clock.js';
+import type { ClusterPort } from '../../transport/etcd-api/cluster-port.js';
+import type { ClientLink } from '../../transport/ports/link.js';
+import type { OwnNode } from '../../transport/ports/own-node.js';
+import { clientOn, connectionOver } from '../../client/client.js';
+import { UNTIL_OUTCOME } from '../../client/connection/call.js';
+import type { Connection } from '../../client/connection/connection.js';
+import { requestLeaderlessStatus } from '../../client/connection/leaderless.js';
+import { routeFrom } from '../../client/connection/routing.js';
+import { kvOf } from '../../client/kv.js';
+import type { Client } from '../../client/types.js';
+import type { Watcher } from '../../client/watch-types.js';
+import { type StreamPool, streamPool, watchesOf } from '../../client/watch.js';
+import { certifiedCallers } from './certified-callers.js';
+import { contend } from './lock-by-lease.js';
+import { ownCalls } from './own-calls.js';
+import { ownWatches } from './own-watches.js';
+import { permissionsOf } from './permissions.js';
+import { WatchAdapter, type WatchObserver } from './watch-adapter.js';
+
+export interface ClusterClient extends ClusterPort {
+  /** Calls back whenever the cluster is replaced by a new one of the same name. */
+  onReplaced(listener: () => void): void;
+  close(): Promise<void>;
+}
+
+/**
+ * Uses a link that is already connected; the cluster may still be without a leader. `own` is the node that the server
+ * runs in. Watches stay there as long as it serves, as an etcd client's stay on its endpoint.
+ */
+export async function openClusterClient(
+  link: ClientLink,
+  clusterName: string,
+  own: { readonly name: string; readonly node: OwnNode } | null,
+  clock?: Clock,
+): Promise<ClusterClient> {
+  const connection = await connectionOver({ link, clusterName, clock }, () => Promise.resolve(link));
+  const client = clientOn(connection);
+  const streams = streamPool(connection);
+  const remote = clusterClientOn(connection, client, { streams });
+  if (own === null) return remote;
+  const { state } = connection;
+  const checkPermission = permissionsOf(state);
+  state.members.preferred = own.name;
+  state.staysWithCluster = true;
+  state.own = ownWatches(state, own.node, own.name, checkPermission);
+  const overNats = certifiedCallers(own.node, state.clock);
+  const request = ownCalls({ ...own, connection, checkPermission, overNats });
+  /** The steps of a lock are calls and watches of its caller. */
+  const clientOf = (principal: Principal): Client => {
+    const direct: Connection['request'] = (given, _write, _destination, options, read) =>
+      request(given, {
+        principal,
+        timeout_ms: state.timeout_ms,
+        signal: options?.signal,
+        untilOutcome: options?.[UNTIL_OUTCOME],
+      }).then(read);
+    const { watch } = watchesOf(connection, streams, overNats(principal));
+    return { ...client, kv: kvOf({ ...connection, request: direct }), watch };
+  };
+  return {
+    ...remote,
+    request,
+    watch: (create, principal, listener) => remote.watch(create, overNats(principal), listener),
+    contend: (name, lease, value, { principal, signal }) => contend(clientOf(principal), name, lease, value, signal),
+  };
+}
+
+interface ClusterClientOptions {
+  readonly streams?: StreamPool;
+  /** For a test cluster: the watchers of etcd's clients, and those with which locks wait. */
+  readonly observe?: WatchObserver;
+  readonly observeWatcher?: (watcher: Watcher) => Watcher;
+}
+
+/** `client` must use `connection`, and is closed with the result. */
+export function clusterClientOn(connection: Connection, client: Client, options: ClusterClientOptions): ClusterClient {
+  const { streams = streamPool(connection), observe, observeWatcher = (watcher) => watcher } = options;
+  const { state } = connection;
+  const takeStream = (create: WatchCreate) => streams.take(create, false);
+  const clientOf = (principal: Principal): Client => {
+    const request: Connection['request'] = (given, write, destination, how, read) =>
+      connection.request(given, write, destination, { ...how, principal }, read);
+    const { watch } = watchesOf(connection, streams, principal);
+    return { ...client, kv: kvOf({ ...connection, request }), watch: (key, how) => observeWatcher(watch(key, how)) };
+  };
+  return {
+    request: async (request, how) => {
+      const { write, destination } = routeFrom(how.member, request);
+      const call = { timeoutMs: how.timeout_ms, signal: how.signal, principal: how.principal };
+      return connection.request(request, write, destination, call, (answer) => answer);
+    },
+    hasLostLeader: () =>
+      requestLeaderlessStatus(state).then(
+        (status) => status?.leader_lost === true,
+        () => false,
+      ),
+    watch: (create, principal, listener) => new WatchAdapter(create, takeStream, state, principal, listener, observe),
+    contend: (name, lease, value, { principal, signal }) => contend(clientOf(principal), name, lease, value, signal),
+    onReplaced: (listener) => void state.onCutOff.add(() => state.closed || listener()),
+    close: () => {
+      streams.close();
+      return client.close();
+    },
+  };
+}

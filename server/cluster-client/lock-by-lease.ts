@@ -1,0 +1,73 @@
+/**
+ * etcd's Lock and Campaign calls, made of the recipes' lock queue steps. They do not use the contender's chart, which
+ * follows a session until it unlocks: here the remote caller keeps the lease, and no state outlives the call.
+ */
+import { concatBytes, fromText } from '../../common/base/bytes.js';
+import { errorOf } from '../../common/api/errors.js';
+import type { QueuedKey } from '../../transport/etcd-api/cluster-port.js';
+import { clockOf } from '../../client/clock.js';
+import {
+  awaitTurn,
+  confirmTurn,
+  claim,
+  type Claimed,
+  type Contestant,
+  stillHolds,
+  takeBack,
+} from '../../client/recipes/locks/lock-queue.js';
+import { canceledError, retryUntilDone } from '../../client/recipes/wait.js';
+import type { Client, ResponseHeader } from '../../client/types.js';
+
+/**
+ * Puts `name/LEASE` unless it exists, and waits until it is the oldest key below `name`. `value` is a candidate's
+ * value, written even if the key exists; null for a lock. A call that gives up deletes the key if it created it.
+ */
+export async function contend(
+  client: Client,
+  name: Uint8Array,
+  lease: bigint,
+  value: Uint8Array | null,
+  signal: AbortSignal,
+): Promise<QueuedKey> {
+  const queue = concatBytes([name, fromText('/')]);
+  const key = concatBytes([queue, fromText(lease.toString(16))]);
+  const contestant = { client, lease };
+  for (;;) {
+    const sent_ms = clockOf(client).now_ms();
+    // The signal does not abort the request: its outcome must be known, so that no key is left behind.
+    const { position, header } = await claim(contestant, queue, key, value, signal, {});
+    try {
+      if (signal.aborted) throw canceledError(signal.reason);
+      const won = position.first
+        ? await stillHolds(client, position, sent_ms, signal)
+        : await hasTurn(contestant, queue, position, value, signal);
+      if (won) return { header: toWire(header), key, revision: position.revision };
+    } catch (error) {
+      if (!position.found)
+        await retryUntilDone(clockOf(client), new AbortController().signal, () => takeBack(client, position));
+      throw error;
+    }
+  }
+}
+
+/** False if another call created the key and has withdrawn it: then it must be put again. */
+async function hasTurn(
+  contestant: Contestant,
+  queue: Uint8Array,
+  position: Claimed<Uint8Array>['position'],
+  value: Uint8Array | null,
+  signal: AbortSignal,
+): Promise<boolean> {
+  await awaitTurn(contestant.client, queue, position, signal);
+  const won = await confirmTurn(contestant, position, value, signal);
+  if (!won && !position.found) throw errorOf('SessionExpired');
+  return won;
+}
+
+const toWire = (header: ResponseHeader): QueuedKey['header'] => ({
+  cluster_id: header.clusterId as QueuedKey['header']['cluster_id'],
+  member_id: header.memberId as QueuedKey['header']['member_id'],
+  revision: header.revision,
+  raft_term: header.raftTerm,
+  raft_index: header.raftIndex,
+});

@@ -1,0 +1,150 @@
+/**
+ * The way of a call from a node's etcd API: to that node if it can serve the call, and otherwise over NATS like a call
+ * of any client.
+ */
+import type { RequestId } from '../../common/api/store-types.js';
+import { errorOf, isError } from '../../common/api/errors.js';
+import type { Principal } from '../../common/api/principal.js';
+import { routeOf } from '../../common/api/operations/registry.js';
+import { TransientMap } from '../../common/base/transient-map.js';
+import type { Answered, RequestOptions } from '../../transport/etcd-api/cluster-port.js';
+import type { Answer, PendingRequest, Request } from '../../transport/ports/client-api.js';
+import type { OwnNode } from '../../transport/ports/own-node.js';
+import { UNTIL_OUTCOME } from '../../client/connection/call.js';
+import type { Connection } from '../../client/connection/connection.js';
+import { subjectOf } from '../../client/connection/destination.js';
+import { isOutcome } from '../../client/connection/retry-policy.js';
+import { routeFrom } from '../../client/connection/routing.js';
+import { noteAnswer, pinCluster } from '../../client/connection/state.js';
+import type { CheckPermission } from './permissions.js';
+
+/** A read may be waiting for a leader that is gone. After this time it goes to the cluster. */
+const READ_TIMEOUT_MS = 1_000;
+/** After a transfer of leadership, open writes are still answered. A deposed leader may never learn their outcome. */
+const STEP_DOWN_GRACE_MS = 200;
+
+interface Calls {
+  readonly connection: Connection;
+  readonly node: OwnNode;
+  readonly name: string;
+  readonly checkPermission: CheckPermission;
+  readonly overNats: (principal: Principal) => Principal;
+  /** The calls that the node has taken as leader, by number. */
+  readonly open: TransientMap<number, (answer: Answer) => void>;
+  /** When an answer over NATS last showed a newer state than those before, and its log index. */
+  shown: { readonly index: number; readonly at_ms: number };
+  /** The log index that a serializable read has last waited for in vain. */
+  missedIndex: number;
+}
+
+interface OwnOptions extends RequestOptions {
+  readonly untilOutcome?: boolean | undefined;
+}
+
+/** What became of a call at the node. Null: it was not passed to the node. */
+type Attempt = { readonly answer: Answer; readonly first?: RequestId } | null;
+
+export function ownCalls(parts: Omit<Calls, 'open' | 'shown' | 'missedIndex'>) {
+  const calls: Calls = { ...parts, open: new TransientMap(), shown: { index: 0, at_ms: -Infinity }, missedIndex: 0 };
+  parts.node.onStepDown(() => {
+    const open = [...calls.open.values()];
+    parts.connection.state.clock.setTimeout(() => {
+      for (const answer of open) answer({ ok: false, error: errorOf('LeaderChanged', true) });
+    }, STEP_DOWN_GRACE_MS);
+  });
+  return (request: Request, options: OwnOptions) => call(calls, request, options);
+}
+
+async function call(calls: Calls, request: Request, options: OwnOptions): Promise<Answered> {
+  const { connection } = calls;
+  const { state } = connection;
+  const deadline_ms = state.clock.now_ms() + options.timeout_ms;
+  const route = routeOf(request);
+  const needsLeader = route === 'propose' || route === 'delegate' || route === 'leaderRead';
+  const attempt = options.signal?.aborted ? null : await (needsLeader ? atLeader : atMember)(calls, request, options);
+  if (attempt?.answer.ok === true) {
+    noteAnswer(state, attempt.answer.header, route !== 'local');
+    return attempt.answer;
+  }
+  const timeoutMs = options.untilOutcome === true ? options.timeout_ms : deadline_ms - state.clock.now_ms();
+  if (attempt !== null) {
+    const { error } = attempt.answer;
+    const othersMayServe = !isOutcome(error) || isError(error, 'NotSupportedForLearner');
+    // As in etcd, a request to hand over leadership is not forwarded.
+    if (!othersMayServe || route === 'transfer' || timeoutMs <= 0) throw error;
+  }
+  const { write, destination } = routeFrom(options.member, request);
+  const rest = {
+    timeoutMs: Math.max(1, timeoutMs),
+    signal: options.signal,
+    principal: calls.overNats(options.principal),
+    [UNTIL_OUTCOME]: options.untilOutcome,
+  };
+  const note = (answer: Answered): Answered => {
+    const index = answer.header.raft_index;
+    if (index > calls.shown.index) calls.shown = { index, at_ms: state.clock.now_ms() };
+    return answer;
+  };
+  return connection.request(request, write, destination, rest, note, attempt?.first);
+}
+
+async function atMember(calls: Calls, request: Request, options: RequestOptions): Promise<Attempt> {
+  const { node, name, connection } = calls;
+  const { principal, member = name } = options;
+  if (member !== name || node.status() === null) return null;
+  const route = routeOf(request);
+  const limit_ms = route === 'transfer' ? options.timeout_ms : Math.min(options.timeout_ms, READ_TIMEOUT_MS);
+  const read: ReadAfter = (after_index, within_ms = limit_ms) =>
+    new Promise((answer) => {
+      const timeout_ms = Math.min(within_ms, limit_ms);
+      node.request({ request, principal, id: null, timeout_ms, term: null, after_index, answer });
+    });
+  return { answer: await (route === 'local' ? readLocally(calls, read) : read(connection.state.highestIndex)) };
+}
+
+type ReadAfter = (index: number, within_ms?: number) => Promise<Answer>;
+
+/**
+ * As in etcd, a client reads its own writes at the same member, even with a serializable read. But a node without a
+ * quorum never catches up, so reads wait only just after such a write, and not again while the node stays behind. They
+ * then get the state that it has; the caller knows what its own client has seen.
+ */
+async function readLocally(calls: Calls, read: ReadAfter): Promise<Answer> {
+  const { index, at_ms } = calls.shown;
+  const left_ms = at_ms + READ_TIMEOUT_MS - calls.connection.state.clock.now_ms();
+  if (left_ms > 0 && (calls.node.status()?.commit ?? 0) >= calls.missedIndex) {
+    const answer = await read(index, left_ms);
+    if (answer.ok || !isError(answer.error, 'Timeout')) return answer;
+    calls.missedIndex = index;
+  }
+  return read(0);
+}
+
+async function atLeader(calls: Calls, request: Request, options: RequestOptions): Promise<Attempt> {
+  const { node, name, connection, open } = calls;
+  const { state } = connection;
+  if (node.status()?.isLeader !== true) return null;
+  const { write, destination } = routeFrom(options.member, request);
+  // A forbidden call goes to NATS, which refuses it in its own words.
+  if ((await calls.checkPermission(subjectOf(state.cluster, destination, name))) !== null) return null;
+  const status = node.status();
+  if (status?.isLeader !== true) return null;
+  pinCluster(state, status.cluster);
+  // [safety] A retry over NATS has the same id and the same `since`, so it is applied once.
+  const first: RequestId = { client: state.client, number: ++state.lastNumber, since: status.commit };
+  const { principal, timeout_ms } = options;
+  const answer = await new Promise<Answer>((resolve) => {
+    const pending: PendingRequest = {
+      request,
+      principal,
+      id: write ? first : null,
+      timeout_ms,
+      term: null,
+      answer: resolve,
+    };
+    open.set(first.number, resolve);
+    node.request(pending);
+  });
+  open.delete(first.number);
+  return { answer, first };
+}

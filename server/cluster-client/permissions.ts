@@ -1,0 +1,45 @@
+/**
+ * Learns whether NATS lets this process publish on a subject. What it forbids, a node's etcd API refuses, also where
+ * the call would not pass through NATS.
+ */
+import { LinkError } from '../../transport/ports/link.js';
+import { PROBE_BODY, PROBE_HEADERS } from '../../client/connection/late-answers.js';
+import type { ConnectionState } from '../../client/connection/state.js';
+
+const PROBE_TIMEOUT_MS = 500;
+/** Permissions can change at any time. A subject in use is probed again before its verdict expires. */
+const VALID_MS = 1_000;
+
+/** Null: permitted. Otherwise NATS's refusal, or the reason why NATS could not be asked yet. */
+type Verdict = LinkError | null;
+
+/** Returns a promise only if there is no recent verdict. */
+export type CheckPermission = (subject: string) => Verdict | Promise<Verdict>;
+
+interface Known {
+  verdict: Verdict | undefined;
+  probed_ms: number;
+  probe: Promise<Verdict> | null;
+}
+
+export function permissionsOf({ link, clock }: Pick<ConnectionState, 'link' | 'clock'>): CheckPermission {
+  const subjects = new Map<string, Known>();
+  const probe = async (subject: string, known: Known): Promise<Verdict> => {
+    const answer = await link.request(subject, PROBE_BODY, PROBE_HEADERS, PROBE_TIMEOUT_MS).catch((e: unknown) => e);
+    known.probe = null;
+    if (!(answer instanceof LinkError) || answer.reason === 'noResponders') known.verdict = null;
+    // While NATS is away or silent, its last verdict holds.
+    else if (answer.reason === 'denied') known.verdict = answer;
+    else if (known.verdict === undefined) return answer;
+    known.probed_ms = clock.now_ms();
+    return known.verdict;
+  };
+  return (subject) => {
+    let known = subjects.get(subject);
+    if (known === undefined) subjects.set(subject, (known = { verdict: undefined, probed_ms: -Infinity, probe: null }));
+    const age_ms = clock.now_ms() - known.probed_ms;
+    if (age_ms < VALID_MS / 2) return known.verdict ?? null;
+    known.probe ??= probe(subject, known);
+    return age_ms < VALID_MS ? (known.verdict ?? null) : known.probe;
+  };
+}

@@ -1,0 +1,74 @@
+/** A NATS link that exists before any server is reachable. Until then it behaves like a disconnected link. */
+import type { Clock } from '../../common/base/clock.js';
+import { type ClientLink, LinkError } from '../../transport/ports/link.js';
+
+const REDIAL_WAIT_MS = 250;
+
+type Dial = () => Promise<ClientLink>;
+
+/** Dials now, and again later if no server is there. `refused` is called once if a later server rejects us. */
+export async function linkNowOrLater(
+  dial: Dial,
+  clock: Clock,
+  refused: (reason: LinkError) => void,
+): Promise<ClientLink> {
+  try {
+    return await dial();
+  } catch (error) {
+    if (isAbsence(error)) return linkLater(dial, clock, refused);
+    throw error;
+  }
+}
+
+const isAbsence = (error: unknown): boolean => error instanceof LinkError && error.reason === 'disconnected';
+
+function linkLater(dial: Dial, clock: Clock, refused: (reason: LinkError) => void): ClientLink {
+  let link: ClientLink | null = null;
+  let trouble: LinkError | undefined;
+  let closed = false;
+  const absent = (): LinkError =>
+    closed
+      ? new LinkError('closed', 'the connection was closed')
+      : new LinkError('disconnected', 'not connected to a NATS server', { cause: trouble });
+
+  const keepDialling = async (): Promise<void> => {
+    while (!closed && link === null) {
+      try {
+        link = await dial();
+        if (closed) await link.close();
+      } catch (error) {
+        if (!(error instanceof LinkError)) throw error;
+        if (!isAbsence(error) && trouble === undefined) refused((trouble = error));
+        await new Promise<void>((resolve) => void clock.setTimeout(resolve, REDIAL_WAIT_MS));
+      }
+    }
+  };
+  void keepDialling();
+
+  return {
+    get max_payload() {
+      return link?.max_payload ?? 0;
+    },
+    get connected() {
+      return link?.connected ?? false;
+    },
+    get trouble() {
+      return link === null ? trouble : link.trouble;
+    },
+    request: (...given) => link?.request(...given) ?? Promise.reject(absent()),
+    requestMany: (...given) => link?.requestMany(...given) ?? Promise.reject(absent()),
+    stream: (subject, body, headers, handlers) => {
+      if (link !== null) return link.stream(subject, body, headers, handlers);
+      let open = true;
+      clock.soon(() => {
+        if (open) handlers.ended(absent());
+      });
+      return { close: () => void (open = false) };
+    },
+    publish: (...sent) => link?.publish(...sent) ?? false,
+    close: async () => {
+      closed = true;
+      await link?.close();
+    },
+  };
+}

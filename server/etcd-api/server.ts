@@ -1,0 +1,118 @@
+/** A process's etcd API server: it binds its ports first, connects as a client of the cluster, and closes cleanly. */
+import { once } from 'node:events';
+import { createLogThrottle } from '../../actors/stats/log-throttle.js';
+import type { Logger } from '../../actors/ports.js';
+import { openClusterClient } from '../cluster-client/cluster-client.js';
+import type { ClusterClient } from '../cluster-client/cluster-client.js';
+import { openEtcdServer } from '../../transport/etcd-api/server.js';
+import type { ConnectionOptions } from '../../transport/nats/credentials.js';
+import { connectLink } from '../../transport/nats/link.js';
+import type { HttpSettings } from '../../transport/etcd-api/json/gateway.js';
+import type { HttpListener } from '../../transport/etcd-api/json/http-types.js';
+import type { MethodMeters } from '../../transport/grpc/metrics.js';
+import type { TlsRefusal } from '../../transport/http2/tls-refusals.js';
+import type { OwnNode } from '../../transport/ports/own-node.js';
+import { every, realClock, within } from '../process/clock.js';
+import { errorText } from '../process/error-text.js';
+import { requestMemoryBytesMax } from '../process/heap.js';
+import { listenAtUrl } from '../process/listen.js';
+import { etcdVersion } from '../process/version.js';
+import { linkNowOrLater } from './late-link.js';
+import { type EtcdApiListener, listenFlag, socketsOf, hasTwin } from './listeners.js';
+import { keepTlsCurrent, TLS_CHECK_MS, tlsOptions } from './tls-files.js';
+
+/** The time that open calls get when the server closes; streams never end by themselves. */
+const GRACE_MS = 5_000;
+
+/** Operators search etcd's log for these words. */
+const REJECTED = 'rejected connection on client endpoint';
+
+export interface EtcdApiSettings {
+  readonly listeners: readonly EtcdApiListener[];
+  readonly http: HttpSettings;
+  readonly access: ConnectionOptions;
+  readonly clusterName: string;
+  /** The member that hosts the server; null: a gateway. */
+  readonly own: { readonly name: string; readonly node: OwnNode } | null;
+  /** Whether that member is a learner that waits for `member promote`. */
+  readonly isLearner?: (() => boolean) | undefined;
+  readonly wrap?: (cluster: ClusterClient) => ClusterClient;
+  /** Resolves once that member knows a leader. If absent, the cluster is taken to be running. */
+  readonly started?: Promise<void>;
+  readonly request_bytes_max: number;
+  /** Answers HTTP requests that are no part of etcd's gateway. */
+  readonly otherwise: (cluster: ClusterClient) => HttpListener;
+  readonly logger: Logger;
+}
+
+export interface EtcdApi {
+  /** Its client URLs, in the order of the settings, with the ports that it got for 0. */
+  readonly urls: readonly string[];
+  readonly meters: readonly MethodMeters[];
+  /** Takes no more calls, and resolves when those that were open are answered, or were given enough time. */
+  close(): Promise<void>;
+}
+
+/** Throws a ConfigError that names what cannot be listened on, or a LinkError where NATS does not let it in. */
+export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi> {
+  const { clusterName, own, logger } = settings;
+  const member = own?.name ?? null;
+  const listeners = socketsOf(settings.listeners);
+  const owner = member ?? 'gateway';
+  const dial = () => connectLink(settings.access, realClock, `${clusterName} ${owner} etcd door`);
+  const logRefusal = ({ message }: Error) => logger.warn('etcd clients are not answered', { reason: message });
+  // A node waits for its NATS servers, and serves its health pages here meanwhile.
+  const link = member === null ? await dial() : await linkNowOrLater(dial, realClock, logRefusal);
+  const client = await openClusterClient(link, clusterName, own);
+  const cluster = settings.wrap?.(client) ?? client;
+  cluster.onReplaced(() =>
+    logger.warn('cluster ID mismatch: a new cluster has this name and is used from now on', { cluster: clusterName }),
+  );
+  const refusals = createLogThrottle<TlsRefusal>(realClock, (refusal, times) =>
+    logger.warn('the TLS handshake of an etcd client failed', { event: REJECTED, ...refusal, times }),
+  );
+  const api = openEtcdServer({
+    cluster,
+    member,
+    isLearner: settings.isLearner,
+    hasCertifiedUsers: own !== null && listeners.some(({ namesUser }) => namesUser),
+    version: etcdVersion,
+    request_bytes_max: settings.request_bytes_max,
+    request_memory_bytes_max: requestMemoryBytesMax(),
+    clock: realClock,
+    ...(settings.started === undefined ? {} : { started: settings.started }),
+    http: settings.http,
+    otherwise: settings.otherwise(cluster),
+    onError: (error) => logger.error('serving an etcd client failed', { reason: errorText(error) }),
+    onRefusal: (refusal) => refusals.note(`${refusal.address.replace(/:\d+$/, '')} ${refusal.reason}`, refusal),
+  });
+  const tls = listeners.find((listener) => listener.tls !== null)?.tls;
+  if (tls) {
+    keepTlsCurrent(tls, (renewed) => api.renew(renewed), logger);
+    every(TLS_CHECK_MS, () => refusals.tick());
+  }
+  const servers = listeners.map((each) =>
+    api.listener(each.tls && tlsOptions(each.tls), { ...each, isTlsOptional: hasTwin(each, settings.listeners) }),
+  );
+  const end = async (): Promise<void> => {
+    const closed = servers.filter(({ listening }) => listening).map((server) => once(server, 'close'));
+    api.close(GRACE_MS);
+    await within(GRACE_MS, Promise.all(closed));
+    await cluster.close();
+  };
+  let ended: Promise<void> | undefined;
+  const close = (): Promise<void> => (ended ??= end());
+  const bound = new Map<EtcdApiListener, string>();
+  try {
+    for (const [address, each] of listeners.entries()) {
+      const server = servers[address];
+      if (server !== undefined) bound.set(each, await listenAtUrl(server, each.url, listenFlag(each.isForHttp)));
+    }
+  } catch (error) {
+    await close();
+    throw error;
+  }
+  const urls = settings.listeners.map((each) => bound.get(each) ?? each.url);
+  logger.info('etcd clients are answered', { urls });
+  return { urls: urls.filter((_, at) => !settings.listeners[at]?.isForHttp), meters: api.meters, close };
+}

@@ -1,0 +1,120 @@
+/** Files of settings: YAML with the flags' names as keys. */
+import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { resolve } from 'node:path';
+import type { Document, ParseOptions } from 'yaml';
+import { textOfFile } from '../../common/base/file-text.js';
+import { readPath } from './spellings.js';
+
+type Refusal = (text: string) => Error;
+
+/** Loaded on demand: most processes have no such file, and start sooner without the parser. */
+export const loadYaml = () => createRequire(import.meta.url)('yaml') as typeof import('yaml');
+
+/**
+ * Returns the file's values as text, by flag. A key that is not in `flags` is refused. `what` names the file in errors.
+ */
+export function readConfigFile(
+  fileName: string,
+  flags: readonly string[],
+  refusal: Refusal,
+  what = '--config-file',
+): ReadonlyMap<string, string> {
+  const found = new Map<string, string>();
+  const { content, document } = parseConfigFile(what, fileName, refusal);
+  for (const [key, value] of Object.entries(content)) {
+    const flag = flagOf(key);
+    if (!flags.includes(flag)) {
+      throw refusal(`${fileName}: unknown key ${JSON.stringify(key)}; known: ${flags.join(', ')}`);
+    }
+    if (found.has(flag)) throw refusal(`${fileName}: ${flag} is given twice, the second time as ${key}: leave one out`);
+    const text = textOf(value);
+    if (text === undefined) throw refusal(`${fileName}: ${key}: takes one value, or a list of them`);
+    if (text.includes('\uFFFD')) {
+      throw refusal(`${fileName}: ${key}: its value holds characters that are not UTF-8: save the file as UTF-8`);
+    }
+    if (text === '' && isMarkupAlone(document.get(key, true))) {
+      throw refusal(`${fileName}: ${key}: YAML reads a value that begins with ! or & as empty: put it in quotes`);
+    }
+    found.set(flag, text);
+  }
+  const other = found.get('config-file') ?? '';
+  if (other === '' || resolve(readPath(other)) === resolve(fileName)) return found;
+  throw refusal(`${fileName}: config-file: ${JSON.stringify(other)} would not be read: put its keys in this file`);
+}
+
+/** [safety] YAML takes a password such as `!secret` for a tag, and `&secret` for an anchor. */
+const isMarkupAlone = (node: unknown): boolean =>
+  loadYaml().isScalar(node) &&
+  node.type === 'PLAIN' &&
+  node.source === '' &&
+  (node.anchor !== undefined || node.tag !== undefined);
+
+/** `heartbeat-interval`, also as `heartbeat_interval` and `QUORATE_HEARTBEAT_INTERVAL`. */
+export const flagOf = (key: string): string =>
+  key
+    .trim()
+    .toLowerCase()
+    .replaceAll('_', '-')
+    .replace(/^(--|quorate-|quoratectl-)/, '');
+
+export function parseConfigFile(
+  what: string,
+  fileName: string,
+  refusal: Refusal,
+  options: ParseOptions = {},
+): { readonly content: object; readonly document: Document } {
+  let text: string;
+  try {
+    // Text copied from a web page has no-break spaces, which YAML does not treat as spaces.
+    text = textOfFile(readFileSync(fileName)).replace(/^[\w \u00A0-]+:?[ \u00A0]+/gm, (start) =>
+      start.replaceAll('\u00A0', ' '),
+    );
+  } catch (error) {
+    throw refusal(`${what}: ${JSON.stringify(fileName)} cannot be read: ${(error as Error).message}`);
+  }
+  // [safety] Editors and etcd end a comment at these characters too, so what follows one is a setting.
+  text = text.replace(/(^|\s)#[^\n]*/g, (comment) => comment.replace(/[\u0085\u2028\u2029]/g, '\n'));
+  const { LineCounter, parseDocument } = loadYaml();
+  const lineCounter = new LineCounter();
+  // Every value stays text (a password 0123 is not the number 123), and null means unset.
+  const document = parseDocument(text, {
+    ...options,
+    lineCounter,
+    prettyErrors: false,
+    schema: 'failsafe',
+    customTags: ['null'],
+  });
+  const [error] = document.errors;
+  if (error !== undefined) {
+    // The parser's message quotes the file, which may hold a secret.
+    const { line, col } = lineCounter.linePos(error.pos[0]);
+    const where = `line ${line}, column ${col} is not YAML (${error.code})`;
+    throw refusal(`${what}: ${JSON.stringify(fileName)} cannot be read: ${where}`);
+  }
+  const content = toPlain(document, `${what}: ${fileName}`, refusal);
+  if (typeof content === 'object' && !Array.isArray(content)) return { content: content ?? {}, document };
+  throw refusal(`${what}: ${fileName}: takes YAML of the form "flag: value"`);
+}
+
+function toPlain(document: Document, where: string, refusal: Refusal): unknown {
+  loadYaml().visit(document, {
+    Alias: (_, alias, parents) => {
+      const named = alias.resolve(document);
+      if (named && parents.includes(named)) throw refusal(`${where}: a value with * names a value that it is part of`);
+    },
+  });
+  try {
+    return document.toJS();
+  } catch {
+    throw refusal(`${where}: a value begins with * and names nothing: put it in quotes`);
+  }
+}
+
+/** Empty if unset; undefined for a kind of value that no flag takes. */
+export function textOf(value: unknown): string | undefined {
+  if (value === null) return '';
+  if (!Array.isArray(value)) return typeof value === 'string' ? value : undefined;
+  const items = value.map(textOf);
+  return items.includes(undefined) ? undefined : items.filter((item) => item !== '').join(',');
+}

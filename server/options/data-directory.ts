@@ -1,0 +1,63 @@
+/** Creates the directory of `--data-dir` if it is missing, checks that it is writable, and makes it private. */
+import { accessSync, constants, existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import type { NodeSettings } from '../../actors/ports.js';
+import { parseIdentity, PATH, type StoredIdentity } from '../../store/identity-format.js';
+import { nameInFile } from '../../store/member-file-name.js';
+import { ConfigError } from './config.js';
+import { quoted } from './spellings.js';
+import { errorText } from '../process/error-text.js';
+import { makePrivate } from './private-directory.js';
+
+export function prepareDirectory(given: string, warn: (text: string) => void): string {
+  const directory = resolve(given);
+  try {
+    mkdirSync(directory, { recursive: true });
+    accessSync(directory, constants.R_OK | constants.W_OK | constants.X_OK);
+  } catch (error) {
+    throw new ConfigError(`--data-dir: ${JSON.stringify(given)} is not a directory to write in: ${errorText(error)}`, {
+      cause: error,
+    });
+  }
+  makePrivate(directory, warn);
+  return directory;
+}
+
+interface PeerKeyFlags {
+  readonly 'peer-key-file': string | undefined;
+  readonly 'auto-peer-key': boolean;
+}
+
+/** [safety] A node would take etcd's directory for an empty one, and its clients would find all keys gone. */
+export function refuseEtcdDirectory(
+  directory: string,
+  { name, cluster_name, initial_members }: NodeSettings,
+  { 'peer-key-file': keyFile, 'auto-peer-key': drawsKey }: PeerKeyFlags,
+): void {
+  const has = (path: string): boolean => existsSync(join(directory, path));
+  if (has(PATH) || !(has('member/snap') || has('member/wal'))) return;
+  const [here, aside] = [quoted(directory), quoted(`${directory}.old`)];
+  const members = initial_members.length > 0 ? initial_members.join() : 'ALL,MEMBERS';
+  const key = keyFile ? ` --peer-key-file ${quoted(resolve(keyFile))}` : drawsKey ? ' --auto-peer-key' : '';
+  throw new ConfigError(
+    `--data-dir: ${JSON.stringify(directory)} holds the data of an etcd (member/). ` +
+      `To move it, stop all etcd members and run:\n` +
+      `  mv ${here} ${aside}\n` +
+      `  quorate restore ${aside}/member/snap/db --skip-hash-check --bump-revision 0 --name ${name} ` +
+      `--initial-members ${members} --cluster-name ${cluster_name}${key} --data-dir ${here}\n` +
+      (key === '' ? 'If etcd has authentication enabled, give the restore and this node a --peer-key-file.\n' : '') +
+      "Then start this node again. Several members must all restore one file, the last leader's " +
+      '(docs/moving-from-etcd.md)',
+  );
+}
+
+/** Null where there is none. What is wrong with a damaged one, the node says. */
+export function storedIdentity(directory: string): StoredIdentity | null {
+  try {
+    return parseIdentity(readFileSync(join(directory, PATH)));
+  } catch {
+    return null;
+  }
+}
+
+export const defaultDirectory = (member: string): string => `${nameInFile(member)}.quorate`;

@@ -1,0 +1,44 @@
+/** Keeps the other users of the machine out of a data directory, which holds values and password hashes. */
+import { chmodSync, existsSync, readdirSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { PATH } from '../../store/identity-format.js';
+import { errorText } from '../process/error-text.js';
+import { quoted } from './spellings.js';
+
+const [OTHERS, GROUP, STICKY, SETGID] = [0o007, 0o070, 0o1000, 0o2000];
+
+/** What a node, `quorate up` and a file system make in a data directory. */
+const OWN_FOLDERS = ['store', 'log', 'logs', 'nats', 'fixtures', 'lost+found'];
+
+/** Where the directory itself must stay open, it closes the store in it, and warns. */
+export function makePrivate(directory: string, warn: (text: string) => void): void {
+  const obstacle = close(directory, isShared);
+  if (obstacle === null) return;
+  // Earlier versions left it open, unlike the log.
+  if (existsSync(join(directory, PATH))) close(join(directory, 'store'));
+  warn(
+    `the data directory is open to other users of this machine, and its permissions stay because ${obstacle}: ` +
+      `if they need nothing in it, run chmod o-rwx ${quoted(directory)}`,
+  );
+}
+
+const isShared = (directory: string): boolean =>
+  readdirSync(directory, { withFileTypes: true })
+    .filter((entry) => entry.isDirectory() && !OWN_FOLDERS.includes(entry.name))
+    .some(({ name }) => !existsSync(join(directory, name, PATH)));
+
+/** Returns why it stays open, or null. */
+function close(directory: string, hasOtherUses?: (directory: string) => boolean): string | null {
+  try {
+    const { mode, uid, gid } = statSync(directory);
+    if ((mode & OTHERS) === 0) return null;
+    if (uid !== process.geteuid?.()) return 'it belongs to another user';
+    if ((mode & STICKY) !== 0 || hasOtherUses?.(directory)) return 'other programs may use it';
+    // Somebody has chosen such a group, as Kubernetes does for fsGroup.
+    const keepsGroup = (mode & SETGID) !== 0 || gid !== process.getegid?.();
+    chmodSync(directory, mode & 0o7777 & ~(keepsGroup ? OTHERS : OTHERS | GROUP));
+    return (statSync(directory).mode & OTHERS) === 0 ? null : 'its file system ignores them';
+  } catch (error) {
+    return `they cannot be changed (${errorText(error)})`;
+  }
+}

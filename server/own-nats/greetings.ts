@@ -1,0 +1,76 @@
+/**
+ * What nodes with servers of their own tell each other, apart from Raft: their peer URLs, and the peer key where the
+ * members draw one. A greeting that arrives also proves that the route to its sender is up.
+ */
+import { fromText, toText } from '../../common/base/bytes.js';
+import { isMemberName } from '../../common/api/members.js';
+import { limits } from '../../common/limits.js';
+import { connectNats } from '../../transport/nats/connection.js';
+import type { ConnectionOptions } from '../../transport/nats/credentials.js';
+import { greetingsSubject } from '../../transport/subjects.js';
+
+export interface Greeting {
+  readonly name: string;
+  readonly urls: readonly string[];
+  /** It has no peer key yet. */
+  readonly wants_key: boolean;
+  /** Tells which key it has drawn or was handed. */
+  readonly key_id: string | null;
+  /** Always true. Otherwise a lone member of an earlier version ends when another cluster greets it. */
+  readonly is_alone: boolean;
+  /** The ids of the nodes without a key that have dialled it. Versions whose routes take no password leave it out. */
+  readonly callers?: readonly string[];
+  /** It asks the others to greet at once. */
+  readonly wants_reply: boolean;
+  /** The peer key, and the name of the node that it is meant for. */
+  readonly key?: { readonly to: string; readonly secret: string };
+}
+
+export interface Greetings {
+  send(greeting: Greeting): void;
+  /** Resolves with whether the server has answered a ping. A frozen server leaves it pending. */
+  ping(): Promise<boolean>;
+  close(): Promise<void>;
+}
+
+/** Rejects if the server does not take the connection; later it reconnects by itself. */
+export async function openGreetings(
+  access: ConnectionOptions,
+  cluster_name: string,
+  receive: (greeting: Greeting) => void,
+): Promise<Greetings> {
+  const nats = await connectNats(access, `${cluster_name} greetings`);
+  const subject = greetingsSubject(cluster_name);
+  nats.subscribe(subject, {
+    callback: (error, message) => {
+      const greeting = error === null ? greetingIn(message.data) : undefined;
+      if (greeting !== undefined) receive(greeting);
+    },
+  });
+  return {
+    send: (greeting) => {
+      // Without `info` it is reconnecting, and would buffer the message.
+      if (!nats.isClosed() && nats.info !== undefined) nats.publish(subject, fromText(JSON.stringify(greeting)));
+    },
+    ping: () =>
+      nats.flush().then(
+        () => true,
+        () => false,
+      ),
+    close: () => nats.close(),
+  };
+}
+
+function greetingIn(bytes: Uint8Array): Greeting | undefined {
+  try {
+    const greeting = JSON.parse(toText(bytes) ?? '') as Greeting;
+    const { name, urls, key, callers = [] } = greeting;
+    const hasUrls = urls.length <= limits.client_urls_max && urls.every((url) => typeof url === 'string');
+    const isKey = key === undefined || /^[\da-f]{64}$/.test(key.secret);
+    return typeof name === 'string' && isMemberName(name) && hasUrls && isKey && Array.isArray(callers)
+      ? greeting
+      : undefined;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,154 @@
+/** A node's dealings with the other nodes that have servers of their own: it waits for routes, and for the peer key. */
+import { randomBytes } from 'node:crypto';
+import { connect } from 'node:net';
+import { START_ALL } from '../../actors/bootstrap.js';
+import type { Logger, NodeSettings } from '../../actors/ports.js';
+import { pause, realClock } from '../process/clock.js';
+import { listenAddressOf } from '../process/listen.js';
+import type { Greeting } from './greetings.js';
+import { callerLogin, memberLogin, type RouteLogin } from './route-login.js';
+import { type Routes, SILENT_MS } from './routes.js';
+import type { Secrets } from './secrets.js';
+
+const POLL_MS = 50;
+/** NATS gives up a dial after one second and a TLS handshake after two. */
+const ROUTE_MS_MAX = 3_000;
+const REMIND_EVERY_MS = 10_000;
+
+interface NeighboursOptions {
+  readonly settings: NodeSettings;
+  readonly logger: Logger;
+  readonly routes: Routes;
+  readonly secrets: Secrets;
+  readonly send: (greeting: Greeting) => void;
+  readonly routeUp: () => void;
+  /** [safety] Ends every route, and dials anew. Those from before there was a key may lead to any cluster. */
+  readonly dropRoutes: () => void;
+  /** This node must end. */
+  readonly fail: (error: Error) => void;
+}
+
+export class Neighbours {
+  readonly #heard = new Map<string, Greeting & { readonly at_ms: number }>();
+  /** The URLs of nodes that offered a key which this one did not take. */
+  readonly #strangers = new Set<string>();
+  readonly #callerId = randomBytes(8).toString('hex');
+
+  constructor(private readonly options: NeighboursOptions) {}
+
+  get login(): RouteLogin {
+    const { settings, secrets } = this.options;
+    if (secrets.routePassword !== null) return memberLogin(secrets.routePassword);
+    return callerLogin({ id: this.#callerId, name: settings.name, url: settings.peer_urls[0] ?? '' });
+  }
+
+  greet(more: Partial<Greeting> = {}): void {
+    const { settings, secrets, routes, send } = this.options;
+    const own = { name: settings.name, urls: settings.peer_urls, is_alone: true, callers: routes.callerIds };
+    send({ ...own, wants_key: secrets.key === null, key_id: secrets.drawnId, wants_reply: false, ...more });
+  }
+
+  receive(greeting: Greeting): void {
+    const { settings, routes, secrets, logger, routeUp, dropRoutes, fail } = this.options;
+    const { name, urls, key } = greeting;
+    // A replacement has this node's name, but other URLs.
+    if (name === settings.name && urls.join() === settings.peer_urls.join()) return;
+    if (this.#isStranger(greeting)) return this.#keepApart(greeting);
+    const [before, at_ms] = [this.#heard.get(name), realClock.now_ms()];
+    // A node that greets after a silence has a new route.
+    const isNew = at_ms - (before?.at_ms ?? -Infinity) > SILENT_MS;
+    this.#heard.set(name, { ...greeting, at_ms });
+    if (!greeting.wants_key) routes.heard(name, urls, at_ms);
+    if (isNew) routeUp();
+    if (secrets.key === null && key?.to === settings.name) {
+      try {
+        secrets.keep(key.secret);
+      } catch (error) {
+        return fail(new Error('the peer key cannot be written', { cause: error }));
+      }
+      logger.info('the peer key was handed over', { by: name });
+      return dropRoutes();
+    }
+    const isOwed = greeting.wants_key && routes.admits(name, urls);
+    if (isOwed && secrets.drawn !== null) this.greet({ key: { to: name, secret: secrets.drawn } });
+    else if (greeting.wants_reply) this.greet();
+  }
+
+  /**
+   * [safety] Any cluster that lists this address can dial a node that has no key, and would hand it one. So such a node
+   * listens only to members that its own flags lead to, under whatever host name.
+   */
+  #isStranger({ urls, wants_key, key_id, callers = [] }: Greeting): boolean {
+    const { secrets, routes } = this.options;
+    if (secrets.key !== null) return key_id !== null && secrets.drawn !== null && key_id !== secrets.drawnId;
+    return !(wants_key || routes.isEmpty || routes.lists(urls) || callers.includes(this.#callerId));
+  }
+
+  /** [safety] The server of an earlier version accepts any password, so it is this one that has to stay away. */
+  #keepApart({ name, urls, callers }: Greeting): void {
+    const { secrets, routes, logger, dropRoutes } = this.options;
+    if (secrets.key === null) this.#strangers.add(urls.join());
+    else if (callers === undefined && routes.avoid(urls)) {
+      const advice =
+        'upgrade that cluster, and take its address out of this one with `member update` or `member remove`';
+      logger.warn('a peer has drawn another key', { peer: name, urls, do: advice });
+      dropRoutes();
+    }
+  }
+
+  /**
+   * [safety] A server without routes says that nobody else exists. So the node looks for another cluster of its name
+   * only when each peer has greeted it, or cannot be dialled.
+   */
+  async untilRoutesSettle(urls: readonly string[], isOutdated = () => false): Promise<void> {
+    const until_ms = realClock.now_ms() + ROUTE_MS_MAX;
+    this.#heard.clear();
+    const awaited = new Set(urls);
+    for (const url of urls) void isListening(url).then((listens) => listens || awaited.delete(url));
+    for (let round = 0; awaited.size > 0 && !isOutdated() && realClock.now_ms() < until_ms; round++) {
+      if (round % 5 === 0) this.greet({ wants_reply: true });
+      await pause(POLL_MS / 5);
+      for (const greeting of this.#heard.values()) for (const url of greeting.urls) awaited.delete(url);
+    }
+  }
+
+  /** [safety] Only the first of the first members draws a key, once all others have said that they have none. */
+  async untilKeyIsKnown(): Promise<Uint8Array> {
+    const { settings, secrets, logger, dropRoutes } = this.options;
+    const [founder, ...others] = settings.initial_members.toSorted();
+    const nobodyHasOne = (): boolean =>
+      [...others, ...this.#heard.keys()].every((name) => this.#heard.get(name)?.wants_key === true);
+    for (let waited_ms = 0; secrets.key === null; waited_ms += POLL_MS) {
+      if (waited_ms % REMIND_EVERY_MS === ROUTE_MS_MAX) {
+        const advice = founder === undefined ? 'announce this node with `member add`' : START_ALL;
+        const unlisted = this.#strangers.size > 0 && { not_in_initial_cluster: [...this.#strangers] };
+        const missing = settings.initial_members.filter((name) => name !== settings.name && !this.#heard.has(name));
+        logger.warn('waiting for the peer key', {
+          heard: [...this.#heard.keys()],
+          ...(missing.length > 0 && { missing }),
+          ...unlisted,
+          do: advice,
+        });
+      }
+      if (founder === settings.name && nobodyHasOne()) {
+        secrets.draw();
+        dropRoutes();
+      } else {
+        this.greet({ wants_reply: true });
+        await pause(POLL_MS);
+      }
+    }
+    return secrets.key;
+  }
+}
+
+function isListening(url: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect(listenAddressOf(url));
+    const end = (listens: boolean) => (): void => {
+      socket.destroy();
+      resolve(listens);
+    };
+    socket.once('connect', end(true)).once('error', end(false)).setTimeout(1_000, end(false));
+  });
+}

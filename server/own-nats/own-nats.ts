@@ -1,0 +1,169 @@
+/** Starts a node's own NATS server: its ports, certificates and files. */
+import { randomBytes } from 'node:crypto';
+import type { Logger, NodeSettings } from '../../actors/ports.js';
+import { limits } from '../../common/limits.js';
+import { SocketLock } from '../../store/engine/directory-lock.js';
+import type { ConnectionOptions } from '../../transport/nats/credentials.js';
+import { checkListenable, type ListenAddress, listenAddressOf } from '../process/listen.js';
+import { errorText } from '../process/error-text.js';
+import { keepTlsCurrent } from '../etcd-api/tls-files.js';
+import { findNatsServer } from '../process/nats-program.js';
+import { ConfigError } from '../options/config.js';
+import { storedIdentity } from '../options/data-directory.js';
+import { endLeftover, freePorts } from '../../cli/up/nats-server.js';
+import { aliasesOf } from './aliases.js';
+import { routeCertificates } from '../tls/certificate.js';
+import { openClientPort } from './client-port.js';
+import { type ClientAccess, filesIn, type OwnNatsFiles, readDirectPassword, writePrivate } from './files.js';
+import { defaultPeerUrl, hostAndPort, isLoopback, isWildcard, type OwnNatsPlan } from './options.js';
+import type { RouteLogin } from './route-login.js';
+import { Routes } from './routes.js';
+import { type Routing, startRouting } from './routing.js';
+import { Secrets } from './secrets.js';
+import { APP_INBOX, type ServerConfig, serverConfig } from './server-config.js';
+import { tlsLimits } from './tls-limits.js';
+
+interface OwnNatsSetup {
+  readonly plan: OwnNatsPlan;
+  readonly settings: NodeSettings;
+  readonly directory: string;
+  readonly logger: Logger;
+  readonly program: string | undefined;
+  readonly initial: ReadonlyMap<string, readonly string[]>;
+  /** Null: the members draw one. */
+  readonly peerKey: Uint8Array | null;
+}
+
+export interface OwnNats extends Routing {
+  readonly access: ConnectionOptions;
+  /** With the peer URLs that this node advertises. */
+  readonly settings: NodeSettings;
+}
+
+/** Resolves when the server's process has been started. Throws ConfigError. */
+export async function startOwnNats(setup: OwnNatsSetup): Promise<OwnNats> {
+  const { logger } = setup;
+  const files = filesIn(setup.directory);
+  const program = findNatsServer(setup.program);
+  await takeOver(files);
+  const secrets = new Secrets(setup.peerKey, files.peerKey, setup.settings.cluster_name);
+  const { config, peer_urls } = await layOut(setup, files, secrets, program.version);
+  const { name, initial_members } = setup.settings;
+  const aliases = await aliasesOf(peer_urls, setup.initial.get(name) ?? []);
+  const urls = [...peer_urls, ...aliases].slice(0, limits.client_urls_max);
+  const settings = { ...setup.settings, peer_urls: urls };
+  const routes = new Routes(files.routes, { name, urls }, setup.initial, initial_members);
+  // A lone founder has nobody to ask, so its server is never without a password.
+  if (secrets.key === null && routes.isEmpty && initial_members.join() === name) secrets.draw();
+  const access = {
+    servers: [localUrl(config.direct)],
+    user: 'node',
+    password: config.node_password,
+    refusal_retries: 3,
+  };
+  const writeConfig = configWriter(files, config, secrets, routes);
+  // Certificates that are made from the key prove as much as the password, and earlier versions have them too.
+  const needsLogin = setup.peerKey === null || setup.plan.routeTls !== null;
+  const write = (login: RouteLogin): boolean => writeConfig(needsLogin ? login : null);
+  const { protocol, routeTlsRead } = setup.plan;
+  // The server reloads all of its files or none, so the clients' renewal may be what the peers' has waited for.
+  const onRenewed = (): void => routing.reload();
+  const clientPort = await openClientPort(config, () => secrets.appPassword, logger, { protocol, onRenewed });
+  logger.info('starting a NATS server', {
+    ...program,
+    peers: hostAndPort(config.listen),
+    clients: localUrl(config.clients),
+  });
+  const routing = startRouting({ program: program.path, files, access, settings, logger, routes, secrets, write });
+  if (routeTlsRead !== null) keepTlsCurrent(routeTlsRead, onRenewed, logger);
+  // A node may have been announced under an alias. A member is listed with what it advertises.
+  const isJoining = initial_members.length === 0 && (storedIdentity(setup.directory)?.cluster ?? null) === null;
+  return {
+    ...routing,
+    access,
+    settings: isJoining ? settings : { ...settings, peer_urls },
+    stop: () => routing.stop().finally(() => clientPort.close()),
+  };
+}
+
+/** [safety] Only the lock's holder may take a running server for one that was left behind. It never releases it. */
+async function takeOver(files: OwnNatsFiles): Promise<void> {
+  await new SocketLock(files.directory).acquire().catch((error: unknown) => {
+    throw new ConfigError(`--data-dir: ${errorText(error)}`, { cause: error });
+  });
+  await endLeftover(files.pid, files.config);
+}
+
+/** Chooses the ports, and writes the certificates. */
+async function layOut(setup: OwnNatsSetup, files: OwnNatsFiles, secrets: Secrets, natsVersion: string) {
+  const { plan, settings, initial, peerKey, logger } = setup;
+  const [clientPort = 0, routePort = 0, directPort = 0] = await freePorts(3, [
+    plan.routes.port,
+    plan.clients?.port ?? 0,
+  ]);
+  const listen = { ...plan.routes, port: plan.routes.port || routePort };
+  const clients = { host: '127.0.0.1', tls: null, ...plan.clients, port: plan.clients?.port || clientPort };
+  await checkListenable([
+    ['listen-peer-urls', `https://${hostAndPort(listen)}`],
+    ['listen-nats-urls', `${clients.tls === null ? 'nats' : 'tls'}://${hostAndPort(clients)}`],
+  ]);
+  const [advertised = defaultPeerUrl(listen), ...further] = plan.advertised;
+  const peer_urls = [advertised, ...further];
+  if (plan.routeTls === null) {
+    if (peerKey === null && !isLoopback(listen.host)) {
+      logger.warn('the peer port is not protected: whoever reaches it can get the peer key, and read and write', {
+        do: 'give all members the same peer key file, or certificates for their peer URLs',
+      });
+    }
+    // The others dial the listed hosts, which may resolve otherwise there than here.
+    const hosts = [...new Set([...peer_urls, ...(initial.get(settings.name) ?? [])])].map(
+      (url) => listenAddressOf(url).host,
+    );
+    const { ca, cert, key } = routeCertificates(secrets.authoritySeed, hosts);
+    writePrivate(files.tls.ca_file, ca);
+    writePrivate(files.tls.cert_file, cert);
+    writePrivate(files.tls.key_file, key);
+  }
+  const config: ServerConfig = {
+    // Servers of one cluster must differ in name, and a replacement has its predecessor's.
+    server_name: `${settings.name}-${randomBytes(4).toString('hex')}`,
+    cluster_name: settings.cluster_name,
+    request_bytes_max: settings.request_bytes_max,
+    clients,
+    direct: { host: '127.0.0.1', port: directPort },
+    listen,
+    advertised,
+    routeTls: plan.routeTls ?? files.tls,
+    tlsLimits: tlsLimits(plan, natsVersion, logger),
+    node_password: randomBytes(32).toString('hex'),
+    // It is kept, so that a running inspector gets in again after a restart.
+    direct_password: readDirectPassword(files) ?? randomBytes(32).toString('hex'),
+  };
+  return { config, peer_urls };
+}
+
+const localUrl = ({ host, port }: ListenAddress): string =>
+  `nats://${hostAndPort({ host: isWildcard(host) ? '127.0.0.1' : host, port })}`;
+
+/** The function that it returns brings the files up to date, and tells whether they have changed. */
+function configWriter(files: OwnNatsFiles, config: ServerConfig, secrets: Secrets, routes: Routes) {
+  let written = '';
+  return (login: RouteLogin | null): boolean => {
+    const text = serverConfig(config, routes.urls(), login);
+    if (text === written) return false;
+    const { cluster_name } = config;
+    const client: ClientAccess = {
+      url: localUrl(config.clients),
+      cluster_name,
+      user: 'app',
+      password: secrets.appPassword,
+      inbox_prefix: APP_INBOX,
+      direct_url: localUrl(config.direct),
+    };
+    writePrivate(files.config, text);
+    writePrivate(files.direct, `${JSON.stringify({ password: config.direct_password })}\n`);
+    writePrivate(files.client, `${JSON.stringify(client, null, 2)}\n`);
+    written = text;
+    return true;
+  };
+}

@@ -1,0 +1,128 @@
+/**
+ * The peer URLs that a node's server dials. NATS learns routes by itself, but that is not enough: once the server that
+ * introduced two others is gone they do not find each other again, and NATS passes no message through a third.
+ */
+import { hex16 } from '../../common/base/bytes.js';
+import type { Member } from '../../common/raft-types.js';
+import { readJson, writePrivate } from './files.js';
+import { isRoutable } from './options.js';
+import type { Caller } from './route-login.js';
+
+type UrlsByName = ReadonlyMap<string, readonly string[]>;
+
+/** A node has missed three greetings. */
+export const SILENT_MS = 6_000;
+const CALLERS_MAX = 64;
+
+/** The scheme of a peer URL makes no difference. */
+const addressIn = (url: string): string => url.replace(/^\w+:\/\//, '').toLowerCase();
+const overlap = (urls: readonly string[], others: readonly string[]): boolean =>
+  urls.some((url) => others.map(addressIn).includes(addressIn(url)));
+
+export class Routes {
+  /** What the flags, the last run and the other nodes themselves have said. */
+  readonly #known: Map<string, readonly string[]>;
+  /** The other members, and whether they are current: a node that joins first sees lists that do not have it. */
+  #members: { readonly others: readonly Member[]; readonly isCurrent: boolean } = { others: [], isCurrent: false };
+  readonly #told_ms = new Map<string, number>();
+  /** By their URLs. */
+  readonly #callers = new Map<string, Caller>();
+  /** Addresses at which another cluster would accept a route. */
+  readonly #avoided = new Set<string>();
+  #saved = '';
+
+  constructor(
+    private readonly file: string,
+    private readonly self: { readonly name: string; readonly urls: readonly string[] },
+    initial: UrlsByName,
+    private readonly firstMembers: readonly string[],
+  ) {
+    this.#known = new Map(initial);
+    const stored = readJson(file);
+    for (const [name, urls] of Object.entries(typeof stored === 'object' && stored !== null ? stored : {})) {
+      if (Array.isArray(urls)) this.#known.set(name, [...(initial.get(name) ?? []), ...urls.map(String)]);
+    }
+  }
+
+  /**
+   * A node with the peer key has told its URLs. They replace what was known under its name, unless that was told lately
+   * too: a member and its successor run side by side, and neither may lose its route.
+   */
+  heard(name: string, urls: readonly string[], now_ms: number): void {
+    for (const [url, at_ms] of this.#told_ms) if (now_ms - at_ms > SILENT_MS) this.#told_ms.delete(url);
+    for (const url of urls) {
+      this.#told_ms.set(url, now_ms);
+      this.#callers.delete(url);
+      this.#avoided.delete(addressIn(url));
+    }
+    const kept = (this.#known.get(name) ?? []).filter((url) => this.#told_ms.has(url));
+    this.#known.set(name, [...new Set([...kept, ...urls])]);
+  }
+
+  membersChanged(members: readonly Member[], self: Member['id']): void {
+    const others = members.filter(({ id }) => id !== self);
+    this.#members = { others, isCurrent: others.length < members.length };
+  }
+
+  /** It is dialled back once it is admitted. */
+  called(caller: Caller): void {
+    if (this.#callers.size >= CALLERS_MAX) this.#callers.clear();
+    this.#callers.set(caller.url, caller);
+    this.#avoided.delete(addressIn(caller.url));
+  }
+
+  get callerIds(): readonly string[] {
+    return [...this.#callers.values()].map(({ id }) => id);
+  }
+
+  /** Stops dialling these URLs until a node there calls, or greets with the peer key. Returns whether that is news. */
+  avoid(urls: readonly string[]): boolean {
+    const { size } = this.#avoided;
+    for (const url of urls) this.#avoided.add(addressIn(url));
+    return this.#avoided.size > size;
+  }
+
+  /** Whether this node knows no other's address. */
+  get isEmpty(): boolean {
+    return this.#listed().length === 0;
+  }
+
+  lists(urls: readonly string[]): boolean {
+    return overlap(urls, this.#listed());
+  }
+
+  /**
+   * Whether a node is at a member's address, has been announced, or is a first member while the members are not known.
+   * [safety] The name of a running member is not enough: other clusters use the same names.
+   */
+  admits(name: string, urls: readonly string[]): boolean {
+    const { others, isCurrent } = this.#members;
+    const isAnnounced = others.some((member) => member.unstarted === true && member.name === name);
+    return isAnnounced || (isCurrent ? this.lists(urls) : this.firstMembers.includes(name));
+  }
+
+  /** The URLs to dial. They are kept for the next start, when no member can be asked for them yet. */
+  urls(): readonly string[] {
+    const text = `${JSON.stringify(Object.fromEntries(this.#byName()), null, 2)}\n`;
+    if (text !== this.#saved) writePrivate(this.file, text, this.#members.isCurrent);
+    this.#saved = text;
+    const callers = [...this.#callers.values()].filter(({ name, url }) => this.admits(name, [url]));
+    const urls = new Set([...this.#listed(), ...callers.map(({ url }) => url)]);
+    return [...urls].filter((url) => !this.#avoided.has(addressIn(url)));
+  }
+
+  #listed(): readonly string[] {
+    return [...this.#byName().values()].flat();
+  }
+
+  #byName(): UrlsByName {
+    const { others, isCurrent } = this.#members;
+    const byName = new Map(isCurrent ? [] : this.#known);
+    for (const { id, name, peer_urls = [] } of others) {
+      const key = name || hex16(id);
+      byName.set(key, [...(byName.get(key) ?? []), ...peer_urls, ...(this.#known.get(key) ?? [])]);
+    }
+    const isOther = (url: string): boolean => isRoutable(url) && !this.self.urls.includes(url);
+    return new Map([...byName].map(([name, urls]) => [name, [...new Set(urls.filter(isOther))]]));
+  }
+}

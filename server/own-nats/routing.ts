@@ -1,0 +1,103 @@
+/** Runs a node's own NATS server, and keeps its routes in step with the members and the peer key. */
+import { postIfOpen } from '../../actors/dispatch.js';
+import type { RunningNode } from '../../actors/node.js';
+import type { Logger, NodeSettings } from '../../actors/ports.js';
+import { raftNow } from '../../actors/raft/raft.js';
+import { membersOf } from '../../common/api/members.js';
+import { activeConfiguration } from '../../machines/raft/membership.js';
+import type { ConnectionOptions } from '../../transport/nats/credentials.js';
+import { every, pause, realClock } from '../process/clock.js';
+import type { OwnNatsFiles } from './files.js';
+import { type Greeting, type Greetings, openGreetings } from './greetings.js';
+import { Neighbours } from './neighbours.js';
+import type { RouteLogin } from './route-login.js';
+import type { Routes } from './routes.js';
+import type { Secrets } from './secrets.js';
+import { serverLog } from './server-log.js';
+import { runServer } from './server-process.js';
+
+interface RoutingSetup {
+  readonly program: string;
+  readonly files: OwnNatsFiles;
+  readonly access: ConnectionOptions;
+  readonly settings: NodeSettings;
+  readonly logger: Logger;
+  readonly routes: Routes;
+  readonly secrets: Secrets;
+  /** Brings the server's files up to date, and tells whether they have changed. */
+  readonly write: (login: RouteLogin) => boolean;
+}
+
+export interface Routing {
+  /** Resolves with the peer key once that is known, and the server has tried its routes. */
+  readonly ready: Promise<Uint8Array>;
+  /** Resolves when the node cannot go on. */
+  readonly failed: Promise<Error>;
+  /** From now on the routes follow this node's members. */
+  follow(node: RunningNode): void;
+  /** Has the server read its certificates again. */
+  reload(): void;
+  stop(): Promise<void>;
+}
+
+const GREET_EVERY_MS = 2_000;
+const CONNECT_EVERY_MS = 10;
+const NOT_WRITTEN = "the NATS server's routes cannot be written";
+
+export function startRouting(setup: RoutingSetup): Routing {
+  const { settings, logger, routes, secrets, write } = setup;
+  let node: RunningNode | undefined;
+  let greetings: Greetings | undefined;
+  let restart = Promise.resolve();
+  let fail!: (error: Error) => void;
+  const failed = new Promise<Error>((resolve) => (fail = resolve));
+  const send = (greeting: Greeting): void => greetings?.send(greeting);
+  const routeUp = (): void => void (node && postIfOpen(node.system, 'members', { type: 'routeUp' }));
+  const dropRoutes = (): void => {
+    try {
+      write(neighbours.login);
+      restart = server.restart();
+    } catch (error) {
+      fail(new Error(NOT_WRITTEN, { cause: error }));
+    }
+  };
+  const neighbours = new Neighbours({ settings, logger, routes, secrets, send, routeUp, dropRoutes, fail });
+  write(neighbours.login);
+  const log = serverLog(logger, realClock, { hasKey: () => secrets.key !== null, called: (by) => routes.called(by) });
+  const server = runServer(setup.program, setup.files, logger, log);
+  process.on('SIGHUP', () => server.reload());
+
+  every(GREET_EVERY_MS, () => neighbours.greet());
+  every((settings.election_ticks * settings.tick_ms) / 2, () => {
+    server.pinged();
+    void greetings?.ping().then((isAnswered) => isAnswered && server.answered());
+    const raft = node && raftNow(node.system)?.context;
+    if (raft !== undefined) routes.membersChanged(membersOf(activeConfiguration(raft)), raft.self);
+    try {
+      if (write(neighbours.login)) server.reload();
+    } catch (error) {
+      logger.error(NOT_WRITTEN, { error });
+    }
+  });
+  const untilReady = async (): Promise<Uint8Array> => {
+    const awaited = restart;
+    await Promise.all([awaited, greetings?.close()]);
+    greetings = undefined;
+    while (greetings === undefined) {
+      await pause(CONNECT_EVERY_MS);
+      const opening = openGreetings(setup.access, settings.cluster_name, (greeting) => neighbours.receive(greeting));
+      greetings = await opening.catch(() => undefined);
+    }
+    server.answered();
+    await neighbours.untilRoutesSettle(routes.urls(), () => restart !== awaited);
+    const key = await neighbours.untilKeyIsKnown();
+    return restart === awaited ? key : untilReady();
+  };
+  return {
+    ready: untilReady(),
+    failed: Promise.race([server.failed, failed]),
+    reload: () => server.reload(),
+    follow: (running) => void (node = running),
+    stop: async () => void (await Promise.all([greetings?.close(), server.stop()])),
+  };
+}

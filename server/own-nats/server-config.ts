@@ -1,0 +1,86 @@
+/** The configuration file of a node's own NATS server. */
+import { resolve } from 'node:path';
+import { type ListenAddress, listenAddressOf } from '../process/listen.js';
+import { commonSettings, natsString as quoted } from '../../cli/up/nats-config.js';
+import { hostAndPort, type TlsFiles } from './options.js';
+import type { RouteLogin } from './route-login.js';
+
+export interface ServerConfig {
+  readonly server_name: string;
+  readonly cluster_name: string;
+  readonly request_bytes_max: number;
+  /** Where the node takes NATS clients. */
+  readonly clients: ListenAddress & { readonly tls: TlsFiles | null };
+  /** Where the server itself takes them, on loopback. */
+  readonly direct: ListenAddress;
+  readonly listen: ListenAddress;
+  readonly advertised: string;
+  readonly routeTls: TlsFiles;
+  /** Further entries of each `tls` block. */
+  readonly tlsLimits: readonly string[];
+  readonly node_password: string;
+  readonly direct_password: string;
+}
+
+export const APP_INBOX = '_INBOX.app';
+/** `app` may not subscribe in this queue group. The server names it in its refusal. */
+export const DENIED_QUEUE = 'no-wildcards-over-inboxes-of-others';
+
+const listed = (texts: readonly string[]): string => `[${texts.map(quoted).join(', ')}]`;
+
+const tlsBlock = (files: TlsFiles, limits: readonly string[]): string =>
+  `tls { ${Object.entries<string>({ ...files })
+    .map(([name, file]) => `${name}: ${quoted(resolve(file))}`)
+    .concat(limits)
+    .join(', ')} }`;
+
+/** The users of docs/access.md. [safety] Also on loopback, nobody gets in without a password. */
+function users({ cluster_name: cluster, node_password, direct_password }: ServerConfig): string {
+  const feed = [`${cluster}.events.>`, `${cluster}.beat`];
+  const shared = [`_quorate.${cluster}.>`, `${cluster}.>`];
+  return `authorization {
+  users: [
+    {
+      user: "node", password: ${quoted(node_password)}
+      permissions: {
+        publish: ${listed([...shared, '$SRV.INFO.quorate', '_INBOX.>'])}
+        subscribe: ${listed([...shared, '$SRV.>'])}
+      }
+    }
+    {
+      user: "app", password: ${quoted(direct_password)}
+      permissions: {
+        publish: { allow: ${listed([`${cluster}.>`, '$SRV.INFO.quorate'])}, deny: ${listed(feed)} }
+        subscribe: { allow: ${listed([`${APP_INBOX}.>`, ...feed])}, deny: ["${APP_INBOX}.> ${DENIED_QUEUE}"] }
+      }
+    }
+  ]
+}`;
+}
+
+/** NATS verifies the certificates of a route both ways. The server tells its clients of no other. */
+export function serverConfig(config: ServerConfig, peerUrls: readonly string[], login: RouteLogin | null): string {
+  const { clients } = config;
+  const addressOf = (url: string): string => hostAndPort(listenAddressOf(url));
+  const credentials = login === null ? '' : `${login.user}:${login.password}@`;
+  const lines = [
+    '# Written by the node at each start, and when the members change.',
+    `server_name: ${quoted(config.server_name)}`,
+    `listen: ${quoted(hostAndPort(config.direct))}`,
+    'logtime: false',
+    ...commonSettings(config.request_bytes_max),
+    // The server's greeting must offer the TLS that the node's port for clients has.
+    ...(clients.tls === null ? [] : [tlsBlock(clients.tls, config.tlsLimits), 'allow_non_tls: true']),
+    users(config),
+    'cluster {',
+    `  name: ${quoted(config.cluster_name)}`,
+    `  listen: ${quoted(hostAndPort(config.listen))}`,
+    `  advertise: ${quoted(addressOf(config.advertised))}`,
+    '  no_advertise: true',
+    `  ${tlsBlock(config.routeTls, config.tlsLimits)}`,
+    ...(login?.isRequired ? [`  authorization { user: "${login.user}", password: "${login.password}" }`] : []),
+    `  routes: ${listed([...new Set(peerUrls.map((url) => `nats-route://${credentials}${addressOf(url)}`))])}`,
+    '}',
+  ];
+  return `${lines.join('\n')}\n`;
+}

@@ -1,0 +1,94 @@
+/** Keeps the last lines of a node's own NATS server, and puts its complaints into the node's log. */
+import type { Logger } from '../../actors/ports.js';
+import { createLogThrottle } from '../../actors/stats/log-throttle.js';
+import type { Clock } from '../../common/base/clock.js';
+import { type Caller, callerIn } from './route-login.js';
+
+const LINES_KEPT = 8;
+const KINDS_MAX = 64;
+/**
+ * Where routes have both host names and IP addresses, NATS first checks an address's certificate against one of the
+ * names, and succeeds a second later. So a refused certificate counts only when it is refused again after this time.
+ */
+const REFUSED_AGAIN_MS = { from: 1_500, to: 15_000 };
+
+type Complaint = readonly [text: string, fields: Record<string, string>];
+
+export interface ServerLog {
+  add(line: string): void;
+  last(): string;
+}
+
+interface Logins {
+  /** Until then it is no trouble that members refuse this node. */
+  hasKey(): boolean;
+  called(caller: Caller): void;
+}
+
+export function serverLog(logger: Logger, clock: Clock, logins: Logins): ServerLog {
+  const lines: string[] = [];
+  const firstRefused_ms = new Map<string, number>();
+  const complaints = createLogThrottle<Complaint>(
+    clock,
+    ([text, fields], times) => logger.warn(text, { ...fields, ...(times > 1 && { times }) }),
+    { quiet_ms: 60_000, kinds_max: KINDS_MAX },
+  );
+  const isRefusedAgain = (kind: string): boolean => {
+    const since_ms = clock.now_ms() - (firstRefused_ms.get(kind) ?? -Infinity);
+    if (since_ms <= REFUSED_AGAIN_MS.to) return since_ms >= REFUSED_AGAIN_MS.from;
+    if (firstRefused_ms.size >= KINDS_MAX) firstRefused_ms.clear();
+    firstRefused_ms.set(kind, clock.now_ms());
+    return false;
+  };
+  return {
+    last: () => lines.join('\n'),
+    add(raw) {
+      const caller = callerIn(raw);
+      if (caller !== undefined) return logins.called(caller);
+      if (!logins.hasKey() && LOGIN_FAILED.test(raw)) return;
+      // An error about the configuration file may quote a password.
+      const line = raw.replace(/[\da-f]{64}/g, '…');
+      if (lines.push(line) > LINES_KEPT) lines.shift();
+      const said = /\[(?:WRN|ERR|FTL)\] (.*)/.exec(line)?.[1] ?? '';
+      const complaint = complaintOf(said);
+      complaints.tick();
+      // Ports, connection ids and the count differ at each attempt.
+      const kind = said.replace(/:\d+|attempt \d+/g, '');
+      if (complaint === null || ([REFUSED, FOREIGN].includes(complaint[0]) && !isRefusedAgain(kind))) return;
+      complaints.note(kind, complaint);
+    },
+  };
+}
+
+const REFUSED = 'a peer has another key, or a certificate that is not accepted';
+const FOREIGN = 'a peer has another key, so it is in another cluster and gets no route';
+const LOGIN_FAILED = /(\S+) - rid:\d+ .*(?:Authorization Violation|authentication error)/;
+
+function complaintOf(said: string): Complaint | null {
+  // The passwords are in a file that only the node's user reads.
+  if (said === '' || said.startsWith('Plaintext passwords')) return null;
+  const [, address = '', reason] = /^(\S+) - .*TLS route handshake error: (.*)/.exec(said) ?? [];
+  if (reason !== undefined) {
+    // A starting node, or a health check, has tried whether the port is open.
+    if (/EOF$|connection reset|broken pipe/.test(reason)) return null;
+    if (!/certificate|x509/.test(reason)) return ['the TLS handshake with a peer failed', { address, reason }];
+    const advice = 'give all members the same peer key and cluster name, or certificates of one CA for their peer URLs';
+    // A client that was given the peer port may try only once. Operators search etcd's log for the words of `event`.
+    const text = /provide a certificate/.test(reason) ? 'a caller at the peer port has shown no certificate' : REFUSED;
+    return [text, { event: 'rejected connection on peer endpoint', address, reason, do: advice }];
+  }
+  const peer = LOGIN_FAILED.exec(said)?.[1];
+  if (peer !== undefined) {
+    // An earlier version gives no login. If it is a member, this server dials it.
+    if (!/Violation|User "member"/.test(said)) return null;
+    const advice =
+      'if one cluster lists an address of the other, correct that with `member update` or `member remove`. ' +
+      'If they should be one cluster, see "Two clusters" in docs/own-nats.md';
+    return [FOREIGN, { address: peer, do: advice }];
+  }
+  const dial = /^Error trying to connect to route[^:]*: (.*)/.exec(said)?.[1];
+  if (dial !== undefined) return ['a peer cannot be reached', { reason: dial }];
+  const reload = /^Failed to reload server configuration: (.*)/.exec(said)?.[1];
+  if (reload === undefined) return ['the NATS server reports', { said }];
+  return ['the NATS server refuses to reload, and keeps its former routes and certificates', { reason: reload }];
+}

@@ -1,0 +1,65 @@
+/** The exit codes of `quorate serve`, and which error leads to which. */
+import { SupersededError } from '../../actors/peers/warnings.js';
+import { LostDataError } from '../../common/base/invariant.js';
+import { DamagedError, DirectoryError, DiskError, isDiskFull, RemovedError } from '../../store/errors.js';
+import { LinkError } from '../../transport/ports/link.js';
+import { NameInUseError } from '../../transport/ports/peers.js';
+import { errorText } from './error-text.js';
+import { ConfigError } from '../options/config.js';
+import { JoinRefusedError } from '../../actors/members/join.js';
+import { ReplacedError } from '../../actors/succession/name-conflicts.js';
+
+export const exitCodes = { stopped: 0, failed: 1, badConfiguration: 2, disk: 3, damaged: 4, removed: 5 } as const;
+
+/** Searches the error, its causes and its parts for one that has its own exit code. */
+export function exitCodeOf(error: unknown): number {
+  const kinds = withCauses(error);
+  if (kinds.some((each) => each instanceof RemovedError || each instanceof ReplacedError)) return exitCodes.removed;
+  if (kinds.some((each) => mustNotReturn(each))) return exitCodes.damaged;
+  if (kinds.some((each) => each instanceof DiskError || isDiskFull(each))) return exitCodes.disk;
+  if (kinds.some((each) => isConfiguration(each))) return exitCodes.badConfiguration;
+  return exitCodes.failed;
+}
+
+/** Its data are damaged, or older than what the other members know of it: a restart alone makes it worse. */
+const mustNotReturn = (error: unknown): boolean =>
+  error instanceof DamagedError || error instanceof LostDataError || error instanceof SupersededError;
+
+const isConfiguration = (error: unknown): boolean =>
+  error instanceof ConfigError ||
+  error instanceof DirectoryError ||
+  error instanceof NameInUseError ||
+  error instanceof JoinRefusedError ||
+  isRefused(error);
+
+/** The NATS servers rejected the credentials. */
+const isRefused = (error: unknown): boolean => error instanceof LinkError && error.reason === 'refused';
+
+function withCauses(error: unknown): readonly unknown[] {
+  if (!(error instanceof Error)) return [error];
+  const parts: readonly unknown[] = error instanceof AggregateError ? error.errors : [];
+  return [error, ...[error.cause, ...parts].filter((each) => each !== undefined).flatMap(withCauses)];
+}
+
+/** What a program prints as it ends. Only an error that nobody expected has its stack. */
+export function failureText(error: unknown): string {
+  if (withCauses(error).some(isDiskFull))
+    return `the disk is full: free some space, and start again (${errorText(error)})`;
+  return error instanceof ConfigError || error instanceof LinkError || !(error instanceof Error)
+    ? errorText(error)
+    : (error.stack ?? error.message);
+}
+
+/** For people, after "n2 ended: ". */
+export function describeEnd(code: number | null, signal: NodeJS.Signals | null): string {
+  if (code === null) return `killed by ${signal ?? 'a signal'}`;
+  const meaning: Record<number, string> = {
+    [exitCodes.stopped]: 'stopped',
+    [exitCodes.failed]: 'failed, see its last lines',
+    [exitCodes.badConfiguration]: 'a flag, its data directory or its way into NATS is not usable',
+    [exitCodes.disk]: 'disk full, or a sync failed',
+    [exitCodes.damaged]: 'damaged or outdated data: do not start it again on this directory',
+    [exitCodes.removed]: 'removed from the cluster: its directory is not used again',
+  };
+  return `exit code ${code}${code in meaning ? ` (${meaning[code]})` : ''}`;
+}

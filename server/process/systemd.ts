@@ -1,0 +1,40 @@
+/**
+ * Tells systemd that a service of `Type=notify` is ready. Node.js has no Unix datagram sockets, and by default systemd
+ * ignores a child process such as `systemd-notify`. So this process calls the C library.
+ */
+import { closeSync, write } from 'node:fs';
+import { getSystemErrorName, promisify } from 'node:util';
+import type { Logger } from '../../actors/ports.js';
+
+const [AF_UNIX, SOCK_DGRAM] = [1, 2];
+
+/** Does nothing unless systemd has named a socket. Never rejects. */
+export async function notifyReady(logger: Pick<Logger, 'warn'>, socket = process.env['NOTIFY_SOCKET']): Promise<void> {
+  if (!socket || process.platform !== 'linux') return;
+  try {
+    await sendDatagram(socket, Buffer.from('READY=1'));
+  } catch (error) {
+    const advice = 'give the unit Type=exec, or install the optional npm package koffi if that is missing';
+    logger.warn('systemd cannot be told that this service is ready', { socket, error, do: advice });
+  }
+}
+
+async function sendDatagram(path: string, message: Buffer): Promise<void> {
+  const { default: koffi } = await import('koffi');
+  const libc = koffi.load(null);
+  const call = (signature: string, ...values: readonly unknown[]): number => {
+    const result = Number(libc.func(signature)(...values));
+    if (result < 0) throw new Error(getSystemErrorName(-koffi.errno()));
+    return result;
+  };
+  // A struct sockaddr_un. A name that begins with @ is in the abstract namespace.
+  const address = Buffer.concat([Buffer.from(Uint16Array.of(AF_UNIX).buffer), Buffer.from(path.replace(/^@/, '\0'))]);
+  const descriptor = call('int socket(int, int, int)', AF_UNIX, SOCK_DGRAM, 0);
+  try {
+    call('int connect(int, const void *, unsigned int)', descriptor, address, address.length);
+    // Off the event loop, because it waits while systemd's queue is full.
+    await promisify(write)(descriptor, message);
+  } finally {
+    closeSync(descriptor);
+  }
+}

@@ -1,0 +1,42 @@
+/** Waits until a node has caught up with its cluster, so that the next one may be stopped. */
+import type { RunningNode } from '../../actors/node.js';
+import type { NodePorts, NodeSettings } from '../../actors/ports.js';
+import type { Answer } from '../../transport/ports/client-api.js';
+import { pause, within } from '../process/clock.js';
+import { MEMBER } from '../../common/api/principal.js';
+
+type Node = Pick<RunningNode, 'serving' | 'request' | 'isLearner'>;
+
+const BETWEEN_MS = 20;
+
+/** Also waits while NATS refuses a subscription. Never resolves if the node ends first. */
+export async function untilCaughtUp(
+  node: Node,
+  ports: NodePorts,
+  { election_ticks, tick_ms }: NodeSettings,
+): Promise<void> {
+  await node.serving;
+  const isConnected = () =>
+    [...ports.peers.meters.links, ...ports.clientApi.meters.links].every((link) => link.connected);
+  // A read that takes longer shows only that the node has reached what was committed long ago.
+  while (!isConnected() || !(await hasCaughtUp(node, 2 * election_ticks * tick_ms))) await pause(BETWEEN_MS);
+}
+
+/**
+ * A voter has applied what its leader had committed when it asked, and that includes its promotion. A learner may not
+ * read that way: it compares itself with the leader's last report.
+ */
+async function hasCaughtUp(node: Node, timeout_ms: number): Promise<boolean> {
+  const isLearner = node.isLearner();
+  const request = { op: 'cluster.list', body: { linearizable: !isLearner } } as const;
+  const answer = await within(
+    2 * timeout_ms,
+    new Promise<Answer>((answer) =>
+      node.request([{ request, principal: MEMBER, id: null, timeout_ms, term: null, answer }]),
+    ),
+  );
+  if (answer?.ok !== true || 'truncated' in answer || answer.result.op !== 'cluster.list') return false;
+  const { member_id, raft_index } = answer.header;
+  const own = answer.result.body.members.find(({ id }) => id === member_id);
+  return isLearner ? raft_index >= (own?.progress?.commit_index ?? Infinity) : own?.state === 'voter';
+}

@@ -1,0 +1,131 @@
+/** Keeps a node's starts, its latest warnings and its end in its data directory, for `doctor`. */
+import { closeSync, constants, existsSync, openSync, writeSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Logger } from '../../actors/ports.js';
+import { PATH } from '../../store/identity-format.js';
+import { realClock } from '../process/clock.js';
+import { type LastRun, lastRunFile, NO_RUN, readLastRun } from '../../cli/doctor/last-run.js';
+import { isRunningIn, withAges } from '../../cli/doctor/local-node.js';
+import { plain } from '../process/logger.js';
+
+/** The file keeps this size and is overwritten in place, so that it can be written on a full disk. */
+const FILE_BYTES = 16_384;
+const STARTS_MAX = 10;
+const WARNINGS_MAX = 12;
+const TEXT_MAX = 600;
+const SAVE_AFTER_MS = 200;
+
+type Fields = Parameters<Logger['warn']>[1];
+
+const textOf = (value: unknown): string =>
+  (typeof value === 'string' ? value : (JSON.stringify(value) ?? '')).slice(0, TEXT_MAX);
+
+class RunRecord {
+  #run: LastRun;
+  #isSaving = false;
+
+  /** Without a `file` it is kept only in memory. */
+  constructor(
+    private readonly file: string | null,
+    before: LastRun,
+  ) {
+    this.#run = { ...before, starts: [...before.starts, realClock.wall_ms()].slice(-STARTS_MAX), warnings: [] };
+    this.#saveNow();
+  }
+
+  readonly warnings = () => withAges(this.#run.warnings);
+
+  /** A logger that also keeps the latest lines that tell of trouble. */
+  recording(logger: Logger): Logger {
+    const at = (level: keyof Logger) => (text: string, fields: Fields) => {
+      if (level !== 'info' || text.startsWith('waiting ')) this.#note(textOf(text), fields);
+      logger[level](text, fields);
+    };
+    return { info: at('info'), warn: at('warn'), error: at('error') };
+  }
+
+  end(exit_code: number, error: string): void {
+    this.#run = { ...this.#run, ended_ms: realClock.wall_ms(), exit_code, error: textOf(error) };
+    this.#saveNow();
+  }
+
+  #note(text: string, fields: Fields): void {
+    const { do: advice, ...rest } = plain(fields);
+    const details = Object.entries(rest).map(([name, value]) => `${name}: ${textOf(value)}`);
+    const warning = { at_ms: realClock.wall_ms(), text, details: textOf(details.join(', ')), advice: textOf(advice) };
+    // Ports and counts differ at each repeat, and one text must not crowd out the others.
+    const gist = (each: typeof warning): string => each.details.replace(/\d+|, times: \d+/g, '');
+    const variants = this.#run.warnings.filter((each) => each.text === text && gist(each) !== gist(warning)).slice(-2);
+    const others = this.#run.warnings.filter((each) => each.text !== text || variants.includes(each));
+    this.#run = { ...this.#run, warnings: [...others, warning].slice(-WARNINGS_MAX) };
+    this.#saveSoon();
+  }
+
+  /** A disk that stands still must not hold up the event loop. */
+  #saveSoon(): void {
+    const { file } = this;
+    if (this.#isSaving || file === null) return;
+    this.#isSaving = true;
+    const save = async (): Promise<void> => {
+      const saved = this.#run;
+      await writeFile(file, bytesOf(saved), { flag: 'r+' }).catch(() => undefined);
+      this.#isSaving = false;
+      if (saved !== this.#run) this.#saveSoon();
+    };
+    realClock.setTimeout(() => void save(), SAVE_AFTER_MS);
+  }
+
+  #saveNow(): void {
+    if (this.file === null) return;
+    try {
+      const descriptor = openSync(this.file, constants.O_WRONLY | constants.O_CREAT, 0o600);
+      writeSync(descriptor, bytesOf(this.#run));
+      closeSync(descriptor);
+    } catch {
+      // The log has all that the file would have.
+    }
+  }
+}
+
+function bytesOf(run: LastRun): Buffer {
+  const text = JSON.stringify(run);
+  if (Buffer.byteLength(text) > FILE_BYTES && run.warnings.length > 0)
+    return bytesOf({ ...run, warnings: run.warnings.slice(1) });
+  const bytes = Buffer.alloc(FILE_BYTES, ' ');
+  bytes.write(text);
+  return bytes;
+}
+
+/** A process runs one node. */
+let current: RunRecord | undefined;
+
+/** A second process on the directory leaves the file to the first. */
+export async function recordStart(directory: string, node: Partial<LastRun> = {}): Promise<RunRecord> {
+  const file = (await isRunningIn(directory)) ? null : lastRunFile(directory);
+  return (current = new RunRecord(file, { ...(readLastRun(directory) ?? NO_RUN), ...node }));
+}
+
+/** Returns the exit code. */
+export function recordEnd(exit_code: number, error = ''): number {
+  current?.end(exit_code, error);
+  return exit_code;
+}
+
+/**
+ * For an error that may have come before the settings were understood. The directory is then taken from the words as
+ * they stand, or from its `variable`, and is written to only if a node has used it.
+ */
+export async function recordFailure(
+  { words, variable }: { readonly words: readonly string[]; readonly variable: string | undefined },
+  exit_code: number,
+  error: string,
+): Promise<void> {
+  const flagged = words.map((word, at) => /^--?data-dir(?:=(.*)\0|\0(.*))/s.exec(`${word}\0${words[at + 1] ?? ''}`));
+  const [, attached, next] = flagged.findLast((found) => found !== null) ?? [];
+  const directory = attached ?? next ?? variable;
+  const isUsed = directory && [lastRunFile(directory), join(directory, PATH)].some((file) => existsSync(file));
+  if (current === undefined && isUsed) await recordStart(directory);
+  // The value of a mistyped flag may be a secret.
+  recordEnd(exit_code, error.replace(/(unknown option '[^=']*)=.*'/s, "$1'"));
+}

@@ -1,0 +1,161 @@
+/** `quorate serve`: one node in this process, until it is told to stop or cannot go on. */
+import { setFlagsFromString } from 'node:v8';
+import { startNode } from '../../actors/node.js';
+import type { Logger, NodePorts } from '../../actors/ports.js';
+import { withoutSecrets } from '../../transport/nats/server-urls.js';
+import { collectTexts, resolveOptions } from '../options/config.js';
+import type { Given } from '../options/config.js';
+import { within } from '../process/clock.js';
+import { composeNode, type NodeSetup } from './container.js';
+import { defaultDirectory, prepareDirectory, refuseEtcdDirectory } from '../options/data-directory.js';
+import { openNodeEtcdApi } from '../etcd-api/node-server.js';
+import { etcdApiListeners, httpSettings, listenUrls, metricsTls } from '../etcd-api/listeners.js';
+import { errorText } from '../process/error-text.js';
+import { exitCodeOf, exitCodes } from '../process/exit-codes.js';
+import { listen } from '../metrics/listener.js';
+import { isOpenToOthers, natsAccess } from '../options/nats-options.js';
+import { nodeSettings, serveOptions, type ServeValues } from '../options/node-options.js';
+import { openLogger } from '../process/logger.js';
+import { readPeerKey } from '../options/peer-key.js';
+import { planOwnNats } from '../own-nats/options.js';
+import { type OwnNats, startOwnNats } from '../own-nats/own-nats.js';
+import { onStop, surviveHangup } from '../process/process-control.js';
+import { withAutoTls } from '../tls/auto-tls.js';
+import { hostFacts } from './host-facts.js';
+import { untilCaughtUp } from './readiness.js';
+import { recordEnd, recordStart } from './run-record.js';
+import { loadRocksdb } from './rocksdb-package.js';
+import { notifyReady } from '../process/systemd.js';
+import { etcdVersion } from '../process/version.js';
+import { warnOfEmptyConfig, warnOfUnprotectedAccess, warnOfSetting, warnOfVariables } from './startup-warnings.js';
+import { RemovedError } from '../../store/errors.js';
+import { openJwt } from '../auth/jwt.js';
+
+/** Settings that only `quorate up` takes, but whose variables its nodes inherit. */
+const upOnly = ['nodes', 'nats-port', 'nats-nodes', 'restart'];
+
+/** How long a stopping node goes on serving while the clients of its etcd API leave. */
+const API_DRAIN_MS = 2_000;
+
+/** Runs until the node has ended, and returns the exit code. */
+export async function serve(given: Given, compose: typeof composeNode = composeNode): Promise<number> {
+  surviveHangup();
+  // Otherwise V8 discards the code of calls that were idle for a while, and compiles it again.
+  setFlagsFromString('--no-flush-bytecode');
+  // The heap may double between full collections, as in Go. V8's own choice causes two a second under large values.
+  setFlagsFromString('--heap-growing-percent=100');
+  const values = withAutoTls(resolveOptions(serveOptions, given));
+  const apiListeners = etcdApiListeners(withoutNatsCertificate(values));
+  const flagged = nodeSettings(values);
+  let logger = openLogger(flagged.name, values['log-level'], values['log-format'], values['log-outputs']);
+  const plan = planOwnNats(values, flagged.peer_urls, collectTexts(serveOptions, given).has('servers'));
+  const outside = natsAccess(values, values.servers);
+  const jwt = openJwt(values['auth-token'], logger);
+  const keyFile = values['peer-key-file'];
+  const givenKey = plan !== null && keyFile === undefined ? null : readPeerKey(keyFile, flagged, logger);
+  const directory = prepareDirectory(values['data-dir'] ?? defaultDirectory(flagged.name), (text) => logger.warn(text));
+  refuseEtcdDirectory(directory, flagged, values);
+  if (plan === null && isOpenToOthers(outside)) {
+    logger.warn('the NATS servers ask for no credentials: whoever reaches them can read and write', {
+      servers: outside.servers,
+    });
+  }
+  if (values.drill) logger.warn('--drill: whoever reaches NATS can pause, isolate and stop this node');
+  warnOfUnprotectedAccess(apiListeners ?? [], logger);
+  warnOfSetting(flagged, directory, logger);
+  warnOfEmptyConfig(values['config-file'], Object.keys(serveOptions), logger);
+  warnOfVariables(given.environment, [...Object.keys(serveOptions), ...upOnly], logger);
+  const stopped = new Promise<string>(onStop).then((why) => logger.info('stopping', { why }));
+  const servers = plan === null ? outside.servers.map(withoutSecrets).join() : '';
+  const record = await recordStart(directory, { name: flagged.name, cluster_name: flagged.cluster_name, servers });
+  // The warnings above come at every start, and explain no trouble.
+  logger = record.recording(logger);
+  const [program, initial] = [values['nats-server-path'], values['initial-cluster'] ?? new Map<string, string[]>()];
+  const own =
+    plan && (await startOwnNats({ plan, settings: flagged, directory, logger, program, initial, peerKey: givenKey }));
+  try {
+    const rocksdb = await loadRocksdb(values['rocksdb-package']);
+    const peerKey = own === null ? givenKey : await Promise.race([stopped, own.failed, own.ready]);
+    if (peerKey === undefined) return recordEnd(exitCodes.stopped);
+    if (peerKey instanceof Error) return endedBy(peerKey, logger);
+    const [access, settings] = [own?.access ?? outside, own?.settings ?? flagged];
+    const setup = { directory, rocksdb, access, peerKey, jwt, settings, logger, drill: values.drill };
+    const host = { ...hostFacts(directory, values, apiListeners ?? []), warnings: record.warnings };
+    return await runNode({ ...compose(setup), host }, setup, { values, apiListeners, own, stopped });
+  } finally {
+    // Last, because the node needs it to hand over.
+    await own?.stop();
+  }
+}
+
+/** A certificate that no https:// URL needs is refused, but the node's own NATS server may need it. */
+function withoutNatsCertificate(values: ServeValues): ServeValues {
+  const urls = listenUrls(values);
+  if (urls.some((url) => url.startsWith('https:')) || !/^tls/i.test(values['listen-nats-urls'] ?? '')) return values;
+  return { ...values, 'cert-file': undefined, 'key-file': undefined };
+}
+
+interface Surroundings {
+  readonly values: ServeValues;
+  readonly apiListeners: ReturnType<typeof etcdApiListeners>;
+  readonly own: OwnNats | null;
+  /** Resolves when the process is told to stop. */
+  readonly stopped: Promise<void>;
+}
+
+async function runNode(
+  ports: NodePorts,
+  { access, settings, logger }: NodeSetup,
+  { values, apiListeners, own, stopped }: Surroundings,
+): Promise<number> {
+  const urls = values['listen-metrics-urls'];
+  // Loaded only if pages are served: it would slow every start.
+  const monitor = urls === undefined && apiListeners === null ? null : await import('../metrics/monitor.js');
+  const http = httpSettings(values);
+  const listener = await listen(urls ?? [], metricsTls(withoutNatsCertificate(values), apiListeners), http, logger);
+  const api = apiListeners === null ? null : await openNodeEtcdApi(apiListeners, http, access, settings, logger);
+  const node = startNode(ports, { ...settings, client_urls: values['advertise-client-urls'] ?? api?.urls ?? [] });
+  own?.follow(node);
+  api?.begin(node);
+  const made = monitor?.nodePages(node, ports, settings, api?.meters);
+  if (made !== undefined) {
+    listener.answer(made(settings.version));
+    api?.answer(made(etcdVersion));
+  }
+  endOnFault(logger);
+  void stopped.then(() => {
+    // The etcd API's open calls need the node. After them it hands over, drains and closes.
+    if (api === null) void node.stop();
+    else void within(API_DRAIN_MS, api.close()).then(() => node.stop());
+  });
+  void untilCaughtUp(node, ports, settings).then(() => {
+    // Tools that start etcd wait for these words.
+    logger.info('ready to serve client requests');
+    // A terminal, such as a container's, would mix this line into etcd's log, whose readers expect only JSON.
+    if (values['log-format'] !== 'etcd' || !process.stdout.isTTY)
+      process.stdout.write(`ready: node ${settings.name}, cluster ${settings.cluster_name}\n`);
+    return notifyReady(logger);
+  });
+  const outcome = await Promise.race([node.closed, ...(own === null ? [] : [own.failed.then(failure)])]);
+  await Promise.all([listener.close(), api?.close()]);
+  if (!outcome.ok) return endedBy(outcome.error, logger);
+  if (outcome.retired) logger.warn(new RemovedError().message);
+  return recordEnd(outcome.retired ? exitCodes.removed : exitCodes.stopped);
+}
+
+function endedBy(error: unknown, logger: Logger): number {
+  logger.error('the node has ended', { error });
+  return recordEnd(exitCodeOf(error), errorText(error));
+}
+
+const failure = (error: Error) => ({ ok: false, error }) as const;
+
+/** An uncaught error is a fault of unknown extent, so the node exits. */
+function endOnFault(logger: Logger): void {
+  const end = (error: unknown) => {
+    logger.error('fault', { error: error instanceof Error ? (error.stack ?? error.message) : error });
+    process.exit(recordEnd(exitCodeOf(error), errorText(error)));
+  };
+  process.on('uncaughtException', end);
+  process.on('unhandledRejection', end);
+}

@@ -1,0 +1,97 @@
+/** The control requests, by path. */
+import { type Kind, oneOf, textSuchAs, token } from '../../server/options/flag-types.js';
+import { readDuration_ms } from '../../server/options/spellings.js';
+import { YEAR_MS } from '../testing/arguments.js';
+import type { Host } from '../testing/host.js';
+import { RESERVED_NAMES } from '../testing/memory-cluster.js';
+import { change, command, type Command, needed } from './command.js';
+import { leaseCommands } from './lease-commands.js';
+import { testServerOptions } from './options.js';
+import { openPort } from './port.js';
+import { Refusal } from './refusal.js';
+import { listLeases, stateOf } from './state.js';
+
+const ENDPOINTS_MAX = 256;
+
+/** The unit is required: etcd counts in seconds, and many languages in milliseconds. */
+const span: Kind<number> = {
+  takes: 'a duration with a unit, such as 500ms, 15s or 1h30m, from 0 to a year',
+  read: (text) => {
+    const span_ms = readDuration_ms(text);
+    return span_ms !== undefined && span_ms <= YEAR_MS ? span_ms : undefined;
+  },
+};
+const target = textSuchAs('the name of a member or an endpoint, or leader, or follower');
+const word = token(64);
+const name: Kind<string> = {
+  takes: `${word.takes}, other than a member's name and ${RESERVED_NAMES.join(', ')}`,
+  read: (text) => (word.read(text) !== text || /^n\d+$/.test(text) || RESERVED_NAMES.includes(text) ? undefined : text),
+};
+const { members, seed, port } = testServerOptions;
+
+const advance = change({ by: span, until: oneOf('leader') }, async (served, { by, until }) => {
+  if ((by === undefined) === (until === undefined)) throw new Refusal(400, 'give either by=15s or until=leader');
+  await (by === undefined ? served.elect() : served.core.advance(by));
+  return {};
+});
+
+const endpoint = change({ name, port: port.kind }, async (served, values, hosts) => {
+  const wanted = needed('name', values.name, name);
+  const url = served.endpoints.get(wanted)?.port.url;
+  if (url !== undefined) {
+    if (!values.port || url.endsWith(`:${values.port}`)) return { url };
+    throw new Refusal(409, `endpoint ${wanted} is at ${url} already: give another name, or no port`);
+  }
+  if (served.endpoints.size >= ENDPOINTS_MAX) {
+    throw new Refusal(409, `there are ${ENDPOINTS_MAX} endpoints, which is the limit: use one of them, or POST /reset`);
+  }
+  const opened = await openPort(hosts, values.port ?? 0, 'port').catch(({ message }: Error) => {
+    throw new Refusal(409, message);
+  });
+  await served.serve(wanted, opened);
+  return { url: opened.url };
+});
+
+/** The answer names the host, since `leader` soon means another one. */
+function hit<T extends Host>(host: T, fault: (host: T) => void): object {
+  fault(host);
+  return { target: host.name };
+}
+
+const targetOf = (values: { readonly target?: string }): string => needed('target', values.target, target);
+
+function pause(host: Host): void {
+  if (host.faults().includes('killed')) throw new Refusal(409, `${host.name} is killed: restart it before a pause`);
+  host.pause();
+}
+
+export const commands: Readonly<Record<string, Command>> = {
+  '/state': command('GET', {}, async (server) => {
+    const served = await server.current();
+    const leases = await listLeases(served);
+    await served.core.advance(0);
+    return { ...stateOf(served), leases };
+  }),
+  '/advance': advance,
+  '/endpoint': endpoint,
+  '/cut-off': change({ target }, (served, values) => hit(served.host(targetOf(values)), (host) => host.cutOff())),
+  '/pause': change({ target }, (served, values) => hit(served.host(targetOf(values)), pause)),
+  '/kill': change({ target }, (served, values) => hit(served.member(targetOf(values)), (host) => host.kill())),
+  '/restart': change({ target }, (served, values) => hit(served.member(targetOf(values)), (host) => host.restart())),
+  '/slow-disk': change({ target, sync: span }, (served, values) =>
+    hit(served.member(targetOf(values)), (host) => host.slowDisk(needed('sync', values.sync, span))),
+  ),
+  '/heal': change({ target }, (served, values) => {
+    if (values.target !== undefined) return hit(served.host(values.target), (host) => host.heal());
+    served.core.heal();
+    return {};
+  }),
+  ...leaseCommands,
+  '/reset': command('POST', { members: members.kind, seed: seed.kind }, (server, values) =>
+    server.reset(values).then(stateOf),
+  ),
+  '/stop': command('POST', {}, (server) => {
+    server.stop();
+    return Promise.resolve({});
+  }),
+};

@@ -1,0 +1,208 @@
+/** A member in memory: a real node on a simulated disk, which outlives its restarts. */
+import { raftNow } from '../../actors/raft/raft.js';
+import { postIfOpen } from '../../actors/dispatch.js';
+import { newCounts } from '../../actors/stats/metric-counters.js';
+import { type RunningNode, startNode } from '../../actors/node.js';
+import type { Logger, NodePorts, NodeSettings } from '../../actors/ports.js';
+import type { Sign } from '../../common/auth/tokens.js';
+import type { Clock } from '../../common/base/clock.js';
+import { limits } from '../../common/limits.js';
+import type { MemberId } from '../../common/raft-types.js';
+import { activeConfiguration } from '../../machines/raft/membership.js';
+import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
+import { FileIdentity } from '../../store/identity.js';
+import { RaftLog } from '../../store/log/raft-log.js';
+import { MvccStore } from '../../store/mvcc.js';
+import { RemovedError } from '../../store/errors.js';
+import { StateDirectories } from '../../store/snapshot/state-directories.js';
+import { MemoryClientApi } from '../../transport/memory/client-api.js';
+import type { MemoryNetwork } from '../../transport/memory/network.js';
+import { MemoryPeers } from '../../transport/memory/peers.js';
+import { errorText } from '../../server/process/error-text.js';
+import { version } from '../../server/process/version.js';
+import { testError } from './arguments.js';
+import { Host } from './host.js';
+import { memberClock, type Ticks } from './member-clock.js';
+import type { Scheduler } from './scheduler.js';
+import { createDisk, type SimulatedDisk } from './simulated/disk.js';
+import { createIncarnation } from './simulated/incarnation.js';
+import { MemoryCopyFiles } from './simulated/memory-copy-files.js';
+import { stillVitals } from './simulated/still-vitals.js';
+import type { Fault, MemberStatus } from './types.js';
+import { instantSecrets } from './simulated/instant-secrets.js';
+
+/** Small files, because they lie in memory. */
+const LOG_FILES = { segment_bytes: 1024 * 1024, allocation_bytes: 64 * 1024 };
+const NO_LOCK = { acquire: () => Promise.resolve(), release: () => Promise.resolve() };
+
+/** The defaults of `quorate serve`. */
+export const defaultSettings = (name: string, initial_members: readonly string[]): NodeSettings => ({
+  name,
+  cluster_name: 'quorate',
+  initial_members,
+  join: false,
+  peer_urls: [],
+  learners_max: 1,
+  version,
+  tick_ms: limits.tick_ms,
+  heartbeat_ticks: limits.heartbeat_ticks,
+  election_ticks: limits.election_ticks,
+  request_bytes_max: limits.request_bytes_max,
+  txn_ops_max: limits.txn_ops_max,
+  quota_bytes: limits.quota_bytes,
+  log_entries_before_trim: limits.log_entries_before_trim,
+  log_entries_kept: limits.log_entries_kept,
+  auto_compaction: { mode: 'off' },
+  min_lease_ttl_ms: 2_000,
+  token_ttl_ms: 86_400_000,
+  bcrypt_cost: 10,
+  hash_check_ms: 12 * 3_600_000,
+  watch_progress_ms: limits.watch_progress_ms,
+  client_urls: [],
+  event_feed: false,
+});
+
+interface MemoryPorts extends NodePorts {
+  readonly kv: MvccStore;
+  readonly clientApi: MemoryClientApi;
+}
+
+interface MemberParts {
+  readonly scheduler: Scheduler;
+  readonly network: MemoryNetwork;
+  readonly settings: NodeSettings;
+  readonly logger: Logger;
+  readonly ticks: Ticks;
+}
+
+export class Member extends Host {
+  /** Null while it is down. */
+  node: RunningNode | null = null;
+  /** Signs its cluster's tokens; null until it has joined. */
+  sign: Sign | null = null;
+  #ports: MemoryPorts | null = null;
+  #revisionAtKill = 0;
+  readonly #disk: SimulatedDisk;
+  readonly #engines = new MemoryEngineFactory();
+
+  constructor(private readonly parts: MemberParts) {
+    super(parts.settings.name, parts.scheduler);
+    this.#disk = createDisk(parts.scheduler.world);
+    this.#disk.pace = { write_ms: 0, sync_ms: 0, stall: 0, stall_ms: 0 };
+    this.#engines.beforeWrite = (_directory, sync) => this.#disk.wait(this.incarnation, sync);
+    this.#start();
+  }
+
+  get isWatched(): boolean {
+    return this.#ports?.clientApi.hasSessions === true;
+  }
+
+  /** Outlasts a kill: a leader may have answered a write that no other member yet knows to be committed. */
+  get highestRevision(): number {
+    return Math.max(this.#revisionAtKill, this.#ports?.kv.applied_revision ?? 0);
+  }
+
+  /** The voters' names, as far as it knows; the first members' while its Raft does not run. */
+  voters(): readonly string[] {
+    const raft = this.node === null ? undefined : raftNow(this.node.system);
+    if (raft === undefined) return this.parts.settings.initial_members;
+    return activeConfiguration(raft.context).voters.map(({ name }) => name);
+  }
+
+  status(): MemberStatus {
+    const { name, node } = this;
+    const raft = node === null ? undefined : raftNow(node.system);
+    const role = raft?.matches('leader') === true ? 'leader' : 'follower';
+    return {
+      name,
+      role: node === null ? 'down' : role,
+      term: raft?.context.hardState.currentTerm ?? 0,
+      revision: this.#ports?.kv.applied_revision ?? 0,
+      faults: this.faults(),
+    };
+  }
+
+  override faults(): Fault[] {
+    return this.#disk.pace.sync_ms > 0 ? [...super.faults(), 'slow disk'] : super.faults();
+  }
+
+  /** A power loss that keeps nothing of what was not synced. */
+  override kill(): void {
+    super.kill();
+    this.#revisionAtKill = this.highestRevision;
+    void this.#ports?.peers.close();
+    void this.#ports?.clientApi.close();
+    this.node = this.#ports = null;
+    this.#disk.losePower({ ...this.scheduler.world.chance, happens: () => false });
+    this.#engines.crash();
+  }
+
+  restart(): void {
+    this.kill();
+    this.incarnation = createIncarnation(this.scheduler.world);
+    this.#start();
+  }
+
+  slowDisk(sync_ms: number): void {
+    if (sync_ms < this.#disk.pace.sync_ms) this.#disk.hurry();
+    this.#disk.pace.sync_ms = sync_ms;
+    this.noteChange();
+  }
+
+  override heal(): void {
+    super.heal();
+    if (this.#disk.pace.sync_ms > 0) this.slowDisk(0);
+    if (this.node === null) this.restart();
+  }
+
+  #start(): void {
+    this.#ports = this.#newPorts();
+    const node = startNode(this.#ports, this.parts.settings);
+    this.node = node;
+    void node.closed.then((ending) => {
+      if (this.node !== node) return;
+      this.kill();
+      if (ending.ok || ending.error instanceof RemovedError) return;
+      const { seed } = this.scheduler.world;
+      const text = `${this.name} crashed (seed ${seed}): ${errorText(ending.error)}`;
+      this.scheduler.fail(testError('Internal', text, { cause: ending.error }));
+    });
+  }
+
+  /** A node flushes at its next tick, which may never come. Its status would lag until then. */
+  #newStore(clock: Clock): MvccStore {
+    const store = new MvccStore(this.#engines, clock);
+    const apply = store.apply.bind(store);
+    const flush = (): void =>
+      clock.soon(() => {
+        if (this.node !== null) postIfOpen(this.node.system, 'state', { type: 'flushRequested' });
+      });
+    store.apply = (entries) => {
+      this.scheduler.whenIdle(flush);
+      return apply(entries);
+    };
+    return store;
+  }
+
+  #newPorts(): MemoryPorts {
+    const { scheduler, network, logger, ticks } = this.parts;
+    const clock = memberClock(this.newClock(), this.incarnation, scheduler, ticks);
+    const random = scheduler.world.chance.fork();
+    const disk = this.#disk.mount(this.incarnation);
+    return {
+      identity: new FileIdentity(disk, NO_LOCK, () => Buffer.from(random.bytes(8)).readBigUInt64BE() as MemberId),
+      log: new RaftLog(disk, LOG_FILES),
+      kv: this.#newStore(clock),
+      snapshots: new StateDirectories(disk, this.#engines),
+      copyFiles: new MemoryCopyFiles(),
+      peers: new MemoryPeers(network, clock),
+      clientApi: new MemoryClientApi(network, clock),
+      clock,
+      random,
+      logger,
+      vitals: { ...stillVitals, counts: newCounts() },
+      secrets: { ...instantSecrets, signerFor: (cluster) => (this.sign = instantSecrets.signerFor(cluster)) },
+      drill: null,
+    };
+  }
+}

@@ -1,0 +1,26 @@
+/** Runtime measurements for nodes in virtual time, where no work takes any time. */
+import { newCounts } from '../../../actors/stats/metric-counters.js';
+import type { RuntimeStats } from '../../../actors/ports.js';
+import type { VitalSigns } from '../../../common/api/status.js';
+
+export const stillSigns: VitalSigns = {
+  event_loop_delay_p50_ms: 0,
+  event_loop_delay_p99_ms: 0,
+  event_loop_delay_max_ms: 0,
+  log_sync_p50_ms: 0,
+  log_sync_p99_ms: 0,
+  log_sync_max_ms: 0,
+  log_sync_under_way_ms: 0,
+  store_write_p50_ms: 0,
+  store_write_p99_ms: 0,
+  store_write_max_ms: 0,
+  store_write_under_way_ms: 0,
+  resident_memory_bytes: 0,
+};
+
+export const stillVitals: RuntimeStats = {
+  begin: () => () => undefined,
+  noteDelay: () => undefined,
+  read: () => stillSigns,
+  counts: newCounts(),
+};

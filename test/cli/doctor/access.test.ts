@@ -1,0 +1,93 @@
+/** The doctor where NATS has permissions and the cluster has users. Each test begins where the last one has ended. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { rmSync } from 'node:fs';
+import { after, test } from 'node:test';
+import { startNatsServer } from '../../process/support/nats-server.js';
+import { withCluster } from '../../process/support/with-cluster.js';
+import { doctorOf, kindsOf } from './doctor.js';
+
+const config = (memberRights = ''): string => `authorization { users: [
+  { user: member, password: secret ${memberRights} }
+  { user: admin, password: secret }
+  { user: app, password: secret, permissions: { publish: ["test.>"] } }
+  { user: unbatched, password: secret, permissions: { publish: { deny: ["test.batch"] } } }
+  { user: reader, password: secret, permissions: { publish: { deny: ["test.batch", "test.kv.put", "test.lease.*"] } } }
+  { user: stranger, password: secret, permissions: { publish: ["other.>"] } }
+  { user: deaf, password: secret, permissions: { subscribe: ["other.>"] } }
+] }`;
+const nats = await startNatsServer({ config: config() });
+const cluster = await withCluster({
+  nodes: 2,
+  servers: [nats.url],
+  flags: { 'nats-user': 'member', 'nats-password': 'secret', 'bcrypt-cost': '4' },
+});
+after(() => nats.stop());
+const as = (user: string, ...flags: string[]) =>
+  doctorOf(cluster, '--nats-user', user, '--nats-password', 'secret', ...flags);
+const root = as('admin', '--user', 'root:r00t');
+const atN1 = () => as('admin', '--data-dir', cluster.dataDirectory('n1'));
+const LIMITED = /not all was examined/;
+
+test('NATS refuses the caller, or denies it a subject', async () => {
+  await doctorOf(cluster).finds('nats-refuses', /asks for credentials.*--nats-user/);
+  await as('stranger').finds('missing-permission', /may not publish to test\.maintenance\.status/);
+  await as('deaf').finds('missing-permission', /subscribe to "_INBOX.*--inbox-prefix/);
+  await as('unbatched').finds('missing-permission', /may not publish to test\.batch /);
+  const { facts } = await as('reader').clears('missing-permission');
+  assert.match(facts.join(), /test\.batch.*may only read/);
+});
+
+test('without service discovery the members are found by their lists', async () => {
+  const found = await as('app').clears('silent-member');
+  assert.deepEqual(kindsOf(found), []);
+  const mistaken = doctorOf({ ...cluster, clusterName: 'other' }, '--nats-user=stranger', '--nats-password=secret');
+  await mistaken.finds('no-such-cluster', /other clusters cannot be seen/);
+});
+
+test('a subscription that NATS refuses the members is named, until it is allowed again', async () => {
+  await nats.reload({ config: config(', permissions: { subscribe: { deny: ["_quorate.test.hashes.*"] } }') });
+  await as('admin').finds('missing-permission', /^NATS refuses n\d.*_quorate\.test\.hashes/);
+  await nats.reload({ config: config() });
+  await as('admin').clears('missing-permission', 'silent-member');
+});
+
+test('with users on, only root sees what the reports say', async () => {
+  for (const command of ['user add root:r00t', 'user add ann:ann', 'auth enable']) {
+    assert.equal((await as('admin').ctl(...command.split(' '), '--command-timeout=20s')).code, 0);
+  }
+  await root.until(({ facts }) => /users on/.test(facts.join()), 'the reports');
+  for (const caller of [as('admin'), as('admin', '--user', 'ann:ann'), as('app')]) {
+    const found = await caller.until(({ facts }) => LIMITED.test(facts.join()), 'a limited diagnosis');
+    assert.doesNotMatch(found.facts.join(), /users on|compaction|backup/);
+    assert.deepEqual(kindsOf(found), []);
+  }
+  await as('admin', '--user', 'root:wrong').finds('login-failed', /authentication failed/);
+});
+
+test('without a quorum nobody can log in, and those that run are still named', async () => {
+  await cluster.kill('n2');
+  await root.finds('no-quorum', /only n1 answers/);
+  await as('app', '--user', 'root:r00t').finds('no-quorum', /only n1 answers/);
+  const { stdout, stderr } = await root.ctl('endpoint', 'status');
+  assert.match(stdout, /^n1, /);
+  assert.match(stderr, /^Warning: without a leader no user can log in/);
+  assert.match((await root.ctl('member', 'list', '--consistency=s')).stderr, /no leader; .*quoratectl doctor/);
+});
+
+test('a node that waits for the other first members is told from no cluster at all', async () => {
+  await cluster.kill('n1');
+  await root.finds('no-such-cluster', /no other cluster answers/);
+  rmSync(cluster.dataDirectory('n1'), { recursive: true });
+  cluster.launch('n1');
+  await root.finds('not-formed', /--initial-members/);
+  await atN1().finds('not-formed', /^n1 runs.*waiting for all first members.*n2/);
+});
+
+test('the data directory tells why its node does not run, and keeps no secret', async () => {
+  await cluster.kill('n1');
+  await atN1().finds('stopped-node', /it was killed/);
+  const words = ['serve', '--data-dir', cluster.dataDirectory('n1'), '--nats-pasword=hidden'];
+  assert.equal(spawnSync('deploy/bin/quorate', words).status, 2);
+  await atN1().finds('stopped-node', /exit code 2: .*unknown option '--nats-pasword'/);
+});

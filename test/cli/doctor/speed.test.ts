@@ -1,0 +1,87 @@
+/** The doctor on a cluster whose members are slow, or set up differently. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { leaderOf } from '../../process/support/cluster.js';
+import { withCluster } from '../../process/support/with-cluster.js';
+import { buildReleased, releasedIsMissing } from '../../process/faults/released-build.js';
+import { doctorOf } from './doctor.js';
+
+const program = fileURLToPath(new URL('../../process/support/frail-node.js', import.meta.url));
+const cluster = await withCluster({ program, flags: (name) => ({ 'max-txn-ops': name === 'n2' ? '9' : '128' }) });
+const client = await cluster.connect({ timeoutMs: 20_000 });
+const { ctl, finds, clears } = doctorOf(cluster);
+
+async function leadFromN1(): Promise<void> {
+  if ((await leaderOf(client, cluster.names)) !== 'n1') await client.maintenance.moveLeader('n1');
+}
+
+/** The URL of a way to the NATS server that delays each direction by 200 ms. */
+async function slowLink(): Promise<string> {
+  const forward = (from: Socket, to: Socket): void => {
+    from.on('data', (bytes) => setTimeout(() => to.write(bytes), 200));
+    from.on('error', () => undefined).on('close', () => to.destroy());
+  };
+  const proxy = createServer((near) => {
+    const far = connect(Number(new URL(cluster.servers.join('')).port), '127.0.0.1');
+    forward(near, far);
+    forward(far, near);
+  });
+  await once(proxy.listen(0, '127.0.0.1').unref(), 'listening');
+  return `nats://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+}
+
+test('a setting that differs is shown with its values', async () => {
+  await finds('settings-differ', /--max-txn-ops differs.*n1 and n3: 128.*n2: 9/);
+});
+
+test('a clock that is ahead', async () => {
+  cluster.send('n2', 'skew');
+  await finds('clocks-differ', /^the clock of n2 is \d+ s ahead/);
+});
+
+test('a slow disk is found, and endpoint health warns of it beside its usual line', async () => {
+  await leadFromN1();
+  cluster.send('n2', 'slow');
+  const writing = setInterval(() => void client.kv.put('key', 'value'), 100);
+  await finds('slow-disk', /^the disk of n2 is slow: a sync takes \d+ ms/).finally(() => clearInterval(writing));
+  const { stdout, stderr, code } = await ctl('endpoint', 'health', '--members', 'n2');
+  assert.match(stdout, /^n2 is healthy: successfully committed proposal: took = \S+\n$/);
+  assert.match(stderr, /^Warning: the disk of n2 is slow: a sync takes \S+; quoratectl doctor/);
+  assert.equal(code, 0);
+  cluster.send('n2', 'resume');
+});
+
+test('a member whose disk stands still falls behind, and catches up', async () => {
+  await leadFromN1();
+  cluster.send('n3', 'stall');
+  for (let count = 0; count < 5; count++) await client.kv.put('key', 'value');
+  await finds('slow-disk', /^the disk of n3 has stood still/);
+  await finds('member-behind', /^n3 is \d+ entries behind/).finally(() => cluster.send('n3', 'resume'));
+  await clears('member-behind');
+});
+
+test('a member that was paused has a late event loop', async () => {
+  await cluster.kill('n3', 'SIGSTOP');
+  await finds('silent-member', /^n3 /).finally(() => cluster.kill('n3', 'SIGCONT'));
+  await finds('late-event-loop', /^the event loop of n3 runs late/);
+});
+
+test('a slow link', async () => {
+  await cluster.kill('n3');
+  cluster.launch('n3', 'n3', { servers: await slowLink() });
+  await leadFromN1();
+  await finds('slow-link', /n3 .* is slow: a round trip takes \d+ ms/);
+});
+
+test(
+  'a released member gives its status alone, and counts as another version',
+  { skip: releasedIsMissing },
+  async (t) => {
+    const released = await buildReleased();
+    const mixed = await withCluster({ nodes: 2, program: (name) => (name === 'n2' ? released.program : undefined) }, t);
+    await doctorOf(mixed).finds('versions-differ', /n2: \S+, an earlier build/);
+  },
+);

@@ -1,0 +1,186 @@
+/** Global flags, environment variables, refused flags, help and completion. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { connectCluster, connectOptions } from '../../../cli/quoratectl/support/connect.js';
+import type { Globals } from '../../../cli/quoratectl/globals.js';
+import { runCommandLine } from '../../../cli/quoratectl/run.js';
+import { fakeCluster, header, runCtl } from './fake-cluster.js';
+import { scriptedTerminal } from './scripted-terminal.js';
+
+async function globalsOf(
+  words: readonly string[],
+  environment: Readonly<Record<string, string>> = {},
+): Promise<Globals> {
+  const seen: Globals[] = [];
+  await runCommandLine(words, {
+    terminal: scriptedTerminal(),
+    environment,
+    connect: async (globals) => {
+      seen.push(globals);
+      return fakeCluster({ compact: async () => ({ header }) });
+    },
+  });
+  const [globals] = seen;
+  assert.ok(globals, 'the command connected');
+  return globals;
+}
+
+test('global flags stand before or after the command, and beat the environment', async () => {
+  const environment = { QUORATECTL_SERVERS: 'nats://elsewhere:1', QUORATECTL_COMMAND_TIMEOUT: '1m' };
+  const globals = await globalsOf(
+    ['--servers', 'nats://here:2', 'compaction', '5', '--cluster-name=other'],
+    environment,
+  );
+  assert.equal(globals.servers, 'nats://here:2');
+  assert.equal(globals.clusterName, 'other');
+  assert.equal(globals.commandTimeout, 60_000);
+  assert.equal(globals.dialTimeout, 2_000);
+});
+
+test('flags and variables are understood as people write them', async () => {
+  const environment = { QUORATECTL_HEX: 'yes', QUORATECTL_DIAL_TIMEOUT: '3 sec', QUORATECTL_CACERT: '~/ca.pem' };
+  const words = ['compaction', '5', '--debug=Off', '--command-timeout=', '--servers=" a:1, b:2, "', '-w', 'JSON'];
+  const globals = await globalsOf(words, environment);
+  assert.deepEqual(
+    [globals.hex, globals.debug, globals.dialTimeout, globals.commandTimeout, globals.cacert],
+    [true, false, 3_000, 5_000, join(homedir(), 'ca.pem')],
+  );
+  assert.deepEqual(connectOptions({ ...globals, cacert: '' }).servers, ['a:1', 'b:2']);
+});
+
+test('what is not understood is refused with what would be right', async () => {
+  const refusals: readonly (readonly [readonly string[], RegExp])[] = [
+    [['--hex=maybe', 'get', 'a'], /"maybe" for "--hex" flag: .*; it takes true or false\n/],
+    [
+      ['--command-timeout=5', 'get', 'a'],
+      /"5" for "--command-timeout" flag: .*; it takes a duration such as 500ms, 5s/,
+    ],
+    [['get', 'a', '--limit=few'], /"few" for "--limit" flag: .*; it takes a whole number\n/],
+    [['get', 'a', '-w', 'xml'], /unsupported output format; -w takes simple, json, .*, not "xml"\n/],
+    [['get', 'a', '--order=up'], /bad sort order up; it takes ascend or descend\n/],
+    [['get', 'a', '--consistency=x'], /unknown consistency flag "x"; it takes l \(linearizable\) or s/],
+  ];
+  for (const [words, result] of refusals) {
+    const { stderr, code } = await runCtl(words);
+    assert.match(stderr, result);
+    assert.notEqual(code, 0);
+  }
+});
+
+test('a variable that sets nothing is named', async () => {
+  const environment = { QUORATECTL_SERVER: 'a:1', QUORATECTL_WATCH_KEY: 'k', QUORATECTL_HEX: '' };
+  const { stderr, code } = await runCtl(['version'], { environment });
+  assert.equal(stderr, 'Warning: QUORATECTL_SERVER in the environment sets nothing: quoratectl has no flag --server\n');
+  assert.equal(code, 0);
+});
+
+test('an environment variable with a bad value is named', async () => {
+  const { stderr, code } = await runCtl(['version'], { environment: { QUORATECTL_DIAL_TIMEOUT: '2' } });
+  assert.match(
+    stderr,
+    /^Error: invalid value "2" for QUORATECTL_DIAL_TIMEOUT: time: missing unit in duration "2"; it takes a duration/,
+  );
+  assert.equal(code, 128);
+});
+
+test('flags without meaning here are refused with what to use instead', async () => {
+  for (const words of [
+    ['--endpoints=x', 'get', 'a'],
+    ['get', 'a', '--endpoints', 'x'],
+    ['-d', 'x', 'get', 'a'],
+  ]) {
+    const { stdout, stderr, code } = await runCtl(words);
+    assert.match(
+      stderr,
+      /^Error: --(endpoints|discovery-srv) has no meaning here: give the NATS servers with --servers/,
+    );
+    assert.equal(code, 128);
+    assert.equal(stdout, '');
+  }
+});
+
+test("NATS's ways in reach the client", async () => {
+  const globals = await globalsOf([
+    'compaction',
+    '5',
+    '--servers=a:1, b:2',
+    '--nats-user=u',
+    '--nats-password=p',
+    '--cacert=ca',
+  ]);
+  const { servers, user, password, tls, timeoutMs } = connectOptions(globals);
+  assert.deepEqual(
+    { servers, user, password, tls, timeoutMs },
+    {
+      servers: ['a:1', 'b:2'],
+      user: 'u',
+      password: 'p',
+      tls: { ca: 'ca', cert: undefined, key: undefined },
+      timeoutMs: 5_000,
+    },
+  );
+  await assert.rejects(connectCluster({ ...globals, cacert: '', cert: 'c' }), {
+    message: /^--key is missing: --cert is given, and they go together\n--cert: "c" cannot be read/,
+    exitCode: 128,
+  });
+});
+
+test('--debug prints the settings, but no secret', async () => {
+  const { stderr } = await runCtl(['compaction', '5', '--debug', '--nats-token=secret'], {
+    cluster: { compact: async () => ({ header }) },
+  });
+  assert.match(stderr, /^QUORATECTL_SERVERS=nats:\/\/127.0.0.1:4222$/m);
+  assert.match(stderr, /^QUORATECTL_NATS_TOKEN=\*\*\*$/m);
+});
+
+test('commands of later versions are unknown, and keep their beginnings', async () => {
+  const alarm = await runCtl(['alarm', 'list']);
+  assert.match(alarm.stderr, /^Error: unknown command "alarm" for "quoratectl"; etcdctl has it/);
+  assert.equal(alarm.code, 1);
+  assert.match((await runCtl(['m'])).stderr, /^Error: unknown command "m" for "quoratectl"; /);
+  assert.equal((await runCtl(['vers'])).stdout, 'quoratectl version: 0.1.0\nAPI version: 3.6\n');
+});
+
+test('help of a command, by flag and by name', async () => {
+  const [byFlag, byName] = [await runCtl(['del', '--help']), await runCtl(['help', 'del'])];
+  assert.deepEqual(byFlag, byName);
+  assert.match(
+    byFlag.stdout,
+    /^NAME:\n {2}del - Removes .*\n\nUSAGE:\n {2}quoratectl del \[options\] <key> .* \[flags\]\n\nOPTIONS:\n/,
+  );
+  assert.match(byFlag.stdout, /\n {6}--prev-kv\[=false\]\t+return deleted key-value pairs\n/);
+  const unknown = await runCtl(['help', 'nonsense']);
+  assert.equal(unknown.stderr, 'Unknown help topic [`nonsense`]\n');
+  assert.equal(unknown.code, 0);
+});
+
+test("PowerShell's completion script has the commands and flags in it", async () => {
+  const { stdout, code } = await runCtl(['completion', 'powershell']);
+  assert.equal(code, 0);
+  for (const choice of [/'\/endpoint' = 'health status hashkv --/, /'\/del' = '.*--prev-kv .*--servers /]) {
+    assert.match(stdout, choice);
+  }
+  assert.match((await runCtl(['completion'])).stderr, /^Error: accepts 1 arg\(s\), received 0; it takes bash, zsh/);
+});
+
+const main = fileURLToPath(new URL('../../../cli/quoratectl/main.js', import.meta.url));
+
+test('as a process: answers on stdout, errors on stderr, the exit code', () => {
+  const run = (words: readonly string[], input = '') =>
+    spawnSync(process.execPath, [main, ...words], { input, encoding: 'utf8' });
+  const version = run(['version']);
+  assert.equal(version.stdout, 'quoratectl version: 0.1.0\nAPI version: 3.6\n');
+  assert.equal(version.status, 0);
+  const unreachable = run(['get', 'a', '--servers=nats://127.0.0.1:1', '--dial-timeout=500ms']);
+  assert.equal(unreachable.stdout, '');
+  assert.match(unreachable.stderr, /^Error: cannot connect to the NATS servers nats:\/\/127\.0\.0\.1:1: /);
+  assert.equal(unreachable.status, 2);
+  const broken = run(['txn', '-i'], 'mod("a") > "0"\n\nput a\n');
+  assert.equal(broken.stdout, 'compares:\nsuccess requests (get, put, del):\n');
+  assert.match(broken.stderr, /^Error: put command needs 1 argument and input from stdin or 2 arguments; it takes/);
+  assert.equal(broken.status, 128);
+});

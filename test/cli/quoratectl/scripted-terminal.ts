@@ -1,0 +1,38 @@
+/** A terminal whose input is given and whose output is kept. */
+import { runChild } from '../../../cli/quoratectl/support/child-process.js';
+import { createInput, readText } from '../../../cli/quoratectl/support/input.js';
+import type { Terminal } from '../../../cli/quoratectl/support/terminal.js';
+
+export interface ScriptedTerminal extends Terminal {
+  readonly stdout: () => Buffer;
+  readonly stderr: () => string;
+  /** As SIGINT and SIGTERM do. */
+  interrupt(signal: 'SIGINT' | 'SIGTERM'): void;
+}
+
+export function scriptedTerminal(stdin: string | Buffer = ''): ScriptedTerminal {
+  const out: Uint8Array[] = [];
+  let complaints = '';
+  const interruption = new AbortController();
+  const chunks = [Buffer.from(stdin)];
+  const notify = (chunk: string | Uint8Array): void =>
+    void out.push(typeof chunk === 'string' ? Buffer.from(chunk) : chunk);
+  const complain = (text: string): void => void (complaints += text);
+  const input = createInput(async () => chunks.shift());
+  return {
+    out: notify,
+    complain,
+    columns: undefined,
+    interruption: () => interruption.signal,
+    interrupt: (signal) => interruption.abort(signal),
+    run: (child) => runChild(child, { out: notify, complain }),
+    flush: () => undefined,
+    ...input,
+    readSecret: (prompt) => {
+      if (prompt !== '') notify(`${prompt}\n`);
+      return readText(input);
+    },
+    stdout: () => Buffer.concat(out),
+    stderr: () => complaints,
+  };
+}

@@ -1,0 +1,219 @@
+/** `quorate up`: one command, one ready line, one Ctrl-C. */
+import assert from 'node:assert/strict';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { createServer } from 'node:net';
+import { after, before, describe, test } from 'node:test';
+import { connect as dial } from 'nats';
+import { connect } from '../../client/index.js';
+import { freePorts } from '../../cli/up/nats-server.js';
+import { program } from '../../cli/up/node-process.js';
+import { endChild, hasEnded } from '../../server/process/process-control.js';
+import { listProcesses } from '../process/support/processes.js';
+import { makeRealDirectory } from '../process/support/real-directory.js';
+import { ending, processWith, startUp, type Up } from './up-process.js';
+
+const directory = makeRealDirectory('quorate-up-');
+const data = join(directory, 'data');
+
+let port = 0;
+let apiUrls: readonly string[] = [];
+let up: Up;
+const ups: Up[] = [];
+
+before(async () => {
+  const [first = 0, ...others] = await freePorts(4);
+  [port, apiUrls] = [first, others.map((each) => `http://127.0.0.1:${each}`)];
+  const balancer = ['--advertise-client-urls', 'http://balancer.example:2379'];
+  const logs = ['--log-format', 'json'];
+  const listening = ['--nats-port', String(port), '--listen-client-urls', apiUrls.join(',')];
+  up = startUp('--data-dir', data, ...listening, ...balancer, ...logs);
+  ups.push(up);
+});
+after(() => {
+  for (const { child } of ups) if (!hasEnded(child)) child.kill('SIGKILL');
+  rmSync(directory, { recursive: true, force: true, maxRetries: 10, retryDelay: 100 });
+});
+
+test('prints exactly the ready line on stdout, and serves then', async () => {
+  assert.equal(await up.line(/^out /), `out ready: cluster quorate, 3 nodes, nats://127.0.0.1:${port}`);
+  const client = await connect({ servers: `nats://127.0.0.1:${port}` });
+  await client.kv.put('foo', 'bar');
+  assert.equal((await client.kv.get('foo')).count, 1);
+  const { members } = await client.cluster.memberList();
+  assert.deepEqual(members.map((member) => member.name).sort(), ['n1', 'n2', 'n3']);
+  for (const { clientUrls } of members) assert.deepEqual(clientUrls, ['http://balancer.example:2379']);
+  await client.close();
+});
+
+test('each node serves the etcd API at the given URL, in order', async () => {
+  for (const [index, url] of apiUrls.entries()) {
+    assert.equal((await fetch(`${url}/health`)).status, 200, url);
+    await up.line(new RegExp(`err n${index + 1} .*${url}.*etcd clients are answered`));
+  }
+});
+
+test('where --log-format was given, what the nodes say is on the terminal too', async () => {
+  for (const name of ['n1', 'n2', 'n3']) {
+    await up.line(new RegExp(`^err ${name} . {"level":"info".*"msg":"the cluster is born"`));
+    await up.line(new RegExp(`^err ${name} . ready: node ${name}, cluster quorate`));
+    assert.match(readFileSync(join(data, 'logs', `${name}.log`), 'utf8'), /"msg":"the cluster is born"/);
+  }
+});
+
+test('a second one in the same directory is refused, with the process that has it', () => {
+  const second = spawnSync(process.execPath, [program, 'up', '--data-dir', data], {
+    encoding: 'utf8',
+    timeout: 30_000,
+  });
+  assert.match(second.stderr, new RegExp(`in use by another quorate up \\(process ${up.child.pid}\\)`));
+  assert.equal(second.status, 2);
+});
+
+test('a second one on the same port is refused, with what to do', () => {
+  const args = [program, 'up', '--data-dir', join(directory, 'other'), '--nats-port', String(port)];
+  const second = spawnSync(process.execPath, args, { encoding: 'utf8', timeout: 30_000 });
+  assert.match(second.stderr, /--nats-port: port \d+ of 127.0.0.1 is in use/);
+  assert.equal(second.status, 2);
+});
+
+test('--nats-server-path comes before any other server, and must be one', () => {
+  const missing = join(directory, 'no-server');
+  const args = [program, 'up', '--data-dir', join(directory, 'other'), '--nats-server-path', missing];
+  const second = spawnSync(process.execPath, [...args, '--nats-port', String(port)], { encoding: 'utf8' });
+  assert.ok(second.stderr.includes(`${missing} is not a NATS server that runs here`), second.stderr);
+  assert.equal(second.status, 2);
+});
+
+test('what dies is started again: each node in turn, and the NATS server', async () => {
+  const client = await connect({ servers: `nats://127.0.0.1:${port}`, timeoutMs: 60_000 });
+  for (const name of ['n1', 'n2', 'n3']) {
+    process.kill(processWith(`--data-dir=${join(data, name)}`), 'SIGKILL');
+    await up.line(new RegExp(`err quorate up: ${name} ended: killed by SIGKILL. It is started again in 0.5 s`));
+    await up.line(new RegExp(`err ${name} . ready: `), 2);
+  }
+  process.kill(processWith(join(data, 'nats', 'nats-1.conf')), 'SIGKILL');
+  await up.line(/err quorate up: nats-1 ended: killed by SIGKILL, see \S+nats-1.log. It is started again/);
+  await client.kv.put('foo', 'still here');
+  await client.close();
+});
+
+test('Ctrl-C stops everything and ends with 0', async () => {
+  const ended = ending(up);
+  up.child.kill('SIGINT');
+  assert.deepEqual(await ended, { code: 0, signal: null }, up.printed.join('\n'));
+  assert.deepEqual(
+    listProcesses().filter(({ command }) => command.includes(data)),
+    [],
+  );
+});
+
+test('where one was killed, the next waits for its nodes to end, and goes on with their data', async () => {
+  const where = ['--data-dir', join(directory, 'killed'), '--nats-port', String(port), '--nodes', '2'];
+  const killed = startUp(...where);
+  ups.push(killed);
+  await killed.line(/^out ready: /);
+  const gone = ending(killed);
+  killed.child.kill('SIGKILL');
+  await gone;
+  const next = startUp(...where);
+  ups.push(next);
+  await next.line(/^out ready: /);
+  assert.equal(
+    next.printed.find((line) => / ended: /.test(line)),
+    undefined,
+    next.printed.join('\n'),
+  );
+  const ended = ending(next);
+  next.child.kill('SIGTERM');
+  assert.deepEqual(await ended, { code: 0, signal: null });
+});
+
+test('a node stopped by a drill stays down until the printed command starts it, and the rest goes on', async () => {
+  const drills = join(directory, 'drills');
+  const url = 'http://balancer.example:2379';
+  const flags = ['--data-dir', drills, '--nats-port', String(port), '--advertise-client-urls', `${url},${url}`];
+  const drilled = startUp(...flags, '--nodes', '2', '--drill');
+  ups.push(drilled);
+  await drilled.line(/^out ready: /);
+  await drilled.line(/^err n[12] . warning: --drill: whoever reaches NATS can pause/);
+  const nats = await dial({ servers: `nats://127.0.0.1:${port}` });
+  await nats.request('quorate.member.n1.drill.stop', '{}');
+  await nats.close();
+  await drilled.line(/err quorate up: n1 ended: exit code 0 \(stopped\). To start it again:/);
+  const command = (await drilled.line(/quorate serve --name=n1/)).replace(/^err +/, '');
+  const byHand = spawn('/bin/sh', ['-c', `exec ${command}`], { stdio: ['ignore', 'pipe', 'ignore'] });
+  try {
+    await once(byHand.stdout, 'data');
+    // The last node of its own: those started by hand still need the NATS server.
+    process.kill(processWith(`--data-dir=${join(drills, 'n2')}`), 'SIGTERM');
+    await drilled.line(/err quorate up: n2 ended: .* To start it again:/);
+    assert.equal(hasEnded(drilled.child), false);
+    await (await dial({ servers: `nats://127.0.0.1:${port}` })).close();
+    const ended = ending(drilled);
+    drilled.child.kill('SIGTERM');
+    assert.deepEqual(await ended, { code: 0, signal: null });
+  } finally {
+    byHand.kill('SIGKILL');
+  }
+});
+
+describe('where another program has the usual port', () => {
+  let first: Up;
+  const usual = createServer();
+  before(async () => {
+    // It may be taken already: it comes to the same.
+    await new Promise<void>((resolve) => {
+      usual.once('error', () => resolve()).listen(4222, '127.0.0.1', resolve);
+    });
+    first = startUp('--data-dir', join(directory, 'anywhere'), '--nodes', '1');
+    ups.push(first);
+  });
+  after(async () => {
+    usual.close();
+    // In good order: one that is killed leaves its NATS server behind.
+    await endChild(first.child, 30_000);
+  });
+
+  test('it takes the next free one, and says what runs where in a few lines', async () => {
+    const ready = await first.line(/^out /);
+    const [, other = ''] = /^out ready: cluster quorate, 1 nodes, (nats:\/\/127.0.0.1:\d+)$/.exec(ready) ?? [];
+    assert.ok(other !== '' && !other.endsWith(':4222'), ready);
+    await first.line(new RegExp(`^err quorate up: port 4222 is in use, so the cluster has its NATS at ${other}`));
+    await first.line(new RegExp(`^err NATS server: +${other}$`));
+    await first.line(/^err logs: +\S+anywhere\/logs$/);
+    await first.line(/^err {3}.* inspect /);
+    assert.ok(first.printed.length <= 12, first.printed.join('\n'));
+  });
+
+  test('the commands that it ends with work as they are printed', async () => {
+    const tries = first.printed.flatMap((line) => /^err {3}(.*)$/.exec(line)?.slice(1) ?? []);
+    assert.equal(tries.length, 3);
+    const [put = '', get = '', inspect = ''] = tries;
+    const run = (command: string) => spawnSync('/bin/sh', ['-c', command], { encoding: 'utf8', timeout: 60_000 });
+    assert.equal(run(put).stdout, 'OK\n');
+    assert.equal(run(get).stdout, 'greeting\nhello\n');
+    const page = spawn('/bin/sh', ['-c', `exec ${inspect} --port=0`], { stdio: ['ignore', 'pipe', 'inherit'] });
+    try {
+      const [words] = (await once(page.stdout, 'data')) as [Buffer];
+      assert.match(words.toString(), /^inspecting cluster quorate: open http/);
+    } finally {
+      page.kill('SIGKILL');
+    }
+  });
+});
+
+test('it ends where no node can be started', async () => {
+  const broken = join(directory, 'broken');
+  mkdirSync(broken);
+  writeFileSync(join(broken, 'n1'), 'not a directory');
+  const hopeless = startUp('--data-dir', broken, '--nats-port', String(port), '--nodes', '1');
+  ups.push(hopeless);
+  const ended = ending(hopeless);
+  await hopeless.line(/^err n1 . quorate serve: --data-dir: ".*n1" is not a directory to write in/);
+  await hopeless.line(/err quorate up: n1 ended: exit code 2 .* It is not started again. Once the cause is mended/);
+  await hopeless.line(/err quorate up: no node can be started: stopping/);
+  assert.deepEqual(await ended, { code: 1, signal: null });
+});

@@ -1,0 +1,48 @@
+/** The reader's side of a snapshot download: the choice of a member, earlier versions, and short reads. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { errorOf } from '../../common/api/errors.js';
+import { openDownload, type SendRequest } from '../../common/api/snapshot-download.js';
+
+const anyMember = { serializable: false, member: undefined };
+
+/** Members that answer in the given order, of which n1 leads. Their reads are one byte short. */
+function members(...order: readonly string[]) {
+  const open = new Set<string>();
+  let draws = 0;
+  const send = async (op: string, { id }: { readonly id: string }): Promise<unknown> => {
+    if (op === 'snapshot.end') return open.delete(id);
+    if (op === 'snapshot.read') return { file: { size_bytes: 2 }, data: new Uint8Array(1) };
+    const member = order[draws++ % order.length];
+    open.add(String(draws));
+    return { id: String(draws), member, is_leader: member === 'n1' };
+  };
+  return { send: send as SendRequest, open };
+}
+
+test('a follower comes before the leader, and the leader before a member to avoid', async () => {
+  for (const [order, expected] of [
+    ['n1 n3 n2', 'n2'],
+    ['n3 n1', 'n1'],
+    ['n3', 'n3'],
+  ] as const) {
+    const { send, open } = members(...order.split(' '));
+    assert.equal((await openDownload(send, { ...anyMember, avoid: ['n3'] })).member, expected);
+    assert.equal(open.size, 1);
+  }
+});
+
+test('a short read fails and ends the download', async () => {
+  const { send, open } = members('n2');
+  await assert.rejects((await openDownload(send, anyMember)).chunks().next(), { code: 'DataLoss' });
+  assert.equal(open.size, 0);
+});
+
+test('only a member that serves its status and no snapshot operation counts as an earlier version', async () => {
+  const serving = (...ops: readonly string[]) =>
+    (async (op: string): Promise<unknown> =>
+      ops.includes(op) ? { name: 'n1' } : Promise.reject(errorOf('NoLeader'))) as SendRequest;
+  await assert.rejects(openDownload(serving('maintenance.status'), anyMember), /n1 runs a version that cannot save/);
+  await assert.rejects(openDownload(serving('maintenance.status', 'snapshot.end'), anyMember), /no leader/);
+  await assert.rejects(openDownload(serving(), anyMember), /no leader/);
+});

@@ -1,0 +1,230 @@
+/** The inspector's page in a real browser: what is in sight on which screen, and what it says when things end. */
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import type { Browser, Page } from 'playwright-core';
+import { connect, type Client } from '../../client/index.js';
+import { findBrowser, pictureAt, startBrowser } from '../process/support/browser.js';
+import { startTestCluster, type TestCluster } from '../process/support/cluster.js';
+import { type Inspecting, startInspect } from '../process/support/inspecting.js';
+
+const wait_ms = 60_000;
+const executable = findBrowser();
+const skip = executable === undefined ? 'no Chromium on PATH (apt-get install chromium)' : false;
+
+const wide = [
+  { width: 1280, height: 800 },
+  { width: 1920, height: 1080 },
+];
+const phone = { width: 390, height: 844 };
+
+/** Of each element that fits, what is wrong with it: out of the window, or under something else. */
+const hiddenOf = (selector: string): string => `(() => {
+  const elements = [...document.querySelectorAll(${JSON.stringify(selector)})];
+  if (elements.length === 0) return ['nothing fits ' + ${JSON.stringify(selector)}];
+  return elements.flatMap((element) => {
+    const { left, right, top, bottom } = element.getBoundingClientRect();
+    const name = element.textContent.slice(0, 30) + ' at ' + [left, top, right, bottom].map(Math.round);
+    if (left < 0 || top < 0 || right > innerWidth || bottom > innerHeight) return [name + ' is out of the window'];
+    const spots = [[left + 4, top + 4], [right - 4, bottom - 4], [(left + right) / 2, (top + bottom) / 2]];
+    const over = spots.map(([x, y]) => document.elementFromPoint(x, y)).find((each) => !element.contains(each));
+    return over === undefined ? [] : [name + ' is under ' + (over?.className || over?.tagName)];
+  });
+})()`;
+
+/** What is wider than the window, but for what scrolls by itself, or is shortened until it is pressed. */
+const tooWide = `[...document.querySelectorAll('#page *')]
+  .filter((each) => each.closest('.scroll, .sideways, .fold') === null)
+  .filter((each) => each.getBoundingClientRect().right > innerWidth + 0.5)
+  .map((each) => each.tagName + ' ' + (each.getAttribute('class') ?? ''))`;
+
+/** Texts that an element of fixed width cuts off. */
+const cutOff = `[...document.querySelectorAll('button, h1, h2, h3, p, dt, dd, td, th, .badge, .step')]
+  .filter((each) => each.closest('.scroll, .fold') === null)
+  .filter((each) => each.clientWidth > 0 && each.scrollWidth > each.clientWidth + 1)
+  .filter((each) => getComputedStyle(each).overflowX !== 'visible')
+  .map((each) => each.textContent)`;
+
+/** The elements with a green text, fill or line. */
+const green = `[...document.querySelectorAll('#page *')].filter((each) => {
+  const style = getComputedStyle(each);
+  if (each.tagName === 'METER') return style.filter === 'none';
+  return ['color', 'backgroundColor', 'borderTopColor', 'borderLeftColor', 'fill', 'stroke'].some((name) => {
+    const [r, g, b] = (style[name].match(/[\\d.]+/g) ?? []).map(Number);
+    return g > r * 1.04 && g > b * 1.04;
+  });
+}).map((each) => each.tagName + ' ' + (each.getAttribute('class') ?? ''))`;
+
+/** The labels of charts that are drawn smaller than 12 px. */
+const tooSmall = `[...document.querySelectorAll('svg.picture text')]
+  .filter((each) => parseFloat(getComputedStyle(each).fontSize) * each.getScreenCTM().a < 11.9)
+  .map((each) => each.textContent)`;
+
+describe('the page', { skip }, () => {
+  let cluster: TestCluster;
+  let inspecting: Inspecting;
+  let browser: Browser;
+  let client: Client;
+
+  before(async () => {
+    cluster = await startTestCluster({ flags: { drill: 'true' } });
+    inspecting = await startInspect(cluster);
+    client = await connect({ servers: cluster.servers, clusterName: cluster.clusterName });
+    browser = await startBrowser(executable ?? '');
+  });
+  after(async () => {
+    await browser?.close();
+    await client?.close();
+    await inspecting?.stop();
+    await cluster?.stop();
+  });
+
+  /** Open, with all members on it. */
+  async function open(viewport: { width: number; height: number }, url = inspecting.url): Promise<Page> {
+    const page = await browser.newPage({ viewport, colorScheme: 'light', reducedMotion: 'reduce' });
+    page.setDefaultTimeout(wait_ms);
+    await page.goto(url);
+    // A busy machine causes warnings, whose findings would move what is measured here.
+    await page.addStyleTag({ content: '[data-verdict="warning"] .findings { display: none }' });
+    for (const name of cluster.names) await page.locator(`[data-member="${name}"] svg.picture`).waitFor();
+    return page;
+  }
+  async function openMessage(page: Page): Promise<void> {
+    await page.getByLabel('ticks and heartbeats').check();
+    const heartbeat = page.locator('[data-message="heartbeat"]');
+    await heartbeat.first().waitFor();
+    await page.getByRole('button', { name: 'Pause', exact: true }).click();
+    await heartbeat.last().click();
+    await page.locator('.opened').waitFor();
+  }
+
+  for (const viewport of wide) {
+    // Would be red if the timeline, or anything else, stood before what people press or read.
+    test(`at ${viewport.width}×${viewport.height} the verdict, the members and a message are in sight`, async () => {
+      const page = await open(viewport);
+      await page.locator('.verdict', { hasText: /is healthy|serves/ }).waitFor();
+      await page.screenshot({ path: pictureAt(`inspector-${viewport.width}.png`) });
+      assert.deepEqual(await page.evaluate(hiddenOf('[data-put], [data-drill]')), []);
+      assert.equal(await page.locator('.card .facts').count(), 3);
+      assert.deepEqual(await page.evaluate(hiddenOf('.verdict, .card > h3, .card .facts, .card svg.picture')), []);
+      assert.deepEqual(await page.evaluate(tooSmall), []);
+      assert.match(await page.locator('.ends > :last-child').innerText(), /^(now|last report), /);
+      assert.match(await page.locator('.cluster').innerText(), /no login/);
+      assert.notDeepEqual(await page.evaluate(green), []);
+      await openMessage(page);
+      await page.screenshot({ path: pictureAt(`inspector-${viewport.width}-message.png`) });
+      assert.deepEqual(await page.evaluate(hiddenOf('.opened, .timeline')), []);
+      assert.deepEqual(await page.evaluate(tooWide), []);
+      await page.close();
+    });
+  }
+
+  // Would be red if a part kept its desktop width.
+  test('on a phone all stands one below the other, and nothing goes sideways', async () => {
+    const page = await open(phone);
+    await page.screenshot({ path: pictureAt('inspector-phone.png'), fullPage: true });
+    assert.deepEqual(await page.evaluate(hiddenOf('[data-put]')), []);
+    assert.deepEqual(await page.evaluate(tooWide), []);
+    assert.deepEqual(await page.evaluate(cutOff), []);
+    assert.deepEqual(await page.evaluate(tooSmall), []);
+    for (const name of cluster.names) {
+      await page.locator(`[data-member="${name}"] [data-drill="stop"]`).scrollIntoViewIfNeeded();
+      assert.deepEqual(await page.evaluate(hiddenOf(`[data-member="${name}"] [data-drill]`)), []);
+    }
+    await openMessage(page);
+    await page.screenshot({ path: pictureAt('inspector-phone-message.png') });
+    assert.deepEqual(await page.evaluate(hiddenOf('.opened')), []);
+    assert.equal(await page.evaluate('document.documentElement.scrollWidth - innerWidth'), 0);
+    await page.close();
+  });
+
+  // Would be red if the way of the put were not found among the reports, or each put made a key of its own.
+  test('puts a key and shows its path through the members', async () => {
+    const page = await open({ width: 1280, height: 800 });
+    for (const attempt of ['first', 'second']) {
+      await page.locator('[data-put]').click();
+      await page.locator('[data-put]:enabled').waitFor();
+      await page.locator('[data-step="Answer"][class="now"]').waitFor();
+      const text = await page.locator('.put-steps').innerText();
+      assert.match(text, /n\d sends it to n\d and n\d/, attempt);
+      assert.match(text, /n\d and n\d have it on disk\. That is 2 of 3/, attempt);
+    }
+    await page.locator('[data-step="Acknowledgement"] button').click();
+    await page.screenshot({ path: pictureAt('inspector-first-put.png') });
+    assert.deepEqual(await page.evaluate(hiddenOf('.put-steps button, .put-picture')), []);
+    const { kvs } = await client.kv.get('quorate/', { prefix: true });
+    assert.deepEqual(
+      kvs.map(({ key, version }) => [Buffer.from(key).toString(), Number(version)]),
+      [['quorate/inspector/hello', 2]],
+    );
+    await page.close();
+  });
+
+  // Would be red if an open connection counted as a living server.
+  test('says since when there is no connection, also where the server only hangs', async () => {
+    const own = await startInspect(cluster);
+    const page = await open({ width: 1280, height: 800 }, own.url);
+    const moment = (state: string) => page.locator(`[data-moment="${state}"]`);
+    await moment('live').waitFor();
+    own.signal('SIGSTOP');
+    await moment('broken').waitFor();
+    assert.match(await moment('broken').innerText(), /no connection since \d\d:\d\d:\d\d/);
+    assert.match(await page.locator('.verdict').innerText(), /^Health unknown: quorate inspect does not answer/);
+    own.signal('SIGCONT');
+    await moment('live').waitFor();
+    await own.stop();
+    await moment('broken').waitFor();
+    await page.locator('[data-put]').click();
+    await page.getByText('The put failed: the inspector does not answer').waitFor();
+    await page.close();
+  });
+
+  // Would be red if the old leader kept its colour until its silence is noticed.
+  test('never shows two leaders while one is stopped and another elected', async () => {
+    const page = await open({ width: 1280, height: 800 });
+    const leading = page.locator('[data-member][data-role="leader"]');
+    await leading.first().waitFor();
+    const old = (await leading.first().getAttribute('data-member')) ?? '';
+    await page.evaluate(`(() => {
+      window.led = [];
+      const leaders = () => [...document.querySelectorAll('[data-member][data-role="leader"]')];
+      new MutationObserver(() => window.led.push(leaders().map(({ dataset }) => dataset.member).join(' ')))
+        .observe(document.querySelector('.cards'), { subtree: true, attributes: true, attributeFilter: ['data-role'] });
+    })()`);
+    await cluster.kill(old, 'SIGKILL');
+    await page.locator(`[data-member][data-role="leader"]:not([data-member="${old}"])`).waitFor();
+    await page.locator(`[data-member="${old}"][data-role="silent"]`).waitFor();
+    assert.match(
+      await page.locator(`[data-member="${old}"] .last-heard`).innerText(),
+      /^Last heard \d+\.\d s ago, as leader; n\d leads term \d/,
+    );
+    const led = await page.evaluate<readonly string[]>('window.led');
+    assert.deepEqual(
+      led.filter((names) => names.includes(' ')),
+      [],
+    );
+    await page.screenshot({ path: pictureAt('inspector-leader-gone.png') });
+    await page.close();
+    await cluster.start(old);
+  });
+
+  // Would be red if a page without a leader looked well, kept the person waiting, or said nothing of why.
+  test('with too few members it shows the verdict and the next step, nothing green, and no tutorial', async () => {
+    const page = await open({ width: 1280, height: 800 });
+    for (const name of cluster.names.slice(1)) await cluster.kill(name, 'SIGKILL');
+    for (const name of cluster.names.slice(1))
+      await page.locator(`[data-member="${name}"][data-role="silent"]`).waitFor();
+    await page.locator('[data-member="n1"]:not([data-role="leader"])').waitFor();
+    await page.locator('[data-verdict="down"] summary', { hasText: /does not serve/ }).waitFor();
+    await page.locator('[data-finding="no-quorum"] .remedy', { hasText: /Next step.*n2 and n3/ }).waitFor();
+    await page.locator('[data-moment="live"]').waitFor();
+    for (const theme of ['light', 'dark']) {
+      if (theme === 'dark') await page.getByRole('button', { name: 'Show in dark colours' }).click();
+      await page.screenshot({ path: pictureAt(`inspector-no-quorum-${theme}.png`), animations: 'disabled' });
+      assert.deepEqual(await page.evaluate(green), [], theme);
+    }
+    assert.equal(await page.locator('[data-put]').count(), 0);
+    const put = await page.request.post(`${inspecting.url}/put`, { headers: { 'x-quorate-inspect': '1' } });
+    assert.match(await put.text(), /no member leads/);
+    await page.close();
+  });
+});

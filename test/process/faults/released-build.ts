@@ -1,0 +1,50 @@
+/** A released version, built from this clone's history into `.cache/` when a test first needs it. */
+import { execFileSync, spawnSync } from 'node:child_process';
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import type { connect } from '../../../client/index.js';
+
+/** The entries of each. The later one has users, a NATS server of its own and `quorate-etcd`. */
+const releases = {
+  '87e2d17': ['deploy/main.ts'],
+  '9a41aaf1': ['deploy/main.ts', 'deploy/etcd-program/main.ts', 'deploy/auth/bcrypt-worker.ts'],
+};
+const root = fileURLToPath(new URL('../../../../', import.meta.url));
+const folders = ['machines', 'store', 'transport', 'actors', 'client', 'deploy'];
+
+/** For a test's `skip`. */
+export const releasedIsMissing =
+  spawnSync('git', ['cat-file', '-e', '87e2d17'], { cwd: root }).status === 0 ? false : 'not a clone with 87e2d17';
+
+interface Released {
+  readonly program: string;
+  readonly etcdProgram: string;
+  readonly connect: typeof connect;
+}
+
+/** It runs with this clone's packages. */
+export async function buildReleased(commit: keyof typeof releases = '87e2d17'): Promise<Released> {
+  const built = join(root, '.cache', `released-${commit}`);
+  if (!existsSync(built)) {
+    mkdirSync(join(root, '.cache'), { recursive: true });
+    // A build that is cut short must not be taken for a whole one.
+    const cwd = mkdtempSync(`${built}-`);
+    execFileSync('git', ['archive', '-o', join(cwd, 'source.tar'), commit, ...folders, '*.json'], { cwd: root });
+    execFileSync('tar', ['-xf', 'source.tar'], { cwd });
+    const compilerOptions = { noCheck: true, declaration: false, sourceMap: false };
+    const files = [...releases[commit], 'client/index.ts'];
+    const project = { extends: './tsconfig.json', compilerOptions, files, include: [] };
+    writeFileSync(join(cwd, 'quick.json'), JSON.stringify(project));
+    execFileSync(process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '-p', 'quick.json'], { cwd });
+    // Another test file may have built it meanwhile.
+    if (existsSync(built)) rmSync(cwd, { recursive: true });
+    else renameSync(cwd, built);
+  }
+  const client = (await import(pathToFileURL(join(built, 'dist/client/index.js')).href)) as { connect: typeof connect };
+  return {
+    program: join(built, 'dist/deploy/main.js'),
+    etcdProgram: join(built, 'dist/deploy/etcd-program/main.js'),
+    connect: client.connect,
+  };
+}

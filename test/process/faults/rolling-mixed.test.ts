@@ -1,0 +1,56 @@
+/** A rolling restart of the nodes, the leader among them, and of three NATS servers, while everything is asked. */
+import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
+import { test } from 'node:test';
+import { spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
+import { endChild } from '../../../server/process/process-control.js';
+import { freePorts, startNatsServers } from '../../../cli/up/nats-server.js';
+import { assertKept, startLoad } from '../support/load.js';
+import { startMixedLoad } from '../support/mixed-load.js';
+import { makeRealDirectory } from '../support/real-directory.js';
+import { withCluster } from '../support/with-cluster.js';
+import { leaderOf } from '../support/cluster.js';
+
+test('SIGTERM of each node, the leader twice, under calls of every kind: none fails, no write is lost', async (t) => {
+  const cluster = await withCluster({}, t);
+  const client = await cluster.connect();
+  const load = await startMixedLoad(cluster);
+  const writes = startLoad(client);
+  const more = () => Promise.all([load.more(5), writes.more(80)]);
+  const restart = async (name: string) => {
+    await more();
+    await load.during(cluster.kill(name, 'SIGTERM'));
+    assert.deepEqual(await cluster.ended(name), { code: 0, signal: null }, cluster.output(name));
+    await more();
+    await cluster.start(name);
+  };
+  await restart(await leaderOf(client, cluster.names));
+  for (const name of cluster.names) await restart(name);
+  await restart(await leaderOf(client, cluster.names));
+  await writes.stop();
+  assert.deepEqual([...(await load.stop()), ...writes.failures], []);
+  await assertKept(client, writes);
+});
+
+test('a restart of three NATS servers, one after the other, under calls of every kind: none fails', async (t) => {
+  const directory = makeRealDirectory('quorate-rolling-nats-');
+  const [port = 0] = await freePorts(3);
+  const servers = await startNatsServers(directory, 3, port);
+  const processes: ChildProcess[] = servers.map((server) => server.process);
+  const cluster = await withCluster({ servers: servers.map(({ url }) => url) }, t);
+  t.after(async () => {
+    await Promise.all(processes.map((each) => endChild(each, 20_000)));
+    rmSync(directory, { recursive: true, force: true, maxRetries: 10, retryDelay: 100 });
+  });
+  const load = await startMixedLoad(cluster);
+  for (const [at, { command }] of servers.entries()) {
+    await load.more(5);
+    await load.during(endChild(processes[at] as ChildProcess, 20_000));
+    await load.more(5);
+    const [program = '', ...args] = command.split(' ');
+    processes[at] = spawn(program, args, { stdio: 'ignore' });
+    await load.more(20);
+  }
+  assert.deepEqual(await load.stop(), []);
+});

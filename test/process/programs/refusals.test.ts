@@ -1,0 +1,157 @@
+/** What `quorate serve` refuses to start with, and what it says then: exit code 2. */
+import assert from 'node:assert/strict';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { after, before, describe, test } from 'node:test';
+import { freePorts } from '../../../cli/up/nats-server.js';
+import { program } from '../../../cli/up/node-process.js';
+import { startTestCluster } from '../support/cluster.js';
+import type { TestCluster } from '../support/cluster.js';
+
+function run(...args: readonly string[]): { readonly code: number | null; readonly stderr: string } {
+  const { status, stderr } = spawnSync(process.execPath, [program, ...args], { encoding: 'utf8', timeout: 60_000 });
+  return { code: status, stderr };
+}
+
+/** A data directory that nothing must have been written to. */
+const never = join(tmpdir(), `quorate-never-${process.pid}`);
+
+describe('a command line that is not usable', () => {
+  const cases: readonly (readonly [readonly string[], RegExp])[] = [
+    [['serve'], /--name is missing/],
+    [
+      ['serve', '--name', 'n1', '--heartbeat-interval', 'soon'],
+      /--heartbeat-interval: "soon" is not what it takes: a whole number/,
+    ],
+    [['serve', '--name', 'n1', '--hartbeat-interval', '100'], /unknown option '--hartbeat-interval'/],
+    [['serve', '--name', 'n1', '--initial-members', 'n2'], /--initial-members: "n2" does not name this node/],
+    [
+      ['serve', '--name', 'n1', '--data-dir', '/dev/null/x'],
+      /--data-dir: "\/dev\/null\/x" is not a directory to write in/,
+    ],
+    [['up', '--data-dir', '/dev/null/x'], /--data-dir: "\/dev\/null\/x" is not a directory to write in/],
+    [['serve', '--name', 'n1', '--peer-key-file', '/none'], /--peer-key-file: "\/none" cannot be read/],
+    [
+      [
+        ...['serve', '--name', 'n1', '--data-dir', never, '--insecure-listen'],
+        ...['--listen-client-urls', 'http://0.0.0.0:2379'],
+      ],
+      /--advertise-client-urls is missing: no client can dial http:\/\/0.0.0.0:2379/,
+    ],
+    [
+      ['serve', '--name', 'n1', '--data-dir', never, '--listen-client-urls', 'http://192.0.2.1:2379'],
+      /--listen-client-urls: http:\/\/192.0.2.1:2379 has no TLS and is not on loopback/,
+    ],
+    [
+      ['serve', '--name', 'n1', '--data-dir', never, '--listen-client-urls', 'https://127.0.0.1:2379'],
+      /--listen-client-urls: https:\/\/127.0.0.1:2379 takes --cert-file and --key-file/,
+    ],
+    [
+      ['up', '--data-dir', never, '--listen-client-urls', 'http://127.0.0.1:1,http://127.0.0.1:2'],
+      /--listen-client-urls: 2 given for 3 nodes \(http:\/\/127.0.0.1:1,http:\/\/127.0.0.1:2\): it takes one for each/,
+    ],
+    [
+      ['up', '--data-dir', never, '--advertise-client-urls', 'http://127.0.0.1:1,http://127.0.0.1:2'],
+      /--advertise-client-urls: 2 given for 3 nodes .*: it takes one for each node, in order, or one for all, or/,
+    ],
+    [
+      ['up', '--data-dir', never, '--nodes', '1', '--listen-client-urls', 'http://192.0.2.1:2379'],
+      /--listen-client-urls: http:\/\/192.0.2.1:2379 has no TLS and is not on loopback/,
+    ],
+    [
+      [
+        ...['up', '--data-dir', never, '--nodes', '1', '--insecure-listen'],
+        ...['--listen-client-urls', 'http://192.0.2.1:2379'],
+      ],
+      /--listen-client-urls: http:\/\/192.0.2.1:2379 cannot be listened on: /,
+    ],
+    [
+      [
+        ...['up', '--data-dir', never, '--nodes', '1', '--listen-metrics-urls', 'http://127.0.0.1:23791'],
+        ...['--listen-client-urls', 'http://127.0.0.1:23791'],
+      ],
+      /--listen-client-urls: http:\/\/127.0.0.1:23791 cannot be listened on: its port is in use/,
+    ],
+    [['up', '--nodes', '0'], /--nodes: "0" is not what it takes/],
+    [['up', 'now'], /too many arguments/],
+    [['destroy'], /unknown command 'destroy'/],
+  ];
+  for (const [args, output] of cases) {
+    test(args.join(' '), () => {
+      const { code, stderr } = run(...args);
+      assert.match(stderr, output);
+      assert.equal(code, 2);
+      assert.ok(!existsSync(never), 'nothing is half started');
+    });
+  }
+});
+
+test('what may not be meant is started all the same, with a warning', async (t) => {
+  if (!existsSync('/dev/shm')) return t.skip('no file system in memory at hand');
+  const directory = mkdtempSync(join('/dev/shm', 'quorate-warnings-'));
+  const [port] = await freePorts(1);
+  const where = ['--name', 'n1', '--data-dir', directory, '--initial-members', 'n1,n2', '--log-format', 'json'];
+  // This machine, and not by one of the names by which it is known.
+  const servers = ['--servers', `nats://localhost:${port},nats://[::ffff:127.0.0.1]:${port}`];
+  const environment = { ...process.env, QUORATE_HARTBEAT_INTERVAL: '100', QUORATE_NODES: '3' };
+  const child = spawn(process.execPath, [program, 'serve', ...where, ...servers], {
+    env: environment,
+    stdio: ['ignore', 'ignore', 'pipe'],
+  });
+  const ended = once(child, 'exit');
+  try {
+    let reported = '';
+    for await (const line of createInterface({ input: child.stderr })) {
+      reported += `${line}\n`;
+      if (line.includes('waiting for a NATS server')) break;
+    }
+    assert.match(reported, /"warn".*the NATS servers ask for no credentials/);
+    assert.match(reported, /"warn".*peer frames are not authenticated/);
+    assert.match(reported, /"warn".*2 members survive the failure of 0, as 1 would.*an even number of members/);
+    assert.match(reported, /"warn".*the data directory is in memory/);
+    assert.match(reported, /"warn".*"variables":\["QUORATE_HARTBEAT_INTERVAL"\]/);
+  } finally {
+    child.kill('SIGKILL');
+    await ended;
+    rmSync(directory, { recursive: true, force: true });
+  }
+});
+
+describe('a data directory that is not usable', () => {
+  let cluster: TestCluster;
+  before(async () => {
+    cluster = await startTestCluster({ nodes: 1 });
+  });
+  after(() => cluster.stop());
+
+  const serve = (name: string, ...more: readonly string[]) =>
+    run(
+      ...['serve', '--name', name, '--cluster-name', cluster.clusterName, '--servers', cluster.servers.join(',')],
+      ...['--data-dir', cluster.dataDirectory('n1'), '--peer-key-file', join(cluster.directory, 'peer.key'), ...more],
+    );
+
+  test('is one that another process has', () => {
+    const { code, stderr } = serve('n1');
+    assert.match(stderr, /another process|in use|locked/);
+    assert.equal(code, 2);
+  });
+
+  test('is one that belongs to another name', async () => {
+    await cluster.kill('n1', 'SIGTERM');
+    const { code, stderr } = serve('n2');
+    assert.match(stderr, /n1/);
+    assert.equal(code, 2);
+  });
+
+  test('is a file', () => {
+    const path = join(cluster.directory, 'a-file');
+    writeFileSync(path, '');
+    const { code, stderr } = run('serve', '--name', 'n1', '--data-dir', path);
+    assert.match(stderr, /--data-dir: ".*a-file" is not a directory/);
+    assert.equal(code, 2);
+  });
+});

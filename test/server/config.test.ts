@@ -1,0 +1,243 @@
+/** Where values come from, which are refused, and what the refusal says. */
+import assert from 'node:assert/strict';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { homedir, tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, describe, test } from 'node:test';
+import { ConfigError, resolveOptions } from '../../server/options/config.js';
+import type { Given } from '../../server/options/config.js';
+import { nodeSettings, serveOptions } from '../../server/options/node-options.js';
+
+const directory = mkdtempSync(join(tmpdir(), 'quorate-config-'));
+after(() => rmSync(directory, { recursive: true }));
+
+let files = 0;
+function file(content: string | Buffer): string {
+  const path = join(directory, `config-${++files}.yaml`);
+  writeFileSync(path, content);
+  return path;
+}
+const resolve = (flags: Given['flags'], environment: Given['environment'] = {}) =>
+  resolveOptions(serveOptions, { flags, environment });
+const settings = (flags: Given['flags']) => nodeSettings(resolve({ name: 'n1', ...flags }));
+
+describe('a value comes from', () => {
+  const path = file('heartbeat-interval: 30\nelection-timeout: 300\ninitial-members: [n1, n2]\n');
+  const environment = { QUORATE_HEARTBEAT_INTERVAL: '40', QUORATE_ELECTION_TIMEOUT: '400' };
+
+  test('the flag before the environment before the file before the default', () => {
+    const values = resolve({ 'config-file': path, 'heartbeat-interval': '50' }, environment);
+    assert.equal(values['heartbeat-interval'], 50);
+    assert.equal(values['election-timeout'], 400);
+    assert.deepEqual(values['initial-members'], ['n1', 'n2']);
+    assert.equal(values['cluster-name'], 'quorate');
+    assert.equal(values.name, undefined);
+  });
+
+  test('the file that the environment names', () => {
+    assert.equal(resolve({}, { QUORATE_CONFIG_FILE: path })['heartbeat-interval'], 30);
+  });
+});
+
+describe('a bad value is refused with the name of its flag, itself, and what would be right', () => {
+  const cases: readonly (readonly [Given['flags'], RegExp])[] = [
+    [{ 'heartbeat-interval': 'soon' }, /--heartbeat-interval: "soon" .*whole number from 10 to 10000 \(ms\)/],
+    [{ 'heartbeat-interval': '100.5' }, /--heartbeat-interval: "100.5"/],
+    [{ 'election-timeout': '1' }, /--election-timeout: "1" .*from 50 to 50000/],
+    [{ 'cluster-name': 'a.b' }, /--cluster-name: "a.b" .*A-Z a-z 0-9 _ -/],
+    [{ name: 'a b' }, /--name: "a b"/],
+    [{ 'initial-members': 'n1,n1' }, /--initial-members: "n1,n1" .*different items/],
+    [{ servers: 'http://x' }, /--servers: "http:\/\/x" .*nats:\/\/127.0.0.1:4222/],
+    [{ 'auto-compaction-mode': 'never' }, /--auto-compaction-mode: "never" .*periodic, revision/],
+    [{ 'max-txn-ops': '0' }, /--max-txn-ops: "0"/],
+  ];
+  for (const [flags, text] of cases) {
+    test(Object.entries(flags).flat().join(' '), () => {
+      assert.throws(
+        () => resolve(flags),
+        (error) => error instanceof ConfigError && text.test(error.message),
+      );
+    });
+  }
+
+  test('all that is wrong is reported at once, with where it comes from', () => {
+    assert.throws(
+      () => resolve({ 'max-txn-ops': 'x' }, { QUORATE_SNAPSHOT_COUNT: 'y' }),
+      /--max-txn-ops: "x"[^]*--snapshot-count \(from QUORATE_SNAPSHOT_COUNT\): "y"/,
+    );
+  });
+
+  test('a secret is not repeated', () => {
+    assert.throws(() => resolve({ servers: 'http://u:SECRET@a' }), /^(?!.*SECRET).*--servers: the value given is not/);
+  });
+
+  test('a file with an unknown key, with bad YAML, or none', () => {
+    assert.throws(() => resolve({ 'config-file': file('heartbeat: 1') }), /unknown key "heartbeat"; known: name, /);
+    assert.throws(() => resolve({ 'config-file': file('constructor: 1') }), /unknown key "constructor"/);
+    assert.throws(() => resolve({ 'config-file': file('a: [') }), /--config-file: .* cannot be read/);
+    assert.throws(() => resolve({ 'config-file': file('- a') }), /--config-file: .*takes YAML/);
+    assert.throws(() => resolve({ 'config-file': join(directory, 'none') }), /--config-file: .*cannot be read/);
+  });
+});
+
+describe('an empty value is none', () => {
+  const path = file('heartbeat-interval: 30\ncert-file:\nkey-file: ~\ntrusted-ca-file: null\ninitial-members: []\n');
+
+  test('in the environment and in the file, also with the quotes of an --env-file', () => {
+    const environment = { QUORATE_TRUSTED_CA_FILE: '', QUORATE_HEARTBEAT_INTERVAL: ' ', QUORATE_SERVERS: '""' };
+    const values = resolve({ 'config-file': path }, environment);
+    for (const flag of ['cert-file', 'key-file', 'trusted-ca-file', 'initial-members'] as const) {
+      assert.equal(values[flag], undefined, flag);
+    }
+    assert.equal(values['heartbeat-interval'], 30);
+    assert.deepEqual(values.servers, ['nats://127.0.0.1:4222']);
+  });
+
+  test('as a flag it brings back the default, whatever else is set', () => {
+    const environment = { QUORATE_CERT_FILE: 'x', QUORATE_CONFIG_FILE: path };
+    const values = resolve({ 'heartbeat-interval': '', 'cert-file': '' }, environment);
+    assert.deepEqual([values['heartbeat-interval'], values['cert-file']], [100, undefined]);
+    assert.equal(resolve({ 'config-file': '' }, environment)['heartbeat-interval'], 100);
+  });
+});
+
+describe('a value is understood as people write it', () => {
+  const cases: readonly (readonly [keyof typeof serveOptions, unknown, readonly string[]])[] = [
+    ['drill', true, ['true', 'True', 'TRUE', 'yes', 'On', '1', ' true\r', '"true"']],
+    ['drill', false, ['false', 'FALSE', 'no', 'Off', '0']],
+    ['heartbeat-interval', 2000, ['2000', '2000ms', '2s', '2 s', '2_000', '2e3', '2 seconds', '0.5s1500ms']],
+    ['quota-backend-bytes', 8 * 1024 ** 3, ['8589934592', '8GiB', '8Gi', '8 gib', '8192MiB', '8.589934592e+09']],
+    ['quota-backend-bytes', 8 * 1000 ** 3, ['8GB', '8G', '8000 MB']],
+    ['quota-backend-bytes', -1, ['-1']],
+    ['min-lease-ttl', 90_000, ['90s', '1m30s', '1.5m', '1 min 30 sec']],
+    ['log-level', 'info', ['info', 'INFO', "'Info'"]],
+    ['name', 'n1', ['n1', ' n1 ', '"n1"']],
+    ['initial-members', ['n1', 'n2'], ['n1,n2', 'n1, n2,', '"n1,n2"']],
+    ['servers', ['nats://a:1'], ['nats://a:1', 'a:1', 'NATS://a:1']],
+    ['listen-metrics-urls', ['http://127.0.0.1:2381'], ['http://127.0.0.1:2381/', '127.0.0.1:2381']],
+    ['listen-client-urls', ['https://a:2379'], ['https://a:2379', 'HTTPS://a:2379/']],
+    ['nats-password', ' "s" ', [' "s" ', ' "s" \r\n', '\uFEFF "s" ']],
+    ['cert-file', join(homedir(), 'a.crt'), ['~/a.crt', '"~/a.crt"']],
+    ['cert-file', '~a.crt', ['~a.crt']],
+  ];
+  for (const [flag, meant, texts] of cases) {
+    test(`${flag}: ${texts.map((text) => JSON.stringify(text)).join(' ')}`, () => {
+      const variable = `QUORATE_${flag.toUpperCase().replaceAll('-', '_')}`;
+      for (const text of texts) {
+        assert.deepEqual(resolve({ [flag]: text })[flag], meant, text);
+        assert.deepEqual(resolve({}, { [variable]: text })[flag], meant, text);
+        const path = file(`${flag}: ${JSON.stringify(text)}\n`);
+        assert.deepEqual(resolve({ 'config-file': path })[flag], meant, text);
+      }
+    });
+  }
+
+  test('what may mean two things is refused', () => {
+    for (const text of ['10.000', '10,000', '1x', '1 2', 'ten']) {
+      assert.throws(() => resolve({ 'snapshot-count': text }), /--snapshot-count: ".*" is not what it takes: a whole/);
+    }
+    for (const text of ['90', '1.2.3s', '5 apples']) {
+      assert.throws(() => resolve({ 'min-lease-ttl': text }), /--min-lease-ttl: ".*" .* such as 500ms, 2s or 1m/);
+    }
+  });
+
+  test('a directory that is called just as written is the one that was made by that name', () => {
+    const literal = `${directory}/odd `;
+    assert.equal(resolve({ 'data-dir': literal })['data-dir'], `${directory}/odd`);
+    mkdirSync(literal);
+    assert.equal(resolve({ 'data-dir': literal })['data-dir'], literal);
+  });
+});
+
+describe('the file is read as editors save it', () => {
+  const text = '# of n1\nname: n1\nnats-password: grün\n';
+  const marked = `\uFEFF${text}`;
+  const saved: Readonly<Record<string, Buffer>> = {
+    'with a byte order mark': Buffer.from(marked),
+    'with the line ends of Windows': Buffer.from(text.replaceAll('\n', '\r\n')),
+    'with those of old Macs': Buffer.from(text.replaceAll('\n', '\r')),
+    'in UTF-16': Buffer.from(marked, 'utf16le'),
+    'in UTF-16, the other way round': Buffer.from(marked, 'utf16le').swap16(),
+    'in UTF-16 without a mark': Buffer.from(text, 'utf16le'),
+  };
+  for (const [how, content] of Object.entries(saved)) {
+    test(how, () => {
+      const values = resolve({ 'config-file': file(content) });
+      assert.deepEqual([values.name, values['nats-password']], ['n1', 'grün']);
+    });
+  }
+
+  test('with the no-break spaces of a web page', () => {
+    const path = file('name:\u00A0n1\nservers:\n\u00A0\u00A0-\u00A0nats://a:1\nnats-password: a\u00A0b\n');
+    const values = resolve({ 'config-file': path });
+    assert.deepEqual([values.name, values.servers, values['nats-password']], ['n1', ['nats://a:1'], 'a\u00A0b']);
+  });
+
+  test('keys may be written as variables are', () => {
+    const values = resolve({ 'config-file': file('heartbeat_interval: 30\nQUORATE_NAME: n1\n') });
+    assert.deepEqual([values.name, values['heartbeat-interval']], ['n1', 30]);
+  });
+
+  test('nothing in it is left out without a word', () => {
+    const cases: readonly (readonly [string | Buffer, RegExp])[] = [
+      [Buffer.from(text, 'latin1'), /: nats-password: its value holds characters that are not UTF-8: save the file as/],
+      ['max-txn-ops: 5\nmax_txn_ops: 6\n', /: max-txn-ops is given twice, the second time as max_txn_ops/],
+      ['config-file: other.yaml\n', /: config-file: "other.yaml" would not be read: put its keys in this file/],
+      ['servers: [{ a: b }]\n', /: servers: takes one value, or a list of them/],
+      ['name=n1\n', /takes YAML of the form "flag: value"/],
+    ];
+    for (const [content, text] of cases) assert.throws(() => resolve({ 'config-file': file(content) }), text);
+  });
+});
+
+describe('settings', () => {
+  test('protocol time is counted in ticks of half a heartbeat', () => {
+    const { tick_ms, heartbeat_ticks, election_ticks } = settings({});
+    assert.deepEqual(
+      { tick_ms, heartbeat_ticks, election_ticks },
+      { tick_ms: 50, heartbeat_ticks: 2, election_ticks: 20 },
+    );
+  });
+
+  test('an election timeout outlasts five heartbeats', () => {
+    assert.throws(() => settings({ 'heartbeat-interval': '300' }), /--election-timeout: 1000 .*at least 5 times/);
+  });
+
+  test('a node is one of the first members', () => {
+    assert.deepEqual(settings({}).initial_members, ['n1']);
+    assert.throws(() => settings({ 'initial-members': 'n2,n3' }), /--initial-members: "n2,n3" does not name this node/);
+    assert.throws(() => nodeSettings(resolve({})), /--name is missing.*QUORATE_NAME/);
+  });
+
+  test('a quota of 0 is the preset one, and below 0 none', () => {
+    assert.equal(settings({}).quota_bytes, 2 * 1024 ** 3);
+    assert.equal(settings({ 'quota-backend-bytes': '-1' }).quota_bytes, -1);
+    assert.equal(settings({ 'quota-backend-bytes': '1000' }).quota_bytes, 1000);
+  });
+
+  test('a trimmed log keeps a tail', () => {
+    assert.equal(settings({ 'snapshot-count': '100' }).log_entries_kept, 50);
+    assert.equal(settings({}).log_entries_kept, 5000);
+  });
+
+  test('B-28: automatic compaction keeps a time or a number of revisions', () => {
+    const compaction = (mode: string, retention: string) =>
+      settings({ 'auto-compaction-mode': mode, 'auto-compaction-retention': retention }).auto_compaction;
+    const hour_ms = 3_600_000;
+    assert.deepEqual(compaction('periodic', '0'), { mode: 'off' });
+    assert.deepEqual(compaction('periodic', '1'), { mode: 'periodic', retention_ms: hour_ms });
+    assert.deepEqual(compaction('periodic', '1h30m'), { mode: 'periodic', retention_ms: 1.5 * hour_ms });
+    assert.deepEqual(compaction('periodic', '0s'), { mode: 'off' });
+    assert.deepEqual(compaction('revision', '1000'), { mode: 'revision', retention: 1000 });
+    assert.throws(() => compaction('revision', '1h'), /--auto-compaction-retention: "1h" .*a number of revisions/);
+    assert.throws(() => compaction('periodic', 'long'), /--auto-compaction-retention: "long" .*90m or 12h/);
+  });
+});
+
+test('a value that YAML would swallow is refused', () => {
+  for (const value of ['!secret', '&secret']) {
+    assert.throws(() => resolve({ 'config-file': file(`nats-token: ${value}\n`) }), /nats-token: .*put it in quotes/);
+  }
+  assert.throws(() => resolve({ 'config-file': file('<<: {client-cert-auth: true}\n') }), /unknown key "<<"/);
+  assert.throws(() => resolve({ 'config-file': file('servers: &a [*a]\n') }), /that it is part of/);
+});

@@ -1,0 +1,132 @@
+/** Which flags of the etcd API are refused, and with which error, so that it is never exposed by accident. */
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, describe, test } from 'node:test';
+import { ConfigError, resolveOptions } from '../../server/options/config.js';
+import { etcdApiOptions } from '../../server/etcd-api/options.js';
+import { advertisedUrls, etcdApiListeners, openToOthers } from '../../server/etcd-api/listeners.js';
+import { newAuthority } from '../access/certificates.js';
+
+const directory = mkdtempSync(join(tmpdir(), 'quorate-listeners-'));
+after(() => rmSync(directory, { recursive: true }));
+
+function file(name: string, content: string): string {
+  const path = join(directory, name);
+  writeFileSync(path, content);
+  return path;
+}
+const authority = newAuthority('authority');
+const server = authority.issue('server', ['127.0.0.1']);
+const ca = file('ca.pem', authority.certificate);
+const cert = file('cert.pem', server.certificate);
+const key = file('key.pem', server.key);
+const otherKey = file('other.pem', authority.issue('other', []).key);
+const junk = file('junk.pem', 'junk');
+
+type Flags = Readonly<Record<string, string>>;
+const values = (flags: Flags) => resolveOptions(etcdApiOptions, { flags, environment: {} });
+const url = (text: string): Flags => ({ 'listen-client-urls': text });
+const pair: Flags = { 'cert-file': cert, 'key-file': key };
+
+describe('refused', () => {
+  const cases: readonly (readonly [Flags, RegExp])[] = [
+    [url('127.0.0.1:2379'), /--listen-client-urls: "127.0.0.1:2379" is not what it takes: .*http:\/\/127.0.0.1:2379/],
+    [url('http://127.0.0.1'), /--listen-client-urls: "http:\/\/127.0.0.1" is not what it takes/],
+    [url('127.0.0.1:0'), /--listen-client-urls: "127.0.0.1:0"/],
+    [url('http://127.0.0.1:70000'), /--listen-client-urls: "http:\/\/127.0.0.1:70000"/],
+    [url('http://127.0.0.1:2379/v3'), /--listen-client-urls: "http:\/\/127.0.0.1:2379\/v3"/],
+    [url('http://user:word@127.0.0.1:2379'), /--listen-client-urls: the value given is not what it takes/],
+    [url('unix://'), /--listen-client-urls: "unix:/],
+    [url('http://127.0.0.1:2379,http://127.0.0.1:2379'), /different items/],
+    [{ 'advertise-client-urls': 'n1:2379' }, /--advertise-client-urls: "n1:2379" is not what it takes/],
+    [
+      url('http://10.0.0.1:2379'),
+      /http:\/\/10.0.0.1:2379 has no TLS and is not on loopback.*--cert-file.*--insecure-listen/,
+    ],
+    [url('http://127.0.0.1:2379,http://[::2]:2379'), /http:\/\/\[::2\]:2379 has no TLS and is not on loopback/],
+    [url('http://127.evil.example:2379'), /has no TLS and is not on loopback/],
+    [url('http://0.0.0.0:2379'), /http:\/\/0.0.0.0:2379 has no TLS/],
+    [
+      { ...url('http://0.0.0.0:2379'), 'insecure-listen': 'true' },
+      /--advertise-client-urls is missing: no client can dial http:\/\/0.0.0.0:2379 .*such as http:\/\/HOST:2379/,
+    ],
+    [{ ...url('https://[::]:2379'), ...pair }, /--advertise-client-urls is missing: .* such as https:\/\/HOST:2379/],
+    [
+      { ...url('http://127.0.0.1:2379'), 'advertise-client-urls': 'http://0:2379' },
+      /--advertise-client-urls: no client can dial http:\/\/0:2379/,
+    ],
+    [
+      url('https://127.0.0.1:2379'),
+      /https:\/\/127.0.0.1:2379 takes --cert-file and --key-file: --cert-file is missing/,
+    ],
+    [{ ...url('https://127.0.0.1:2379'), 'cert-file': cert }, /--key-file is missing/],
+    [
+      { ...url('https://127.0.0.1:2379'), ...pair, 'client-cert-auth': 'true' },
+      /--client-cert-auth takes --trusted-ca-/,
+    ],
+    [{ ...url('http://127.0.0.1:2379'), ...pair }, /--cert-file means nothing for http:\/\/127.0.0.1:2379/],
+    [{ 'client-cert-auth': 'true' }, /--client-cert-auth means nothing without --listen-client-urls/],
+    [{ ...url('https://127.0.0.1:1'), ...pair, 'cert-file': '/none' }, /--cert-file: "\/none" cannot be read: ENOENT/],
+    [{ ...url('https://127.0.0.1:1'), ...pair, 'cert-file': junk }, /--cert-file: ".*junk.pem" is not .* in PEM/],
+    [{ ...url('https://127.0.0.1:1'), ...pair, 'key-file': cert }, /--key-file: ".*cert.pem" is not .* in PEM/],
+    [{ ...url('https://127.0.0.1:1'), ...pair, 'key-file': otherKey }, /other.pem" is not the key of --cert-file/],
+    [
+      { ...url('https://127.0.0.1:1'), ...pair, 'trusted-ca-file': junk },
+      /--trusted-ca-file: .* it holds no certificate/,
+    ],
+  ];
+  for (const [flags, text] of cases) {
+    test(Object.entries(flags).flat().join(' ').replaceAll(`${directory}/`, ''), () => {
+      assert.throws(
+        () => {
+          const read = values(flags);
+          etcdApiListeners(read);
+          advertisedUrls(read);
+        },
+        (error) => error instanceof ConfigError && text.test(error.message),
+      );
+    });
+  }
+});
+
+describe('taken', () => {
+  test('no listener where none is asked for', () => {
+    assert.equal(etcdApiListeners(values({})), null);
+    assert.deepEqual(advertisedUrls(values({})), []);
+  });
+
+  test('loopback needs nothing', () => {
+    const read = values(url('http://127.0.0.1:2379,http://localhost:23790/,http://[::1]:2379'));
+    assert.deepEqual(etcdApiListeners(read), [
+      { url: 'http://127.0.0.1:2379', tls: null, namesUser: false },
+      { url: 'http://localhost:23790', tls: null, namesUser: false },
+      { url: 'http://[::1]:2379', tls: null, namesUser: false },
+    ]);
+    assert.deepEqual(advertisedUrls(read), ['http://127.0.0.1:2379', 'http://localhost:23790', 'http://[::1]:2379']);
+    assert.deepEqual(openToOthers(etcdApiListeners(read) ?? []), []);
+  });
+
+  test('URLs that others reach without a certificate are reported', () => {
+    const open = etcdApiListeners(values({ ...url('https://10.0.0.1:2379'), ...pair })) ?? [];
+    assert.deepEqual(openToOthers(open), ['https://10.0.0.1:2379']);
+    const shut = etcdApiListeners(values({ ...url('https://10.0.0.1:2379'), ...pair, 'trusted-ca-file': ca })) ?? [];
+    assert.deepEqual(openToOthers(shut), []);
+    assert.equal(shut[0]?.tls?.clientCa?.toString(), authority.certificate);
+    const bare = etcdApiListeners(values({ ...url('http://10.0.0.1:2379'), 'insecure-listen': 'true' })) ?? [];
+    assert.deepEqual(openToOthers(bare), ['http://10.0.0.1:2379']);
+  });
+
+  test('clients are given another address than the one that is listened on, also where nothing is', () => {
+    const read = values({
+      ...url('http://0.0.0.0:2379'),
+      'insecure-listen': 'true',
+      'advertise-client-urls': 'http://n1.example:2379',
+    });
+    assert.equal(etcdApiListeners(read)?.length, 1);
+    assert.deepEqual(advertisedUrls(read), ['http://n1.example:2379']);
+    const gateway = values({ 'advertise-client-urls': 'http://gateway:2379' });
+    assert.deepEqual([etcdApiListeners(gateway), advertisedUrls(gateway)], [null, ['http://gateway:2379']]);
+  });
+});

@@ -1,0 +1,108 @@
+/** The NATS servers of `quorate up`: started, found again, and refused where a port is taken. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, test } from 'node:test';
+import { connect } from 'nats';
+import { ConfigError } from '../../server/options/config.js';
+import { freePorts, startNatsServers } from '../../cli/up/nats-server.js';
+import type { NatsServer } from '../../cli/up/nats-server.js';
+import { endChild, endProcess, isAlive } from '../../server/process/process-control.js';
+
+const timeout_ms = 5_000;
+let directory = '';
+let started: NatsServer[] = [];
+
+beforeEach(() => {
+  directory = mkdtempSync(join(tmpdir(), 'quorate-nats-'));
+  started = [];
+});
+afterEach(async () => {
+  await Promise.all(started.map((server) => endChild(server.process, timeout_ms)));
+  rmSync(directory, { recursive: true });
+});
+
+async function start(count: number, port: number, request_bytes_max?: number): Promise<readonly NatsServer[]> {
+  const servers = await startNatsServers(directory, count, port, request_bytes_max);
+  started.push(...servers);
+  return servers;
+}
+
+test('one server listens on the port asked for, and accepts the largest request', async () => {
+  const [port = 0] = await freePorts(1);
+  const [server] = await start(1, port);
+  assert.equal(server?.url, `nats://127.0.0.1:${port}`);
+  const connection = await connect({ servers: server.url });
+  assert.equal(connection.info?.max_payload, 4 * 1024 * 1024);
+  await connection.close();
+});
+
+test("a folder's name stays text in the configuration, and in the command to start by hand", async () => {
+  const [port = 0] = await freePorts(1);
+  const folder = join(directory, 'a"b\\n \'$HOME\b\u0085é\nport: 1');
+  started.push(...(await startNatsServers(folder, 1, port)));
+  assert.ok(existsSync(join(folder, 'nats-1.log')));
+  assert.equal(spawnSync('sh', ['-c', `${started[0]?.command} -t`]).status, 0);
+});
+
+test('where larger requests are to be taken, the server takes larger messages', async () => {
+  const [port = 0] = await freePorts(1);
+  const [server] = await start(1, port, 10 * 1024 * 1024);
+  const connection = await connect({ servers: server?.url ?? '' });
+  assert.equal(connection.info?.max_payload, 11 * 1024 * 1024);
+  await connection.close();
+});
+
+test('three servers are one cluster: a message published at one is received at another', async () => {
+  const [port = 0] = await freePorts(3);
+  const servers = await start(3, port);
+  assert.deepEqual(
+    servers.map((server) => server.name),
+    ['nats-1', 'nats-2', 'nats-3'],
+  );
+  const [speaker, listener] = await Promise.all([
+    connect({ servers: servers[0]?.url ?? '' }),
+    connect({ servers: servers[2]?.url ?? '' }),
+  ]);
+  const subscription = listener.subscribe('greeting', { max: 1 });
+  await listener.flush();
+  // The servers find one another in their own time; a greeting is repeated until one arrives.
+  const repeated = setInterval(() => speaker.publish('greeting', 'hello'), 20);
+  for await (const message of subscription) assert.equal(message.string(), 'hello');
+  clearInterval(repeated);
+  await Promise.all([speaker.close(), listener.close()]);
+});
+
+test('a port in use is refused by name, with what to do', async () => {
+  const taken = createServer();
+  await new Promise<void>((resolve) => taken.listen(0, '127.0.0.1', resolve));
+  const address = taken.address();
+  const port = typeof address === 'object' && address !== null ? address.port : 0;
+  await assert.rejects(
+    start(1, port),
+    (error) =>
+      error instanceof ConfigError && /--nats-port: port \d+ .* is in use: .*--servers nats:/.test(error.message),
+  );
+  await new Promise((resolve) => taken.close(resolve));
+});
+
+test('a server left over by a killed `up` in the same directory is ended first', async () => {
+  const [port = 0] = await freePorts(1);
+  await start(1, port);
+  const left = Number(readFileSync(join(directory, 'nats-1.pid'), 'utf8'));
+  await start(1, port);
+  assert.notEqual(Number(readFileSync(join(directory, 'nats-1.pid'), 'utf8')), left);
+  assert.equal(isAlive(left), false);
+});
+
+test('a frozen server is killed, and is gone before its port is needed; one that has ended is no error', async () => {
+  const [port = 0] = await freePorts(1);
+  const pid = (await start(1, port))[0]?.process.pid ?? NaN;
+  process.kill(pid, 'SIGSTOP');
+  await endProcess(pid, 0);
+  assert.equal(isAlive(pid), false);
+  await endProcess(pid, 0);
+});

@@ -1,0 +1,174 @@
+/** The calls of a node's etcd API: which go to that node, which over NATS, and what a retry keeps. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { openClusterClient } from '../../server/cluster-client/cluster-client.js';
+import { defaultRange } from '../../common/api/default-requests.js';
+import { errorOf } from '../../common/api/errors.js';
+import { ANONYMOUS } from '../../common/api/principal.js';
+import { type ClusterId, index, memberId } from '../../common/raft-types.js';
+import type { PendingRequest, Request } from '../../transport/ports/client-api.js';
+import { LinkError } from '../../transport/ports/link.js';
+import type { NodeStatus } from '../../transport/ports/own-node.js';
+import { headerNames } from '../../transport/wire/codec.js';
+import { bytesOf } from '../store/kv-steps.js';
+import { follow } from '../client/client-of.js';
+import { manualClock, turn } from '../client/manual-clock.js';
+import { noAnswer, okAnswer, scriptedLink } from '../client/scripted-link.js';
+
+const range: Request = { op: 'kv.range', body: defaultRange(bytesOf('a')) };
+const write: Request = { op: 'kv.compact', body: { revision: 1, physical: false } };
+const move: Request = { op: 'maintenance.moveleader', body: { target: memberId(2n) } };
+const leading: NodeStatus = { cluster: 0xc0ffeen as ClusterId, commit: index(40), isReady: true, isLeader: true };
+
+async function apiOf(status: NodeStatus | null) {
+  const [link, clock] = [scriptedLink(), manualClock()];
+  const nats = { probes: 0, says: 'noResponders' as LinkError['reason'] };
+  const request = link.request.bind(link);
+  link.request = (subject, body, headers, timeout_ms) => {
+    if (!headers.has(headerNames.probe)) return request(subject, body, headers, timeout_ms);
+    nats.probes++;
+    return Promise.reject(new LinkError(nats.says, nats.says));
+  };
+  const own = { status, received: [] as PendingRequest[], stepDown: (): void => undefined };
+  const node = {
+    status: () => own.status,
+    request: (pending: PendingRequest) => void own.received.push(pending),
+    watch: () => assert.fail('no watch'),
+    vouchFor: () => null,
+    onStepDown: (listener: () => void) => void (own.stepDown = listener),
+  };
+  const api = await openClusterClient(link, 'quorate', { name: 'n1', node }, clock);
+  const call = async (request: Request) => {
+    const outcome = follow(api.request(request, { principal: ANONYMOUS, timeout_ms: 5_000, member: 'n1' }));
+    await turn();
+    return { outcome, pending: own.received.pop() };
+  };
+  return { link, clock, nats, own, call, api };
+}
+
+test('a leader serves reads and writes itself, and no read is older than an earlier answer', async () => {
+  const { link, call } = await apiOf(leading);
+  const written = await call(write);
+  const answer = okAnswer(write);
+  written.pending?.answer(answer);
+  await turn();
+  assert.equal(written.outcome.value, answer);
+  assert.equal(written.pending?.principal, ANONYMOUS);
+  assert.equal((await call(range)).pending?.after_index, answer.ok && answer.header.raft_index);
+  assert.deepEqual(link.sent, []);
+});
+
+test('a follower serves reads, and a node that does not run yet serves nothing', async () => {
+  const follower = await apiOf({ ...leading, isLeader: false });
+  assert.ok((await follower.call(range)).pending);
+  assert.equal((await follower.call(write)).pending, undefined);
+  assert.equal(follower.link.sent[0]?.subject, 'quorate.batch');
+  const starting = await apiOf(null);
+  assert.equal((await starting.call(range)).pending, undefined);
+  assert.equal(starting.link.sent.length, 1);
+});
+
+test('[safety] a write goes on over NATS with its id, first index and cluster, and stays in doubt', async () => {
+  const { link, clock, call } = await apiOf(leading);
+  const { outcome, pending } = await call(write);
+  assert.equal(pending?.id?.since, 40);
+  pending.answer(noAnswer('LeaderChanged', true));
+  await turn();
+  const [sent] = link.sent;
+  assert.deepEqual(sent?.requests, [{ number: pending.id.number, since: 40, request: write }]);
+  assert.deepEqual(sent.client, pending.id.client);
+  assert.equal(sent.headers.get(headerNames.clusterId), String(0xc0ffee));
+  link.onSent = (each) => each.fail('noResponders');
+  sent.fail('noResponders');
+  await clock.pass(5_100);
+  assert.equal(outcome.error?.maybe_applied, true);
+});
+
+test('after a step down, a prompt answer counts, and a write without one goes to the new leader', async () => {
+  const { link, clock, own, call } = await apiOf(leading);
+  const [soon, never] = [await call(write), await call(write)];
+  own.stepDown();
+  await clock.pass(50);
+  soon.pending?.answer(okAnswer(write));
+  await clock.pass(500);
+  const resent = link.sent.flatMap(({ requests }) => requests.map(({ number }) => number));
+  assert.deepEqual([soon.outcome.state, resent], ['ok', [never.pending?.id?.number]]);
+});
+
+test('a read goes to the cluster if the node cannot serve it; an outcome and a transfer do not', async () => {
+  for (const [request, error, messages] of [
+    [range, 'NoLeader', 1],
+    [range, 'NotSupportedForLearner', 1],
+    [range, 'Timeout', 1],
+    [range, 'Compacted', 0],
+    [write, 'Compacted', 0],
+    [move, 'NotLeader', 0],
+    [move, 'LeaderChanged', 0],
+  ] as const) {
+    const { link, call } = await apiOf(leading);
+    const { outcome, pending } = await call(request);
+    pending?.answer(noAnswer(error));
+    await turn();
+    assert.equal(link.sent.length, messages, error);
+    assert.equal(outcome.error?.message, messages === 0 ? errorOf(error).message : undefined);
+  }
+});
+
+test('serializable reads wait for a forwarded write just after it, and once while the node is behind', async () => {
+  const follower = { ...leading, isLeader: false };
+  const { link, clock, own, call } = await apiOf(follower);
+  const forward = async (at: number): Promise<void> => {
+    link.onSent = (sent) =>
+      sent.answerAll((request) => {
+        const answer = okAnswer(request);
+        return answer.ok ? { ...answer, header: { ...answer.header, raft_index: index(at) } } : answer;
+      });
+    const { outcome } = await call(write);
+    while (outcome.state === 'open') await turn();
+  };
+  const read = async () => (await call({ op: 'kv.range', body: { ...range.body, serializable: true } })).pending;
+  await forward(41);
+  assert.equal((await read())?.after_index, 41);
+  await clock.pass(1_000);
+  assert.equal((await read())?.after_index, 0);
+  await forward(42);
+  (await read())?.answer(noAnswer('Timeout'));
+  await forward(43);
+  assert.equal((await read())?.after_index, 0);
+  own.status = { ...follower, commit: index(42) };
+  assert.equal((await read())?.after_index, 43);
+});
+
+test('the write of a Lock call that has given up is resent under its id, long after its deadline', async () => {
+  const { link, clock, own, api } = await apiOf(leading);
+  const caller = new AbortController();
+  follow(api.contend(bytesOf('job'), 5n, null, { principal: ANONYMOUS, signal: caller.signal }));
+  await turn();
+  caller.abort();
+  await clock.pass(6_000);
+  const pending = own.received.pop();
+  pending?.answer(noAnswer('Timeout', true));
+  await clock.pass(12_000);
+  const before = link.sent.length;
+  await clock.pass(3_000);
+  const resent = link.sent.slice(before).flatMap(({ requests }) => requests.map(({ number }) => number));
+  assert.ok(resent.includes(pending?.id?.number ?? -1));
+});
+
+test('the verdict of NATS is shared by calls, renewed while in use, and kept while NATS is away', async () => {
+  const { clock, nats, call } = await apiOf(leading);
+  const isServed = async (): Promise<boolean> => (await call(write)).pending !== undefined;
+  assert.deepEqual([await isServed(), await isServed(), nats.probes], [true, true, 1]);
+  nats.says = 'disconnected';
+  await clock.pass(1_000);
+  assert.equal(await isServed(), true);
+  nats.says = 'denied';
+  await clock.pass(600);
+  assert.deepEqual([await isServed(), await isServed()], [true, false], 'the first call does not wait for the probe');
+  nats.says = 'timeout';
+  await clock.pass(1_000);
+  assert.equal(await isServed(), false);
+  nats.says = 'noResponders';
+  await clock.pass(1_000);
+  assert.equal(await isServed(), true);
+});

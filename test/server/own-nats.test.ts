@@ -1,0 +1,201 @@
+/** The parts of a node's own NATS server that need no process: flags, certificates, routes and its log. */
+import assert from 'node:assert/strict';
+import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import type { NodeSettings } from '../../actors/ports.js';
+import { realClock } from '../../server/process/clock.js';
+import { listenAddressOf } from '../../server/process/listen.js';
+import { resolveOptions } from '../../server/options/config.js';
+import { serveOptions } from '../../server/options/node-options.js';
+import { routeCertificates } from '../../server/tls/certificate.js';
+import { Neighbours } from '../../server/own-nats/neighbours.js';
+import { planOwnNats } from '../../server/own-nats/options.js';
+import { Routes } from '../../server/own-nats/routes.js';
+import { Secrets } from '../../server/own-nats/secrets.js';
+import { serverLog } from '../../server/own-nats/server-log.js';
+import type { Member } from '../../common/raft-types.js';
+import { newAuthority } from '../access/certificates.js';
+import { silentLogger } from '../actors/test-ports.js';
+
+const directory = mkdtempSync(join(tmpdir(), 'quorate-own-'));
+after(() => rmSync(directory, { recursive: true }));
+function file(text?: string): string {
+  const path = join(directory, randomBytes(8).toString('hex'));
+  if (text !== undefined) writeFileSync(path, text);
+  return path;
+}
+
+test('flags that would leave the server open or unusable are refused by name', () => {
+  const authority = newAuthority('peers');
+  const [own, other] = [authority.issue('n1', []), authority.issue('n2', [])];
+  const tls = {
+    'peer-cert-file': file(own.certificate),
+    'peer-cert-key-file': file(own.key),
+    'peer-trusted-ca-file': file(authority.certificate),
+  };
+  const plan = (more: Record<string, string | undefined>) => {
+    const flags = { 'listen-peer-urls': 'http://0.0.0.0:2380', 'peer-key-file': 'peer.key', ...more };
+    return planOwnNats(resolveOptions(serveOptions, { flags, environment: {} }), [], 'servers' in more);
+  };
+  assert.equal(plan(tls)?.routeTls?.ca_file, tls['peer-trusted-ca-file']);
+  assert.equal(plan({ 'listen-nats-urls': 'nats://0.0.0.0:4222', 'insecure-listen': 'true' })?.clients?.port, 4222);
+  for (const [flags, error] of [
+    [{ 'peer-key-file': undefined }, /needs --peer-key-file/],
+    [{ servers: 'nats://a:4222' }, /--servers is for outside NATS servers/],
+    [{ 'listen-peer-urls': undefined, 'auto-peer-key': 'true' }, /give --listen-peer-urls too/],
+    [{ 'listen-nats-urls': 'nats://0.0.0.0:4222' }, /passwords would travel unencrypted/],
+    [{ 'listen-nats-urls': 'tls://0.0.0.0:4222' }, /needs --cert-file and --key-file/],
+    [{ 'listen-nats-urls': 'tls://a:1', 'cert-file': file(), 'key-file': file() }, /--cert-file: .* cannot be read/],
+    [{ ...tls, 'peer-trusted-ca-file': undefined }, /--peer-trusted-ca-file must be given too/],
+    [{ ...tls, 'peer-cert-file': file() }, /--peer-cert-file: .* cannot be read/],
+    [{ ...tls, 'peer-trusted-ca-file': file('text') }, /--peer-trusted-ca-file: .* holds no certificate/],
+    [{ ...tls, 'peer-cert-key-file': file(other.key) }, /--peer-cert-key-file: .* is not the key of --peer-cert-file/],
+  ] as const) {
+    assert.throws(() => plan(flags), error);
+  }
+});
+
+test('a certificate is good for its hosts at any time, and only under the authority of the same secret', () => {
+  const seed = randomBytes(32);
+  const addresses = ['10.0.0.1', '[::1]', '[fd00::]', '[2001:db8::a:1]', '[1:2:3:4:5:6:7:8]', '[::ffff:10.0.0.2]'];
+  const hosts = addresses.map((address) => listenAddressOf(`https://${address}:1`).host);
+  const long = `${'a'.repeat(60)}.`.repeat(4) + 'example';
+  const { cert, key } = routeCertificates(seed, ['n1.example', long, ...hosts]);
+  const certificate = new X509Certificate(cert);
+  for (const host of hosts) assert.equal(certificate.checkIP(host), host);
+  for (const name of ['n1.example', long]) assert.equal(certificate.checkHost(name), name);
+  assert.equal(certificate.checkIP('::2') ?? certificate.checkHost('n2.example'), undefined);
+  assert.ok(certificate.checkPrivateKey(createPrivateKey(key)) && !certificate.ca);
+  assert.match(`${certificate.validFrom} ${certificate.validTo}`, /1970 .* 9999/);
+
+  const authorityOf = (secret: Uint8Array) => new X509Certificate(routeCertificates(secret, ['n2']).ca);
+  assert.ok(authorityOf(seed).ca && certificate.verify(authorityOf(seed).publicKey));
+  assert.ok(!certificate.verify(authorityOf(randomBytes(32)).publicKey));
+});
+
+test("a drawn key is random and kept, and the operator's is never handed on", () => {
+  const kept = file();
+  const [one, other] = [new Secrets(null, kept, 'quorate'), new Secrets(null, file(), 'quorate')];
+  assert.notEqual(one.appPassword, other.appPassword, 'also before there is a key');
+  for (const secrets of [one, other]) secrets.draw();
+  assert.notEqual(one.drawn, other.drawn);
+  assert.deepEqual(new Secrets(null, kept, 'quorate').key, one.key);
+
+  const key = randomBytes(32);
+  const given = new Secrets(key, kept, 'quorate');
+  assert.deepEqual([given.key, given.drawn], [key, null]);
+  for (const { authoritySeed } of [one, new Secrets(key, kept, 'other')]) {
+    assert.notDeepEqual(given.authoritySeed, authoritySeed);
+  }
+});
+
+const member = (id: number, name: string, ...peer_urls: string[]) => ({
+  id: BigInt(id) as Member['id'],
+  name,
+  peer_urls,
+});
+const self = member(1, 'n1', 'https://a:1');
+const routesIn = (path: string, initial: Record<string, string[]> = {}) =>
+  new Routes(path, { name: 'n1', urls: ['https://a:1'] }, new Map(Object.entries(initial)), ['n2']);
+
+test('routes follow the members, announced ones too, and are there at the next start', () => {
+  const path = file('damaged');
+  const routes = routesIn(path, { n1: ['https://a:1'], n2: ['https://b:1'] });
+  assert.deepEqual(routes.urls(), ['https://b:1']);
+  // An old list, as a node that joins sees it first.
+  routes.membersChanged([member(3, 'n3', 'https://c:1')], self.id);
+  assert.deepEqual(routes.urls(), ['https://b:1', 'https://c:1']);
+
+  routes.membersChanged([self, member(3, 'n3', 'https://c:1'), member(4, '', 'https://d:1', 'unix://d:1')], self.id);
+  routes.heard('n3', ['https://moved:1', 'https://"quote:1'], 0);
+  routes.heard('stranger', ['https://e:1'], 0);
+  const expected = ['https://c:1', 'https://moved:1', 'https://d:1'];
+  assert.deepEqual(routes.urls(), expected);
+  assert.deepEqual(routesIn(path).urls(), expected);
+});
+
+test('a member and its successor both keep their routes, until one falls silent', () => {
+  const routes = routesIn(file());
+  routes.membersChanged([self, member(2, 'n2')], self.id);
+  const after = (url: string, now_ms: number) => (routes.heard('n2', [url], now_ms), routes.urls());
+  const [old, next] = ['https://old:1', 'https://next:1'];
+  assert.deepEqual(after(old, 0), [old]);
+  assert.deepEqual(after(next, 1_000), [old, next]);
+  assert.deepEqual(after(old, 2_000), [old, next]);
+  assert.deepEqual(after(next, 9_000), [next]);
+});
+
+test('the flags admit a node only until the members are known', () => {
+  const routes = routesIn(file());
+  const admitted = () => ['n2', 'n3', 'd', 'e'].filter((name) => routes.admits(name, [`https://${name}:1`]));
+  assert.deepEqual(admitted(), ['n2']);
+  routes.membersChanged(
+    [self, member(2, 'n2'), { ...member(3, 'n3'), unstarted: true }, member(4, '', 'https://d:1')],
+    self.id,
+  );
+  assert.deepEqual(admitted(), ['n3', 'd']);
+});
+
+test('a caller is dialled back only once it is announced, and another cluster not until it is gone', () => {
+  const routes = routesIn(file());
+  const members = [self, member(2, 'n2', 'http://b:1')];
+  routes.membersChanged(members, self.id);
+  routes.called({ id: '1', name: 'n2', url: 'https://next:1' });
+  assert.deepEqual(routes.urls(), ['http://b:1']);
+  routes.membersChanged([...members, { ...member(3, 'n2'), unstarted: true }], self.id);
+  assert.deepEqual([routes.avoid(['https://b:1']), routes.avoid(['https://b:1'])], [true, false]);
+  assert.deepEqual(routes.urls(), ['https://next:1']);
+  routes.heard('n2', ['http://b:1'], 0);
+  assert.deepEqual(routes.urls(), ['http://b:1', 'https://next:1']);
+});
+
+test('a node waits for the greeting of a peer whose port is open', async (t) => {
+  const peer = createServer().listen(0, '127.0.0.1');
+  t.after(() => peer.close());
+  await once(peer, 'listening');
+  const urls = [`https://127.0.0.1:${(peer.address() as AddressInfo).port}`];
+  const greeting = { name: 'n2', urls, wants_key: false, key_id: null, is_alone: false, wants_reply: false };
+  let asked = 0;
+  const neighbours: Neighbours = new Neighbours({
+    settings: { name: 'n1', peer_urls: [], initial_members: [] } as unknown as NodeSettings,
+    logger: silentLogger,
+    routes: routesIn(file()),
+    secrets: new Secrets(randomBytes(32), file(), 'quorate'),
+    send: () => void (++asked === 3 && neighbours.receive(greeting)),
+    routeUp: () => undefined,
+    dropRoutes: () => undefined,
+    fail: (error) => assert.fail(error),
+  });
+  await neighbours.untilRoutesSettle(urls);
+  assert.equal(asked, 3);
+});
+
+test('only a certificate that is refused again gets advice about keys, and no line has a password', () => {
+  let now_ms = 0;
+  const warnings: string[] = [];
+  const logger = { ...silentLogger, warn: (...words: unknown[]) => void warnings.push(JSON.stringify(words)) };
+  const log = serverLog(
+    logger,
+    { ...realClock, now_ms: () => now_ms },
+    { hasKey: () => true, called: () => undefined },
+  );
+  const handshake = (reason: string) => {
+    log.add(`[7] [ERR] 10.0.0.2:${40_000 + now_ms} - rid:${now_ms} - TLS route handshake error: ${reason}`);
+    return warnings.splice(0).join();
+  };
+  assert.equal(handshake('EOF'), '');
+  assert.doesNotMatch(handshake('read tcp: i/o timeout'), /^$|key/);
+  assert.equal(handshake('remote error: tls: bad certificate'), '');
+  now_ms = 2_000;
+  assert.match(handshake('remote error: tls: bad certificate'), /another key.*10\.0\.0\.2:42000/);
+  assert.match(handshake("tls: client didn't provide a certificate"), /no certificate.*rejected connection on peer/);
+
+  log.add(`[7] [ERR] Failed to reload server configuration: near "${'ab'.repeat(32)}"`);
+  assert.match(warnings.join(), /refuses to reload/);
+  assert.doesNotMatch(warnings.join() + log.last(), /abab/);
+});

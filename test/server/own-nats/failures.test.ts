@@ -1,0 +1,76 @@
+/** Three nodes with NATS servers of their own keep every write while nodes and servers are killed and frozen. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { exitCodes } from '../../../server/process/exit-codes.js';
+import { leaderOf } from '../../process/support/cluster.js';
+import { assertKept, assertSameState, startLoad } from '../../process/support/load.js';
+import { isRunning, type OwnNode, OwnNodes, startAll, until } from './nodes.js';
+
+const killServer = (node: OwnNode, signal: NodeJS.Signals): void => void process.kill(node.serverPid(), signal);
+
+/** Each does its harm, awaits `others`, and brings the node back. */
+const faults: Record<string, (node: OwnNode, others: () => Promise<void>) => Promise<void>> = {
+  'a killed node': async (node, others) => {
+    await node.stop('SIGKILL');
+    await others();
+    await startAll(node);
+  },
+  'a killed server': async (node, others) => {
+    killServer(node, 'SIGKILL');
+    await Promise.all([others(), node.logged(/the NATS server has ended, and is started again/)]);
+  },
+  'a killed pair': async (node, others) => {
+    killServer(node, 'SIGKILL');
+    await node.stop('SIGKILL');
+    await others();
+    await startAll(node);
+  },
+  'a frozen server': async (node, others) => {
+    const frozen = node.serverPid();
+    killServer(node, 'SIGSTOP');
+    await Promise.all([others(), node.logged(/the NATS server does not answer, and is killed/)]);
+    await until('the frozen server ends', () => !isRunning(frozen));
+  },
+  'a frozen node': async (node, others) => {
+    const server = node.serverPid();
+    node.signal('SIGSTOP');
+    await others().finally(() => node.signal('SIGCONT'));
+    assert.equal(node.serverPid(), server);
+  },
+  'a frozen pair': async (node, others) => {
+    node.signal('SIGSTOP');
+    killServer(node, 'SIGSTOP');
+    await others();
+    killServer(node, 'SIGCONT');
+    node.signal('SIGCONT');
+  },
+  SIGTERM: async (node, others) => {
+    assert.equal(await node.stop(), exitCodes.stopped);
+    assert.doesNotMatch(node.output.split(/\bstopping\b/)[1] ?? '', /\bwarn\b.*NATS|leadership was not/i);
+    await others();
+    await startAll(node);
+  },
+};
+
+test('each fault hits the leader of the moment', async (t) => {
+  const nodes = new OwnNodes(t);
+  const three = await nodes.three();
+  const names = three.map(({ name }) => name);
+  await startAll(...three);
+  const client = await nodes.connect(three[0], { servers: three.map((node) => node.access().url) });
+  const load = startLoad(client, 2);
+  try {
+    for (const [name, fault] of Object.entries(faults)) {
+      await t.test(name, async () => {
+        const leader = await leaderOf(client, names);
+        await fault(three[names.indexOf(leader)] as OwnNode, () => load.more(10));
+        await assertSameState(client, names);
+      });
+    }
+  } finally {
+    await load.stop();
+  }
+  await assertKept(client, load);
+  await assertSameState(client, names);
+  for (const { output } of three) assert.doesNotMatch(output, /another key/);
+});

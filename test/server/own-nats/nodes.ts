@@ -1,0 +1,160 @@
+/** Nodes with NATS servers of their own, as processes that a test starts, kills and freezes. */
+import assert from 'node:assert/strict';
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { TestContext } from 'node:test';
+import { type Client, connect, type ConnectOptions } from '../../../client/index.js';
+import { pause } from '../../../server/process/clock.js';
+import { type ClientAccess, filesIn, type OwnNatsFiles } from '../../../server/own-nats/files.js';
+import { commandLineOf, hasEnded } from '../../../server/process/process-control.js';
+import { freePorts } from '../../../cli/up/nats-server.js';
+import { program } from '../../../cli/up/node-process.js';
+import { makeRealDirectory } from '../../process/support/real-directory.js';
+import { shortLivedFlags } from '../../process/support/with-cluster.js';
+
+/** `undefined` leaves a flag out. */
+export type Flags = Record<string, string | undefined>;
+
+export const drawing = { 'peer-key-file': undefined, 'auto-peer-key': 'true' };
+export const existing = { 'initial-cluster-state': 'existing' };
+export const FOREIGN = /is in another cluster and gets no route/;
+
+const WAIT_MS_MAX = 45_000;
+
+export async function until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
+  const deadline_ms = performance.now() + WAIT_MS_MAX;
+  while (!(await condition())) {
+    assert.ok(performance.now() < deadline_ms, `never happened: ${what}`);
+    await pause(25);
+  }
+}
+
+/** A process that has ended and is not yet reaped has no command line. */
+export const isRunning = (pid: number): boolean => commandLineOf(pid).trim() !== '';
+
+export class OwnNode {
+  readonly files: OwnNatsFiles;
+  /** Of its latest start, with one line for each entry. */
+  output = '';
+  /** Words before the command, such as those that enter a network namespace. */
+  prefix: readonly string[] = [];
+  #child: ChildProcess | undefined;
+  #ended: Promise<unknown[]> = Promise.resolve([]);
+
+  constructor(
+    readonly name: string,
+    readonly directory: string,
+    readonly url: string,
+    readonly flags: Flags,
+  ) {
+    this.files = filesIn(directory);
+  }
+
+  launch(more: Flags = {}, entry = program): this {
+    const flags: Flags = {
+      name: this.name,
+      'log-format': 'console',
+      'data-dir': this.directory,
+      ...this.flags,
+      ...more,
+    };
+    const args = Object.entries(flags).flatMap(([flag, text]) => (text === undefined ? [] : `--${flag}=${text}`));
+    const [command = '', ...words] = [...this.prefix, process.execPath, ...shortLivedFlags, entry, 'serve', ...args];
+    // The channel ends the node when the test's process is gone.
+    const child = (this.#child = spawn(command, words, { stdio: ['ignore', 'pipe', 'pipe', 'ipc'] }));
+    this.output = '';
+    const add = (text: Buffer) => (this.output = `${this.output}${String(text)}`.replace(/\n +/g, ' '));
+    for (const stream of [child.stdout, child.stderr]) stream?.on('data', add);
+    this.#ended = once(child, 'close');
+    return this;
+  }
+
+  async logged(wanted: RegExp): Promise<void> {
+    const isOver = (): boolean => this.#child?.stderr?.closed === true && this.#child.stdout?.closed === true;
+    await until('', () => wanted.test(this.output) || isOver()).catch(() => undefined);
+    assert.ok(wanted.test(this.output), `${this.name} did not log ${String(wanted)}:\n${this.output.slice(-4_000)}`);
+  }
+
+  ready = (): Promise<void> => this.logged(/^ready: /m);
+  exitCode = async (): Promise<unknown> => (await this.#ended)[0];
+  signal = (signal: NodeJS.Signals): void => void this.#child?.kill(signal);
+  serverPid = (): number => Number(readFileSync(this.files.pid, 'utf8'));
+  config = (): string => readFileSync(this.files.config, 'utf8');
+  access = (): ClientAccess => JSON.parse(readFileSync(this.files.client, 'utf8')) as ClientAccess;
+  wipe = (): void => rmSync(this.directory, { recursive: true });
+
+  /** Resolves with the exit code, once its server has ended too. */
+  async stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<unknown> {
+    if (this.#child === undefined || hasEnded(this.#child)) return this.exitCode();
+    this.signal(signal);
+    const code = await this.exitCode();
+    if (existsSync(this.files.pid)) await until(`${this.name}'s server ends`, () => !isRunning(this.serverPid()));
+    return code;
+  }
+}
+
+export class OwnNodes {
+  readonly directory = makeRealDirectory('quorate-own-');
+  readonly keyFile = this.file('peer.key', 'a key that only this test cluster has');
+  readonly #nodes: OwnNode[] = [];
+  readonly #clients: Client[] = [];
+  readonly #ports: number[] = [];
+
+  /** Everything ends with the test `t`. */
+  constructor(t: TestContext) {
+    t.after(async () => {
+      await Promise.all(this.#clients.map((client) => client.close()));
+      await Promise.all(this.#nodes.map((node) => node.stop('SIGKILL')));
+      rmSync(this.directory, { recursive: true, force: true });
+    });
+  }
+
+  file(name: string, text: string, mode = 0o600): string {
+    writeFileSync(join(this.directory, name), text, { mode });
+    return join(this.directory, name);
+  }
+
+  async port(): Promise<number> {
+    const [port = 0] = await freePorts(1, this.#ports);
+    this.#ports.push(port);
+    return port;
+  }
+
+  /** A node that is not started yet. Its NATS clients keep their address over restarts. */
+  async add(name: string, flags: Flags = {}, host = '127.0.0.1'): Promise<OwnNode> {
+    const [peers, clients] = [await this.port(), await this.port()];
+    const [url, address] = [`https://${host}:${peers}`, host === 'localhost' ? '127.0.0.1' : host];
+    const node = new OwnNode(name, join(this.directory, `${name}-${peers}`), url, {
+      'peer-key-file': this.keyFile,
+      'listen-peer-urls': `https://${address}:${peers}`,
+      'initial-advertise-peer-urls': url,
+      'listen-nats-urls': `nats://${address}:${clients}`,
+      ...flags,
+    });
+    this.#nodes.push(node);
+    return node;
+  }
+
+  /** The first members n1, n2 and n3, not started yet. */
+  async three(flags: Flags = {}, hosts: readonly string[] = []): Promise<readonly [OwnNode, OwnNode, OwnNode]> {
+    const add = (index: number) => this.add(`n${index + 1}`, flags, hosts[index]);
+    const nodes = [await add(0), await add(1), await add(2)] as const;
+    for (const node of nodes) node.flags['initial-cluster'] = listOf(...nodes);
+    return nodes;
+  }
+
+  /** A client of this node's server alone. */
+  async connect(node: OwnNode, options: ConnectOptions = {}): Promise<Client> {
+    const { url, user, password, inbox_prefix: inboxPrefix } = node.access();
+    const client = await connect({ servers: url, user, password, inboxPrefix, timeoutMs: 60_000, ...options });
+    this.#clients.push(client);
+    return client;
+  }
+}
+
+export const listOf = (...nodes: readonly OwnNode[]): string => nodes.map(({ name, url }) => `${name}=${url}`).join();
+
+export const startAll = (...nodes: readonly OwnNode[]): Promise<unknown> =>
+  Promise.all(nodes.map((node) => node.launch().ready()));

@@ -1,0 +1,136 @@
+/** Who gets into a node's own NATS server, as a client or as a peer. */
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { connect as connectNats } from 'nats';
+import { readOwnServer } from '../../../cli/quoratectl/support/own-server.js';
+import { commandLineOf } from '../../../server/process/process-control.js';
+import { connectNats as dialNats } from '../../../transport/nats/connection.js';
+import { type Authority, newAuthority } from '../../access/certificates.js';
+import { listOf, OwnNodes, startAll, until } from './nodes.js';
+
+const ANOTHER_KEY = /a peer has another key.*127\.0\.0\.1:\d+.*the same peer key/;
+
+test('with a peer key', async (t) => {
+  const nodes = new OwnNodes(t);
+  const n1 = await nodes.add('n1', { 'listen-nats-urls': undefined, 'event-feed': 'true', 'bcrypt-cost': '4' });
+  await startAll(n1);
+  const { url: servers, user, password: pass, inbox_prefix: inboxPrefix } = n1.access();
+  const client = await nodes.connect(n1);
+
+  await t.test('secrets are in private files, and in no command line or log', () => {
+    const files = readdirSync(n1.files.directory).map((name) => join(n1.files.directory, name));
+    const texts = files.filter((file) => statSync(file).isFile()).map((file) => readFileSync(file, 'utf8'));
+    for (const file of files) if (statSync(file).isFile()) assert.equal(statSync(file).mode & 0o777, 0o600, file);
+    assert.equal(statSync(n1.files.directory).mode & 0o777, 0o700);
+    assert.equal(texts.join().match(/BEGIN PRIVATE KEY/g)?.length, 1, "the authority's key is not written down");
+    assert.ok(!texts.join().includes(readFileSync(nodes.keyFile, 'utf8')));
+    assert.match(commandLineOf(n1.serverPid()).trim(), /nats-server -c \S+server\.conf$/);
+    assert.doesNotMatch(n1.output, /[\da-f]{32}/);
+    assert.doesNotMatch(n1.config(), /http|jetstream/);
+  });
+
+  await t.test('the server listens on loopback, and asks for a password even there', async () => {
+    assert.match(n1.config(), /^listen: "127\.0\.0\.1:/m);
+    await assert.rejects(connectNats({ servers }), /Authorization Violation/);
+    await assert.rejects(connectNats({ servers, user: 'node', pass }), /Authorization Violation/);
+  });
+
+  await t.test("`app` gets the event feed, and not the members' subjects", async () => {
+    const nats = await connectNats({ servers, user, pass, inboxPrefix });
+    t.after(() => nats.close());
+    const heard = (subject: string) => nats.subscribe(subject, { max: 1 })[Symbol.asyncIterator]().next();
+    await assert.rejects(heard('_quorate.quorate.>'), /Permissions Violation/);
+    const event = heard('quorate.events.key');
+    await nats.flush();
+    await client.kv.put('key', 'value');
+    assert.equal((await event).done, false);
+  });
+
+  await t.test('a peer with another key is logged at both ends, and stays out', async () => {
+    const other = nodes.file('other.key', 'a key of another test cluster');
+    const n2 = await nodes.add('n2', { join: 'true', 'initial-cluster': listOf(n1), 'peer-key-file': other });
+    await Promise.all([n2.launch().logged(ANOTHER_KEY), n1.logged(ANOTHER_KEY)]);
+    assert.ok(n2.output.includes(n1.url.replace('https://', '')));
+    assert.equal((await client.cluster.memberList()).members.length, 1);
+    await n2.stop('SIGKILL');
+  });
+
+  await t.test('users log in', async () => {
+    await client.auth.userAdd('root', 'secret');
+    await client.auth.userGrantRole('root', 'root');
+    await client.auth.enable();
+    await assert.rejects(client.kv.get('key'), /user name is empty/);
+    const root = await nodes.connect(n1, { username: 'root', userPassword: 'secret' });
+    assert.equal((await root.kv.get('key')).count, 1);
+  });
+
+  await t.test("a client sees no other's login, answer or events, and is told of the refusal", async () => {
+    const nats = await connectNats({ servers, user, pass, inboxPrefix });
+    t.after(() => nats.close());
+    const statuses = nats.status()[Symbol.asyncIterator]();
+    const wide = ['>', '*', '*.*', '*.>', '*.*.*', 'team.>', 'team.*.*'].map((end) => `${inboxPrefix}.${end}`);
+    const subscriptions = [...wide, '>', '_INBOX.*.>', 'quorate.>'].map((subject) => nats.subscribe(subject));
+    await nats.flush();
+    for (const prefix of [inboxPrefix, `${inboxPrefix}.team`]) {
+      const root = await nodes.connect(n1, { username: 'root', userPassword: 'secret', inboxPrefix: prefix });
+      assert.equal((await root.watch('key', { startRevision: 1 })[Symbol.asyncIterator]().next()).done, false);
+    }
+    await nats.request('quorate.maintenance.status', '{}', { timeout: 60_000, noMux: true });
+    for (const each of subscriptions) assert.equal(each.getReceived(), 0, each.getSubject());
+    assert.match(JSON.stringify(await statuses.next()), /PERMISSIONS_VIOLATION.*_INBOX\.app\.>/);
+    const direct = connectNats({ servers: n1.access().direct_url ?? servers, user, pass });
+    await assert.rejects(direct, /Authorization Violation/);
+  });
+
+  await t.test('--data-dir leads to the server while its node is frozen', async () => {
+    assert.equal(readOwnServer(n1.directory, new Map([['servers', servers]])).get('nats-password'), pass);
+    const found = readOwnServer(n1.directory, new Map());
+    n1.signal('SIGSTOP');
+    const access = { servers: found.get('servers')?.split(',') ?? [], user, password: found.get('nats-password') };
+    await (await dialNats(access, 'test')).close();
+  });
+});
+
+test("with the operator's certificates, which are renewed without a signal", async (t) => {
+  const nodes = new OwnNodes(t);
+  const certify = (name: string, authority: Authority) => {
+    const { certificate, key } = authority.issue(name, ['127.0.0.1']);
+    return {
+      'peer-cert-file': nodes.file(`${name}.pem`, certificate),
+      'peer-cert-key-file': nodes.file(`${name}.key`, key),
+      'peer-trusted-ca-file': nodes.file(`${name}-ca.pem`, authority.certificate),
+    };
+  };
+  const [first, second] = [newAuthority('first'), newAuthority('second')];
+  const forClients = certify('clients', first);
+  const servers = `tls://127.0.0.1:${await nodes.port()}`;
+  const n1 = await nodes.add('n1', {
+    ...certify('n1', first),
+    'cipher-suites': 'TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256',
+    'listen-nats-urls': servers,
+    'cert-file': forClients['peer-cert-file'],
+    'key-file': forClients['peer-cert-key-file'],
+  });
+  const n2 = await nodes.add('n2', { ...certify('n2', second), join: 'true', 'initial-cluster': listOf(n1) });
+  await startAll(n1);
+  const client = await nodes.connect(n1, { servers, tls: { ca: forClients['peer-trusted-ca-file'] } });
+  // The peer key is the same, and does not make up for the certificate.
+  await n2.launch().logged(ANOTHER_KEY);
+
+  nodes.file('n1.pem', 'half written');
+  n1.signal('SIGHUP');
+  await n1.logged(/the NATS server refuses to reload.*certificate/);
+  certify('n1', second);
+  await n2.ready();
+  await until('n2 is listed', async () => (await client.cluster.memberList()).members.length === 2);
+  assert.doesNotMatch(n1.output, /the NATS server has ended/);
+
+  certify('clients', second);
+  await n1.logged(/^(?=.*clients\.pem).*the renewed TLS files are in use/m);
+  const tls = { ca: forClients['peer-trusted-ca-file'] };
+  await (await nodes.connect(n1, { servers, tls })).kv.put('large', 'x'.repeat(200_000));
+  assert.equal((await (await nodes.connect(n1)).kv.get('large')).count, 1, 'also without TLS');
+  await assert.rejects(nodes.connect(n1, { servers, tls, password: 'wrong' }), /Authorization Violation/);
+});

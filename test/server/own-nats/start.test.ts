@@ -1,0 +1,74 @@
+/** How a node deals with a NATS server of its own that cannot start, is away, or was left behind. */
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { rmSync, writeFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { exitCodes } from '../../../server/process/exit-codes.js';
+import { findNatsServer } from '../../../server/process/nats-program.js';
+import { endChild, hasEnded } from '../../../server/process/process-control.js';
+import { greets } from '../../../cli/up/nats-server.js';
+import { isRunning, OwnNodes, startAll, until } from './nodes.js';
+
+const { path: nats } = findNatsServer();
+
+test('a node keeps its directory and port, is not ready without its server, and ends if none starts', async (t) => {
+  const nodes = new OwnNodes(t);
+  const broken = `${nodes.directory}/broken`;
+  const script = `#!/bin/sh\n[ -e '${broken}' ] && { echo 'out of order' >&2; exit 7; }\nexec '${nats}' "$@"\n`;
+  const pages = `http://127.0.0.1:${await nodes.port()}`;
+  const n1 = await nodes.add('n1', {
+    'nats-server-path': nodes.file('nats-server', script, 0o700),
+    'listen-metrics-urls': pages,
+  });
+  await startAll(n1);
+  const server = n1.serverPid();
+
+  const [twin, rival] = [await nodes.add('n1', { 'data-dir': n1.directory }), await nodes.add('n2')];
+  await Promise.all([
+    twin.launch().logged(/^quorate serve: --data-dir: .* is in use by another process.*\n$/m),
+    rival.launch({ 'listen-peer-urls': n1.url }).logged(/^quorate serve: --listen-peer-urls: .* its port is in use/m),
+  ]);
+  for (const node of [twin, rival]) assert.equal(await node.exitCode(), exitCodes.badConfiguration);
+  assert.ok(isRunning(server), 'a second start takes no running server for one that was left behind');
+
+  const readiness = async () => (await fetch(`${pages}/readyz?verbose`)).text();
+  writeFileSync(broken, '');
+  process.kill(server, 'SIGKILL');
+  await until('it is not ready', async () => (await readiness()).includes('[-]nats_connected'));
+  rmSync(broken);
+  await until('it is ready again', async () => !(await readiness()).includes('[-]'));
+
+  writeFileSync(broken, '');
+  process.kill(n1.serverPid(), 'SIGKILL');
+  await n1.logged(/the NATS server did not start, 5 times in a row \(exit code 7\).*out of order/s);
+  assert.equal(await n1.exitCode(), exitCodes.failed);
+});
+
+test("the next start ends a server that was left behind, and no other process that has that server's id", async (t) => {
+  const nodes = new OwnNodes(t);
+  const n1 = await nodes.add('n1');
+  await startAll(n1);
+  await n1.stop('SIGKILL');
+
+  const leftover = spawn(nats, ['-c', n1.files.config], { stdio: 'ignore' });
+  const bystander = spawn(nats, ['-a', '127.0.0.1', '-p', String(await nodes.port())], { stdio: 'ignore' });
+  t.after(() => Promise.all([leftover, bystander].map((child) => endChild(child, 1_000))));
+  await until('it listens', () => greets(Number(new URL(n1.access().direct_url ?? '').port)));
+  leftover.kill('SIGSTOP');
+  writeFileSync(n1.files.pid, String(leftover.pid));
+  await Promise.all([startAll(n1), once(leftover, 'exit')]);
+  await n1.stop();
+
+  writeFileSync(n1.files.pid, String(bystander.pid));
+  await startAll(n1);
+  assert.ok(!hasEnded(bystander));
+});
+
+test('a server that never starts ends the node with its last lines', async (t) => {
+  const nodes = new OwnNodes(t);
+  const script = `#!/bin/sh\n[ "$1" = -v ] && exec '${nats}' -v\necho 'out of order' >&2\nexit 7\n`;
+  const n1 = await nodes.add('n1', { 'nats-server-path': nodes.file('nats-server', script, 0o700) });
+  await n1.launch().logged(/the node has ended.*5 times in a row \(exit code 7\): out of order/);
+  assert.equal(await n1.exitCode(), exitCodes.failed);
+});

@@ -1,0 +1,91 @@
+/** Clusters whose members have the same names stay apart when one lists an address of the other. */
+import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
+import { test } from 'node:test';
+import { newAuthority } from '../../access/certificates.js';
+import { buildReleased, releasedIsMissing } from '../../process/faults/released-build.js';
+import { drawing, existing, FOREIGN, listOf, type OwnNode, OwnNodes, startAll } from './nodes.js';
+
+/** Each cluster has its own write and no other. */
+async function assertApart(nodes: OwnNodes, ...members: OwnNode[]): Promise<void> {
+  const clients = await Promise.all(members.map((node) => nodes.connect(node)));
+  for (const [index, { kv }] of clients.entries()) await kv.put(`key${index}`, '');
+  for (const [index, { kv }] of clients.entries()) {
+    assert.deepEqual([(await kv.get(`key${index}`)).count, (await kv.get(`key${1 - index}`)).count], [1, 0]);
+  }
+}
+
+const announce = async (nodes: OwnNodes, at: OwnNode, { url }: OwnNode) =>
+  (await nodes.connect(at)).cluster.memberAdd({ peerUrls: [url], isLearner: true });
+
+test('with drawn keys, a member restarts and a node joins at addresses that the other cluster dials', async (t) => {
+  const nodes = new OwnNodes(t);
+  const [a1, b1] = [await nodes.add('n1', drawing), await nodes.add('n1', drawing)];
+  const b2 = await nodes.add('n2', { ...drawing, ...existing, 'initial-cluster': listOf(b1) });
+  await startAll(a1, b1);
+  const { member } = await announce(nodes, a1, b1);
+  await Promise.all([a1.logged(FOREIGN), b1.logged(FOREIGN)]);
+  await b1.stop();
+  await startAll(b1);
+  await assertApart(nodes, a1, b1);
+
+  await (await nodes.connect(a1)).cluster.memberUpdate(member.id, [b2.url]);
+  await b2.launch().logged(/waiting for the peer key.*not_in_initial_cluster/);
+  assert.ok(!existsSync(b2.files.peerKey), 'it does not take the key of the cluster that dials it first');
+  await announce(nodes, b1, b2);
+  await b2.ready();
+  await assertApart(nodes, a1, b2);
+});
+
+test('with certificates of one CA, and a key file each', async (t) => {
+  const nodes = new OwnNodes(t);
+  const authority = newAuthority('peers');
+  const { certificate, key } = authority.issue('n1', ['127.0.0.1']);
+  const tls = {
+    'peer-cert-file': nodes.file('n1.pem', certificate),
+    'peer-cert-key-file': nodes.file('n1.key', key),
+    'peer-trusted-ca-file': nodes.file('ca.pem', authority.certificate),
+  };
+  const other = { 'peer-key-file': nodes.file('other.key', 'a key of another test cluster') };
+  const [a1, b1] = [await nodes.add('n1', tls), await nodes.add('n1', { ...tls, ...other })];
+  await startAll(a1, b1);
+  await announce(nodes, a1, b1);
+  await b1.logged(FOREIGN);
+  await assertApart(nodes, a1, b1);
+});
+
+test('with a version whose routes take no password', { skip: releasedIsMissing }, async (t) => {
+  const { program: released } = await buildReleased('9a41aaf1');
+  const nodes = new OwnNodes(t);
+  const n1 = await nodes.add('n1', drawing);
+  const n2 = await nodes.add('n2', { ...drawing, ...existing, 'initial-cluster': listOf(n1) });
+
+  await t.test('it hands the key to this version, and each finds the other after a restart', async () => {
+    await n1.launch({}, released).ready();
+    await announce(nodes, n1, n2);
+    await startAll(n2);
+    await n1.stop();
+    await n1.launch({}, released).ready();
+    await (await nodes.connect(n2)).kv.put('key', 'value');
+    await Promise.all([n1.stop(), n2.stop()]);
+    await Promise.all([startAll(n1), n2.launch({}, released).ready()]);
+  });
+
+  await t.test('it joins this version', async () => {
+    await (await nodes.connect(n1)).cluster.memberRemove('n2');
+    await n2.stop();
+    n2.wipe();
+    await announce(nodes, n1, n2);
+    await n2.launch({}, released).ready();
+    assert.doesNotMatch(n1.output, /another key/);
+  });
+
+  await t.test('another cluster of that version is no longer dialled', async () => {
+    await Promise.all([n1.stop(), n2.stop()]);
+    n2.wipe();
+    await n2.launch({ 'initial-cluster-state': 'new', 'initial-cluster': listOf(n2) }, released).ready();
+    await startAll(n1);
+    await n1.logged(/a peer has drawn another key/);
+    await assertApart(nodes, n1, n2);
+  });
+});

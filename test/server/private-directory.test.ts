@@ -1,0 +1,46 @@
+/** Who may enter a data directory. */
+import assert from 'node:assert/strict';
+import { chmodSync, chownSync, mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { prepareDirectory } from '../../server/options/data-directory.js';
+import { PATH } from '../../store/identity-format.js';
+
+process.umask(0o022);
+const root = mkdtempSync(join(tmpdir(), 'quorate-private-'));
+after(() => rmSync(root, { recursive: true }));
+const modeOf = (path: string): number => statSync(path).mode & 0o7777;
+
+function existing(mode: number, ...folders: string[]): string {
+  const directory = mkdtempSync(join(root, 'data'));
+  for (const name of ['store', ...folders]) mkdirSync(join(directory, name));
+  writeFileSync(join(directory, PATH), '');
+  chmodSync(directory, mode);
+  return directory;
+}
+
+const prepared = (directory: string): number => modeOf(prepareDirectory(directory, (text) => assert.fail(text)));
+
+test('a new directory is private, and an existing one becomes so', () => {
+  assert.deepEqual([join(root, 'new/data'), existing(0o755)].map(prepared), [0o700, 0o700]);
+});
+
+test('a group that somebody chose keeps its rights', () => {
+  assert.deepEqual([existing(0o2775), existing(0o750)].map(prepared), [0o2770, 0o750]);
+});
+
+test("a directory that is not the node's alone stays open with a warning, and its store is closed", () => {
+  const directories = [existing(0o1777), existing(0o755, 'www')];
+  if (process.geteuid?.() === 0) {
+    const foreign = existing(0o2777);
+    chownSync(foreign, 1234, 0);
+    directories.push(foreign);
+  }
+  for (const directory of directories) {
+    const [before, warnings] = [modeOf(directory), [] as string[]];
+    prepareDirectory(directory, (text) => warnings.push(text));
+    assert.deepEqual([modeOf(directory), modeOf(join(directory, 'store'))], [before, 0o700]);
+    assert.match(warnings.join(), /open to other users.*chmod o-rwx/);
+  }
+});

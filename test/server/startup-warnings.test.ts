@@ -1,0 +1,54 @@
+/** Settings that a node would otherwise pass over in silence. */
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import type { Logger } from '../../actors/ports.js';
+import { serveOptions } from '../../server/options/node-options.js';
+import { warnOfEmptyConfig, warnOfVariables } from '../../server/serve/startup-warnings.js';
+import { silentLogger } from '../actors/test-ports.js';
+
+const flags = Object.keys(serveOptions);
+
+function warningsOf(check: (logger: Logger) => void): readonly unknown[] {
+  const warnings: unknown[] = [];
+  check({ ...silentLogger, warn: (_what, facts) => void warnings.push(facts) });
+  return warnings;
+}
+
+test("etcd's variables are named with their counterparts, and without their values", () => {
+  const settings = { ETCD_INITIAL_CLUSTER: 'a=http://a:2380', ETCD_DATA_DIR: '/d', ETCD_PEER_KEY_FILE: 'peer.key' };
+  const others = { ETCD_NAME: '', ETCD_SERVICE_HOST: 'a', ETCD_CLIENT_PORT_2379_TCP: 'a', ETCD_LOCK_KEY: 'l' };
+  assert.deepEqual(
+    warningsOf((logger) => warnOfVariables(others, flags, logger)),
+    [],
+  );
+  assert.deepEqual(
+    warningsOf((logger) => warnOfVariables({ ...settings, ...others }, flags, logger)),
+    [
+      {
+        variables: Object.keys(settings),
+        do: [
+          'for ETCD_INITIAL_CLUSTER give --initial-members or QUORATE_INITIAL_MEMBERS, with names alone; ' +
+            'without it a new node founds a cluster of one',
+          'for ETCD_DATA_DIR give --data-dir or QUORATE_DATA_DIR',
+        ],
+      },
+    ],
+  );
+});
+
+test('a configuration file without settings is warned of', (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'quorate-warnings-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const file = join(directory, 'n1.yaml');
+  for (const [text, count] of [
+    ['', 1],
+    ['# n1\nservers:', 1],
+    ['name: n1', 0],
+  ] as const) {
+    writeFileSync(file, text);
+    assert.equal(warningsOf((logger) => warnOfEmptyConfig(file, flags, logger)).length, count, text);
+  }
+});

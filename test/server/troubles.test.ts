@@ -1,0 +1,146 @@
+/** The parts of a node's report and log that need no cluster: NATS, the disk, certificates and claimed senders. */
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { logDroppedFrames } from '../../actors/peers/warnings.js';
+import { Departures } from '../../actors/report/departures.js';
+import { NatsTrouble } from '../../actors/report/nats-trouble.js';
+import { Observer } from '../../actors/report/observer.js';
+import { logStorageTroubles } from '../../actors/report/storage-troubles.js';
+import { openRuntimeStats } from '../../server/metrics/runtime.js';
+import { routeCertificates } from '../../server/tls/certificate.js';
+import { hostFacts } from '../../server/serve/host-facts.js';
+import { memberId } from '../../common/raft-types.js';
+import { reportFailedDial } from '../../transport/nats/errors.js';
+import { claimedSender } from '../../transport/peers/claimed-sender.js';
+import { createFrameAuth } from '../../transport/peers/frame-auth.js';
+import { seal } from '../../transport/peers/frame-sealing.js';
+import { LinkError } from '../../transport/ports/link.js';
+import { statusReport, storeAt, testInput, testPorts, testSelf, testSettings } from '../actors/test-ports.js';
+import { manualClock } from '../client/manual-clock.js';
+
+function recorder() {
+  const lines: string[] = [];
+  const write = (what: string): void => void lines.push(what);
+  const time = { now_ms: 0 };
+  const clock = { ...manualClock(), now_ms: () => time.now_ms };
+  return { lines, time, clock, logger: { info: write, warn: write, error: write } };
+}
+
+const LINKS = ['control', 'bulk', 'snapshot', 'door'] as const;
+
+test('a lost NATS is one line for all connections and dials, and no refusal', () => {
+  const { lines, clock, logger } = recorder();
+  const nats = new NatsTrouble(clock, logger);
+  for (const link of LINKS) nats.linkChanged(link, 'silent');
+  for (let dial = 0; dial < 50; dial++)
+    reportFailedDial(new LinkError('disconnected', 'CONNECTION_REFUSED'), nats.refused);
+  assert.deepEqual([lines, nats.refusals()], [['NATS is unreachable'], []]);
+  for (const link of LINKS) nats.linkChanged(link, 'heard');
+  assert.deepEqual(lines, ['NATS is unreachable', 'NATS is reachable again']);
+});
+
+test('a refusal is reported while it repeats; silence without one is an outage', () => {
+  const { lines, time, clock, logger } = recorder();
+  const nats = new NatsTrouble(clock, logger);
+  nats.linkChanged('door', 'silent');
+  reportFailedDial(new LinkError('disconnected', 'maximum connections exceeded'), nats.refused);
+  time.now_ms += 5_000;
+  nats.tick();
+  assert.deepEqual([lines, nats.refusals()], [['NATS refuses'], ['maximum connections exceeded']]);
+  time.now_ms += 5_000;
+  nats.tick();
+  assert.deepEqual([lines, nats.refusals()], [['NATS refuses', 'NATS is unreachable'], []]);
+});
+
+test('a leader that misses its quorum, and then NATS, has lost NATS', () => {
+  const { clock } = recorder();
+  const { id } = testSelf.member;
+  const departures = new Departures(clock, id, 1_000);
+  departures.statusChanged(statusReport({ role: 'leader', leader: id }), undefined);
+  departures.statusChanged(statusReport({ cause: { why: 'quorumLost', by: null } }), undefined);
+  departures.noteWithoutNats();
+  assert.equal(departures.report()[0]?.why, 'lost NATS');
+});
+
+test('a disk that turns slow shows after three writes, is logged once, and clears when idle', (t) => {
+  const { lines, time, logger } = recorder();
+  t.mock.method(performance, 'now', () => time.now_ms);
+  const vitals = openRuntimeStats();
+  const check = logStorageTroubles({ ...testPorts({ kv: storeAt(1) }), vitals, logger }, testSettings());
+  const write = (count: number, took_ms: number): void => {
+    for (let n = 0; n < count; n++) {
+      const ended = vitals.begin('log');
+      time.now_ms += took_ms;
+      ended();
+      check(time.now_ms);
+    }
+  };
+  write(1_000, 1);
+  write(2, 400);
+  assert.ok(vitals.read().log_sync_p50_ms < 2, 'two slow writes may be chance');
+  write(1, 400);
+  assert.equal(vitals.read().log_sync_p50_ms, 400);
+  write(20, 400);
+  assert.deepEqual(lines, ['the disk is slow']);
+  check((time.now_ms += 60_000));
+  assert.deepEqual(lines, ['the disk is slow', 'the disk is fast again']);
+});
+
+test('the claimed sender of a frame is read with or without a key, and only if it is a name', () => {
+  const frameOf = (name: string, key: Uint8Array | null): Uint8Array =>
+    seal(
+      createFrameAuth({ ...testSelf, member: { id: memberId(3n), name } }, key),
+      'messages',
+      memberId(1n),
+      Uint8Array.of(),
+    );
+  const signed = frameOf('n3', new Uint8Array(32));
+  assert.deepEqual([signed, frameOf('n3', null), frameOf('a\nb', null)].map(claimedSender), ['n3', 'n3', undefined]);
+  for (let at = 0; at < signed.length; at++) {
+    assert.doesNotThrow(() => claimedSender(signed.subarray(0, at)));
+    for (let byte = 0; byte < 256; byte++) assert.doesNotThrow(() => claimedSender(signed.with(at, byte)));
+  }
+  const warn = (_what: string, fields = {}): void => void logged.push(Object.keys(fields).join());
+  const logged: string[] = [];
+  logDroppedFrames(testPorts({ logger: { warn } }), 'n1')('signature', 'n3');
+  assert.deepEqual(logged, ['reason,unverified_sender,meaning']);
+});
+
+test("made-up senders are bounded, crowd out no member's name, and are forgotten after a minute", () => {
+  const { time, clock } = recorder();
+  const meters = { members: new Map(), heartbeats_unsent: 0, links: [] };
+  const ports = testPorts({ clock, peers: { meters } });
+  const observer = new Observer(testInput(ports), { get: () => undefined });
+  observer.statusChanged(statusReport({ configuration: { voters: [{ id: memberId(3n), name: 'n3' }], learners: [] } }));
+  for (let n = 0; n < 100; n++) observer.wrongKey(`x${n}`);
+  observer.wrongKey('n3');
+  assert.deepEqual(observer.report().wrong_key_from.slice(15), ['x15', 'n3']);
+  time.now_ms += 60_000;
+  assert.deepEqual(observer.report().wrong_key_from, []);
+});
+
+test('the host reports disk space, open listeners, and the certificates that can be read', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'quorate-host-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const file = join(directory, 'cert.pem');
+  writeFileSync(file, routeCertificates(new Uint8Array(32), ['localhost']).cert);
+  const listeners = ['http://0.0.0.0:2379', 'http://127.0.0.1:2379'].map((url) => ({
+    url,
+    tls: null,
+    namesUser: false,
+  }));
+  const host = hostFacts(
+    directory,
+    { 'cert-file': file, cacert: file, cert: directory, 'peer-cert-file': `${file}.gone` },
+    listeners,
+  );
+  assert.deepEqual(host.open_listeners, ['http://0.0.0.0:2379']);
+  const space = await host.diskSpace();
+  assert.ok(space !== undefined && space.free_bytes > 0 && space.free_bytes <= space.total_bytes);
+  const endYear = (left_ms: number): number => new Date(Date.now() + left_ms - 86_400_000).getUTCFullYear();
+  const found = (await host.certificates()).map(({ flag, left_ms }) => `${flag} ${endYear(left_ms)}`);
+  assert.deepEqual(found, ['cert-file 9999', 'cacert 9999']);
+});
