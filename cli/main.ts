@@ -1,6 +1,6 @@
 /** The entry point of `quorate`: its commands and their exit codes. */
 import { Command, CommanderError, type Option } from 'commander';
-import type { Given, Options } from '../server/options/config.js';
+import type { Given, Options } from '../server/config/config.js';
 import { errorText } from '../server/process/error-text.js';
 import { exitCodeOf, exitCodes, failureText } from '../server/process/exit-codes.js';
 import { version } from '../server/process/version.js';
@@ -52,7 +52,7 @@ const commands: readonly (readonly [name: string, description: string, load: () 
     'gateway',
     'serve the etcd API in a process of its own',
     async () => {
-      const { gateway, gatewayOptions } = await import('../server/etcd-api/gateway.js');
+      const { gateway, gatewayOptions } = await import('../server/gateway/gateway.js');
       return { options: gatewayOptions, run: gateway };
     },
   ],

@@ -1,10 +1,9 @@
 /** `quorate inspect --data-dir`: the flags that lead into a node's own NATS server. */
 import { existsSync } from 'node:fs';
-import { CommandFailure } from '../cli/quoratectl/support/command-error.js';
-import { readOwnServer } from '../cli/quoratectl/support/own-server.js';
-import { besides } from '../cli/quoratectl/support/settings.js';
-import { collectTexts, ConfigError, type Given, type Options } from '../server/options/config.js';
-import { bare, readPath } from '../server/options/spellings.js';
+import { readOwnServer } from '../server/own-nats/client-access.js';
+import { besides } from '../server/config/client-settings.js';
+import { collectTexts, ConfigError, type Given, type Options } from '../server/config/config.js';
+import { bare, readPath } from '../server/config/spellings.js';
 import { filesIn } from '../server/own-nats/files.js';
 
 /** Adds what the directory holds, except where a value is given. */
@@ -17,12 +16,6 @@ export function withOwnServer(options: Options, given: Given): Given {
   // A node's environment and configuration file name its directory, whichever NATS servers it uses.
   const isInherited = given.flags['data-dir'] === undefined;
   if (isInherited && (settings.has('servers') || !existsSync(filesIn(directory).client))) return given;
-  try {
-    return {
-      ...given,
-      flags: { ...given.flags, ...Object.fromEntries(besides(readOwnServer(directory, settings), settings)) },
-    };
-  } catch (error) {
-    throw error instanceof CommandFailure ? new ConfigError(error.message) : error;
-  }
+  const saved = readOwnServer(directory, settings, (message) => new ConfigError(message));
+  return { ...given, flags: { ...given.flags, ...Object.fromEntries(besides(saved, settings)) } };
 }

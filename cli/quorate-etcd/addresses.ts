@@ -1,9 +1,9 @@
 /** Gives the URLs and TLS flags etcd's defaults, and settles what etcd takes and `quorate serve` refuses. */
 import { hostname } from 'node:os';
-import { CLIENT_CHECK_FLAGS, origin } from '../../server/etcd-api/options.js';
+import { CLIENT_CHECK_FLAGS, origin } from '../../server/options/etcd-api-options.js';
 import { hasTls } from '../../server/process/listen.js';
-import { ConfigError } from '../../server/options/config.js';
-import { bare } from '../../server/options/spellings.js';
+import { ConfigError } from '../../server/config/config.js';
+import { bare } from '../../server/config/spellings.js';
 import { isOn } from './settings.js';
 import type { Draft } from './types.js';
 

@@ -1,7 +1,7 @@
 /** Reads etcd's configuration file. Its keys are the names of the flags, but for a few sections. */
-import { flagOf } from '../../server/options/config-file.js';
-import { ConfigError } from '../../server/options/config.js';
-import { readPath } from '../../server/options/spellings.js';
+import { flagOf } from '../../server/config/config-file.js';
+import { ConfigError } from '../../server/config/config.js';
+import { readPath } from '../../server/config/spellings.js';
 import { etcdFlags } from './flags.js';
 import type { Note, Setting, Settings } from './types.js';
 import { isSet, keyOf, type Leaf, readLeaves } from './yaml-keys.js';

@@ -4,7 +4,7 @@ import { basename } from 'node:path';
 import { errorText } from '../../server/process/error-text.js';
 import { exitCodeOf, exitCodes, failureText } from '../../server/process/exit-codes.js';
 import { openLogger } from '../../server/process/logger.js';
-import { resolveOptions } from '../../server/options/config.js';
+import { resolveOptions } from '../../server/config/config.js';
 import { nodeSettings, serveOptions } from '../../server/options/node-options.js';
 import { recordFailure } from '../../server/serve/run-record.js';
 import { isOn, readCommandLine } from './settings.js';

@@ -1,8 +1,8 @@
 /** Lists the keys of a YAML file as etcd's reader sees them: merge keys are followed, and the last value counts. */
 import type { YAMLMap } from 'yaml';
-import { loadYaml, parseConfigFile, textOf } from '../../server/options/config-file.js';
-import { ConfigError } from '../../server/options/config.js';
-import { readTruth } from '../../server/options/spellings.js';
+import { loadYaml, parseConfigFile, textOf } from '../../server/config/config-file.js';
+import { ConfigError } from '../../server/config/config.js';
+import { readTruth } from '../../server/config/spellings.js';
 import type { Note } from './types.js';
 
 /** A value that is no section, with the keys that lead to it. */

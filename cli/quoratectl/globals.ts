@@ -1,12 +1,7 @@
 /** The flags that every command takes, the variables that set them, and etcdctl's flags that have no meaning here. */
 import type { Option } from 'commander';
-import { withoutSecrets } from '../../transport/nats/server-urls.js';
-import { boolFlag, choiceFlag, durationFlag, fileFlag, nameFlag, secretFlag } from './support/flags.js';
-
-/** As text, by flag. */
-export type Settings = ReadonlyMap<string, string>;
-
-export type Environment = Readonly<Record<string, string | undefined>>;
+import { boolFlag, choiceFlag, durationFlag, fileFlag, nameFlag, secretFlag } from './command-line/flags.js';
+import { shownServers } from '../../server/config/client-settings.js';
 
 export interface Globals {
   /** The name of the active context; empty: none. */
@@ -85,22 +80,6 @@ export function shownSetting(flag: string, text: string): string {
   if (flag === 'user') return text.replace(/:.*/s, ':***');
   return secretFlags.has(flag) && text !== '' ? '***' : text;
 }
-
-/** As in etcdctl, a name may have a colon only if the password is given separately. */
-export function loginOf({ user, password }: Pick<Globals, 'user' | 'password'>): { name: string; password?: string } {
-  if (password !== '') return { name: user, password };
-  const colon = user.indexOf(':');
-  return colon < 0 ? { name: user } : { name: user.slice(0, colon), password: user.slice(colon + 1) };
-}
-
-/** Splits a comma-separated list; a trailing comma is allowed. */
-export const namesIn = (list: string): readonly string[] =>
-  list
-    .split(',')
-    .map((name) => name.trim())
-    .filter((name) => name !== '');
-
-export const shownServers = (servers: string): string => namesIn(servers).map(withoutSecrets).join(',');
 
 export const variableOf = (flag: string): string => `QUORATECTL_${flag.toUpperCase().replaceAll('-', '_')}`;
 

@@ -1,7 +1,7 @@
 /** The entry point of quoratectl. */
-import { exitCodes } from './support/command-error.js';
+import { exitCodes } from './command-error.js';
 import { COMPLETING, runCommandLine } from './run.js';
-import { processTerminal } from './support/terminal.js';
+import { processTerminal } from './terminal/terminal.js';
 
 /* A reader that has seen enough (`| head`) is no failure. */
 process.stdout.on('error', (error: NodeJS.ErrnoException) =>
@@ -16,7 +16,7 @@ const terminal = processTerminal();
 void runCommandLine(process.argv.slice(2), {
   terminal,
   environment: process.env,
-  connect: async (globals) => (await import('./support/connect.js')).connectCluster(globals),
+  connect: async (globals) => (await import('./cluster/connect.js')).connectCluster(globals),
 }).then((exitCode) => {
   process.exitCode = exitCode;
   terminal.close();

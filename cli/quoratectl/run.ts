@@ -1,20 +1,20 @@
 /** Runs one command line from its words to an exit code. */
 import type { Command } from 'commander';
 import { isError } from '../../common/api/errors.js';
-import { readCommandLine } from './support/arguments.js';
-import type { CommandLine } from './support/arguments.js';
-import { unknownCommandText } from './support/command-names.js';
-import type { Connection } from './support/connect.js';
+import { readCommandLine } from './command-line/arguments.js';
+import type { CommandLine } from './command-line/arguments.js';
+import { unknownCommandText } from './command-line/command-names.js';
+import type { Connection } from './cluster/connect.js';
 import { explanationOf } from './output/explain-errors.js';
-import { CommandFailure, exitCodes, SilentFailure } from './support/command-error.js';
+import { CommandFailure, exitCodes, SilentFailure } from './command-error.js';
 import { shownSetting, variableOf } from './globals.js';
 import type { Globals } from './globals.js';
 import { formatOf, loadPrinter } from './output/printer.js';
 import { buildProgram } from './program.js';
-import { type CommandContext, runOf } from './support/command-context.js';
-import { completeLogin, type Login } from './support/login.js';
-import { settingsBeside } from './support/settings.js';
-import type { Terminal } from './support/terminal.js';
+import { type CommandContext, runOf } from './command-context.js';
+import { completeLogin, type Login } from './cluster/login.js';
+import { settingsBeside } from './settings/settings.js';
+import type { Terminal } from './terminal/terminal.js';
 import { usageOf } from './output/usage.js';
 
 export interface RunOptions {

@@ -1,7 +1,7 @@
 /** The flags of `quorate restore`. */
 import { REVISION_JUMP } from '../../actors/succession/successor.js';
-import type { Options, Values } from '../../server/options/config.js';
-import { path, wholeNumber, yesOrNo } from '../../server/options/flag-types.js';
+import type { Options, Values } from '../../server/config/config.js';
+import { path, wholeNumber, yesOrNo } from '../../server/config/flag-types.js';
 import { serveOptions } from '../../server/options/node-options.js';
 
 export const restoreOptions = {

@@ -13,7 +13,7 @@ import { requireEmpty, restoreDirectory, type RestoreTarget } from '../../store/
 import { composeStorage } from '../../server/serve/container.js';
 import { errorText } from '../../server/process/error-text.js';
 import { exitCodes } from '../../server/process/exit-codes.js';
-import { ConfigError, type Given, required, resolveOptions } from '../../server/options/config.js';
+import { ConfigError, type Given, required, resolveOptions } from '../../server/config/config.js';
 import { defaultDirectory } from '../../server/options/data-directory.js';
 import { firstMembers } from '../../server/options/member-options.js';
 import { serveOptions } from '../../server/options/node-options.js';

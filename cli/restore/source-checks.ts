@@ -7,7 +7,7 @@ import { limits } from '../../common/limits.js';
 import type { FileAccounts } from '../../store/etcd-file/accounts.js';
 import type { EtcdFile } from '../../store/etcd-file/etcd-file.js';
 import { countUnapplied } from '../../store/restore/etcd-wal.js';
-import { ConfigError } from '../../server/options/config.js';
+import { ConfigError } from '../../server/config/config.js';
 import type { RestoreValues } from './options.js';
 
 /** Half of the exact integers stay free for the new cluster's writes. */

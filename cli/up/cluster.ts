@@ -5,8 +5,8 @@ import { hasEnded } from '../../server/process/process-control.js';
 import type { NatsServer } from './nats-server.js';
 import { nodeCommand } from './node-process.js';
 import type { NodeFlags } from './node-process.js';
-import { supervise } from './supervisor.js';
-import type { Ending, Supervised } from './supervisor.js';
+import { supervise } from '../../server/process/supervisor.js';
+import type { Ending, Supervised } from '../../server/process/supervisor.js';
 import { NodeLog } from './node-logs.js';
 
 export interface UpOptions {

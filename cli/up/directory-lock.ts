@@ -3,7 +3,7 @@ import { open, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isInUse } from '../../store/engine/directory-lock.js';
 import { pause } from '../../server/process/clock.js';
-import { ConfigError } from '../../server/options/config.js';
+import { ConfigError } from '../../server/config/config.js';
 import { commandLineOf, isAlive } from '../../server/process/process-control.js';
 
 /** Longer than a clean shutdown takes. If an old node is still there then, the node reports it. */

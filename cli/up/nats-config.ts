@@ -1,12 +1,8 @@
 /** The configuration of the NATS servers that `quorate up` starts, and where their files are. */
 import { join } from 'node:path';
+import { commonSettings, natsString } from '../../server/nats-server/config.js';
 
 export const host = '127.0.0.1';
-const MiB = 1024 * 1024;
-
-/** A string of a NATS configuration, which knows `\xXX` and not all escapes of JSON. */
-export const natsString = (text: string): string =>
-  `"${text.replace(/["\\\p{Cc}]/gu, (found) => Buffer.from(found).toString('hex').replace(/../g, '\\x$&'))}"`;
 
 /** The name in the server's greeting, which distinguishes it from another server on the same port. */
 export const serverName = (name: string): string => `${name}-${process.pid}`;
@@ -22,21 +18,6 @@ export const filesOf = (directory: string, index: number): ServerFiles => {
   const file = (ending: string) => join(directory, `${name}.${ending}`);
   return { name, config: file('conf'), log: file('log'), pid: file('pid') };
 };
-
-/** `whole_request_bytes`: the largest request to take as one message; null: NATS's default. */
-export function commonSettings(whole_request_bytes: number | null): readonly string[] {
-  const pings = [
-    '# An unplugged or paused process is noticed within seconds, not minutes.',
-    'ping_interval: "1s"',
-    'ping_max: 3',
-  ];
-  if (whole_request_bytes === null) return pings;
-  return [
-    ...pings,
-    '# Only for clients that send no pieces: plain NATS clients, and those of earlier versions.',
-    `max_payload: ${Math.max(4 * MiB, whole_request_bytes + MiB)}`,
-  ];
-}
 
 export function configuration(
   files: ServerFiles,

@@ -1,24 +1,22 @@
 /**
  * The NATS servers that `quorate up` starts for itself: one, or three that are a cluster, on the loopback interface.
  */
-import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
-import { connect, createServer } from 'node:net';
+import { connect } from 'node:net';
 import { limits } from '../../common/limits.js';
-import { pause, realRandom } from '../../server/process/clock.js';
-import { findNatsServer } from '../../server/process/nats-program.js';
-import { ConfigError } from '../../server/options/config.js';
-import { quoted } from '../../server/options/spellings.js';
+import { pause } from '../../server/process/clock.js';
+import { findNatsServer } from '../../server/nats-server/program.js';
+import { ConfigError } from '../../server/config/config.js';
+import { quoted } from '../../server/config/spellings.js';
 import { configuration, filesOf, host, serverName } from './nats-config.js';
-import { commandLineOf, endChild, endProcess, isAlive } from '../../server/process/process-control.js';
+import { endChild } from '../../server/process/process-control.js';
+import { findFreePorts, freePorts, portsFrom, problemOf, whyNot } from '../../server/process/free-ports.js';
+import { endLeftover, launchNatsServer } from '../../server/nats-server/launch.js';
 
 /** Where NATS servers usually listen, and clients look for them first. */
 export const NATS_PORT = 4222;
 const start_max_ms = 10_000;
-const leftover_max_ms = 1_000;
-/** For the few messages of one cluster, several threads wake each other up more than they help. */
-export const serverEnvironment = { GOMAXPROCS: '1', ...process.env };
 
 export interface NatsServer {
   readonly name: string;
@@ -65,26 +63,6 @@ export async function startNatsServers(
   }
 }
 
-const portsFrom = (first: number, count: number): readonly number[] =>
-  Array.from({ length: count }, (_, index) => first + index);
-
-/** Tries `count` consecutive ports from each `nextFirst()` on, until all are free at this moment. */
-async function findFreePorts(count: number, nextFirst: () => number, promised: readonly number[] = []) {
-  for (;;) {
-    const ports = portsFrom(nextFirst(), count);
-    if (ports.some((port) => promised.includes(port))) continue;
-    const problem = await whyNot(ports);
-    if (problem === undefined) return ports;
-    if (problem.code !== 'EADDRINUSE') throw problem;
-  }
-}
-
-/** Why these ports cannot all be bound now; undefined if they can. */
-async function whyNot(ports: readonly number[]): Promise<NodeJS.ErrnoException | undefined> {
-  const problems = (await Promise.all(ports.map(problemOf))).filter((problem) => problem !== undefined);
-  return problems.find(({ code }) => code !== 'EADDRINUSE') ?? problems[0];
-}
-
 async function launchServers(
   program: string,
   directory: string,
@@ -97,9 +75,7 @@ async function launchServers(
   for (const [index, each] of ports.entries()) {
     const files = filesOf(directory, index);
     await writeFile(files.config, configuration(files, each, routePorts, index, request_bytes_max));
-    // In its own process group, so that Ctrl-C in the terminal reaches the nodes first.
-    const launch = () =>
-      spawn(program, ['-c', files.config], { stdio: 'ignore', detached: true, env: serverEnvironment });
+    const launch = () => launchNatsServer(program, files.config);
     servers.push({
       name: files.name,
       url: `nats://${host}:${each}`,
@@ -116,33 +92,6 @@ async function launchServers(
     throw error;
   }
   return servers;
-}
-
-/**
- * Below what systems take for outgoing connections, so a server that is away for a while finds its port free again.
- * Also below Kubernetes' NodePorts, which look free although their connections are sent elsewhere.
- */
-const SERVER_PORTS = { from: 20_000, to: 30_000 } as const;
-
-/** Finds consecutive ports that are free at this moment and not `promised`. */
-export const freePorts = (count: number, promised: readonly number[] = []): Promise<readonly number[]> =>
-  findFreePorts(count, () => realRandom.below(SERVER_PORTS.from, SERVER_PORTS.to - count), promised);
-
-/** Why a port cannot be bound now; undefined if it can. */
-async function problemOf(port: number): Promise<NodeJS.ErrnoException | undefined> {
-  const listener = createServer();
-  const problem = await new Promise<NodeJS.ErrnoException | undefined>((resolve) => {
-    listener.once('error', resolve).listen(port, host, () => resolve(undefined));
-  });
-  await new Promise((resolve) => listener.close(resolve));
-  return problem;
-}
-
-/** A server may outlive a parent that was killed. [safety] It is ended only if it runs with this configuration file. */
-export async function endLeftover(pidFile: string, config: string): Promise<void> {
-  const pid = Number(await readFile(pidFile, 'utf8').catch(() => ''));
-  if (!(pid > 0) || !isAlive(pid) || !commandLineOf(pid).includes(config)) return;
-  await endProcess(pid, leftover_max_ms);
 }
 
 async function refuseUsedPort(port: number): Promise<void> {

@@ -1,6 +1,6 @@
 /** Decides which nodes `quorate up` runs, and which of them may found a cluster. */
 import { quorumSize } from '../../machines/raft/quorum.js';
-import { ConfigError } from '../../server/options/config.js';
+import { ConfigError } from '../../server/config/config.js';
 import { byNumber, type NodeDirectory } from './node-directories.js';
 
 const USUAL_NODES = 3;

@@ -3,9 +3,9 @@ import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { environmentName } from '../../server/options/config.js';
-import { quoted } from '../../server/options/spellings.js';
-import type { Option, Options } from '../../server/options/config.js';
+import { environmentName } from '../../server/config/config.js';
+import { quoted } from '../../server/config/spellings.js';
+import type { Option, Options } from '../../server/config/config.js';
 import { clusterOptions } from '../../server/options/node-options.js';
 
 export const program = fileURLToPath(new URL('../../../deploy/bin/quorate', import.meta.url));

@@ -2,9 +2,9 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { delimiter, dirname, join, relative } from 'node:path';
 import { withoutSecrets } from '../../transport/nats/server-urls.js';
-import { environmentName } from '../../server/options/config.js';
+import { environmentName } from '../../server/config/config.js';
 import { natsOptions } from '../../server/options/node-options.js';
-import { quoted } from '../../server/options/spellings.js';
+import { quoted } from '../../server/config/spellings.js';
 import { commandLine, program } from './node-process.js';
 
 export interface Running {

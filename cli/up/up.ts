@@ -3,19 +3,19 @@ import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { collectTexts, ConfigError, resolveOptions } from '../../server/options/config.js';
-import type { Given, Options, Values } from '../../server/options/config.js';
+import { collectTexts, ConfigError, resolveOptions } from '../../server/config/config.js';
+import type { Given, Options, Values } from '../../server/config/config.js';
 import { prepareDirectory } from '../../server/options/data-directory.js';
 import { checkListenable } from '../../server/process/listen.js';
-import { findNatsServer } from '../../server/process/nats-program.js';
-import { ownNatsOptions } from '../../server/own-nats/options.js';
+import { findNatsServer } from '../../server/nats-server/program.js';
+import { ownNatsOptions } from '../../server/options/own-nats-options.js';
 import { greets, NATS_PORT, startNatsServers } from './nats-server.js';
 import type { NatsServer } from './nats-server.js';
 import { hasCredentials, natsAccess } from '../../server/options/nats-options.js';
 import { clusterOptions } from '../../server/options/node-options.js';
 import type { NodeFlags } from './node-process.js';
-import { etcdApiOptions, etcdApiAccessOptions } from '../../server/etcd-api/options.js';
-import { advertisedUrls, etcdApiListeners } from '../../server/etcd-api/listeners.js';
+import { etcdApiOptions, etcdApiAccessOptions } from '../../server/options/etcd-api-options.js';
+import { advertisedUrls, etcdApiListeners } from '../../server/options/listeners.js';
 import { report, UpCluster } from './cluster.js';
 import { awaitLeftNodes, claimDirectory } from './directory-lock.js';
 import { readNodes, writeList } from './node-directories.js';
@@ -23,7 +23,7 @@ import { membershipFlags, type NodePlan, planNodes } from './node-plan.js';
 import { nodeEvents, reportPlan, untilReady } from './nodes.js';
 import { ownShell, whatRuns, whatToTry } from './output.js';
 import type { Running } from './output.js';
-import { clientUrl, listenUrl, listOf, oneOf, path, wholeNumber, yesOrNo } from '../../server/options/flag-types.js';
+import { clientUrl, listenUrl, listOf, oneOf, path, wholeNumber, yesOrNo } from '../../server/config/flag-types.js';
 
 export const upOptions = {
   nodes: {

@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath, URL } from 'node:url';
 import { buildNatsServer, pinFile } from './build.mjs';
 
-/** server/process/nats-program.ts looks for it here. */
+/** server/nats-server/program.ts looks for it here. */
 const copy = fileURLToPath(new URL('../../.cache/nats-server', import.meta.url));
 
 /** Removes a copy that is older than the pin: it would hide a newer server on PATH. */

@@ -8,8 +8,8 @@ import type { IncomingMessage } from 'node:http';
 import { dirname, join } from 'node:path';
 import { toHex } from '../../common/base/bytes.js';
 import { realRandom } from '../../server/process/clock.js';
-import type { Environment } from '../../cli/quoratectl/globals.js';
-import { configDirectory } from '../../cli/quoratectl/support/context-files.js';
+import type { Environment } from '../../server/config/client-settings.js';
+import { configDirectory } from '../../server/config/client-settings.js';
 import { isFromOwnPage } from '../json-http.js';
 
 export const KEY_MODES = ['off', 'read', 'edit'] as const;

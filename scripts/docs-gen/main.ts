@@ -5,7 +5,7 @@ import { raftChart } from '../../machines/raft/raft.machine.js';
 import { drawCharts, mermaid } from './charts.js';
 import { clientLimits, nodeLimits } from './limits-table.js';
 import { metricTable } from './metrics-table.js';
-import { yesOrNo } from '../../server/options/flag-types.js';
+import { yesOrNo } from '../../server/config/flag-types.js';
 import { serveOptions } from '../../server/options/node-options.js';
 
 interface Drawing {

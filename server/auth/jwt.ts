@@ -5,8 +5,8 @@ import { createRequire } from 'node:module';
 import type { Algorithm } from 'fast-jwt';
 import type { Jwt, Logger } from '../../actors/ports.js';
 import { errorText } from '../process/error-text.js';
-import { ConfigError } from '../options/config.js';
-import { bare, readDuration_ms } from '../options/spellings.js';
+import { ConfigError } from '../config/config.js';
+import { bare, readDuration_ms } from '../config/spellings.js';
 
 const OPTIONS = ['sign-method', 'priv-key', 'pub-key', 'ttl'];
 const METHOD = /^([HRPE]S(256|384|512)|EdDSA)$/;

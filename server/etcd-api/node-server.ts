@@ -9,7 +9,7 @@ import type { OwnNode } from '../../transport/ports/own-node.js';
 import { etcdApiInbox } from '../../transport/subjects.js';
 import { startingPages } from '../metrics/listener.js';
 import type { Listener } from '../metrics/listener.js';
-import type { EtcdApiListener } from './listeners.js';
+import type { EtcdApiListener } from '../options/listeners.js';
 
 export interface NodeEtcdApi extends Listener {
   /** Where it listens, with the ports that it got for 0. */

@@ -18,8 +18,8 @@ import { requestMemoryBytesMax } from '../process/heap.js';
 import { listenAtUrl } from '../process/listen.js';
 import { etcdVersion } from '../process/version.js';
 import { linkNowOrLater } from './late-link.js';
-import { type EtcdApiListener, listenFlag, socketsOf, hasTwin } from './listeners.js';
-import { keepTlsCurrent, TLS_CHECK_MS, tlsOptions } from './tls-files.js';
+import { type EtcdApiListener, listenFlag, socketsOf, hasTwin } from '../options/listeners.js';
+import { keepTlsCurrent, TLS_CHECK_MS, tlsOptions } from '../tls/tls-files.js';
 
 /** The time that open calls get when the server closes; streams never end by themselves. */
 const GRACE_MS = 5_000;

@@ -7,7 +7,7 @@ import { answeringHalfClosed } from '../../transport/etcd-api/json/half-close.js
 import { admitHost, type HttpAccess, namesOwnHost } from '../../transport/etcd-api/json/http-access.js';
 import type { HttpListener } from '../../transport/etcd-api/json/http-types.js';
 import { checkClients } from '../../transport/http2/tls-server.js';
-import { keepTlsCurrent, type ListenerTls, tlsOptions } from '../etcd-api/tls-files.js';
+import { keepTlsCurrent, type ListenerTls, tlsOptions } from '../tls/tls-files.js';
 import { closeServer, hasTls, inListeningOrder, listenAtUrl } from '../process/listen.js';
 
 /** Ample for a request without a body. */

@@ -1,7 +1,7 @@
 /** The flags for users and roles. */
 import { limits } from '../../common/limits.js';
-import type { Options } from './config.js';
-import { anyText, wholeNumber } from './flag-types.js';
+import type { Options } from '../config/config.js';
+import { anyText, wholeNumber } from '../config/flag-types.js';
 
 const DAY_S = 86_400;
 

@@ -1,9 +1,9 @@
 /** The flags of scheduled backups. */
 import { join, resolve, sep } from 'node:path';
 import type { NodeSettings } from '../../actors/ports.js';
-import { ConfigError, type Options, type Values } from './config.js';
-import { type Kind, path, wholeNumber } from './flag-types.js';
-import { readDuration_ms } from './spellings.js';
+import { ConfigError, type Options, type Values } from '../config/config.js';
+import { type Kind, path, wholeNumber } from '../config/flag-types.js';
+import { readDuration_ms } from '../config/spellings.js';
 
 const INTERVAL_HOURS = 6;
 const KEEP = 8;

@@ -4,8 +4,8 @@ import { join, resolve } from 'node:path';
 import type { NodeSettings } from '../../actors/ports.js';
 import { parseIdentity, PATH, type StoredIdentity } from '../../store/identity-format.js';
 import { nameInFile } from '../../store/member-file-name.js';
-import { ConfigError } from './config.js';
-import { quoted } from './spellings.js';
+import { ConfigError } from '../config/config.js';
+import { quoted } from '../config/spellings.js';
 import { errorText } from '../process/error-text.js';
 import { makePrivate } from './private-directory.js';
 

@@ -1,9 +1,9 @@
 /** The flags that decide how a node with an empty data directory enters a cluster. A node with data ignores them. */
 import { limits } from '../../common/limits.js';
 import { isPeerUrl, tidyPeerUrl } from '../../machines/members/peer-urls.js';
-import { ConfigError, type Options, type Values } from './config.js';
-import { type Kind, listOf, memberName, oneOf, yesOrNo } from './flag-types.js';
-import { bare } from './spellings.js';
+import { ConfigError, type Options, type Values } from '../config/config.js';
+import { type Kind, listOf, memberName, oneOf, yesOrNo } from '../config/flag-types.js';
+import { bare } from '../config/spellings.js';
 
 const peerUrl: Kind<string> = {
   takes: 'a URL with a port and no path, such as http://n4:2380',

@@ -4,8 +4,8 @@ import { textOfFile } from '../../common/base/file-text.js';
 import { whyUnreadable } from '../../transport/nats/access-files.js';
 import { readAddress, secretsIn } from '../../transport/nats/server-urls.js';
 import { type AccessNames, type ConnectionOptions, wrongAccess } from '../../transport/nats/credentials.js';
-import { ConfigError } from './config.js';
-import type { Values } from './config.js';
+import { ConfigError } from '../config/config.js';
+import type { Values } from '../config/config.js';
 import type { clusterOptions } from './node-options.js';
 
 type AccessValues = Pick<

@@ -1,8 +1,8 @@
 /** A node's flags, with etcd's names where the meaning is etcd's, and the settings derived from them. */
 import type { NodeSettings } from '../../actors/ports.js';
 import { limits } from '../../common/limits.js';
-import { ConfigError, required } from './config.js';
-import type { Options, Values } from './config.js';
+import { ConfigError, required } from '../config/config.js';
+import type { Options, Values } from '../config/config.js';
 import {
   anyText,
   duration,
@@ -20,11 +20,11 @@ import {
   token,
   wholeNumber,
   yesOrNo,
-} from './flag-types.js';
-import { readDuration_ms, readTruth, readWhole } from './spellings.js';
-import { advertisedUrls } from '../etcd-api/listeners.js';
-import { etcdApiOptions } from '../etcd-api/options.js';
-import { ownNatsOptions } from '../own-nats/options.js';
+} from '../config/flag-types.js';
+import { readDuration_ms, readTruth, readWhole } from '../config/spellings.js';
+import { advertisedUrls } from './listeners.js';
+import { etcdApiOptions } from './etcd-api-options.js';
+import { ownNatsOptions } from './own-nats-options.js';
 import { version } from '../process/version.js';
 import { backupOptions, backupSchedule } from './backup-options.js';
 import { defaultDirectory } from './data-directory.js';

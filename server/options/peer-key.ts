@@ -3,7 +3,7 @@ import { hkdfSync } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { Logger, NodeSettings } from '../../actors/ports.js';
 import { whyUnreadable } from '../../transport/nats/access-files.js';
-import { ConfigError } from './config.js';
+import { ConfigError } from '../config/config.js';
 
 const shortest = 16;
 

@@ -3,7 +3,7 @@ import { chmodSync, existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { PATH } from '../../store/identity-format.js';
 import { errorText } from '../process/error-text.js';
-import { quoted } from './spellings.js';
+import { quoted } from '../config/spellings.js';
 
 const [OTHERS, GROUP, STICKY, SETGID] = [0o007, 0o070, 0o1000, 0o2000];
 

@@ -3,11 +3,11 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 import { createSecureContext, type SecureContext, TLSSocket } from 'node:tls';
 import type { Logger } from '../../actors/ports.js';
 import type { RenewTls } from '../../transport/http2/tls-server.js';
-import { keepTlsCurrent, readTlsFiles, tlsOptions } from '../etcd-api/tls-files.js';
+import { keepTlsCurrent, readTlsFiles, tlsOptions } from '../tls/tls-files.js';
 import { listenAt } from '../process/listen.js';
 import type { TlsProtocol } from '../tls/protocol.js';
 import { clientFilter, type Passwords } from './client-filter.js';
-import { hostAndPort } from './options.js';
+import { hostAndPort } from '../options/own-nats-options.js';
 import type { ServerConfig } from './server-config.js';
 
 const TLS_HANDSHAKE = 0x16;

@@ -3,7 +3,7 @@
  * yet is refused, so it puts its address in its user name: the member reads that in its server's log, and dials back.
  */
 import { isMemberName } from '../../common/api/members.js';
-import { isRoutable } from './options.js';
+import { isRoutable } from '../options/own-nats-options.js';
 
 export interface RouteLogin {
   readonly user: string;

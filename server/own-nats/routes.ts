@@ -5,7 +5,7 @@
 import { hex16 } from '../../common/base/bytes.js';
 import type { Member } from '../../common/raft-types.js';
 import { readJson, writePrivate } from './files.js';
-import { isRoutable } from './options.js';
+import { isRoutable } from '../options/own-nats-options.js';
 import type { Caller } from './route-login.js';
 
 type UrlsByName = ReadonlyMap<string, readonly string[]>;

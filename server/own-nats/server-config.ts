@@ -1,8 +1,8 @@
 /** The configuration file of a node's own NATS server. */
 import { resolve } from 'node:path';
 import { type ListenAddress, listenAddressOf } from '../process/listen.js';
-import { commonSettings, natsString as quoted } from '../../cli/up/nats-config.js';
-import { hostAndPort, type TlsFiles } from './options.js';
+import { commonSettings, natsString as quoted } from '../nats-server/config.js';
+import { hostAndPort, type TlsFiles } from '../options/own-nats-options.js';
 import type { RouteLogin } from './route-login.js';
 
 export interface ServerConfig {

@@ -1,13 +1,12 @@
 /** The process of a node's own NATS server: started again when it ends, and ended with the node. */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { createInterface } from 'node:readline';
 import type { Logger } from '../../actors/ports.js';
 import { realClock } from '../process/clock.js';
 import { hasEnded } from '../process/process-control.js';
-import { serverEnvironment } from '../../cli/up/nats-server.js';
-import { supervise } from '../../cli/up/supervisor.js';
+import { supervise } from '../process/supervisor.js';
 import { type OwnNatsFiles, writePrivate } from './files.js';
 import type { ServerLog } from './server-log.js';
+import { launchNatsServer } from '../nats-server/launch.js';
 
 const FAILED_STARTS_MAX = 5;
 const SECOND_PAUSE_MS = 250;
@@ -39,7 +38,8 @@ export function runServer(program: string, files: OwnNatsFiles, logger: Logger, 
   const supervised = supervise({
     launch: () => {
       [isUp, mustReload, missed, launched_ms] = [false, false, 0, realClock.now_ms()];
-      child = launch(program, files.config, (line) => log.add(line));
+      child = launchNatsServer(program, files.config, (line) => log.add(line));
+      endWithNode(child);
       try {
         writePrivate(files.pid, `${child.pid ?? ''}\n`);
       } catch (error) {
@@ -83,18 +83,9 @@ export function runServer(program: string, files: OwnNatsFiles, logger: Logger, 
   };
 }
 
-/**
- * The server has a process group of its own, so that Ctrl-C reaches the node first. A shell beside it waits for the end
- * of a pipe from the node, and kills the server when the node has ended in any way, `kill -9` included.
- */
-function launch(program: string, config: string, onLine: (line: string) => void): ChildProcess {
-  const server = spawn(program, ['-c', config], {
-    stdio: ['ignore', 'ignore', 'pipe'],
-    detached: true,
-    env: serverEnvironment,
-  });
-  if (server.pid === undefined) return server;
-  createInterface(server.stderr).on('line', onLine);
+/** A shell waits for the end of a pipe from the node, and then kills the server. That covers `kill -9` of the node. */
+function endWithNode(server: ChildProcess): void {
+  if (server.pid === undefined) return;
   const script = 'read -r _; kill -KILL "$0"';
   const guard = spawn('/bin/sh', ['-c', script, String(server.pid)], {
     stdio: ['pipe', 'ignore', 'ignore'],
@@ -103,5 +94,4 @@ function launch(program: string, config: string, onLine: (line: string) => void)
   // Without a shell, the node's next start ends a server that was left behind.
   guard.on('error', () => undefined);
   server.once('exit', () => guard.kill('SIGKILL'));
-  return server;
 }

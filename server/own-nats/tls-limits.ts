@@ -1,7 +1,7 @@
 /** Puts the limits on TLS versions and cipher suites into the words of the NATS server, as far as it has any. */
 import type { Logger } from '../../actors/ports.js';
-import { ConfigError } from '../options/config.js';
-import type { OwnNatsPlan } from './options.js';
+import { ConfigError } from '../config/config.js';
+import type { OwnNatsPlan } from '../options/own-nats-options.js';
 
 /** The suites that every version of NATS takes. Members use TLS 1.3, so they never miss the others. */
 const OF_NATS = /^TLS_ECDHE_.*(GCM_SHA\d+|POLY1305_SHA256|CBC_SHA)$/;

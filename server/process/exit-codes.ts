@@ -5,7 +5,7 @@ import { DamagedError, DirectoryError, DiskError, isDiskFull, RemovedError } fro
 import { LinkError } from '../../transport/ports/link.js';
 import { NameInUseError } from '../../transport/ports/peers.js';
 import { errorText } from './error-text.js';
-import { ConfigError } from '../options/config.js';
+import { ConfigError } from '../config/config.js';
 import { JoinRefusedError } from '../../actors/members/join.js';
 import { ReplacedError } from '../../actors/succession/name-conflicts.js';
 

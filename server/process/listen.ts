@@ -4,7 +4,7 @@ import { lstatSync, unlinkSync } from 'node:fs';
 import type { IncomingMessage, Server as HttpServer } from 'node:http';
 import { connect, createServer } from 'node:net';
 import type { AddressInfo, Server } from 'node:net';
-import { ConfigError } from '../options/config.js';
+import { ConfigError } from '../config/config.js';
 
 const EVERY_ADDRESS = '0.0.0.0';
 

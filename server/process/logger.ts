@@ -8,7 +8,7 @@ import type { DestinationStream } from 'pino';
 import type { Logger } from '../../actors/ports.js';
 import { hex16 } from '../../common/base/bytes.js';
 import { errorText } from './error-text.js';
-import { ConfigError } from '../options/config.js';
+import { ConfigError } from '../config/config.js';
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 

@@ -4,8 +4,8 @@ import { readFile, stat, statfs } from 'node:fs/promises';
 import type { HostFacts } from '../../actors/ports.js';
 import { pemOf } from '../../transport/nats/access-files.js';
 import { realClock } from '../process/clock.js';
-import { type EtcdApiListener, openToOthers } from '../etcd-api/listeners.js';
-import { CERTIFICATE } from '../etcd-api/tls-files.js';
+import { type EtcdApiListener, openToOthers } from '../options/listeners.js';
+import { CERTIFICATE } from '../tls/tls-files.js';
 import type { ServeValues } from '../options/node-options.js';
 
 const PRESENTED = ['cert-file', 'peer-cert-file', 'cert'] as const;

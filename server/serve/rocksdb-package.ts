@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import { dirname } from 'node:path';
 import type { RocksPackage } from '../../store/engine/rocks-engine.js';
 import { realClock } from '../process/clock.js';
-import { ConfigError } from '../options/config.js';
+import { ConfigError } from '../config/config.js';
 import { errorText } from '../process/error-text.js';
 
 /** Of the two, only what is needed is loaded. */

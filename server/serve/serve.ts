@@ -3,13 +3,13 @@ import { setFlagsFromString } from 'node:v8';
 import { startNode } from '../../actors/node.js';
 import type { Logger, NodePorts } from '../../actors/ports.js';
 import { withoutSecrets } from '../../transport/nats/server-urls.js';
-import { collectTexts, resolveOptions } from '../options/config.js';
-import type { Given } from '../options/config.js';
+import { collectTexts, resolveOptions } from '../config/config.js';
+import type { Given } from '../config/config.js';
 import { within } from '../process/clock.js';
 import { composeNode, type NodeSetup } from './container.js';
 import { defaultDirectory, prepareDirectory, refuseEtcdDirectory } from '../options/data-directory.js';
 import { openNodeEtcdApi } from '../etcd-api/node-server.js';
-import { etcdApiListeners, httpSettings, listenUrls, metricsTls } from '../etcd-api/listeners.js';
+import { etcdApiListeners, httpSettings, listenUrls, metricsTls } from '../options/listeners.js';
 import { errorText } from '../process/error-text.js';
 import { exitCodeOf, exitCodes } from '../process/exit-codes.js';
 import { listen } from '../metrics/listener.js';
@@ -17,17 +17,22 @@ import { isOpenToOthers, natsAccess } from '../options/nats-options.js';
 import { nodeSettings, serveOptions, type ServeValues } from '../options/node-options.js';
 import { openLogger } from '../process/logger.js';
 import { readPeerKey } from '../options/peer-key.js';
-import { planOwnNats } from '../own-nats/options.js';
+import { planOwnNats } from '../options/own-nats-options.js';
 import { type OwnNats, startOwnNats } from '../own-nats/own-nats.js';
 import { onStop, surviveHangup } from '../process/process-control.js';
-import { withAutoTls } from '../tls/auto-tls.js';
+import { withAutoTls } from './auto-tls.js';
 import { hostFacts } from './host-facts.js';
 import { untilCaughtUp } from './readiness.js';
 import { recordEnd, recordStart } from './run-record.js';
 import { loadRocksdb } from './rocksdb-package.js';
 import { notifyReady } from '../process/systemd.js';
 import { etcdVersion } from '../process/version.js';
-import { warnOfEmptyConfig, warnOfUnprotectedAccess, warnOfSetting, warnOfVariables } from './startup-warnings.js';
+import {
+  warnOfEmptyConfig,
+  warnOfUnprotectedAccess,
+  warnOfSetting,
+  warnOfVariables,
+} from '../options/startup-warnings.js';
 import { RemovedError } from '../../store/errors.js';
 import { openJwt } from '../auth/jwt.js';
 

@@ -1,8 +1,8 @@
 /** The flags that limit TLS versions and cipher suites, and what they become for Node.js. */
 import type { SecureContextOptions } from 'node:tls';
-import { ConfigError, type Options, type Values } from '../options/config.js';
-import { type Kind, listOf } from '../options/flag-types.js';
-import { bare } from '../options/spellings.js';
+import { ConfigError, type Options, type Values } from '../config/config.js';
+import { type Kind, listOf } from '../config/flag-types.js';
+import { bare } from '../config/spellings.js';
 
 const BULK_CIPHERS = Object.entries({
   AES_128_GCM_SHA256: 'AES128-GCM-SHA256',

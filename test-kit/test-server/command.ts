@@ -1,5 +1,5 @@
 /** The declaration of a control request, and the check of its parameters. */
-import type { Kind } from '../../server/options/flag-types.js';
+import type { Kind } from '../../server/config/flag-types.js';
 import type { Hosts } from './port.js';
 import { quoted, Refusal } from './refusal.js';
 import type { ServedCluster } from './served-cluster.js';

@@ -1,6 +1,6 @@
 /** The control requests, by path. */
-import { type Kind, oneOf, textSuchAs, token } from '../../server/options/flag-types.js';
-import { readDuration_ms } from '../../server/options/spellings.js';
+import { type Kind, oneOf, textSuchAs, token } from '../../server/config/flag-types.js';
+import { readDuration_ms } from '../../server/config/spellings.js';
 import { YEAR_MS } from '../testing/arguments.js';
 import type { Host } from '../testing/host.js';
 import { RESERVED_NAMES } from '../testing/memory-cluster.js';

@@ -2,7 +2,7 @@
 import type { TimeToLiveResponse } from '../../client/lease-types.js';
 import type { CallOptions, Client } from '../../client/types.js';
 import { limits } from '../../common/limits.js';
-import type { Kind } from '../../server/options/flag-types.js';
+import type { Kind } from '../../server/config/flag-types.js';
 import { change, type Command } from './command.js';
 import { quoted, Refusal } from './refusal.js';
 import { DEFAULT_ENDPOINT, type ServedCluster } from './served-cluster.js';

@@ -1,7 +1,7 @@
 /** The flags of `quorate test-server`. */
-import { isLoopback, isUnspecified } from '../../server/etcd-api/listeners.js';
-import { ConfigError, type Given, type Options, resolveOptions, type Values } from '../../server/options/config.js';
-import { host, wholeNumber, yesOrNo } from '../../server/options/flag-types.js';
+import { isLoopback, isUnspecified } from '../../server/options/listeners.js';
+import { ConfigError, type Given, type Options, resolveOptions, type Values } from '../../server/config/config.js';
+import { host, wholeNumber, yesOrNo } from '../../server/config/flag-types.js';
 import { MEMBERS_MAX } from '../testing/memory-cluster.js';
 import { SEED_MAX } from '../testing/seed.js';
 

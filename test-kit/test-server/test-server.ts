@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import { errorText } from '../../server/process/error-text.js';
 import { exitCodes } from '../../server/process/exit-codes.js';
 import { closeServer } from '../../server/process/listen.js';
-import { ConfigError, type Given } from '../../server/options/config.js';
+import { ConfigError, type Given } from '../../server/config/config.js';
 import { onStop } from '../../server/process/process-control.js';
 import { startMemoryCluster } from '../testing/memory-cluster.js';
 import { defaultSeed, SEED_MAX } from '../testing/seed.js';

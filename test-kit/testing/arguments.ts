@@ -2,7 +2,7 @@
 import { inspect } from 'node:util';
 import { ArgumentTypeError } from '../../client/arguments/kinds.js';
 import { type ErrorCode, QuorateError } from '../../common/api/errors.js';
-import { readDuration_ms } from '../../server/options/spellings.js';
+import { readDuration_ms } from '../../server/config/spellings.js';
 
 export const YEAR_MS = 365 * 24 * 3_600_000;
 

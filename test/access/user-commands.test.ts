@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runCommandLine } from '../../cli/quoratectl/run.js';
-import { connectCluster } from '../../cli/quoratectl/support/connect.js';
+import { connectCluster } from '../../cli/quoratectl/cluster/connect.js';
 import { scriptedTerminal } from '../cli/quoratectl/scripted-terminal.js';
 import type { CommandLine } from '../interop/command-lines.js';
 import { compare, type Speaker } from '../interop/conversing.js';

@@ -10,7 +10,7 @@ import { type RunnerInput, ScheduleRunner } from '../../actors/backup/schedule-r
 import type { BackupState } from '../../actors/requests/member-state.js';
 import { realClock } from '../../server/process/clock.js';
 import { backupOptions, backupSchedule } from '../../server/options/backup-options.js';
-import { resolveOptions } from '../../server/options/config.js';
+import { resolveOptions } from '../../server/config/config.js';
 import { type ClusterId, memberId } from '../../common/raft-types.js';
 import type { BackupReport } from '../../common/api/status.js';
 import { FileBackupDirectory } from '../../store/backup/backup-directory.js';

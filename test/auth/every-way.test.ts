@@ -5,7 +5,7 @@ import { after, test } from 'node:test';
 import { connect as connectNats, createInbox, headers } from 'nats';
 import protobuf from 'protobufjs';
 import { connect } from '../../client/index.js';
-import { freePorts } from '../../cli/up/nats-server.js';
+import { freePorts } from '../../server/process/free-ports.js';
 import { errors } from '../../common/api/errors.js';
 import { declarations, type Operation } from '../../common/api/operations/registry.js';
 import { sessionDeclarations } from '../../common/api/operations/sessions.js';

@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { connect } from '../../client/index.js';
 import { pause } from '../../server/process/clock.js';
-import { findNatsServer } from '../../server/process/nats-program.js';
+import { findNatsServer } from '../../server/nats-server/program.js';
 import { filesIn } from '../../server/own-nats/files.js';
-import { freePorts } from '../../cli/up/nats-server.js';
+import { freePorts } from '../../server/process/free-ports.js';
 import { leaderOf, startTestCluster, type TestCluster } from '../process/support/cluster.js';
 import { log } from './attempts.js';
 import type { Case, Measured } from './cases.js';

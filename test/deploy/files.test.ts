@@ -7,11 +7,11 @@ import { describe, test } from 'node:test';
 import { parse, parseAllDocuments } from 'yaml';
 import { newCounts } from '../../actors/stats/metric-counters.js';
 import type { NodeSettings } from '../../actors/ports.js';
-import { resolveOptions } from '../../server/options/config.js';
-import { etcdApiListeners } from '../../server/etcd-api/listeners.js';
+import { resolveOptions } from '../../server/config/config.js';
+import { etcdApiListeners } from '../../server/options/listeners.js';
 import { exitCodes } from '../../server/process/exit-codes.js';
 import { createExposition, allMetrics } from '../../server/metrics/exposition.js';
-import { findNatsServer } from '../../server/process/nats-program.js';
+import { findNatsServer } from '../../server/nats-server/program.js';
 import { nodeSettings, serveOptions } from '../../server/options/node-options.js';
 import { stillSigns } from '../../test-kit/testing/simulated/still-vitals.js';
 

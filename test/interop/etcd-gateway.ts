@@ -12,8 +12,8 @@ import type {
   StatusResponse,
 } from '../../client/types.js';
 import { deleteRequest, putRequest, rangeRequest } from '../../client/convert/requests.js';
-import type { Connection } from '../../cli/quoratectl/support/connect.js';
-import type { Held } from '../../cli/quoratectl/support/lock-session.js';
+import type { Connection } from '../../cli/quoratectl/cluster/connect.js';
+import type { Held } from '../../cli/quoratectl/cluster/lock-session.js';
 import type { Compare, RangeRequest, TxnOperation } from '../../common/api/store-types.js';
 import { errorOf, QuorateError } from '../../common/api/errors.js';
 import { fakeCluster } from '../cli/quoratectl/fake-cluster.js';

@@ -1,7 +1,7 @@
 /** `etcdctl check perf` at Quorate. Its smallest load takes a minute, so it has a file that runs beside the others. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { freePorts } from '../../cli/up/nats-server.js';
+import { freePorts } from '../../server/process/free-ports.js';
 import { withCluster } from '../process/support/with-cluster.js';
 import { whatIsMissing } from './etcd-process.js';
 import { beginEtcdctl } from './running-etcdctl.js';

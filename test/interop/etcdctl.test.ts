@@ -1,10 +1,10 @@
 /** One conversation, by etcdctl and quoratectl, at etcd and Quorate: all answer alike, but for listed differences. */
 import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
-import { connectCluster } from '../../cli/quoratectl/support/connect.js';
+import { connectCluster } from '../../cli/quoratectl/cluster/connect.js';
 import { runCommandLine } from '../../cli/quoratectl/run.js';
 import type { RunOptions } from '../../cli/quoratectl/run.js';
-import { freePorts } from '../../cli/up/nats-server.js';
+import { freePorts } from '../../server/process/free-ports.js';
 import { scriptedTerminal } from '../cli/quoratectl/scripted-terminal.js';
 import { aboutMembers, conversation } from './command-lines.js';
 import { compare, record, type Speaker, withIds } from './conversing.js';

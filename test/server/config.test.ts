@@ -4,8 +4,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { ConfigError, resolveOptions } from '../../server/options/config.js';
-import type { Given } from '../../server/options/config.js';
+import { ConfigError, resolveOptions } from '../../server/config/config.js';
+import type { Given } from '../../server/config/config.js';
 import { nodeSettings, serveOptions } from '../../server/options/node-options.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-config-'));

@@ -4,9 +4,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { ConfigError, resolveOptions } from '../../server/options/config.js';
-import { etcdApiOptions } from '../../server/etcd-api/options.js';
-import { advertisedUrls, etcdApiListeners, openToOthers } from '../../server/etcd-api/listeners.js';
+import { ConfigError, resolveOptions } from '../../server/config/config.js';
+import { etcdApiOptions } from '../../server/options/etcd-api-options.js';
+import { advertisedUrls, etcdApiListeners, openToOthers } from '../../server/options/listeners.js';
 import { newAuthority } from '../access/certificates.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-listeners-'));

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { exitCodeOf, exitCodes, failureText } from '../../server/process/exit-codes.js';
-import { ConfigError } from '../../server/options/config.js';
+import { ConfigError } from '../../server/config/config.js';
 
 test('a full disk has its own exit code and no stack, whichever step meets it', () => {
   for (const code of ['ENOSPC', 'EDQUOT']) {

@@ -8,7 +8,7 @@ import { after, describe, test } from 'node:test';
 import { createSecureContext } from 'node:tls';
 import { connect } from '../../client/index.js';
 import type { ConnectOptions } from '../../client/index.js';
-import { ConfigError, resolveOptions } from '../../server/options/config.js';
+import { ConfigError, resolveOptions } from '../../server/config/config.js';
 import { isOpenToOthers, natsAccess } from '../../server/options/nats-options.js';
 import { serveOptions } from '../../server/options/node-options.js';
 import { up } from '../../cli/up/up.js';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Logger } from '../../actors/ports.js';
 import { serveOptions } from '../../server/options/node-options.js';
-import { warnOfEmptyConfig, warnOfVariables } from '../../server/serve/startup-warnings.js';
+import { warnOfEmptyConfig, warnOfVariables } from '../../server/options/startup-warnings.js';
 import { silentLogger } from '../actors/test-ports.js';
 
 const flags = Object.keys(serveOptions);

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { test } from 'node:test';
 import { realClock } from '../../server/process/clock.js';
-import { supervise } from '../../cli/up/supervisor.js';
+import { supervise } from '../../server/process/supervisor.js';
 
 test('the pause doubles up to half a minute, and begins anew once a process has run for a minute', async () => {
   let now_ms = 0;

@@ -1,10 +1,10 @@
 /** `compaction`: forgets the history before a revision. */
 import type { Command } from 'commander';
-import { CommandFailure, exitCodes, wrongWords } from '../support/command-error.js';
-import { boolFlag } from '../support/flags.js';
+import { CommandFailure, exitCodes, wrongWords } from '../command-error.js';
+import { boolFlag } from '../command-line/flags.js';
 import { parseInt64, toCount } from '../go-format/numbers.js';
-import { defineCommand } from '../support/command-context.js';
-import type { Run } from '../support/command-context.js';
+import { defineCommand } from '../command-context.js';
+import type { Run } from '../command-context.js';
 
 interface CompactionFlags {
   readonly physical: boolean;

@@ -1,9 +1,9 @@
 /** `completion`: scripts that teach a shell to complete command lines of this program. */
 import type { Command } from 'commander';
-import { CommandFailure, exitCodes } from '../support/command-error.js';
+import { CommandFailure, exitCodes } from '../command-error.js';
 import { shellNames } from '../completion/candidates.js';
-import { defineCommand } from '../support/command-context.js';
-import type { Run } from '../support/command-context.js';
+import { defineCommand } from '../command-context.js';
+import type { Run } from '../command-context.js';
 import { takes } from '../../../common/base/suggestions.js';
 
 const description = `Completes commands, flags, their values, keys, leases, members and contexts.

@@ -1,18 +1,19 @@
 /** `context save | select | unselect | ls | show | rm | edit`: named settings, as the NATS command line has them. */
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
-import { lackOf, savedContexts } from '../support/context-files.js';
-import type { Contexts } from '../support/context-files.js';
-import { badArguments, CommandFailure, exitCodes, wrongWords } from '../support/command-error.js';
-import { boolFlag, takesFile, textFlag } from '../support/flags.js';
-import { contextFlags, DEFAULT_SERVERS, shownServers, shownSetting } from '../globals.js';
-import type { Settings } from '../globals.js';
+import { lackOf, savedContexts } from '../settings/context-files.js';
+import type { Contexts } from '../settings/context-files.js';
+import { badArguments, CommandFailure, exitCodes, wrongWords } from '../command-error.js';
+import { boolFlag, takesFile, textFlag } from '../command-line/flags.js';
+import { contextFlags, DEFAULT_SERVERS, shownSetting } from '../globals.js';
+import { shownServers } from '../../../server/config/client-settings.js';
+import type { Settings } from '../../../server/config/client-settings.js';
 import type { Json } from '../go-format/json.js';
 import { tabular } from '../output/printer.js';
 import type { Rows } from '../output/table.js';
-import { defineCommand, defineGroup } from '../support/command-context.js';
-import type { Run, CommandContext } from '../support/command-context.js';
-import { besides } from '../support/settings.js';
+import { defineCommand, defineGroup } from '../command-context.js';
+import type { Run, CommandContext } from '../command-context.js';
+import { besides } from '../../../server/config/client-settings.js';
 
 const saveDescription = `Saves the global flags of this command line and their variables under a name:
 where the cluster is, and how to get in. What a context of that name has

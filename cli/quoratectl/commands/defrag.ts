@@ -2,10 +2,10 @@
 import type { Command } from 'commander';
 import { realClock } from '../../../server/process/clock.js';
 import { formatDuration } from '../go-format/numbers.js';
-import { defineCommand } from '../support/command-context.js';
-import type { Run } from '../support/command-context.js';
-import { exitCodes, SilentFailure } from '../support/command-error.js';
-import { boolFlag } from '../support/flags.js';
+import { defineCommand } from '../command-context.js';
+import type { Run } from '../command-context.js';
+import { exitCodes, SilentFailure } from '../command-error.js';
+import { boolFlag } from '../command-line/flags.js';
 import { endpoints, settle, textOf } from './endpoint/each-member.js';
 
 export const defragCommand = (): Command =>

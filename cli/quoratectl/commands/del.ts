@@ -8,11 +8,11 @@ import type { JsonObject } from '../go-format/json.js';
 import { quote } from '../go-format/quote.js';
 import type { Output } from '../output/printer.js';
 import { field, headerFields, headerShape, pairFields, pairLines, pairShape } from '../output/response-parts.js';
-import { defineCommand } from '../support/command-context.js';
-import type { Run, ToBytes } from '../support/command-context.js';
-import { wrongWords } from '../support/command-error.js';
-import { boolFlag } from '../support/flags.js';
-import type { Terminal } from '../support/terminal.js';
+import { defineCommand } from '../command-context.js';
+import type { Run, ToBytes } from '../command-context.js';
+import { wrongWords } from '../command-error.js';
+import { boolFlag } from '../command-line/flags.js';
+import type { Terminal } from '../terminal/terminal.js';
 import { prefixAndFromKey, rangeOf } from './get.js';
 
 export interface DelFlags {

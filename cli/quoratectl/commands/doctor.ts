@@ -2,8 +2,8 @@
 import type { Command } from 'commander';
 import type { Diagnosis, Finding } from '../../../machines/doctor/examination.js';
 import { type Output, unsupportedFormat } from '../output/printer.js';
-import { defineCommand, type Run } from '../support/command-context.js';
-import { SilentFailure, wrongWords } from '../support/command-error.js';
+import { defineCommand, type Run } from '../command-context.js';
+import { SilentFailure, wrongWords } from '../command-error.js';
 
 const description = `Asks every member that it can reach. It needs no leader and no quorum, and changes nothing.
 It prints a verdict, then each finding with its evidence and its remedy.
@@ -23,7 +23,7 @@ const doctor: Run<unknown> = async (context, words) => {
   const format = context.format();
   if (format !== 'simple' && format !== 'json') throw unsupportedFormat(format);
   const globals = { ...context.globals, ...(await context.login()) };
-  const { diagnoseCluster } = await import('../support/diagnose-cluster.js');
+  const { diagnoseCluster } = await import('../cluster/diagnose-cluster.js');
   const diagnosis = await diagnoseCluster(globals, context.settings);
   await context.print(diagnosisOutput([...context.settings.keys()].some(isAboutConnection)), diagnosis);
   if (diagnosis.health !== 'healthy') throw new SilentFailure(exitCodeOf[diagnosis.health]);

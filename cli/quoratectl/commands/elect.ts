@@ -1,10 +1,10 @@
 /** `elect`: takes part in an election until it is interrupted, or prints each leader. */
 import type { Command } from 'commander';
 import { fromText } from '../../../common/base/bytes.js';
-import { defineCommand } from '../support/command-context.js';
-import type { Run, CommandContext } from '../support/command-context.js';
-import { badArguments, CommandFailure, exitCodes, wrongWords } from '../support/command-error.js';
-import { boolFlag } from '../support/flags.js';
+import { defineCommand } from '../command-context.js';
+import type { Run, CommandContext } from '../command-context.js';
+import { badArguments, CommandFailure, exitCodes, wrongWords } from '../command-error.js';
+import { boolFlag } from '../command-line/flags.js';
 import { getOutput } from './get.js';
 import { isInterrupted, showHeld, unlessInterrupted, whileHeld } from './lock.js';
 

@@ -15,10 +15,10 @@ import {
   pairLines,
   pairShape,
 } from '../output/response-parts.js';
-import { defineCommand } from '../support/command-context.js';
-import type { Run, ToBytes } from '../support/command-context.js';
-import { badArguments, CommandFailure, exitCodes, wrongWords } from '../support/command-error.js';
-import { boolFlag, choiceFlag, countFlag } from '../support/flags.js';
+import { defineCommand } from '../command-context.js';
+import type { Run, ToBytes } from '../command-context.js';
+import { badArguments, CommandFailure, exitCodes, wrongWords } from '../command-error.js';
+import { boolFlag, choiceFlag, countFlag } from '../command-line/flags.js';
 import { takes } from '../../../common/base/suggestions.js';
 
 export interface GetFlags {

@@ -8,7 +8,7 @@ import type {
   RevokeResponse,
   TimeToLiveResponse,
 } from '../../../client/lease-types.js';
-import { readDuration_ms } from '../../../server/options/spellings.js';
+import { readDuration_ms } from '../../../server/config/spellings.js';
 import { parseInt64, toCount } from '../go-format/numbers.js';
 import { quote } from '../go-format/quote.js';
 import {
@@ -23,11 +23,11 @@ import {
 } from '../output/format-lease.js';
 import type { Output, Printer } from '../output/printer.js';
 import { field, headerFields, headerShape, idText } from '../output/response-parts.js';
-import { defineCommand, defineGroup } from '../support/command-context.js';
-import type { Run } from '../support/command-context.js';
-import { badArguments, CommandFailure, exitCodes, wrongWords } from '../support/command-error.js';
-import { boolFlag, timeFlag } from '../support/flags.js';
-import type { Terminal } from '../support/terminal.js';
+import { defineCommand, defineGroup } from '../command-context.js';
+import type { Run } from '../command-context.js';
+import { badArguments, CommandFailure, exitCodes, wrongWords } from '../command-error.js';
+import { boolFlag, timeFlag } from '../command-line/flags.js';
+import type { Terminal } from '../terminal/terminal.js';
 
 export const leaseCommand = (): Command =>
   defineGroup('lease', 'Lease related commands')

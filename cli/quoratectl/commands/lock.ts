@@ -1,11 +1,11 @@
 /** `lock`: holds a named lock until it is interrupted, or for as long as a program runs. */
 import type { Command } from 'commander';
 import { fromText } from '../../../common/base/bytes.js';
-import type { Held } from '../support/lock-session.js';
-import { defineCommand } from '../support/command-context.js';
-import type { Run, CommandContext } from '../support/command-context.js';
-import { CommandFailure, exitCodes, wrongWords } from '../support/command-error.js';
-import { timeFlag } from '../support/flags.js';
+import type { Held } from '../cluster/lock-session.js';
+import { defineCommand } from '../command-context.js';
+import type { Run, CommandContext } from '../command-context.js';
+import { CommandFailure, exitCodes, wrongWords } from '../command-error.js';
+import { timeFlag } from '../command-line/flags.js';
 import { getOutput } from './get.js';
 
 const description = `Acquires a lock with the given name. Once it is acquired, the key of the lock

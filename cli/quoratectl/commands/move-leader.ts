@@ -2,9 +2,9 @@
 import type { Command } from 'commander';
 import { parseHexUint64 } from '../go-format/numbers.js';
 import type { Output } from '../output/printer.js';
-import { defineCommand } from '../support/command-context.js';
-import type { Run } from '../support/command-context.js';
-import { badArguments, wrongWords } from '../support/command-error.js';
+import { defineCommand } from '../command-context.js';
+import type { Run } from '../command-context.js';
+import { badArguments, wrongWords } from '../command-error.js';
 
 export const moveLeaderCommand = (): Command =>
   defineCommand('move-leader', 'Transfers leadership to another member of the cluster', moveLeader, [

@@ -8,11 +8,11 @@ import { parseInt64 } from '../go-format/numbers.js';
 import { leaseHex } from '../output/format-lease.js';
 import type { Output } from '../output/printer.js';
 import { field, headerFields, headerShape, pairFields, pairLines, pairShape } from '../output/response-parts.js';
-import { defineCommand } from '../support/command-context.js';
-import type { Run, ToBytes } from '../support/command-context.js';
-import { badArguments, wrongWords } from '../support/command-error.js';
-import type { CommandFailure } from '../support/command-error.js';
-import { boolFlag, textFlag, timeFlag } from '../support/flags.js';
+import { defineCommand } from '../command-context.js';
+import type { Run, ToBytes } from '../command-context.js';
+import { badArguments, wrongWords } from '../command-error.js';
+import type { CommandFailure } from '../command-error.js';
+import { boolFlag, textFlag, timeFlag } from '../command-line/flags.js';
 
 export interface PutFlags {
   readonly lease: string;

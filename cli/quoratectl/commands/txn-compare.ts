@@ -2,7 +2,7 @@
 import { type Comparable, compare } from '../../../client/txn.js';
 import type { Comparison } from '../../../client/types.js';
 import { EMPTY, toText } from '../../../common/base/bytes.js';
-import { CommandFailure, exitCodes } from '../support/command-error.js';
+import { CommandFailure, exitCodes } from '../command-error.js';
 import { parseInt64, toCount } from '../go-format/numbers.js';
 import { quote, unquotePrefix } from '../go-format/quote.js';
 

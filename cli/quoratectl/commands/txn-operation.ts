@@ -2,14 +2,14 @@
 import { Command } from 'commander';
 import { op } from '../../../client/txn.js';
 import type { Op } from '../../../client/types.js';
-import { type CommandLine, readCommandLine } from '../support/arguments.js';
+import { type CommandLine, readCommandLine } from '../command-line/arguments.js';
 import { delCommand, type DelFlags, delOperation } from './del.js';
-import { CommandFailure, exitCodes } from '../support/command-error.js';
+import { CommandFailure, exitCodes } from '../command-error.js';
 import { getCommand, type GetFlags, getOperation } from './get.js';
 import { unquotePrefix } from '../go-format/quote.js';
 import { putCommand, type PutFlags, putOperation } from './put.js';
-import type { ToBytes } from '../support/command-context.js';
-import type { Terminal } from '../support/terminal.js';
+import type { ToBytes } from '../command-context.js';
+import type { Terminal } from '../terminal/terminal.js';
 import { badInput, textOfLine } from './txn-compare.js';
 
 /** Words are a character for each byte. */

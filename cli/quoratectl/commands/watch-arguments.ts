@@ -2,8 +2,8 @@
 import type { Command } from 'commander';
 import { variableOf } from '../globals.js';
 import { quoteText } from '../go-format/quote.js';
-import { badArguments, wrongWords } from '../support/command-error.js';
-import { boolFlag, countFlag } from '../support/flags.js';
+import { badArguments, wrongWords } from '../command-error.js';
+import { boolFlag, countFlag } from '../command-line/flags.js';
 
 export interface WatchArguments {
   readonly key: string;

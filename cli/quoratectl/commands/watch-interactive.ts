@@ -1,8 +1,8 @@
 /** `watch -i`: each line of standard input begins a watch or asks for progress. */
 import { Command } from 'commander';
 import type { Watcher } from '../../../client/watch-types.js';
-import type { CommandContext } from '../support/command-context.js';
-import { badArguments, CommandFailure, exitCodes } from '../support/command-error.js';
+import type { CommandContext } from '../command-context.js';
+import { badArguments, CommandFailure, exitCodes } from '../command-error.js';
 import { fromLatin1, readLine, splitWords } from './txn-operation.js';
 import { watchFlags, watchArguments } from './watch-arguments.js';
 import type { WatchFlags, WatchTarget } from './watch-arguments.js';

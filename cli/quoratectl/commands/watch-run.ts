@@ -19,8 +19,8 @@ import {
   pairShape,
   withoutRevision,
 } from '../output/response-parts.js';
-import type { CommandContext, ToBytes } from '../support/command-context.js';
-import { badArguments, CommandFailure, exitCodes, SilentFailure } from '../support/command-error.js';
+import type { CommandContext, ToBytes } from '../command-context.js';
+import { badArguments, CommandFailure, exitCodes, SilentFailure } from '../command-error.js';
 import { rangeOf } from './get.js';
 import type { WatchFlags, WatchArguments } from './watch-arguments.js';
 

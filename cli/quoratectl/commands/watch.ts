@@ -1,10 +1,10 @@
 /** `watch`: shows what happens to keys, and runs a program at each event. */
 import type { Command } from 'commander';
 import { fromText } from '../../../common/base/bytes.js';
-import { defineCommand } from '../support/command-context.js';
-import type { Run } from '../support/command-context.js';
-import { CommandFailure, exitCodes } from '../support/command-error.js';
-import { boolFlag } from '../support/flags.js';
+import { defineCommand } from '../command-context.js';
+import type { Run } from '../command-context.js';
+import { CommandFailure, exitCodes } from '../command-error.js';
+import { boolFlag } from '../command-line/flags.js';
 import { targetOf, watchFlags, watchArguments } from './watch-arguments.js';
 import type { WatchFlags } from './watch-arguments.js';
 import { optionsOf, showWatch } from './watch-run.js';

@@ -5,12 +5,13 @@
 import type { Command } from 'commander';
 import type { Client } from '../../../client/types.js';
 import { within } from '../../../server/process/clock.js';
-import { readDuration_ms } from '../../../server/options/spellings.js';
-import type { Environment, Globals } from '../globals.js';
+import { readDuration_ms } from '../../../server/config/spellings.js';
+import type { Globals } from '../globals.js';
+import type { Environment } from '../../../server/config/client-settings.js';
 import { candidatesAt } from './candidates.js';
 import type { Candidates } from './candidates.js';
-import { flagValues } from '../support/arguments.js';
-import { settingsBeside } from '../support/settings.js';
+import { flagValues } from '../command-line/arguments.js';
+import { settingsBeside } from '../settings/settings.js';
 import { readTypedLine, writeShellWord } from './shell-words.js';
 import { positionAfter } from './cursor-position.js';
 

@@ -1,9 +1,9 @@
 /** Finds the cursor's position in an unfinished command line, ignoring any mistakes in it. */
 import type { Command, Option } from 'commander';
-import { findSubcommand } from '../support/command-names.js';
-import { standsAlone } from '../support/flags.js';
-import type { Settings } from '../globals.js';
-import { optionsOf } from '../support/unknown-flags.js';
+import { findSubcommand } from '../command-line/command-names.js';
+import { standsAlone } from '../command-line/flags.js';
+import type { Settings } from '../../../server/config/client-settings.js';
+import { optionsOf } from '../command-line/unknown-flags.js';
 
 export interface CursorPosition {
   readonly command: Command;

@@ -1,7 +1,7 @@
 /** The completion scripts: bash, zsh and fish ask the program at each Tab, PowerShell's script has the words in it. */
 import type { Command } from 'commander';
-import { pathOf } from '../support/command-names.js';
-import { optionsOf } from '../support/unknown-flags.js';
+import { pathOf } from '../command-line/command-names.js';
+import { optionsOf } from '../command-line/unknown-flags.js';
 
 /** bash inserts candidates unchanged, so the program quotes them and omits the part that is already typed. */
 const bash = `# bash completion for quoratectl

@@ -1,6 +1,6 @@
 /** Runs a program that holds no lock. It needs no guard, but should not go on when this process is told to end. */
-import type { ChildEnd, ChildRun } from '../support/child-process.js';
-import type { Terminal } from '../support/terminal.js';
+import type { ChildEnd, ChildRun } from '../terminal/child-process.js';
+import type { Terminal } from '../terminal/terminal.js';
 import { scan, signalAll } from './process-tree.js';
 
 const running = new Set<number>();

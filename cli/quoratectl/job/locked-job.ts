@@ -1,8 +1,8 @@
 /** Runs the command of `lock` as a job that has ended before the lock's lease can. */
 import { realClock } from '../../../server/process/clock.js';
-import type { Held } from '../support/lock-session.js';
-import { CommandFailure, exitCodes } from '../support/command-error.js';
-import type { Terminal } from '../support/terminal.js';
+import type { Held } from '../cluster/lock-session.js';
+import { CommandFailure, exitCodes } from '../command-error.js';
+import type { Terminal } from '../terminal/terminal.js';
 import { Job, ownProcess } from './job.js';
 import { machineTime_ms } from './process-tree.js';
 

@@ -1,8 +1,8 @@
 /** Explanations for etcd's error texts. The original text comes first, since programs match it. */
 import { errors, QuorateError } from '../../../common/api/errors.js';
-import { quoted } from '../../../server/options/spellings.js';
+import { quoted } from '../../../server/config/spellings.js';
 import { formatDuration } from '../go-format/numbers.js';
-import { loginOf, shownServers } from '../globals.js';
+import { loginOf, shownServers } from '../../../server/config/client-settings.js';
 import type { Globals } from '../globals.js';
 
 type Meaning = (globals: Globals) => string;

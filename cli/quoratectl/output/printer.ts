@@ -3,9 +3,9 @@ import { formats } from '../globals.js';
 import { goJson } from '../go-format/json.js';
 import type { Json, JsonObject } from '../go-format/json.js';
 import { quoteText } from '../go-format/quote.js';
-import { CommandFailure, exitCodes } from '../support/command-error.js';
+import { CommandFailure, exitCodes } from '../command-error.js';
 import { didYouMean } from '../../../common/base/suggestions.js';
-import type { Terminal } from '../support/terminal.js';
+import type { Terminal } from '../terminal/terminal.js';
 import type { Rows } from './table.js';
 
 /** A line without its line end. It goes to standard output unless it is marked. */

@@ -1,7 +1,7 @@
 /** The progress bar of `check`, redrawn on one line. */
 import { realClock } from '../../../server/process/clock.js';
 import { formatDuration } from '../go-format/numbers.js';
-import type { Terminal } from '../support/terminal.js';
+import type { Terminal } from '../terminal/terminal.js';
 
 export interface ProgressBar {
   readonly finish: () => void;

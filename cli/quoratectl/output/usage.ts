@@ -1,9 +1,9 @@
 /** The help text of a command, laid out as etcdctl's. */
 import type { Command, Option } from 'commander';
 import { version } from '../../../server/process/version.js';
-import { pathOf } from '../support/command-names.js';
-import { standsAlone } from '../support/flags.js';
-import { optionsOf } from '../support/unknown-flags.js';
+import { pathOf } from '../command-line/command-names.js';
+import { standsAlone } from '../command-line/flags.js';
+import { optionsOf } from '../command-line/unknown-flags.js';
 import { quoteText } from '../go-format/quote.js';
 import { alignTabs } from '../go-format/tabwriter.js';
 

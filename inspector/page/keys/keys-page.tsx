@@ -1,7 +1,7 @@
 /** The key browser's layout: the header, the search and tree, and the selected key. */
 import { useEffect, useRef, useState } from 'react';
 import { manyText } from '../model/format.js';
-import { Names, ThemeButton, Title } from '../parts/title.js';
+import { Names, ThemeButton, Title } from '../title.js';
 import { navigate, useRoute } from '../route.js';
 import { KeyPanel } from './key-panel.js';
 import { type Live, LiveContext, type Reading, useLive, usePolling } from './live.js';

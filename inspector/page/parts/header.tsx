@@ -5,7 +5,7 @@ import type { PageStore } from '../store.js';
 import type { View } from '../view.js';
 import type { Freshness } from '../model/freshness.js';
 import { agoText, bytesText, clockText, missingTexts, timeText } from '../model/format.js';
-import { Names, ThemeButton, Title } from './title.js';
+import { Names, ThemeButton, Title } from '../title.js';
 import { Verdict } from './verdict.js';
 
 interface Props {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { pause } from '../../../server/process/clock.js';
 import { runCommandLine } from '../../../cli/quoratectl/run.js';
-import { connectCluster } from '../../../cli/quoratectl/support/connect.js';
+import { connectCluster } from '../../../cli/quoratectl/cluster/connect.js';
 import type { Diagnosis, Finding } from '../../../machines/doctor/examination.js';
 import type { CtlResult } from '../quoratectl/fake-cluster.js';
 import { scriptedTerminal } from '../quoratectl/scripted-terminal.js';

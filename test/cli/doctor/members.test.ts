@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { realClock } from '../../../server/process/clock.js';
-import { examine } from '../../../cli/doctor/examine.js';
+import { examine } from '../../../server/doctor/examine.js';
 import { diagnose } from '../../../machines/doctor/diagnose.js';
 import { connectLink } from '../../../transport/nats/link.js';
 import type { ClientLink } from '../../../transport/ports/link.js';

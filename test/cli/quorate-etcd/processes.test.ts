@@ -13,7 +13,7 @@ import { after, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { pause } from '../../../server/process/clock.js';
 import { commandLineOf, endChild, hasEnded } from '../../../server/process/process-control.js';
-import { freePorts } from '../../../cli/up/nats-server.js';
+import { freePorts } from '../../../server/process/free-ports.js';
 import { whatIsMissing } from '../../interop/etcd-process.js';
 import { listProcesses } from '../../process/support/processes.js';
 import * as users from './users.js';

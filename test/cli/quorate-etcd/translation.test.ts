@@ -5,14 +5,14 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { etcdApiListeners } from '../../../server/etcd-api/listeners.js';
+import { etcdApiListeners } from '../../../server/options/listeners.js';
 import { etcdFlags } from '../../../cli/quorate-etcd/flags.js';
 import { readCommandLine } from '../../../cli/quorate-etcd/settings.js';
 import { translate } from '../../../cli/quorate-etcd/translate.js';
 import { helpText, versionText } from '../../../cli/quorate-etcd/usage.js';
-import { collectTexts, resolveOptions } from '../../../server/options/config.js';
+import { collectTexts, resolveOptions } from '../../../server/config/config.js';
 import { nodeSettings, serveOptions } from '../../../server/options/node-options.js';
-import { planOwnNats } from '../../../server/own-nats/options.js';
+import { planOwnNats } from '../../../server/options/own-nats-options.js';
 import { whatIsMissing } from '../../interop/etcd-process.js';
 import * as users from './users.js';
 

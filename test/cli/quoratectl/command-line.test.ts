@@ -5,7 +5,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { connectCluster, connectOptions } from '../../../cli/quoratectl/support/connect.js';
+import { connectCluster, connectOptions } from '../../../cli/quoratectl/cluster/connect.js';
 import type { Globals } from '../../../cli/quoratectl/globals.js';
 import { runCommandLine } from '../../../cli/quoratectl/run.js';
 import { fakeCluster, header, runCtl } from './fake-cluster.js';

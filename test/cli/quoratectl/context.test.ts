@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, wri
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, beforeEach, describe, test } from 'node:test';
-import { connectOptions } from '../../../cli/quoratectl/support/connect.js';
+import { connectOptions } from '../../../cli/quoratectl/cluster/connect.js';
 import type { Globals } from '../../../cli/quoratectl/globals.js';
 import { runCommandLine } from '../../../cli/quoratectl/run.js';
 import { fakeCluster, header } from './fake-cluster.js';

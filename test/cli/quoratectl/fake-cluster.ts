@@ -8,7 +8,7 @@ import type {
   ResponseHeader,
   StatusResponse,
 } from '../../../client/types.js';
-import type { Connection } from '../../../cli/quoratectl/support/connect.js';
+import type { Connection } from '../../../cli/quoratectl/cluster/connect.js';
 import { runCommandLine } from '../../../cli/quoratectl/run.js';
 import { scriptedTerminal } from './scripted-terminal.js';
 import { only } from '../../model/replace.js';

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import type { Held } from '../../../cli/quoratectl/support/lock-session.js';
+import type { Held } from '../../../cli/quoratectl/cluster/lock-session.js';
 import { runCommandLine } from '../../../cli/quoratectl/run.js';
-import type { Terminal } from '../../../cli/quoratectl/support/terminal.js';
+import type { Terminal } from '../../../cli/quoratectl/terminal/terminal.js';
 import { type Answers, fakeCluster, header, runCtl } from './fake-cluster.js';
 import { scriptedTerminal } from './scripted-terminal.js';
 

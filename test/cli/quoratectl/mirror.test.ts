@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import type { Bytes, GetOptions, KeyValue } from '../../../client/types.js';
 import type { WatchEvent, WatchOptions } from '../../../client/watch-types.js';
 import type { TxnOperation, TxnRequest } from '../../../common/api/store-types.js';
-import { mirror } from '../../../cli/quoratectl/support/mirror-sync.js';
-import type { MirrorSettings } from '../../../cli/quoratectl/support/mirror-sync.js';
+import { mirror } from '../../../cli/quoratectl/commands/mirror/mirror-sync.js';
+import type { MirrorSettings } from '../../../cli/quoratectl/commands/mirror/mirror-sync.js';
 import { errorOf } from '../../../common/api/errors.js';
 import { fakeCluster, header, runCtl } from './fake-cluster.js';
 

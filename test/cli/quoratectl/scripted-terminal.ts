@@ -1,7 +1,7 @@
 /** A terminal whose input is given and whose output is kept. */
-import { runChild } from '../../../cli/quoratectl/support/child-process.js';
-import { createInput, readText } from '../../../cli/quoratectl/support/input.js';
-import type { Terminal } from '../../../cli/quoratectl/support/terminal.js';
+import { runChild } from '../../../cli/quoratectl/terminal/child-process.js';
+import { createInput, readText } from '../../../cli/quoratectl/terminal/input.js';
+import type { Terminal } from '../../../cli/quoratectl/terminal/terminal.js';
 
 export interface ScriptedTerminal extends Terminal {
   readonly stdout: () => Buffer;

@@ -4,7 +4,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { parse, parseAllDocuments } from 'yaml';
 import { exitCodes } from '../../../server/process/exit-codes.js';
-import { collectTexts } from '../../../server/options/config.js';
+import { collectTexts } from '../../../server/config/config.js';
 import { serveOptions } from '../../../server/options/node-options.js';
 import { withCluster } from '../support/with-cluster.js';
 

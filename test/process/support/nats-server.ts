@@ -4,8 +4,8 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { findNatsServer } from '../../../server/process/nats-program.js';
-import { freePorts } from '../../../cli/up/nats-server.js';
+import { findNatsServer } from '../../../server/nats-server/program.js';
+import { freePorts } from '../../../server/process/free-ports.js';
 import { pause } from '../../../server/process/clock.js';
 
 export interface NatsServerOptions {

@@ -9,7 +9,7 @@ import { type Client, connect, type ConnectOptions } from '../../../client/index
 import { pause } from '../../../server/process/clock.js';
 import { type ClientAccess, filesIn, type OwnNatsFiles } from '../../../server/own-nats/files.js';
 import { commandLineOf, hasEnded } from '../../../server/process/process-control.js';
-import { freePorts } from '../../../cli/up/nats-server.js';
+import { freePorts } from '../../../server/process/free-ports.js';
 import { program } from '../../../cli/up/node-process.js';
 import { makeRealDirectory } from '../../process/support/real-directory.js';
 import { shortLivedFlags } from '../../process/support/with-cluster.js';

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect as connectNats } from 'nats';
-import { readOwnServer } from '../../../cli/quoratectl/support/own-server.js';
+import { readOwnServer } from '../../../server/own-nats/client-access.js';
 import { commandLineOf } from '../../../server/process/process-control.js';
 import { connectNats as dialNats } from '../../../transport/nats/connection.js';
 import { type Authority, newAuthority } from '../../access/certificates.js';
@@ -85,8 +85,8 @@ test('with a peer key', async (t) => {
   });
 
   await t.test('--data-dir leads to the server while its node is frozen', async () => {
-    assert.equal(readOwnServer(n1.directory, new Map([['servers', servers]])).get('nats-password'), pass);
-    const found = readOwnServer(n1.directory, new Map());
+    assert.equal(readOwnServer(n1.directory, new Map([['servers', servers]]), Error).get('nats-password'), pass);
+    const found = readOwnServer(n1.directory, new Map(), Error);
     n1.signal('SIGSTOP');
     const access = { servers: found.get('servers')?.split(',') ?? [], user, password: found.get('nats-password') };
     await (await dialNats(access, 'test')).close();

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { rmSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { exitCodes } from '../../../server/process/exit-codes.js';
-import { findNatsServer } from '../../../server/process/nats-program.js';
+import { findNatsServer } from '../../../server/nats-server/program.js';
 import { endChild, hasEnded } from '../../../server/process/process-control.js';
 import { greets } from '../../../cli/up/nats-server.js';
 import { isRunning, OwnNodes, startAll, until } from './nodes.js';

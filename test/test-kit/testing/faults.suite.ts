@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { openSession } from '../../../client/index.js';
 import { nodeSettings, serveOptions } from '../../../server/options/node-options.js';
-import { resolveOptions } from '../../../server/options/config.js';
+import { resolveOptions } from '../../../server/config/config.js';
 import { testCluster } from '../../../test-kit/testing/index.js';
 import { defaultSettings } from '../../../test-kit/testing/member.js';
 import { valueOf } from './support.js';

@@ -4,7 +4,7 @@ import type { Client } from '../../../../client/types.js';
 import { isError } from '../../../../common/api/errors.js';
 import { ROOT } from '../../../../common/auth/accounts.js';
 import { omitEmpty } from '../../go-format/json.js';
-import { defineCommand, defineGroup, type Run } from '../../support/command-context.js';
+import { defineCommand, defineGroup, type Run } from '../../command-context.js';
 import { authOutput, expectWords } from './shared.js';
 
 const enableDescription = `From then on every request needs a user. The user root must exist; it is given

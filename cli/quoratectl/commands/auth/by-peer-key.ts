@@ -5,9 +5,9 @@ import type { ClusterId } from '../../../../common/raft-types.js';
 import { rootToken } from '../../../../server/auth/as-root.js';
 import { signerOf } from '../../../../server/auth/secrets.js';
 import { peerKeyIn } from '../../../../server/options/peer-key.js';
-import type { CommandContext } from '../../support/command-context.js';
-import { badArguments, CommandFailure, exitCodes } from '../../support/command-error.js';
-import { NO_LOGIN } from '../../support/login.js';
+import type { CommandContext } from '../../command-context.js';
+import { badArguments, CommandFailure, exitCodes } from '../../command-error.js';
+import { NO_LOGIN } from '../../cluster/login.js';
 
 /** Reads the file at once, so that a wrong path is reported before a password is asked for. */
 export function byPeerKey(context: CommandContext, file: string) {

@@ -5,9 +5,9 @@ import { EMPTY, fromText, NUL, prefixEnd } from '../../../../common/base/bytes.j
 import { omitEmpty } from '../../go-format/json.js';
 import { quoteText } from '../../go-format/quote.js';
 import { headerFields } from '../../output/response-parts.js';
-import { defineCommand, defineGroup, type Run } from '../../support/command-context.js';
-import { badArguments, wrongWords } from '../../support/command-error.js';
-import { boolFlag } from '../../support/flags.js';
+import { defineCommand, defineGroup, type Run } from '../../command-context.js';
+import { badArguments, wrongWords } from '../../command-error.js';
+import { boolFlag } from '../../command-line/flags.js';
 import { lineFrom, rangeText, roleOutput } from './role-output.js';
 import { authOutput, changeOutput, expectWords } from './shared.js';
 

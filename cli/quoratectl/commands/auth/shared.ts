@@ -3,7 +3,7 @@ import type { ResponseHeader } from '../../../../client/types.js';
 import type { JsonObject } from '../../go-format/json.js';
 import type { Line, Output } from '../../output/printer.js';
 import { headerFields, headerShape } from '../../output/response-parts.js';
-import { badArguments } from '../../support/command-error.js';
+import { badArguments } from '../../command-error.js';
 
 interface Response {
   readonly header: ResponseHeader;

@@ -1,10 +1,10 @@
 /** `user add | delete | get | list | passwd | grant-role | revoke-role`. */
 import type { Command } from 'commander';
-import { loginOf } from '../../globals.js';
+import { loginOf } from '../../../../server/config/client-settings.js';
 import { omitEmpty } from '../../go-format/json.js';
-import { type CommandContext, defineCommand, defineGroup, type Run } from '../../support/command-context.js';
-import { badArguments } from '../../support/command-error.js';
-import { boolFlag, fileFlag, secretFlag } from '../../support/flags.js';
+import { type CommandContext, defineCommand, defineGroup, type Run } from '../../command-context.js';
+import { badArguments } from '../../command-error.js';
+import { boolFlag, fileFlag, secretFlag } from '../../command-line/flags.js';
 import { roleOutput } from './role-output.js';
 import { authOutput, changeOutput, expectWords } from './shared.js';
 

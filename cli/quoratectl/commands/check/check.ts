@@ -1,8 +1,8 @@
 /** `check perf | datascale`: the commands and their flags. */
 import type { Command } from 'commander';
-import { defineCommand, defineGroup } from '../../support/command-context.js';
-import type { Run } from '../../support/command-context.js';
-import { boolFlag, choiceFlag, textFlag } from '../../support/flags.js';
+import { defineCommand, defineGroup } from '../../command-context.js';
+import type { Run } from '../../command-context.js';
+import { boolFlag, choiceFlag, textFlag } from '../../command-line/flags.js';
 import { loadNames } from './shared.js';
 import type { CheckFlags } from './shared.js';
 

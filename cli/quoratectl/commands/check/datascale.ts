@@ -2,11 +2,11 @@
 import { fromText } from '../../../../common/base/bytes.js';
 import type { CheckFlags, LoadName } from './shared.js';
 import { cleanUp, loadOf, refuseKeys, printErrors } from './shared.js';
-import { namesIn } from '../../globals.js';
-import { exitCodes, SilentFailure } from '../../support/command-error.js';
-import { connectWriters, randomKey, runLoad } from '../../support/load-generator.js';
+import { namesIn } from '../../../../server/config/client-settings.js';
+import { exitCodes, SilentFailure } from '../../command-error.js';
+import { connectWriters, randomKey, runLoad } from './load-generator.js';
 import { showProgress } from '../../output/progress-bar.js';
-import type { CommandContext } from '../../support/command-context.js';
+import type { CommandContext } from '../../command-context.js';
 
 interface DatascaleLoad {
   readonly keys: number;

@@ -3,12 +3,12 @@ import { fromText } from '../../../../common/base/bytes.js';
 import { pause, realClock } from '../../../../server/process/clock.js';
 import type { CheckFlags, LoadName } from './shared.js';
 import { cleanUp, loadOf, refuseKeys, printErrors } from './shared.js';
-import { exitCodes, SilentFailure } from '../../support/command-error.js';
-import type { LoadReport, Pace } from '../../support/load-generator.js';
-import { connectWriters, randomKey, runLoad } from '../../support/load-generator.js';
+import { exitCodes, SilentFailure } from '../../command-error.js';
+import type { LoadReport, Pace } from './load-generator.js';
+import { connectWriters, randomKey, runLoad } from './load-generator.js';
 import { showProgress } from '../../output/progress-bar.js';
-import type { CommandContext } from '../../support/command-context.js';
-import type { Terminal } from '../../support/terminal.js';
+import type { CommandContext } from '../../command-context.js';
+import type { Terminal } from '../../terminal/terminal.js';
 
 export interface PerfLoad {
   readonly perSecond: number;

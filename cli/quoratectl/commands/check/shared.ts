@@ -1,12 +1,12 @@
 /** Shared by both checks: choosing a load, refusing a prefix that has keys, cleaning up and reporting errors. */
 import type { Client } from '../../../../client/types.js';
 import { fromText } from '../../../../common/base/bytes.js';
-import { quoted } from '../../../../server/options/spellings.js';
+import { quoted } from '../../../../server/config/spellings.js';
 import { quoteText } from '../../go-format/quote.js';
-import { CommandFailure, exitCodes } from '../../support/command-error.js';
-import type { LoadReport } from '../../support/load-generator.js';
+import { CommandFailure, exitCodes } from '../../command-error.js';
+import type { LoadReport } from './load-generator.js';
 import { takes } from '../../../../common/base/suggestions.js';
-import type { Terminal } from '../../support/terminal.js';
+import type { Terminal } from '../../terminal/terminal.js';
 
 export interface CheckFlags {
   readonly load: string;

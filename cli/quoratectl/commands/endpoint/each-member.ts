@@ -1,8 +1,8 @@
 /** Selects the members that an `endpoint` command is about, and sends a request to each. */
-import { namesIn } from '../../globals.js';
+import { namesIn } from '../../../../server/config/client-settings.js';
 import { isAboutRights } from '../../../../common/api/errors.js';
-import type { CommandContext } from '../../support/command-context.js';
-import { CommandFailure, exitCodes } from '../../support/command-error.js';
+import type { CommandContext } from '../../command-context.js';
+import { CommandFailure, exitCodes } from '../../command-error.js';
 import { localMemberList, NoLogin } from './without-quorum.js';
 
 export interface MemberResponse<T> {

@@ -1,7 +1,7 @@
 /** `endpoint`: the commands that query members one by one, all of them unless --members names some. */
 import type { Command } from 'commander';
-import { defineGroup } from '../../support/command-context.js';
-import { boolFlag } from '../../support/flags.js';
+import { defineGroup } from '../../command-context.js';
+import { boolFlag } from '../../command-line/flags.js';
 import { hashKvCommand } from './hashkv.js';
 import { healthCommand } from './health.js';
 import { statusCommand } from './status.js';

@@ -8,9 +8,9 @@ import { tabular } from '../../output/printer.js';
 import type { Output } from '../../output/printer.js';
 import { field, headerFields, headerShape } from '../../output/response-parts.js';
 import type { Rows } from '../../output/table.js';
-import { defineCommand } from '../../support/command-context.js';
-import type { Run } from '../../support/command-context.js';
-import { countFlag } from '../../support/flags.js';
+import { defineCommand } from '../../command-context.js';
+import type { Run } from '../../command-context.js';
+import { countFlag } from '../../command-line/flags.js';
 import { requestEach } from './each-member.js';
 import type { MemberResponse } from './each-member.js';
 

@@ -2,8 +2,8 @@
 import type { MemberListResponse, StatusResponse } from '../../../../client/types.js';
 import { errors, isError, silentMember } from '../../../../common/api/errors.js';
 import { within } from '../../../../server/process/clock.js';
-import type { CommandContext } from '../../support/command-context.js';
-import { CommandFailure, exitCodes } from '../../support/command-error.js';
+import type { CommandContext } from '../../command-context.js';
+import { CommandFailure, exitCodes } from '../../command-error.js';
 
 /** A member that is not connected to NATS is given this long to appear, unless --command-timeout is set. */
 const PATIENCE_MS = 1_000;

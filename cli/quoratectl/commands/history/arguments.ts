@@ -1,6 +1,6 @@
 /** Checks the arguments that `log`, `diff` and `undo` share. */
 import { fromText } from '../../../../common/base/bytes.js';
-import { badArguments, wrongWords } from '../../support/command-error.js';
+import { badArguments, wrongWords } from '../../command-error.js';
 
 /** `example` has the flags of a correct command line. */
 export function keyOf(command: string, words: readonly string[], example: string): Uint8Array {

@@ -6,9 +6,9 @@ import { quote } from '../../go-format/quote.js';
 import { leaseHex } from '../../output/format-lease.js';
 import type { Output } from '../../output/printer.js';
 import { field, headerFields, headerShape, pairFields, pairShape } from '../../output/response-parts.js';
-import { defineCommand, type Run } from '../../support/command-context.js';
-import { CommandFailure, exitCodes } from '../../support/command-error.js';
-import { countFlag } from '../../support/flags.js';
+import { defineCommand, type Run } from '../../command-context.js';
+import { CommandFailure, exitCodes } from '../../command-error.js';
+import { countFlag } from '../../command-line/flags.js';
 import { keyOf, refuseNegative } from './arguments.js';
 import { byteDifference, differenceLines, differenceShape } from './difference.js';
 

@@ -8,6 +8,7 @@ import { leaseHex } from '../../output/format-lease.js';
 import type { Output } from '../../output/printer.js';
 import { field, headerFields, headerShape, hexDigits, pairFields, pairShape } from '../../output/response-parts.js';
 import { differenceLines, differenceShape } from './difference.js';
+import { actionOf } from '../../output/format-change.js';
 
 interface Log extends HistoryResponse {
   /** By the position of the change. */
@@ -25,11 +26,6 @@ function previewOf(value: Uint8Array, hex: boolean): string {
   // The cut may fall inside a surrogate pair.
   const beginning = text.slice(0, PREVIEW_CHARACTERS).replace(/\p{Cs}$/u, '');
   return escapeControls(beginning) + (text.length > PREVIEW_CHARACTERS ? '…' : '');
-}
-
-export function actionOf({ type, kv, cause }: KeyChange): string {
-  if (type === 'put') return kv.version === 1 ? 'created' : 'changed';
-  return cause === 'user' ? 'deleted' : `deleted (${cause})`;
 }
 
 function changeLines(change: KeyChange, difference: Difference | undefined, hex: boolean): string[] {

@@ -6,9 +6,9 @@ import { omitEmpty } from '../../go-format/json.js';
 import { leaseHex } from '../../output/format-lease.js';
 import { type Output, unsupportedFormat } from '../../output/printer.js';
 import { field, headerFields, headerShape, idText } from '../../output/response-parts.js';
-import { defineCommand, type Run } from '../../support/command-context.js';
-import { CommandFailure, exitCodes, wrongWords } from '../../support/command-error.js';
-import { countFlag, nameFlag } from '../../support/flags.js';
+import { defineCommand, type Run } from '../../command-context.js';
+import { CommandFailure, exitCodes, wrongWords } from '../../command-error.js';
+import { countFlag, nameFlag } from '../../command-line/flags.js';
 import { leaseOf } from '../put.js';
 import { keyOf, refuseNegative } from './arguments.js';
 

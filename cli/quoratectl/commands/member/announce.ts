@@ -2,15 +2,16 @@
 import type { Command } from 'commander';
 import type { Client, Member, MemberAddResponse } from '../../../../client/types.js';
 import { isPeerUrl, tidyPeerUrl } from '../../../../machines/members/peer-urls.js';
-import { quoted } from '../../../../server/options/spellings.js';
+import { quoted } from '../../../../server/config/spellings.js';
 import { quoteText } from '../../go-format/quote.js';
-import { type Globals, namesIn, shownServers } from '../../globals.js';
+import { type Globals } from '../../globals.js';
+import { namesIn, shownServers } from '../../../../server/config/client-settings.js';
 import type { Output } from '../../output/printer.js';
-import { defineCommand } from '../../support/command-context.js';
-import type { Run } from '../../support/command-context.js';
-import { badArguments, wrongWords } from '../../support/command-error.js';
-import { boolFlag, nameFlag } from '../../support/flags.js';
-import { knownName } from '../../support/member-names.js';
+import { defineCommand } from '../../command-context.js';
+import type { Run } from '../../command-context.js';
+import { badArguments, wrongWords } from '../../command-error.js';
+import { boolFlag, nameFlag } from '../../command-line/flags.js';
+import { knownName } from '../../cluster/member-names.js';
 import { checkFormat, findMembers, memberWord } from './arguments.js';
 import { changeLine, membersShape } from './shapes.js';
 

@@ -3,9 +3,9 @@ import type { Member } from '../../../../client/types.js';
 import { detailedError } from '../../../../common/api/errors.js';
 import { quoteText } from '../../go-format/quote.js';
 import { unsupportedFormat } from '../../output/printer.js';
-import type { CommandContext } from '../../support/command-context.js';
-import { badArguments, wrongWords } from '../../support/command-error.js';
-import { knownName, nameOrId } from '../../support/member-names.js';
+import type { CommandContext } from '../../command-context.js';
+import { badArguments, wrongWords } from '../../command-error.js';
+import { knownName, nameOrId } from '../../cluster/member-names.js';
 
 /** etcdctl makes the change first and then fails to print it, which looks as if nothing had changed. */
 export function checkFormat(context: CommandContext): void {

@@ -1,12 +1,12 @@
 /** `member remove`, `member promote` and `member update`: change one existing member. */
 import type { Command } from 'commander';
 import type { Cluster, MemberListResponse } from '../../../../client/types.js';
-import { namesIn } from '../../globals.js';
+import { namesIn } from '../../../../server/config/client-settings.js';
 import type { Output } from '../../output/printer.js';
-import { defineCommand } from '../../support/command-context.js';
-import type { CommandContext, Run } from '../../support/command-context.js';
-import { wrongWords } from '../../support/command-error.js';
-import { nameFlag } from '../../support/flags.js';
+import { defineCommand } from '../../command-context.js';
+import type { CommandContext, Run } from '../../command-context.js';
+import { wrongWords } from '../../command-error.js';
+import { nameFlag } from '../../command-line/flags.js';
 import { checkFormat, findMemberId, memberWord } from './arguments.js';
 import { changeLine, membersShape } from './shapes.js';
 

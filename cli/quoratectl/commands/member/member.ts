@@ -1,6 +1,6 @@
 /** `member`: the commands that list and change the members of the cluster. */
 import type { Command } from 'commander';
-import { defineGroup } from '../../support/command-context.js';
+import { defineGroup } from '../../command-context.js';
 import { addCommand, replaceCommand } from './announce.js';
 import { promoteCommand, removeCommand, updateCommand } from './change.js';
 import { listCommand } from './list.js';

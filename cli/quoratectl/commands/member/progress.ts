@@ -1,7 +1,7 @@
 /** The PROGRESS column, which `member list -w table` has only while a member is joining. */
 import type { Member } from '../../../../client/types.js';
 import type { Rows } from '../../output/table.js';
-import { knownName } from '../../support/member-names.js';
+import { knownName } from '../../cluster/member-names.js';
 
 /** Under load a learner is always a few entries behind. With this share of the log it has arrived, as in etcd. */
 const ARRIVED_SHARE = 0.9;

@@ -9,7 +9,7 @@ import { createPartFile } from '../../../../store/backup/copy-file.js';
 import { HASH_BYTES } from '../../../../store/etcd-file/layout.js';
 import type { PartFile } from '../../../../store/ports.js';
 import { formatSize } from '../../output/format-bytes.js';
-import { badArguments, CommandFailure, exitCodes } from '../../support/command-error.js';
+import { badArguments, CommandFailure, exitCodes } from '../../command-error.js';
 
 const READ_BYTES = 1024 * 1024;
 

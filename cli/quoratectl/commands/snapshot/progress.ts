@@ -1,7 +1,7 @@
 /** The progress bar of `snapshot save`. It is drawn on a terminal only, and erased when the work ends. */
 import { realClock } from '../../../../server/process/clock.js';
 import { formatSize } from '../../output/format-bytes.js';
-import type { Terminal } from '../../support/terminal.js';
+import type { Terminal } from '../../terminal/terminal.js';
 
 const REFRESH_MS = 100;
 const BAR_WIDTH = 24;

@@ -1,13 +1,13 @@
 /** `snapshot save`: downloads a snapshot into a file, and starts again at another member if one fails. */
 import type { Snapshot, SnapshotOptions } from '../../../../client/snapshot-types.js';
 import { isError, QuorateError } from '../../../../common/api/errors.js';
-import { namesIn } from '../../globals.js';
+import { namesIn } from '../../../../server/config/client-settings.js';
 import { quoteText } from '../../go-format/quote.js';
 import { formatSize } from '../../output/format-bytes.js';
 import { type Output, unsupportedFormat } from '../../output/printer.js';
 import { field } from '../../output/response-parts.js';
-import type { CommandContext } from '../../support/command-context.js';
-import { badArguments, CommandFailure, exitCodes } from '../../support/command-error.js';
+import type { CommandContext } from '../../command-context.js';
+import { badArguments, CommandFailure, exitCodes } from '../../command-error.js';
 import { openDestination, receive, writeFailure } from './destination.js';
 import { saveProgress } from './progress.js';
 

@@ -1,10 +1,10 @@
 /** `snapshot`: the commands for etcd snapshot files. Their code is loaded on demand. */
 import type { Command } from 'commander';
-import { quoted } from '../../../../server/options/spellings.js';
-import { defineCommand, defineGroup } from '../../support/command-context.js';
-import type { Run } from '../../support/command-context.js';
-import { CommandFailure, exitCodes, wrongWords } from '../../support/command-error.js';
-import { boolFlag, nameFlag } from '../../support/flags.js';
+import { quoted } from '../../../../server/config/spellings.js';
+import { defineCommand, defineGroup } from '../../command-context.js';
+import type { Run } from '../../command-context.js';
+import { CommandFailure, exitCodes, wrongWords } from '../../command-error.js';
+import { boolFlag, nameFlag } from '../../command-line/flags.js';
 
 export const snapshotCommand = (): Command =>
   defineGroup('snapshot', "Saves and checks snapshot files, in etcd's format")

@@ -4,7 +4,7 @@ import { statusOf } from '../../../../store/etcd-file/status.js';
 import { formatSize } from '../../output/format-bytes.js';
 import { type Output, tabular } from '../../output/printer.js';
 import { field } from '../../output/response-parts.js';
-import type { CommandContext } from '../../support/command-context.js';
+import type { CommandContext } from '../../command-context.js';
 
 type Status = ReturnType<typeof statusOf>;
 

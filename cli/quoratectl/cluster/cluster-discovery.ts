@@ -1,0 +1,110 @@
+/** While no member answers, finds out whether the named cluster exists or its name is mistyped. */
+import { fromText } from '../../../common/base/bytes.js';
+import { type ClientLink, LinkError } from '../../../transport/ports/link.js';
+import { DISCOVERY_SUBJECT, readMemberInfo } from '../../../transport/wire/member-info.js';
+import { clusterSubject } from '../../../transport/subjects.js';
+import { every, realClock } from '../../../server/process/clock.js';
+import { isAboutRights } from '../../../common/api/errors.js';
+import { CommandFailure, exitCodes } from '../command-error.js';
+
+const LOOK_EVERY_MS = 300;
+const NO_HEADERS = new Map<string, string>();
+
+/** The search for a cluster that does not answer. */
+export interface Absence {
+  /** Resolves with what was found, once other clusters answer and this one does not. */
+  readonly suspected: Promise<string>;
+  /** Rejects when that has lasted for longer than a start takes. */
+  readonly known: Promise<never>;
+  /** The latest finding; undefined: nothing is wrong. */
+  readonly suspicion: () => string | undefined;
+}
+
+export interface ClusterSearch {
+  readonly cluster: string;
+  /** The NATS servers, for messages. */
+  readonly servers: string;
+  /** How long a cluster that is just being started may take until it answers. */
+  readonly timeout_ms: number;
+  /** Resolves when a member answers on the existing connection. */
+  readonly request: (timeout_ms: number) => Promise<unknown>;
+  /** Opens a connection for the search; called only if no member answers. */
+  readonly dial: () => Promise<ClientLink>;
+}
+
+/** Searches until the cluster is found or `stop` is called. It waits for a cluster that is starting or electing. */
+export function searchCluster({
+  cluster,
+  servers,
+  timeout_ms,
+  request,
+  dial,
+}: ClusterSearch): Absence & { stop(): Promise<void> } {
+  const began_ms = realClock.now_ms();
+  const absent = `no cluster ${JSON.stringify(cluster)} answers at ${servers}`;
+  let link: Promise<ClientLink> | undefined;
+  let isOver = false;
+  let isLooking = false;
+  let suspicion: string | undefined;
+  let suspect: (what: string) => void = () => undefined;
+  let fail: (error: CommandFailure) => void = () => undefined;
+  const suspected = new Promise<string>((resolve) => (suspect = resolve));
+  const known = new Promise<never>((_, reject) => (fail = reject));
+  known.catch(() => undefined); // a command that has ended does not wait for it
+  const stop = async (): Promise<void> => {
+    isOver = true;
+    await (await link?.catch(() => undefined))?.close();
+  };
+  const isAnswered = (): Promise<boolean> =>
+    request(LOOK_EVERY_MS / 2).then(
+      () => true,
+      // Only a member refuses a user.
+      isAboutRights,
+    );
+  const look = async (): Promise<void> => {
+    const others = (await isAnswered()) || isOver ? undefined : await othersThan(cluster, await (link ??= dial()));
+    if (others === undefined) {
+      suspicion = undefined;
+      return stop();
+    }
+    suspicion =
+      others.length === 0
+        ? `${absent}; start its nodes, or name others with --cluster-name or --servers`
+        : `${absent}; those that answer: ${others.join(', ')}`;
+    if (others.length === 0) return;
+    suspect(suspicion);
+    if (realClock.now_ms() - began_ms < timeout_ms) return;
+    isOver = true;
+    fail(new CommandFailure(exitCodes.error, suspicion));
+  };
+  every(LOOK_EVERY_MS, () => {
+    if (isOver || isLooking) return;
+    isLooking = true;
+    look()
+      .catch(() => (isOver = true)) // if the search is not allowed, the command's own error is shown
+      .finally(() => (isLooking = false));
+  });
+  return { suspected, known, suspicion: () => suspicion, stop };
+}
+
+/** The clusters that answer while this one does not; undefined when it does, or when that cannot be known. */
+async function othersThan(cluster: string, link: ClientLink): Promise<readonly string[] | undefined> {
+  const found = new Set<string>();
+  const discovered = await outcomeOf(
+    link.requestMany(DISCOVERY_SUBJECT, new Uint8Array(0), NO_HEADERS, LOOK_EVERY_MS, ({ body }) => {
+      const { cluster: name } = readMemberInfo(body);
+      if (name !== undefined) found.add(name);
+      return found.has(cluster) ? 'done' : 'more';
+    }),
+  );
+  if (found.has(cluster) || !['timeout', 'noResponders'].includes(discovered)) return undefined;
+  const subject = clusterSubject(cluster, 'cluster.list');
+  const pending = await outcomeOf(link.request(subject, fromText('{}'), NO_HEADERS, LOOK_EVERY_MS));
+  return pending === 'noResponders' ? [...found].sort() : undefined;
+}
+
+const outcomeOf = (pending: Promise<unknown>): Promise<string> =>
+  pending.then(
+    () => 'answered',
+    (error: unknown) => (error instanceof LinkError ? error.reason : 'failed'),
+  );

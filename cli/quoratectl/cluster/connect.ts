@@ -1,0 +1,147 @@
+/** Connects to a cluster by the global flags. Loaded on demand; `version` and `help` do without it. */
+import { accessOf } from '../../../client/convert/connect-options.js';
+import { authOf } from '../../../client/auth.js';
+import type { Auth } from '../../../client/auth-types.js';
+import { clientOn, connectionOver } from '../../../client/client.js';
+import { clusterOf } from '../../../client/cluster.js';
+import { observeLeader } from '../../../client/index.js';
+import type { Client, Cluster, ConnectOptions, KeyValue } from '../../../client/types.js';
+import { principalOf } from '../../../common/api/principal.js';
+import type { Clock } from '../../../common/base/clock.js';
+import { wrongAccess } from '../../../transport/nats/credentials.js';
+import { connectLink } from '../../../transport/nats/link.js';
+import { type ClientLink, LinkError } from '../../../transport/ports/link.js';
+import { withToken } from '../../../server/auth/as-root.js';
+import { realClock, within } from '../../../server/process/clock.js';
+import { isGone, runningMembers } from '../../../server/doctor/running-members.js';
+import { accessFlags, hasCredentials, readSeed } from '../../../server/options/nats-options.js';
+import { campaign, type Held, type HoldOptions, lock } from './lock-session.js';
+import { badArguments, CommandFailure, exitCodes } from '../command-error.js';
+import { loginOf, namesIn, shownServers } from '../../../server/config/client-settings.js';
+import type { Globals } from '../globals.js';
+import { type Absence, searchCluster } from './cluster-discovery.js';
+
+/** Extra time, so that the client's own error, which names the reason, wins over the plain timeout. */
+const REASON_MS = 500;
+/** The share of the command timeout in which a starting cluster must appear while other clusters answer. */
+const STARTING_PART = 0.4;
+
+/** The client, and the recipes that commands use: they too are loaded only with it. */
+export interface Connection extends Client {
+  readonly absence?: Absence;
+  /** The NATS server asks for no credentials. */
+  readonly isOpenToAll?: boolean;
+  /** The names of the members that can be found without a leader. */
+  runningMembers(): Promise<readonly string[]>;
+  /** Whether NATS says that no member of this name is connected. */
+  isGone(member: string): Promise<boolean>;
+  clusterWithoutLogin(): Cluster;
+  /** The calls for users and roles, with this token in place of a login. */
+  authWith(token: string): Auth;
+  /** Resolves when the lock is held. */
+  lock(name: string, options: HoldOptions): Promise<Held>;
+  /** Resolves when the election is won. */
+  campaign(name: string, proposal: string, options: HoldOptions): Promise<Held>;
+  /** Yields the leader's key for each value that it proclaims, then the next leader's, until the signal aborts. */
+  observe(name: string, signal: AbortSignal): AsyncIterable<KeyValue>;
+}
+
+export async function connectCluster(globals: Globals): Promise<Connection> {
+  const options = checkedOptions(globals);
+  let link: ClientLink | undefined;
+  const connection = await connectionOver(
+    options,
+    async (clock) => (link = await dial(options, globals.dialTimeout, clock)),
+  ).catch((error: unknown) => {
+    // Once the link is open, only the login can fail.
+    throw link === undefined ? noConnection(globals, error) : error;
+  });
+  if (globals.authJwtToken) connection.state.principal = principalOf(globals.authJwtToken);
+  const client = clientOn(connection);
+  const absence = searchCluster({
+    cluster: globals.clusterName,
+    servers: shownServers(globals.servers),
+    timeout_ms: globals.commandTimeout * STARTING_PART,
+    request: (timeoutMs) => client.cluster.memberList({ linearizable: false, timeoutMs }),
+    dial: () => connectLink(accessOf(options), realClock, options.name),
+  });
+  return {
+    ...client,
+    absence,
+    isOpenToAll: link?.isOpenToAll === true || !hasCredentials(accessOf(options)),
+    runningMembers: () => runningMembers(connection.state.link, globals.clusterName, connection.state.cluster),
+    isGone: (member) => isGone(connection.state.link, connection.state.cluster, member),
+    clusterWithoutLogin: () => clusterOf(withToken(connection, '')),
+    authWith: (token) => authOf(withToken(connection, token)),
+    lock: (name, options) => lock(client, name, options),
+    campaign: (name, proposal, options) => campaign(client, name, proposal, options),
+    observe: (name, signal) => observeLeader(client, name, signal),
+    close: () => Promise.all([absence.stop(), client.close()]).then(() => undefined),
+  };
+}
+
+export function checkedOptions(globals: Globals): ConnectOptions {
+  const options = connectOptions(globals);
+  const wrong = wrongAccess(accessOf(options), accessFlags);
+  if (wrong.length > 0) throw badArguments(`${wrong.join('\n')}${inContext(globals)}`);
+  return options;
+}
+
+export async function dial(options: ConnectOptions, timeout_ms: number, clock: Clock): Promise<ClientLink> {
+  const connecting = connectLink({ ...accessOf(options), dial_timeout_ms: timeout_ms }, clock, options.name);
+  const link = await within(timeout_ms + REASON_MS, connecting);
+  if (link !== undefined) return link;
+  connecting.then((late) => late.close()).catch(() => undefined); // it is too late for either outcome to matter
+  throw new Error(`no answer within --dial-timeout ${timeout_ms} ms`);
+}
+
+const noConnection = (globals: Globals, why: unknown): CommandFailure =>
+  new CommandFailure(
+    exitCodes.badConnection,
+    `cannot connect to the NATS servers ${shownServers(globals.servers)}: ${reasonOf(why)}${helpFor(why, globals)}`,
+    { cause: why },
+  );
+
+/** Names the settings to check. */
+function helpFor(why: unknown, globals: Globals): string {
+  if (globals.dataDir !== '') return `; start the node of ${globals.dataDir}, or ask another member`;
+  if (globals.context !== '') return inContext(globals);
+  if (!(why instanceof LinkError) || why.reason !== 'refused') {
+    return '; start a NATS server there, or name others with --servers';
+  }
+  if (!why.message.includes('Authorization')) return '; --cacert, --cert and --key name the files for TLS';
+  return '; --nats-creds, --nats-nkey, --nats-token, --nats-user or --context say who asks';
+}
+
+const inContext = ({ context }: Globals): string =>
+  context === '' ? '' : `; the settings are those of context "${context}": quoratectl context show ${context}`;
+
+/** Drops the list of servers, which the message has already. */
+export const reasonOf = (why: unknown): string =>
+  (why instanceof Error ? why.message : String(why)).replace(
+    /^quorate: (no NATS server of .*? lets quoratectl in: )?/,
+    '',
+  );
+
+export function connectOptions(globals: Globals): ConnectOptions {
+  const given = (text: string): string | undefined => (text === '' ? undefined : text);
+  const servers = namesIn(globals.servers);
+  const tls = { ca: given(globals.cacert), cert: given(globals.cert), key: given(globals.key) };
+  const login = loginOf(globals);
+  return {
+    servers: servers.length === 0 ? [globals.servers] : servers,
+    clusterName: globals.clusterName,
+    timeoutMs: globals.commandTimeout,
+    name: 'quoratectl',
+    // Completion asks for no password, and goes without a user then.
+    ...(login.name !== '' && login.password ? { username: login.name, userPassword: login.password } : {}),
+    natsUser: given(globals.asNatsUser),
+    user: given(globals.natsUser),
+    password: given(globals.natsPassword),
+    token: given(globals.natsToken),
+    nkey: readSeed(given(globals.natsNkey), badArguments),
+    creds: given(globals.natsCreds),
+    inboxPrefix: given(globals.inboxPrefix),
+    tls: Object.values(tls).some((file) => file !== undefined) ? tls : undefined,
+  };
+}

@@ -1,0 +1,49 @@
+/** Connects for `doctor`, and has the cluster examined within the time that is left. Loaded on demand. */
+import { subjectRootOf } from '../../../client/convert/connect-options.js';
+import { diagnose } from '../../../machines/doctor/diagnose.js';
+import type { Diagnosis, Examination } from '../../../machines/doctor/examination.js';
+import type { ClientLink } from '../../../transport/ports/link.js';
+import { realClock } from '../../../server/process/clock.js';
+import { examine, unconnected, withLocalNode } from '../../../server/doctor/examine.js';
+import { failedFor } from '../../../server/doctor/questions.js';
+import { readPath } from '../../../server/config/spellings.js';
+import { type Globals } from '../globals.js';
+import { loginOf, type Settings, shownServers } from '../../../server/config/client-settings.js';
+import { checkedOptions, dial, reasonOf } from './connect.js';
+
+/** With the start of the process, these stay below 3 s. */
+const DIAL_MS = 1_200;
+const TOTAL_MS = 2_000;
+const EXAMINATION_MIN_MS = 800;
+
+export async function diagnoseCluster(globals: Globals, settings: Settings): Promise<Diagnosis> {
+  return diagnose(await withLocalNode(await examineCluster(globals, settings), readPath(globals.dataDir)));
+}
+
+/** Timeouts that are among the `settings` take the place of its own. */
+async function examineCluster(globals: Globals, settings: Settings): Promise<Examination> {
+  const began_ms = realClock.now_ms();
+  const options = checkedOptions(globals);
+  const { name, password = '' } = loginOf(globals);
+  const target = {
+    cluster: globals.clusterName,
+    root: subjectRootOf(options),
+    servers: shownServers(globals.servers),
+    token: globals.authJwtToken,
+    login: name === '' ? undefined : { name, password },
+  };
+  let link: ClientLink;
+  try {
+    link = await dial(options, settings.has('dial-timeout') ? globals.dialTimeout : DIAL_MS, realClock);
+  } catch (error) {
+    const reason = reasonOf(error);
+    if (!failedFor(error, 'denied')) return unconnected(target, { is_refused: failedFor(error, 'refused'), reason });
+    // NATS has let it in, but refuses its inbox.
+    return { ...unconnected(target, null), denied: [/subscribe to "[^"]*"/.exec(reason)?.[0] ?? reason] };
+  }
+  const left_ms = Math.max(EXAMINATION_MIN_MS, began_ms + TOTAL_MS - realClock.now_ms());
+  const timeout_ms = settings.has('command-timeout') ? globals.commandTimeout : left_ms;
+  const examination = await examine(link, { ...target, timeout_ms, probes: true });
+  await link.close();
+  return examination;
+}

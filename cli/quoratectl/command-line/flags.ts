@@ -1,0 +1,109 @@
+/** The kinds of flag that a command can have, with the values that Go's flag package takes. */
+import { InvalidArgumentError, Option } from 'commander';
+import {
+  bare,
+  readDuration_ms,
+  readPath,
+  readTruth,
+  readWhole,
+  withoutLineEnd,
+} from '../../../server/config/spellings.js';
+import { parseBool, parseDuration, parseInt64, ParseError, toCount } from '../go-format/numbers.js';
+import { listed } from '../../../common/base/suggestions.js';
+
+export const textFlag = (flag: string, preset: string, help: string): Option =>
+  new Option(`${flag} <string>`, help).default(preset);
+
+/** For names and addresses, which are trimmed. */
+export const nameFlag = (flag: string, preset: string, help: string): Option =>
+  textFlag(flag, preset, help).argParser((text: string) => bare(text) || preset);
+
+export const secretFlag = (flag: string, help: string): Option => textFlag(flag, '', help).argParser(withoutLineEnd);
+
+export const fileFlag = (flag: string, help: string): Option =>
+  new Option(`${flag} <file>`, help).default('').argParser((text: string) => (bare(text) === '' ? '' : readPath(text)));
+
+export const takesFile = (option: Option): boolean => option.flags.endsWith('<file>');
+
+/** One of a few words. The command refuses others: with etcdctl's text and exit code. */
+export function choiceFlag(flag: string, preset: string, help: string, choices: readonly string[]): Option {
+  const option = textFlag(flag, preset, help);
+  option.argChoices = [...choices];
+  return option;
+}
+
+/** `--flag` alone is true; a value needs the equals sign. */
+export const boolFlag = (flag: string, preset: boolean, help: string): Option =>
+  valued(new Option(`${flag} [bool]`, help).preset('true').default(preset), parseBool, readTruth, 'true or false');
+
+export const countFlag = (flag: string, help: string): Option =>
+  valued(new Option(`${flag} <int>`, help).default(0), readCount, readWhole, 'a whole number');
+
+const readCount = (text: string): number => toCount(parseInt64(text, 0));
+
+/** A number of whole units of time, which may also be written as a duration. */
+export const timeFlag = (flag: string, unit_ms: number, help: string): Option =>
+  valued(
+    new Option(`${flag} <int>`, help).default(0),
+    readCount,
+    (text) => {
+      const count = (readDuration_ms(text) ?? Number.NaN) / unit_ms;
+      return Number.isInteger(count) ? count : undefined;
+    },
+    `a whole number of ${unit_ms === 1 ? 'milliseconds' : 'seconds'}, or a duration such as 2s`,
+  );
+
+/** Its value is in milliseconds; `shown` is the default as Go writes it. */
+export const durationFlag = (flag: string, shown: string, help: string): Option =>
+  valued(
+    new Option(`${flag} <duration>`, help).default(parseDuration(shown), shown),
+    parseDuration,
+    readDuration_ms,
+    'a duration such as 500ms, 5s or 1m30s',
+  );
+
+/** A value that Go accepts has Go's meaning; `readAsWritten` accepts more. An empty value counts as unset. */
+function valued<T>(
+  option: Option,
+  parse: (text: string) => T,
+  readAsWritten: (text: string) => T | undefined,
+  takes: string,
+): Option {
+  option.negate = false; // a name that begins with no- is a flag of its own, as in etcdctl
+  return option.argParser((text: string) => {
+    if (bare(text) === '') return option.defaultValue as T;
+    try {
+      return parse(text);
+    } catch (error) {
+      if (!(error instanceof ParseError)) throw error;
+      const read = readAsWritten(text);
+      if (read === undefined) throw new InvalidArgumentError(`${error.message}; it takes ${takes}`);
+      return read;
+    }
+  });
+}
+
+export function whatIsWrong(option: Option, value: string): string | undefined {
+  try {
+    option.parseArg?.(value, undefined);
+    return undefined;
+  } catch (error) {
+    if (error instanceof InvalidArgumentError) return error.message;
+    throw error;
+  }
+}
+
+const kinds: readonly (readonly [string, string])[] = [
+  ['<int>', 'a whole number'],
+  ['<duration>', 'a duration such as 500ms or 5s'],
+  ['<file>', 'the path of a file'],
+];
+
+/** Describes the flag's value, for the error when it is missing. */
+export function takesOf(option: Option): string {
+  if (option.argChoices !== undefined) return listed(option.argChoices);
+  return kinds.find(([kind]) => option.flags.endsWith(kind))?.[1] ?? `a text (${option.description})`;
+}
+
+/** In Go's words NoOptDefVal: the flag may stand without a value, and then takes none from the next argument. */
+export const standsAlone = (option: Option): boolean => option.optional;

@@ -1,0 +1,155 @@
+/** The work of a mirror: first the state at one revision, then what follows it, each revision as a transaction. */
+import type { Client } from '../../../../client/types.js';
+import { concatBytes, NUL, prefixEnd } from '../../../../common/base/bytes.js';
+import { isError } from '../../../../common/api/errors.js';
+import type { Watcher, WatchEvent } from '../../../../client/watch-types.js';
+import { op } from '../../../../client/txn.js';
+import { CommandFailure, exitCodes } from '../../command-error.js';
+import { quote } from '../../go-format/quote.js';
+import { createSurplus, firstKey, PAGE_KEYS } from './mirror-surplus.js';
+
+export interface MirrorSettings {
+  /** The source prefix, and its replacement at the destination. */
+  readonly from: Uint8Array;
+  readonly to: Uint8Array;
+  /** The first revision to copy; 0 or 1: the whole state first. */
+  readonly revision: number;
+  readonly operationsMax: number;
+  /** Also deletes keys that the source may never have had. */
+  readonly prune: boolean;
+  /** How long the source may take to answer. */
+  readonly timeout_ms: number;
+}
+
+export interface MirrorReports {
+  /** This many more keys were written. */
+  readonly copied: (count: number) => void;
+  /** These keys exist only at the destination, and stay there. */
+  readonly left: (keys: readonly Uint8Array[]) => void;
+}
+
+/** Resolves when the watch has ended, which it should not. */
+export async function mirror(
+  source: Client,
+  destination: Client,
+  settings: MirrorSettings,
+  reports: MirrorReports,
+): Promise<void> {
+  const write = writerTo(destination, settings, reports);
+  const watcher =
+    settings.revision > 1
+      ? watchFrom(source, settings.from, settings.revision)
+      : await copyState(source, destination, settings, reports, write);
+  for await (const { events } of watcher) {
+    for (const changes of byRevision(events)) await write(changes.map(operationOf));
+  }
+}
+
+const watchFrom = (source: Client, prefix: Uint8Array, startRevision: number): Watcher =>
+  source.watch(firstKey(prefix), { rangeEnd: prefixEnd(prefix), startRevision });
+
+/* ---- the state ------------------------------------------------------------------------------------------------- */
+
+/** Copies the state, and returns a watcher of the changes after it. */
+async function copyState(
+  source: Client,
+  destination: Client,
+  settings: MirrorSettings,
+  reports: MirrorReports,
+  write: Write,
+): Promise<Watcher> {
+  const { from, timeout_ms } = settings;
+  const surplus = createSurplus(source, destination, settings);
+  const options = { rangeEnd: prefixEnd(from), limit: PAGE_KEYS, timeoutMs: timeout_ms };
+  let key = firstKey(from);
+  let page = await source.kv.get(key, { ...options, revision: 0 });
+  let { revision } = page.header;
+  const began = revision;
+  // Watch from now on, so that a compaction cannot remove changes that are still to be copied.
+  const watcher = watchFrom(source, from, began + 1);
+  for (;;) {
+    await Promise.all(page.kvs.map((kv) => write([kv])));
+    const last = page.kvs.at(-1);
+    const isLast = !page.more || last === undefined;
+    await surplus.compare(key, isLast ? undefined : last.key, page.kvs);
+    if (isLast) break;
+    key = concatBytes([last.key, NUL]);
+    page = await source.kv.get(key, { ...options, revision }).catch((error: unknown) => {
+      if (!isError(error, 'Compacted')) throw error;
+      // Copy the rest at the current revision: the watch replays the changes since, and reaches the same state.
+      return source.kv.get(key, { ...options, revision: 0 });
+    });
+    revision = Math.max(revision, page.header.revision);
+  }
+  const { gone, unknown } = await surplus.judge(began);
+  if (!settings.prune && unknown.length > 0) reports.left(unknown);
+  const doomed = settings.prune ? [...gone, ...unknown] : gone;
+  await write(doomed.map((each) => ({ key: each, value: null })));
+  return watcher;
+}
+
+/* ---- writing --------------------------------------------------------------------------------------------------- */
+
+/** A value of null deletes the key. */
+type Operation = { readonly key: Uint8Array; readonly value: Uint8Array | null };
+
+/** Writes source keys, in one transaction if the destination allows that many operations. */
+type Write = (operations: readonly Operation[]) => Promise<void>;
+
+function writerTo(destination: Client, { from, to, operationsMax }: MirrorSettings, reports: MirrorReports) {
+  let most = operationsMax;
+  const moved = (operation: Operation): Operation => {
+    const key = concatBytes([to, operation.key.subarray(from.length)]);
+    if (key.length > 0) return { ...operation, key };
+    throw refusal(operation, 'nothing is left of it without its prefix: give a --dest-prefix');
+  };
+  const commit = async (operations: readonly Operation[]): Promise<void> => {
+    const [first] = operations;
+    if (first === undefined) return;
+    if (operations.length > most) return inHalves(operations, Math.min(most, operations.length));
+    try {
+      if (operations.length === 1 && first.value !== null) await destination.kv.put(first.key, first.value);
+      else
+        await destination.kv
+          .txn()
+          .then(...operations.map(opOf))
+          .commit();
+    } catch (error) {
+      const isTooMuch = isError(error, 'TooManyOps') || isError(error, 'RequestTooLarge');
+      if (!isTooMuch) throw error;
+      if (operations.length === 1) throw refusal(first, (error as Error).message);
+      const half = Math.ceil(operations.length / 2);
+      if (isError(error, 'TooManyOps')) most = Math.min(most, half);
+      return inHalves(operations, half);
+    }
+    reports.copied(operations.length);
+  };
+  const inHalves = async (operations: readonly Operation[], at: number): Promise<void> => {
+    await commit(operations.slice(0, at));
+    await commit(operations.slice(at));
+  };
+  return (operations: readonly Operation[]): Promise<void> => commit(operations.map(moved));
+}
+
+const opOf = ({ key, value }: Operation) => (value === null ? op.delete(key) : op.put(key, value));
+
+const refusal = ({ key }: Operation, why: string): CommandFailure =>
+  new CommandFailure(exitCodes.error, `make-mirror: the key ${quote(key)} cannot be written there: ${why}`);
+
+/* ---- changes --------------------------------------------------------------------------------------------------- */
+
+/** Groups changes by revision. Only a key's last change in a revision is kept: a transaction cannot take two. */
+function byRevision(events: readonly WatchEvent[]): readonly (readonly WatchEvent[])[] {
+  const revisions = new Map<number, Map<string, WatchEvent>>();
+  for (const event of events) {
+    const { key, modRevision } = event.kv;
+    const changes = revisions.get(modRevision) ?? new Map<string, WatchEvent>();
+    revisions.set(modRevision, changes.set(Buffer.from(key).toString('latin1'), event));
+  }
+  return [...revisions.values()].map((changes) => [...changes.values()]);
+}
+
+const operationOf = ({ type, kv: { key, value } }: WatchEvent): Operation => ({
+  key,
+  value: type === 'put' ? value : null,
+});

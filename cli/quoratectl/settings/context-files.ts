@@ -1,0 +1,130 @@
+/**
+ * Saved contexts in the user's configuration directory: a YAML file for each, with the global flags as keys, and the
+ * name of the selected one. They may hold passwords, so only the owner may read them.
+ */
+import { mkdirSync, readdirSync, readFileSync, realpathSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { textOfFile } from '../../../common/base/file-text.js';
+import { loadYaml, readConfigFile } from '../../../server/config/config-file.js';
+import { bare } from '../../../server/config/spellings.js';
+import { badArguments } from '../command-error.js';
+import type { CommandFailure } from '../command-error.js';
+import { contextFlags } from '../globals.js';
+import { namesIn, configDirectory } from '../../../server/config/client-settings.js';
+import type { Environment, Settings } from '../../../server/config/client-settings.js';
+import { didYouMean, listed } from '../../../common/base/suggestions.js';
+
+export interface Contexts {
+  names(): readonly string[];
+  /** Empty if the file that holds the name was emptied. */
+  selected(): string | undefined;
+  /** Throws if the name is invalid. */
+  fileOf(name: string): string;
+  /** Throws if the file is missing or invalid, or has lost the way to its cluster. */
+  read(name: string): Settings;
+  /** The same, but a file that was emptied is returned too. */
+  readAsItIs(name: string): Settings;
+  save(name: string, settings: Settings): void;
+  remove(name: string): void;
+  /** Undefined: none. */
+  select(name: string | undefined): void;
+}
+
+export function savedContexts(environment: Environment): Contexts {
+  const directory = configDirectory(environment);
+  const pathTo = (...parts: readonly string[]): string => {
+    if (directory !== undefined) return join(directory, 'quorate', ...parts);
+    throw badArguments('contexts have no place: set HOME or XDG_CONFIG_HOME');
+  };
+  const names = (): readonly string[] =>
+    directory === undefined ? [] : namesBelow(pathTo('context'), '.yaml').filter((name) => isName(name));
+  const fileOf = (name: string): string => {
+    if (isName(name)) return pathTo('context', `${name}.yaml`);
+    throw badArguments(`a context cannot be called ${JSON.stringify(name)}: it takes a name such as prod or eu-west.2`);
+  };
+  const readAsItIs = (name: string): Settings => {
+    const file = fileOf(name);
+    if (!names().includes(name)) throw noContext('context', name, file, names());
+    return readConfigFile(file, keys(), badArguments, `context ${JSON.stringify(name)}`);
+  };
+  return {
+    names,
+    fileOf,
+    selected: () => (directory === undefined ? undefined : selectedIn(pathTo('context.txt'))),
+    readAsItIs,
+    read: (name) => {
+      const settings = readAsItIs(name);
+      const lack = lackOf(settings);
+      if (lack === undefined) return settings;
+      const repair = `quoratectl context save ${name} --servers …`;
+      throw badArguments(`context ${JSON.stringify(name)}: ${fileOf(name)} ${lack}; save it again: ${repair}`);
+    },
+    save: (name, settings) => {
+      // Where the cluster is comes first, so that a file that is cut off still has it.
+      const ordered = Object.fromEntries(keys().map((key) => [key, settings.get(key)]));
+      writePrivately(fileOf(name), loadYaml().stringify(ordered));
+    },
+    remove: (name) => rmSync(fileOf(name)),
+    select: (name) => {
+      if (name === undefined) rmSync(pathTo('context.txt'), { force: true });
+      else writePrivately(pathTo('context.txt'), `${name}\n`);
+    },
+  };
+}
+
+const keys = (): readonly string[] => [...contextFlags(), 'description'];
+
+/** Defaults in place of what is lacking would lead to another cluster. Undefined: nothing is. */
+export function lackOf(settings: Settings): string | undefined {
+  const isEmpty = (flag: string): boolean => namesIn(bare(settings.get(flag) ?? '')).length === 0;
+  const isLost = (flag: string): boolean => settings.has(flag) && isEmpty(flag);
+  const places = ['servers', 'nats-context'];
+  const lost = [...(places.every(isEmpty) ? places : []), 'cluster-name'].find(isLost);
+  if (lost !== undefined) return `has no value for ${lost}`;
+  return contextFlags().every(isEmpty) ? 'has no settings' : undefined;
+}
+
+const isName = (name: string): boolean =>
+  /^[\p{L}\p{N}_][\p{L}\p{M}\p{N}_.@ -]{0,99}$/u.test(name) && name === name.trim();
+
+/** The names of the files with this extension, without it. */
+export function namesBelow(directory: string, ending: string): readonly string[] {
+  try {
+    const files = readdirSync(directory).filter((file) => file.endsWith(ending) && !file.startsWith('.'));
+    return files.map((file) => file.slice(0, -ending.length)).sort();
+  } catch {
+    return []; // created with the first context
+  }
+}
+
+export function noContext(what: string, name: string, file: string, names: readonly string[]): CommandFailure {
+  const there = names.length === 0 ? 'none is saved yet' : `saved are ${listed(names, 'and')}`;
+  const meant = didYouMean(name, names);
+  return badArguments(`${what} ${JSON.stringify(name)} is not there (${file})${meant === '' ? `; ${there}` : meant}`);
+}
+
+function selectedIn(file: string): string | undefined {
+  try {
+    return bare(textOfFile(readFileSync(file)));
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    throw badArguments(`the selected context cannot be read: ${(error as Error).message}`);
+  }
+}
+
+/** Replaces the file atomically, and so that a crash does not leave it empty. A symbolic link stays a link. */
+function writePrivately(file: string, text: string): void {
+  mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
+  const target = linkedBy(file);
+  const draft = `${target}.${process.pid}`;
+  writeFileSync(draft, text, { mode: 0o600, flush: true });
+  renameSync(draft, target);
+}
+
+function linkedBy(file: string): string {
+  try {
+    return realpathSync(file);
+  } catch {
+    return file; // it is not there yet
+  }
+}

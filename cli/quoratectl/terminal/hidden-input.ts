@@ -1,0 +1,34 @@
+/** Reads a password at a terminal without showing it. */
+import type { ReadStream } from 'node:tty';
+import { exitCodes, SilentFailure } from '../command-error.js';
+
+const [CTRL_C, CTRL_D, CTRL_U] = ['\x03', '\x04', '\x15'];
+const ERASE = ['\x7f', '\b'];
+
+/** Raw mode turns the terminal's line editing off with its echo, so the usual keys are handled here. */
+export function hiddenInput(stdin: ReadStream, next: () => Promise<Buffer | undefined>) {
+  const decoder = new TextDecoder();
+  /** Characters that were typed or pasted ahead. */
+  const ahead: string[] = [];
+  return async (showPrompt: () => void): Promise<string> => {
+    const typed: string[] = [];
+    stdin.setRawMode(true);
+    try {
+      showPrompt();
+      for (;;) {
+        const character = ahead.shift();
+        if (character === undefined) {
+          const chunk = await next();
+          if (chunk === undefined) return typed.join('');
+          ahead.push(...decoder.decode(chunk, { stream: true }).replaceAll('\r\n', '\n'));
+        } else if (['\r', '\n', CTRL_D].includes(character)) return typed.join('');
+        else if (character === CTRL_C) throw new SilentFailure(exitCodes.interrupted);
+        else if (character === CTRL_U) typed.length = 0;
+        else if (ERASE.includes(character)) typed.pop();
+        else typed.push(character);
+      }
+    } finally {
+      stdin.setRawMode(false);
+    }
+  };
+}

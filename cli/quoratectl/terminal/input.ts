@@ -1,0 +1,84 @@
+/** Standard input: all of it as bytes, or line by line as text. */
+import { encodingOf, textOfFile } from '../../../common/base/file-text.js';
+import { CommandFailure, exitCodes } from '../command-error.js';
+
+export interface Input {
+  /** All that is left, as it is. */
+  readAll(): Promise<Uint8Array>;
+  /**
+   * The next line with its line end, a latin-1 character for each byte, so that every byte survives; undefined when
+   * there is no whole one left.
+   */
+  readLine(): Promise<string | undefined>;
+}
+
+/** The next line as UTF-8 without its line end, which the last line may lack. */
+export async function readText(input: Input): Promise<string> {
+  const line = await input.readLine();
+  const bytes = line === undefined ? Buffer.from(await input.readAll()) : Buffer.from(line, 'latin1');
+  return bytes.toString().replace(/\r?\n$|\r$/, '');
+}
+
+/** More than any request may be. */
+const INPUT_BYTES_MAX = 64 * 1024 * 1024;
+const [LF, CR] = [0x0a, 0x0d];
+
+export function createInput(next: () => Promise<Buffer | undefined>): Input {
+  /** Input that is read but not consumed; joined on demand. */
+  let read: Buffer[] = [];
+  let read_bytes = 0;
+  let isBegun = false;
+  const pending = (): Buffer => {
+    const joined = Buffer.concat(read);
+    read = [joined];
+    return joined;
+  };
+  const keep = (rest: Buffer): void => {
+    read = [rest];
+    read_bytes = rest.length;
+  };
+  const readMore = async (): Promise<boolean> => {
+    const chunk = await next();
+    if (chunk === undefined) return false;
+    read.push(chunk);
+    read_bytes += chunk.length;
+    if (read_bytes > INPUT_BYTES_MAX) {
+      const most = INPUT_BYTES_MAX / (1024 * 1024);
+      throw new CommandFailure(
+        exitCodes.badArguments,
+        `standard input: more than ${most} MiB, and no request may be so large`,
+      );
+    }
+    return true;
+  };
+  /** Lines are UTF-8 without a byte order mark. UTF-16 input is never interactive, so it can be read to its end. */
+  const begin = async (): Promise<void> => {
+    isBegun = true;
+    if (read_bytes === 0) await readMore();
+    if (encodingOf(pending()) !== 'utf-8') {
+      while (await readMore());
+      keep(Buffer.from(textOfFile(pending())));
+    } else if (pending().subarray(0, 3).toString() === '\uFEFF') keep(pending().subarray(3));
+  };
+  return {
+    async readAll() {
+      while (await readMore());
+      const all = pending();
+      keep(Buffer.alloc(0));
+      return all;
+    },
+    async readLine() {
+      if (!isBegun) await begin();
+      let end = pending().indexOf(LF);
+      while (end < 0 && (await readMore())) {
+        const at = read.at(-1)?.indexOf(LF) ?? -1;
+        if (at >= 0) end = pending().indexOf(LF);
+      }
+      const all = pending();
+      if (end < 0) end = all.indexOf(CR); // the line end of old Macs, where there is no other
+      if (end < 0) return undefined;
+      keep(all.subarray(end + 1));
+      return all.subarray(0, end + 1).toString('latin1');
+    },
+  };
+}

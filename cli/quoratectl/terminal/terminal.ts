@@ -1,0 +1,89 @@
+/** A command's standard streams, signals and child programs. */
+import { runChild } from './child-process.js';
+import type { ChildEnd, ChildRun } from './child-process.js';
+import { exitCodes } from '../command-error.js';
+import { hiddenInput } from './hidden-input.js';
+import { createInput, readText } from './input.js';
+import type { Input } from './input.js';
+
+export interface Terminal extends Input {
+  out(chunk: string | Uint8Array): void;
+  complain(text: string): void;
+  /** Reads a line, which a terminal does not show. A prompt goes to the output, as in etcdctl; it may be empty. */
+  readSecret(prompt: string): Promise<string>;
+  /** Writes everything that was passed to `out`. */
+  flush(): void;
+  /** In characters; undefined where the output is no terminal. */
+  readonly columns: number | undefined;
+  /**
+   * Aborts on `SIGINT`, `SIGTERM` or `SIGHUP`, which is its reason. Until this is first called, a signal ends the
+   * process at once.
+   */
+  interruption(): AbortSignal;
+  /** Runs a program whose output is ours. Resolves when it has ended. */
+  run(child: ChildRun): Promise<ChildEnd>;
+}
+
+export function processTerminal(): Terminal & { close(): void } {
+  let stdin: AsyncIterator<Buffer, undefined> | undefined;
+  const next = async (): Promise<Buffer | undefined> => {
+    stdin ??= process.stdin[Symbol.asyncIterator]() as AsyncIterator<Buffer, undefined>;
+    return (await stdin.next()).value;
+  };
+  const input = createInput(next);
+  let readHidden: ReturnType<typeof hiddenInput> | undefined;
+  let chunks: (string | Uint8Array)[] = [];
+  const flush = (): void => {
+    if (chunks.length > 0) process.stdout.write(Buffer.concat(chunks.map((chunk) => Buffer.from(chunk as string))));
+    chunks = [];
+  };
+  return {
+    out: (chunk) => void chunks.push(chunk),
+    flush,
+    columns: process.stdout.columns,
+    interruption: interruptions(),
+    run: (child) => {
+      flush();
+      return runChild(child, 'inherit');
+    },
+    /* An open standard input would keep the process alive. */
+    close: () => void (stdin === undefined || process.stdin.destroy()),
+    complain: (text) => {
+      flush();
+      process.stderr.write(text);
+    },
+    readSecret: async (prompt) => {
+      const show = (text: string): void => {
+        if (prompt !== '') chunks.push(text);
+        flush();
+      };
+      try {
+        if (process.stdin.isTTY) return await (readHidden ??= hiddenInput(process.stdin, next))(() => show(prompt));
+        show(prompt);
+        return await readText(input);
+      } finally {
+        show('\n');
+      }
+    },
+    readAll: () => input.readAll(),
+    readLine: () => {
+      flush();
+      return input.readLine();
+    },
+  };
+}
+
+/** A command that awaits an interruption ends cleanly at the first signal; a second one ends the process. */
+function interruptions(): () => AbortSignal {
+  let waiting: AbortController | undefined;
+  const interrupt = (signal: NodeJS.Signals): void => {
+    if (waiting === undefined || waiting.signal.aborted) process.exit(exitCodes.interrupted);
+    waiting.abort(signal);
+  };
+  process.on('SIGINT', interrupt);
+  return () => {
+    if (waiting === undefined) process.on('SIGTERM', interrupt).on('SIGHUP', interrupt);
+    waiting ??= new AbortController();
+    return waiting.signal;
+  };
+}

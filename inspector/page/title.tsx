@@ -1,0 +1,53 @@
+/** What the headers of both views share: the title, the links between the views, the names, and the theme. */
+import { useEffect, useState } from 'react';
+import type { Caller } from '../feed.js';
+import { applyTheme, themeNow } from './browser.js';
+import { linkTo, type Route, useRoute } from './route.js';
+
+export function Title({ current }: { readonly current: Route['view'] }) {
+  const route = useRoute();
+  return (
+    <>
+      <h1>
+        Quorate <span>inspector</span>
+      </h1>
+      <nav aria-label="Views">
+        <a href="#cluster" aria-current={current === 'cluster' && 'page'}>
+          Cluster
+        </a>
+        <a href={linkTo(route)} aria-current={current === 'keys' && 'page'}>
+          Keys
+        </a>
+      </nav>
+    </>
+  );
+}
+
+/** Which cluster is shown, and with whose rights. A recording has no caller. */
+export function Names({ cluster, caller }: { readonly cluster: string; readonly caller: Caller | undefined }) {
+  const users = [caller?.user && `user “${caller.user}”`, caller?.natsUser && `NATS user “${caller.natsUser}”`];
+  return (
+    <span className="cluster">
+      cluster “{cluster}”{caller !== undefined && ` · ${users.filter(Boolean).join(' · ') || 'no login'}`}
+    </span>
+  );
+}
+
+export function ThemeButton() {
+  const [theme, setTheme] = useState(themeNow);
+  // Runs whenever its view is shown again: the other view may have changed the theme.
+  useEffect(() => setTheme(themeNow()), []);
+  const other = theme === 'dark' ? 'light' : 'dark';
+  return (
+    <button
+      type="button"
+      aria-label={`Show in ${other} colours`}
+      onClick={() => {
+        applyTheme(other, true);
+        setTheme(other);
+      }}
+    >
+      {other === 'dark' ? '☾ dark' : '☀ light'}
+    </button>
+  );
+}

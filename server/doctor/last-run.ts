@@ -1,0 +1,38 @@
+/** `last-run.json` in a data directory: what `doctor` can learn of a node that answers nobody. No node needs it. */
+import { join } from 'node:path';
+import { field } from '../../common/api/operations/field.js';
+import { message } from '../../common/api/operations/message.js';
+import type { Value } from '../../common/formats/msgpack-decode.js';
+import { readJson } from '../own-nats/files.js';
+
+const lastRun = message('last run', {
+  name: field.text,
+  cluster_name: field.text,
+  /** Without secrets. Empty for a node with a server of its own. */
+  servers: field.text,
+  /** The last starts, the newest last. All times are those of the wall clock. */
+  starts: field.list(field.number),
+  warnings: field.list(
+    field.map('warning', { at_ms: field.number, text: field.text, details: field.text, advice: field.text }),
+  ),
+  /** The last end that a process could note. A killed one leaves that of an earlier start, or 0. */
+  ended_ms: field.number,
+  exit_code: field.integer,
+  error: field.text,
+});
+
+export type LastRun = ReturnType<typeof lastRun.readResponse>;
+
+export const NO_RUN: LastRun = lastRun.readResponse({}, 0);
+
+export const lastRunFile = (directory: string): string => join(directory, 'last-run.json');
+
+/** Undefined if the file is missing or damaged. */
+export function readLastRun(directory: string): LastRun | undefined {
+  const stored = readJson(lastRunFile(directory));
+  try {
+    return stored === undefined ? undefined : lastRun.readResponse(stored as Value, 0);
+  } catch {
+    return undefined;
+  }
+}

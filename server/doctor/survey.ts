@@ -1,0 +1,241 @@
+/** Finds the members of a cluster, by service discovery and by each other's lists, and asks each of them. */
+import { isAboutRights, isError } from '../../common/api/errors.js';
+import { isMemberName } from '../../common/api/members.js';
+import { rangeRequest } from '../../common/api/operations/kv-request-codec.js';
+import type { StatusResult } from '../../common/api/status.js';
+import type { Examination, MemberAnswer } from '../../machines/doctor/examination.js';
+import type { Operation } from '../../transport/ports/client-api.js';
+import type { ClientLink } from '../../transport/ports/link.js';
+import { clusterSubject, joinSubject, leaderlessSubject, memberSubject } from '../../transport/subjects.js';
+import { formatClusterId } from '../../transport/wire/codec.js';
+import { pause, realClock, within } from '../process/clock.js';
+import { DISCOVERY_SUBJECT } from '../../transport/wire/member-info.js';
+import { type Addressed, failedFor, Questions } from './questions.js';
+
+export interface SurveyOptions {
+  readonly cluster: string;
+  /** What subjects begin with, if not with the cluster's name: the `userRoot` of a NATS user. */
+  readonly root?: string | undefined;
+  readonly token?: string | undefined;
+  /** In place of a token. A login takes a quorum; without one, the members are asked as by nobody. */
+  readonly login?: { readonly name: string; readonly password: string } | undefined;
+}
+
+/** Addresses an operation to one member. */
+type At = (op: Operation, token?: string) => Addressed;
+
+/** No member has this name, so a NATS server that works says at once that nobody serves it. */
+const NOBODY = '.nobody';
+const AGAIN_MS = 100;
+/** The read for a header alone, which takes no right. */
+const HEADER_READ = rangeRequest.readRequest({ key: new Uint8Array(1), keys_only: true, limit: 1 });
+
+function deferred<T>(): { readonly promise: Promise<T>; readonly resolve: (value: T) => void } {
+  let resolve: (value: T) => void = () => undefined;
+  const promise = new Promise<T>((given) => (resolve = given));
+  return { promise, resolve };
+}
+
+export class Survey {
+  isNatsSilent = false;
+  private readonly questions: Questions;
+  private readonly root: string;
+  /** By name and cluster id. */
+  private readonly visits = new Map<string, Promise<void>>();
+  private readonly firstFound = deferred<void>();
+  private readonly firstRead = deferred<void>();
+  private readonly token = deferred<string>();
+  private readonly discovered = new Set<string>();
+  private readonly otherClusters = new Set<string>();
+  private readonly answers: MemberAnswer[] = [];
+  private readonly failures = new Map<string, Error>();
+  /** The member list of the member that is furthest ahead. */
+  private list = { raft_index: -1, members: [] as Examination['listed'] };
+  private loginFailure = '';
+  private hasRead = false;
+  private hasWaitingNodes = false;
+  private hasSubscribers = false;
+  private isLimited = false;
+
+  constructor(
+    link: ClientLink,
+    private readonly options: SurveyOptions,
+  ) {
+    this.questions = new Questions(link);
+    this.root = options.root ?? options.cluster;
+    if (options.login === undefined) this.token.resolve(options.token ?? '');
+  }
+
+  /** Resolves when all have answered, or soon after `end`. */
+  async run(discovery_ms: number): Promise<void> {
+    const discovered = within(discovery_ms, this.discover());
+    const checked = this.isNatsAnswering().then((is) => (this.isNatsSilent = !is));
+    const searched = Promise.all([discovered, checked, this.enter()]);
+    void this.read((op) => ({ subject: clusterSubject(this.root, op) })).then(() => {
+      this.firstRead.resolve();
+      if (!this.hasRead) this.token.resolve('');
+    });
+    await Promise.race([this.firstFound.promise, searched]);
+    await this.visited();
+    if (this.list.members.length === 0) await discovered;
+    await this.firstRead.promise;
+    await this.visited();
+    if (this.visits.size === 0 && !this.hasSubscribers && this.questions.denied.size === 0)
+      await this.findWaitingNodes();
+  }
+
+  end(): void {
+    this.questions.end();
+    this.token.resolve('');
+  }
+
+  result() {
+    const { answers, questions } = this;
+    const isOptional = (subject: string): boolean =>
+      [DISCOVERY_SUBJECT, leaderlessSubject(this.root)].includes(subject) || subject.endsWith('.maintenance.report');
+    const denied = [...questions.denied].filter((subject) => !isOptional(subject));
+    const mute = [...this.failures].filter(([name]) => this.discovered.has(name));
+    return {
+      denied: denied.sort().map((subject) => `publish to ${subject}`),
+      other_clusters: questions.denied.has(DISCOVERY_SUBJECT) ? null : [...this.otherClusters].sort(),
+      listed: this.list.members,
+      answers: answers.toSorted((a, b) => a.status.name.localeCompare(b.status.name)),
+      mute: mute.map(([name, error]) => ({ name, reason: error.message })),
+      gone: [...this.failures].filter(([, error]) => failedFor(error, 'noResponders')).map(([name]) => name),
+      has_subscribers: this.hasSubscribers,
+      has_waiting_nodes: this.hasWaitingNodes,
+      has_read: this.hasRead,
+      is_limited: this.isLimited,
+      login_failure: this.loginFailure,
+    } satisfies Partial<Examination>;
+  }
+
+  private discover(): Promise<unknown> {
+    return this.questions.discover(({ cluster = '', cluster_id = '', member = '' }) => {
+      // A name may end up in a command that is advised.
+      if (!/^[\w-]+$/.test(cluster)) return;
+      if (cluster !== this.options.cluster) return void this.otherClusters.add(cluster);
+      this.discovered.add(member);
+      if (/^\d*$/.test(cluster_id)) this.visit(member, cluster_id);
+    });
+  }
+
+  private async isNatsAnswering(): Promise<boolean> {
+    const subject = memberSubject(this.root, NOBODY, 'maintenance.status');
+    const { error } = await this.questions.request('maintenance.status', {}, { subject });
+    this.questions.denied.delete(subject);
+    return !failedFor(error, 'timeout');
+  }
+
+  /**
+   * A node that is in no cluster answers no client, but it listens for other nodes. NATS says at once if nobody does,
+   * and in order: before it answers the next request.
+   */
+  private async findWaitingNodes(): Promise<void> {
+    const subject = joinSubject(this.options.cluster, 'join.request');
+    let isHeard = true;
+    void this.questions.knock(subject).then((error) => (isHeard = failedFor(error, 'timeout')));
+    const isAnswering = await this.isNatsAnswering();
+    // A denial takes a longer way through nats.js than an answer.
+    await new Promise<void>((resolve) => realClock.soon(resolve));
+    this.questions.denied.delete(subject);
+    this.hasWaitingNodes = isHeard && isAnswering;
+  }
+
+  /**
+   * Finds a first member where service discovery is denied, or does not pass an account's import. Nobody serves these
+   * subjects during an election, and NATS may pass a request to a paused member, so it asks again.
+   */
+  private async enter(): Promise<void> {
+    const subjects = [clusterSubject(this.root, 'maintenance.status'), leaderlessSubject(this.root)];
+    const { denied } = this.questions;
+    do {
+      const asked = Promise.all(subjects.map((subject) => this.enterAt(subject)));
+      if ((await within(AGAIN_MS, asked)) === undefined) continue;
+      if (this.visits.size > 0 || !denied.has(DISCOVERY_SUBJECT) || denied.size > 1) return;
+      await pause(AGAIN_MS);
+    } while (!this.questions.hasEnded && this.visits.size === 0);
+  }
+
+  private async enterAt(subject: string): Promise<void> {
+    const sent_ms = realClock.now_ms();
+    const { header, body, error } = await this.questions.request('maintenance.status', {}, { subject });
+    if (error === undefined) this.visit(body.name, formatClusterId(header.cluster_id));
+    else this.hasSubscribers ||= failedFor(error, 'timeout') && realClock.now_ms() - sent_ms >= AGAIN_MS;
+  }
+
+  /** Where a read is answered there is a quorum, so the login goes the same way. */
+  private async read(at: At): Promise<void> {
+    const { error } = await this.questions.request('kv.range', HEADER_READ, at('kv.range'));
+    if (this.hasRead || (error !== undefined && !isAboutRights(error))) return;
+    this.hasRead = true;
+    await this.logIn(at);
+    this.firstRead.resolve();
+  }
+
+  /** Also waits for the visits that begin meanwhile. */
+  private async visited(): Promise<void> {
+    for (const visit of this.visits.values()) await visit;
+  }
+
+  private visit(name: string, cluster_id: string): void {
+    const key = `${name} ${cluster_id}`;
+    if (this.visits.has(key) || !isMemberName(name)) return;
+    const at: At = (op, token = '') => ({ subject: memberSubject(this.root, name, op), cluster_id, token });
+    this.visits.set(key, this.requestAll(name, at));
+    this.firstFound.resolve();
+  }
+
+  private async requestAll(name: string, at: At): Promise<void> {
+    const {
+      header,
+      body: status,
+      error,
+    } = await this.questions.request('maintenance.status', {}, at('maintenance.status'));
+    if (error !== undefined) return void this.failures.set(name, error);
+    const { member_id: id, cluster_id } = header;
+    const asLeader = status.role === 'leader' ? this.readAgain(at) : undefined;
+    const token = await this.token.promise;
+    const [reported] = await Promise.all([
+      this.requestReport(at('maintenance.report', token)),
+      this.requestList(at('cluster.list', token), status),
+      asLeader,
+    ]);
+    this.answers.push({ id, cluster_id, status, ...reported });
+  }
+
+  /** The first read may have met a change of leader, a paused member, or two clusters of one name. */
+  private async readAgain(atLeader: At): Promise<void> {
+    await within(AGAIN_MS, this.firstRead.promise);
+    if (!this.hasRead) await this.read(atLeader);
+  }
+
+  private async logIn(at: At): Promise<void> {
+    const { login } = this.options;
+    if (login === undefined) return;
+    const { body, error } = await this.questions.request('auth.authenticate', login, at('auth.authenticate'));
+    if (error !== undefined && isError(error, 'AuthFailed')) this.loginFailure = error.message;
+    this.token.resolve(body?.token ?? '');
+  }
+
+  private async requestReport(to: Addressed): Promise<Pick<MemberAnswer, 'report' | 'is_earlier' | 'clock_offset_ms'>> {
+    const sent_ms = realClock.wall_ms();
+    const { body: report, error } = await this.questions.request('maintenance.report', {}, to);
+    this.isLimited ||= isAboutRights(error) || failedFor(error, 'denied');
+    if (report === undefined) return { report: null, is_earlier: failedFor(error, 'noResponders'), clock_offset_ms: 0 };
+    const nearest_ms = Math.min(Math.max(report.wall_ms, sent_ms), realClock.wall_ms());
+    return { report, is_earlier: false, clock_offset_ms: report.wall_ms - nearest_ms };
+  }
+
+  private async requestList(to: Addressed, { raft_index }: StatusResult): Promise<void> {
+    const { header, body, error } = await this.questions.request('cluster.list', { linearizable: false }, to);
+    if (error !== undefined) return;
+    const members = body.members.map(({ id, name, announced_name, state }) => ({
+      id,
+      name: name || announced_name,
+      state,
+    }));
+    if (raft_index > this.list.raft_index) this.list = { raft_index, members };
+    for (const { name } of body.members) this.visit(name, formatClusterId(header.cluster_id));
+  }
+}

@@ -1,0 +1,66 @@
+/** `quorate gateway`: the etcd API in its own process, which reaches the cluster over NATS like any client. */
+import { required, resolveOptions } from '../config/config.js';
+import type { Given, Options } from '../config/config.js';
+import { exitCodes } from '../process/exit-codes.js';
+import { natsAccess } from '../options/nats-options.js';
+import { clusterOptions, inboxOptions, natsOptions } from '../options/node-options.js';
+import { openLogger } from '../process/logger.js';
+import { onStop, surviveHangup } from '../process/process-control.js';
+import { notifyReady } from '../process/systemd.js';
+import { path } from '../config/flag-types.js';
+import { warnOfEmptyConfig, warnOfUnprotectedAccess, warnOfVariables } from '../options/startup-warnings.js';
+import { gatewayUrls, nameGateway } from './gateway-members.js';
+import { gatewayPages } from './gateway-pages.js';
+import { gatewayApiOptions } from '../options/etcd-api-options.js';
+import { etcdApiListeners, httpSettings } from '../options/listeners.js';
+
+export const gatewayOptions = {
+  ...gatewayApiOptions,
+  'cluster-name': clusterOptions['cluster-name'],
+  servers: clusterOptions.servers,
+  'max-request-bytes': clusterOptions['max-request-bytes'],
+  ...inboxOptions,
+  ...natsOptions,
+  'log-format': clusterOptions['log-format'],
+  'log-level': clusterOptions['log-level'],
+  'config-file': { help: 'YAML file with flags as keys', kind: path },
+} satisfies Options;
+
+/** Runs until it is stopped, and returns the exit code. */
+export async function gateway(given: Given): Promise<number> {
+  surviveHangup();
+  const values = resolveOptions(gatewayOptions, given);
+  const urls = required('listen-client-urls', values['listen-client-urls'], gatewayOptions['listen-client-urls'].kind);
+  const listeners = etcdApiListeners(values) ?? [];
+  const ownUrls = gatewayUrls(values);
+  const clusterName = values['cluster-name'];
+  const logger = openLogger('gateway', values['log-level'], values['log-format']);
+  warnOfUnprotectedAccess(listeners, logger);
+  if (values['client-cert-auth'])
+    logger.info("a certificate's common name is no user at a gateway: with auth enabled, clients need a password");
+  if (ownUrls.urls.length === 0) {
+    logger.warn(
+      '--advertise-client-urls is missing: where the nodes advertise nothing either, the member list names no endpoint',
+      { urls },
+    );
+  }
+  warnOfEmptyConfig(values['config-file'], Object.keys(gatewayOptions), logger);
+  warnOfVariables(given.environment, Object.keys(gatewayOptions), logger);
+  const { openEtcdApi } = await import('../etcd-api/server.js');
+  const api = await openEtcdApi({
+    listeners,
+    http: httpSettings(values),
+    access: { ...natsAccess(values, values.servers), inbox_prefix: values['inbox-prefix'] },
+    clusterName,
+    own: null,
+    wrap: (cluster) => nameGateway(cluster, ownUrls),
+    request_bytes_max: values['max-request-bytes'],
+    otherwise: gatewayPages,
+    logger,
+  });
+  process.stdout.write(`ready: gateway, cluster ${clusterName}, ${urls.join(',')}\n`);
+  void notifyReady(logger);
+  logger.info('stopping', { why: await new Promise<string>(onStop) });
+  await api.close();
+  return exitCodes.stopped;
+}

@@ -1,0 +1,157 @@
+/** The addresses and TLS settings of the etcd API, from its flags. Invalid ones are refused before it listens. */
+import { isIPv4 } from 'node:net';
+import { hostname } from 'node:os';
+import type { HttpSettings } from '../../transport/etcd-api/json/gateway.js';
+import { ConfigError } from '../config/config.js';
+import { hasTls, inListeningOrder, listenAddressOf, socketPathOf } from '../process/listen.js';
+import { tlsProtocol } from '../tls/protocol.js';
+import { CLIENT_CHECK_FLAGS, type EtcdApiValues } from './etcd-api-options.js';
+import { readTlsFiles } from '../tls/tls-files.js';
+import type { ListenerTls } from '../tls/tls-files.js';
+
+export interface EtcdApiListener {
+  readonly url: string;
+  readonly tls: ListenerTls | null;
+  /** The common name of a client's certificate is its user. */
+  readonly namesUser: boolean;
+  /** It is not advertised, and gives only the access that the JSON API gives. */
+  readonly isForHttp?: boolean;
+  /** The JSON API is off, so it gives no access to the store. */
+  readonly isPagesOnly?: boolean;
+}
+
+const LISTEN_FLAGS = ['listen-client-urls', 'listen-client-http-urls', 'listen-metrics-urls'] as const;
+
+export const listenUrls = (values: EtcdApiValues): readonly string[] =>
+  LISTEN_FLAGS.flatMap((flag) => values[flag] ?? []);
+
+export const listenFlag = (isForHttp = false): string => (isForHttp ? 'listen-client-http-urls' : 'listen-client-urls');
+
+/** Null: the etcd API is off. Throws a ConfigError that says what would be right. */
+export function etcdApiListeners(values: EtcdApiValues): readonly EtcdApiListener[] | null {
+  const { 'listen-client-urls': urls = [], 'listen-client-http-urls': httpUrls = [] } = values;
+  const tls = listenerTls(values);
+  if (urls.length + httpUrls.length === 0) return null;
+  return [...urls, ...httpUrls].map((url, at) => {
+    const [isSecure, isForHttp] = [hasTls(url), at >= urls.length];
+    const isPagesOnly = isForHttp && !values['enable-grpc-gateway'];
+    if (!isSecure && !isPagesOnly && !isLocal(url) && !values['insecure-listen']) {
+      throw new ConfigError(
+        `--${listenFlag(isForHttp)}: ${url} has no TLS and is not on loopback: ` +
+          'whoever reaches it could read and write. ' +
+          `Give https:// with --cert-file and --key-file, or http://127.0.0.1:${listenAddressOf(url).port}, or ` +
+          '--insecure-listen where only those reach it who may',
+      );
+    }
+    return {
+      url,
+      tls: isSecure ? tls : null,
+      namesUser: isSecure && values['client-cert-auth'],
+      ...(isForHttp && { isForHttp, isPagesOnly }),
+    };
+  });
+}
+
+/** Whether its flag has the same address with the other scheme too. */
+export function hasTwin(one: EtcdApiListener, all: readonly EtcdApiListener[]): boolean {
+  if (socketPathOf(one.url) === undefined && listenAddressOf(one.url).port === 0) return false;
+  const addressOf = (url: string): string => socketPathOf(url) ?? JSON.stringify(listenAddressOf(url));
+  return all.some(
+    ({ url, isForHttp }) =>
+      isForHttp === one.isForHttp && hasTls(url) !== hasTls(one.url) && addressOf(url) === addressOf(one.url),
+  );
+}
+
+/** The listeners that get a socket, in order. Twins share that of the one with TLS. */
+export function socketsOf(all: readonly EtcdApiListener[]): readonly EtcdApiListener[] {
+  const owners = all.filter((each) => each.tls !== null || !hasTwin(each, all));
+  return inListeningOrder(owners, ({ url }) => url);
+}
+
+export function httpSettings(values: EtcdApiValues): HttpSettings {
+  const urls = [...listenUrls(values), ...(values['advertise-client-urls'] ?? [])];
+  const named = urls.filter((url) => socketPathOf(url) === undefined).map((url) => new URL(url).hostname);
+  const listed = values['host-whitelist'];
+  return {
+    servesJson: values['enable-grpc-gateway'],
+    ownHosts: [hostname().toLowerCase(), ...named],
+    whitelist: listed?.includes('*') ? undefined : listed,
+    origins: values.cors,
+    streams_max: values['max-concurrent-streams'],
+  };
+}
+
+/** This node's URLs in the member list; empty: no client can dial it. */
+export function advertisedUrls(values: EtcdApiValues): readonly string[] {
+  const given = values['advertise-client-urls'];
+  const urls = given ?? values['listen-client-urls'] ?? [];
+  const wrong = urls.find((url) => socketPathOf(url) === undefined && isUnspecified(new URL(url).hostname));
+  if (wrong === undefined) return urls;
+  if (given === undefined) {
+    throw new ConfigError(
+      `--advertise-client-urls is missing: no client can dial ${wrong} of --listen-client-urls, and that is what the ` +
+        `member list would tell it. Give the URL by which clients reach this node, such as ${withHost(wrong)}`,
+    );
+  }
+  throw new ConfigError(
+    `--advertise-client-urls: no client can dial ${wrong}: it takes the URL by which clients reach this node, such ` +
+      `as ${withHost(wrong)}`,
+  );
+}
+
+/** The URLs at which other machines get access without a certificate. */
+export const openToOthers = (listeners: readonly EtcdApiListener[]): readonly string[] =>
+  listeners
+    .filter(({ url, tls, isPagesOnly }) => !isPagesOnly && !tls?.clientCa && !isLocal(url))
+    .map(({ url }) => url);
+
+/* ---- addresses ------------------------------------------------------------------------------------------------- */
+
+export const isLoopback = (hostname: string): boolean =>
+  hostname === 'localhost' || hostname === '[::1]' || (isIPv4(hostname) && hostname.startsWith('127.'));
+
+const isLocal = (url: string): boolean => socketPathOf(url) !== undefined || isLoopback(new URL(url).hostname);
+
+export const isUnspecified = (hostname: string): boolean => hostname === '0.0.0.0' || hostname === '[::]';
+
+const withHost = (url: string): string => url.replace(/\/\/.*:/, '//HOST:');
+
+/* ---- TLS ------------------------------------------------------------------------------------------------------- */
+
+/** As in etcd, the metrics URLs have the TLS of the client URLs. A file that is a pipe can be read only once. */
+export const metricsTls = (values: EtcdApiValues, listeners: readonly EtcdApiListener[] | null): ListenerTls | null =>
+  listeners?.find(({ tls }) => tls !== null)?.tls ?? listenerTls(values);
+
+function listenerTls(values: EtcdApiValues): ListenerTls | null {
+  const urls = values['listen-client-urls'] ?? [];
+  const { 'cert-file': certFile, 'key-file': keyFile, 'trusted-ca-file': caFile } = values;
+  const flag = (['cert-file', 'key-file', 'trusted-ca-file', ...CLIENT_CHECK_FLAGS] as const).find(
+    (each) => values[each],
+  );
+  const secure = listenUrls(values).find(hasTls);
+  if (secure === undefined) {
+    if (flag === undefined) return null;
+    const what = urls.length === 0 ? 'without --listen-client-urls' : `for ${urls.join(',')}`;
+    throw new ConfigError(`--${flag} means nothing ${what}: give --listen-client-urls that begin with https://`);
+  }
+  if (certFile === undefined || keyFile === undefined) {
+    const missing = certFile === undefined ? '--cert-file' : '--key-file';
+    const source = LISTEN_FLAGS.find((each) => values[each]?.includes(secure));
+    throw new ConfigError(`--${source}: ${secure} takes --cert-file and --key-file: ${missing} is missing`);
+  }
+  const check = CLIENT_CHECK_FLAGS.find((each) => values[each]);
+  if (check !== undefined && caFile === undefined) {
+    throw new ConfigError(
+      `--${check} takes --trusted-ca-file, the authority that signed the certificates of clients: give it`,
+    );
+  }
+  const allowed = { commonNames: values['client-cert-allowed-cn'], hosts: values['client-cert-allowed-hostname'] };
+  return readTlsFiles({
+    certFile,
+    keyFile,
+    caFile,
+    crlFile: values['client-crl-file'],
+    protocol: tlsProtocol(values),
+    allowed,
+  });
+}

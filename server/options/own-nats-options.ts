@@ -1,0 +1,172 @@
+/** The flags of a node that runs a NATS server of its own, and the plan that follows from them. */
+import { hostname } from 'node:os';
+import { limits } from '../../common/limits.js';
+import { readAddress } from '../../transport/nats/server-urls.js';
+import type { EtcdApiValues } from './etcd-api-options.js';
+import { type ListenerTls, readTlsFiles } from '../tls/tls-files.js';
+import { type ListenAddress, listenAddressOf } from '../process/listen.js';
+import { ConfigError, type Options, type Values } from '../config/config.js';
+import { type Kind, listOf, path, yesOrNo } from '../config/flag-types.js';
+import type { memberOptions } from './member-options.js';
+import { bare } from '../config/spellings.js';
+import { type TlsProtocol, tlsProtocol } from '../tls/protocol.js';
+
+const urlOf = (schemes: string, example: string): Kind<string> => ({
+  takes: `a URL with a port and no path, such as ${example}`,
+  secret: (text) => text.includes('@'),
+  read: (text) => {
+    const url = bare(text).replace(/\/$/, '');
+    return new RegExp(`^(${schemes})://[^/?#@]+:\\d+$`, 'i').test(url) && URL.canParse(url) ? url : undefined;
+  },
+});
+
+export const ownNatsOptions = {
+  'listen-peer-urls': {
+    help: "run a NATS server of this node's own, which the other members' servers reach here (docs/own-nats.md)",
+    kind: listOf(urlOf('https?', 'https://0.0.0.0:2380'), limits.client_urls_max),
+  },
+  'listen-nats-urls': {
+    help: "where other machines' NATS clients reach the node's server; tls:// uses --cert-file (default: nowhere)",
+    kind: urlOf('nats|tls', 'tls://0.0.0.0:4222'),
+  },
+  'peer-cert-file': { help: 'certificate for the peer URLs (default: one made from the peer key)', kind: path },
+  'peer-cert-key-file': { help: 'private key file of --peer-cert-file', kind: path },
+  'peer-trusted-ca-file': { help: "CA file to verify the other members' --peer-cert-file", kind: path },
+  'auto-peer-key': {
+    help: 'without --peer-key-file, the members draw a peer key and pass it on over their peer URLs',
+    kind: yesOrNo,
+    preset: false,
+  },
+  'nats-server-path': {
+    help: 'the program nats-server (default: that of the package quorate-nats, else on PATH)',
+    kind: path,
+  },
+} satisfies Options;
+
+export interface TlsFiles {
+  readonly cert_file: string;
+  readonly key_file: string;
+  readonly ca_file?: string;
+}
+
+export interface OwnNatsPlan {
+  /** Port 0 stands for a free one. */
+  readonly routes: ListenAddress;
+  /** Null: a free port on loopback. */
+  readonly clients: (ListenAddress & { readonly tls: TlsFiles | null }) | null;
+  /** Where the other members reach this one. */
+  readonly advertised: readonly string[];
+  /** The operator's certificates for routes; null: the node makes its own. */
+  readonly routeTls: TlsFiles | null;
+  /** What those files held at the start. */
+  readonly routeTlsRead: ListenerTls | null;
+  /** The operator has asked for TLS between members, by certificates or by an https:// URL. */
+  readonly requiresPeerTls: boolean;
+  readonly protocol: TlsProtocol;
+}
+
+const PEER_TLS_FLAGS = ['peer-cert-file', 'peer-cert-key-file', 'peer-trusted-ca-file'] as const;
+const OWN_ONLY = [...PEER_TLS_FLAGS, 'listen-nats-urls', 'auto-peer-key'] as const;
+const OUTSIDE_ONLY = [
+  'nats-user',
+  'nats-password',
+  'nats-token',
+  'nats-nkey',
+  'nats-creds',
+  'cacert',
+  'cert',
+  'key',
+] as const;
+
+type ServeValues = Values<typeof ownNatsOptions & typeof memberOptions> &
+  EtcdApiValues &
+  Readonly<Record<(typeof OUTSIDE_ONLY)[number] | 'peer-key-file', string | undefined>>;
+
+export const isLoopback = (host: string): boolean =>
+  readAddress(`nats://${host.includes(':') ? `[${host}]` : host}:1`)?.isLocal === true && !isWildcard(host);
+export const isWildcard = (host: string): boolean => host === '0.0.0.0' || host === '::';
+
+/** Null for a node on outside servers. `hasServers`: `--servers` was given. Throws ConfigError. */
+export function planOwnNats(
+  values: ServeValues,
+  advertised: readonly string[],
+  hasServers: boolean,
+): OwnNatsPlan | null {
+  const urls = values['listen-peer-urls'];
+  if (urls === undefined) {
+    const needless = OWN_ONLY.find((flag) => values[flag]);
+    if (needless === undefined) return null;
+    throw new ConfigError(`--${needless} is for a node with a NATS server of its own: give --listen-peer-urls too`);
+  }
+  const outside = hasServers ? 'servers' : OUTSIDE_ONLY.find((flag) => values[flag] !== undefined);
+  if (outside !== undefined) {
+    throw new ConfigError(
+      `--${outside} is for outside NATS servers, and --listen-peer-urls starts the node's own: give one of the two`,
+    );
+  }
+  if (values['peer-key-file'] === undefined && !values['auto-peer-key']) {
+    throw new ConfigError(
+      '--listen-peer-urls needs --peer-key-file, which protects the peer port: give all members the same file, ' +
+        'for example from: openssl rand -hex 32 > peer.key',
+    );
+  }
+  for (const url of [...advertised, ...[...(values['initial-cluster']?.values() ?? [])].flat()]) requireRoutable(url);
+  // A NATS server has one listener for routes.
+  const addresses = urls.map(listenAddressOf);
+  const routes = addresses.find(({ host }) => !isLoopback(host)) ?? listenAddressOf(urls[0] ?? '');
+  const requiresPeerTls = values['peer-cert-file'] !== undefined || urls.some((url) => /^https/i.test(url));
+  return {
+    routes,
+    clients: clientListener(values),
+    advertised,
+    ...routeTls(values),
+    requiresPeerTls,
+    protocol: tlsProtocol(values),
+  };
+}
+
+/** The URL of a node that was given none to advertise. */
+export const defaultPeerUrl = ({ host, port }: ListenAddress): string =>
+  `https://${hostAndPort({ host: isWildcard(host) ? hostname() : host, port })}`;
+
+export const hostAndPort = ({ host, port }: ListenAddress): string =>
+  `${host.includes(':') ? `[${host}]` : host}:${port}`;
+
+/** Members may also be listed with the URL of a Unix socket, or with their NATS subject. */
+export const isRoutable = (url: string): boolean => /^https?:\/\/[\w.:[\]-]+$/.test(url) && URL.canParse(url);
+
+function requireRoutable(url: string): void {
+  if (isRoutable(url)) return;
+  throw new ConfigError(`the peer URL ${JSON.stringify(url)} cannot be dialled: it takes one such as https://n1:2380`);
+}
+
+function routeTls(values: ServeValues): Pick<OwnNatsPlan, 'routeTls' | 'routeTlsRead'> {
+  const [cert_file, key_file, ca_file] = PEER_TLS_FLAGS.map((flag) => values[flag]);
+  if (cert_file !== undefined && key_file !== undefined && ca_file !== undefined) {
+    const read = readTlsFiles({ certFile: cert_file, keyFile: key_file, caFile: ca_file, flags: PEER_TLS_FLAGS });
+    return { routeTls: { cert_file, key_file, ca_file }, routeTlsRead: read };
+  }
+  const missing = PEER_TLS_FLAGS.filter((flag) => values[flag] === undefined);
+  if (missing.length === PEER_TLS_FLAGS.length) return { routeTls: null, routeTlsRead: null };
+  throw new ConfigError(
+    `--${missing.join(' and --')} must be given too: members verify each other with a certificate, its key and the CA`,
+  );
+}
+
+function clientListener(values: ServeValues): OwnNatsPlan['clients'] {
+  const [url, cert_file, key_file] = [values['listen-nats-urls'], values['cert-file'], values['key-file']];
+  if (url === undefined) return null;
+  const address = listenAddressOf(url.replace(/^\w+/, 'http'));
+  if (/^tls/i.test(url)) {
+    if (cert_file === undefined || key_file === undefined) {
+      throw new ConfigError(`--listen-nats-urls: ${url} needs --cert-file and --key-file`);
+    }
+    readTlsFiles({ certFile: cert_file, keyFile: key_file, caFile: undefined });
+    return { ...address, tls: { cert_file, key_file } };
+  }
+  if (isLoopback(address.host) || values['insecure-listen']) return { ...address, tls: null };
+  throw new ConfigError(
+    `--listen-nats-urls: other machines reach ${url}, and passwords would travel unencrypted: ` +
+      'give a tls:// URL, or --insecure-listen',
+  );
+}

@@ -1,0 +1,75 @@
+/** Warnings about settings that are allowed, but that the operator may not have meant. */
+import { statfsSync, statSync } from 'node:fs';
+import type { Logger, NodeSettings } from '../../actors/ports.js';
+import { readConfigFile } from '../config/config-file.js';
+import { ConfigError, environmentName } from '../config/config.js';
+import { openToOthers } from './listeners.js';
+import type { EtcdApiListener } from './listeners.js';
+
+const inMemory: ReadonlySet<number> = new Set([0x01021994, 0x858458f6]); // tmpfs, ramfs
+
+export function warnOfSetting({ initial_members }: NodeSettings, directory: string, logger: Logger): void {
+  const members = initial_members.length;
+  if (members > 0 && members % 2 === 0) {
+    const does = `${members} members survive the failure of ${Math.ceil(members / 2) - 1}, as ${members - 1} would`;
+    logger.warn('an even number of members is no safer than one less', { because: does });
+  }
+  if (inMemory.has(statfsSync(directory).type)) {
+    logger.warn('the data directory is in memory: what it keeps is gone when this machine restarts', { directory });
+  }
+}
+
+export function warnOfUnprotectedAccess(apiListeners: readonly EtcdApiListener[], logger: Logger): void {
+  const urls = openToOthers(apiListeners);
+  if (urls.length === 0) return;
+  logger.warn(
+    'etcd clients need no certificate: whoever reaches these addresses can read and write unless auth is enabled',
+    { urls },
+  );
+}
+
+/** A variable that has our prefix and sets nothing is probably a typo. */
+export function warnOfVariables(
+  environment: Readonly<Record<string, string | undefined>>,
+  flags: readonly string[],
+  logger: Logger,
+): void {
+  // The context is quoratectl's.
+  const known = new Set(['context', ...flags].map(environmentName));
+  const unknown = Object.keys(environment).filter((name) => name.startsWith('QUORATE_') && !known.has(name));
+  if (unknown.length > 0) logger.warn('unknown variables in the environment are ignored', { variables: unknown });
+  const etcds = Object.keys(environment).filter((name) => isEtcdSetting(name) && environment[name] !== '');
+  if (etcds.length === 0) return;
+  logger.warn("etcd's variables in the environment are ignored", {
+    variables: etcds,
+    do: etcds.flatMap((name) => adviceFor(name, flags)),
+  });
+}
+
+/** Kubernetes sets the others for a service named etcd, and `lock` and `watch` for their commands. */
+export const isEtcdSetting = (name: string): boolean =>
+  /^ETCD_(?!(\w+_)?(SERVICE_(HOST|PORT)|PORT(_|$))|LOCK_|WATCH_(KEY|VALUE|REVISION|EVENT_TYPE)$)/.test(name);
+
+/** Null: our flag of that name means something else. */
+const counterparts: Readonly<Record<string, string | null>> = {
+  'initial-cluster': 'initial-members',
+  'initial-cluster-token': 'cluster-name',
+  'listen-peer-urls': 'servers',
+  'peer-key-file': null,
+  'config-file': null,
+};
+
+function adviceFor(variable: string, flags: readonly string[]): readonly string[] {
+  const etcds = variable.slice('ETCD_'.length).toLowerCase().replaceAll('_', '-');
+  const { [etcds]: ours = etcds } = counterparts;
+  if (ours === null || !flags.includes(ours)) return [];
+  const note = ours === 'initial-members' ? ', with names alone; without it a new node founds a cluster of one' : '';
+  return [`for ${variable} give --${ours} or ${environmentName(ours)}${note}`];
+}
+
+/** A file that was emptied would leave everything at its default, such as the cluster and its servers. */
+export function warnOfEmptyConfig(file: string | undefined, flags: readonly string[], logger: Logger): void {
+  if (file === undefined || !statSync(file).isFile()) return;
+  const values = readConfigFile(file, flags, (text) => new ConfigError(text)).values();
+  if ([...values].every((text) => text === '')) logger.warn('--config-file has no settings', { file });
+}

@@ -1,0 +1,40 @@
+/** Reads the way into a node's own NATS server from its data directory. */
+import { readFileSync } from 'node:fs';
+import { errorText } from '../process/error-text.js';
+import { type ClientAccess, filesIn, readDirectPassword } from './files.js';
+import type { Settings } from '../config/client-settings.js';
+
+/** Makes the error with which the calling program refuses a flag. */
+type Refusal = (message: string) => Error;
+
+/** It also names the server itself, which answers while its node is frozen, unless another way in is `given`. */
+export function readOwnServer(directory: string, given: Settings, refusal: Refusal): Settings {
+  const { url, cluster_name, user, password, inbox_prefix, direct_url } = accessIn(directory, refusal);
+  const isDirect = direct_url !== undefined && !given.has('servers') && !given.has('nats-password');
+  const direct = isDirect ? readDirectPassword(filesIn(directory)) : undefined;
+  return new Map([
+    ['servers', direct === undefined ? url : `${url},${direct_url}`],
+    ['cluster-name', cluster_name],
+    ['nats-user', user],
+    ['nats-password', direct ?? password],
+    ['inbox-prefix', inbox_prefix],
+  ]);
+}
+
+function accessIn(directory: string, refusal: Refusal): ClientAccess {
+  const file = filesIn(directory).client;
+  try {
+    const access = JSON.parse(readFileSync(file, 'utf8')) as ClientAccess;
+    if (typeof access.url === 'string' && typeof access.password === 'string') return access;
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === 'EACCES') throw refusal(`--data-dir: ${file} cannot be read: run this as the node's user`);
+    if (code !== undefined) {
+      throw refusal(
+        `--data-dir: ${errorText(error)}. It takes the directory of a node with --listen-peer-urls; for others ` +
+          `give --servers`,
+      );
+    }
+  }
+  throw refusal(`--data-dir: ${file} is damaged: the node writes it again when it starts`);
+}

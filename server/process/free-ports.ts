@@ -1,0 +1,43 @@
+/** Finds ports of the loopback interface that nothing listens on. */
+import { createServer } from 'node:net';
+import { realRandom } from './clock.js';
+
+/**
+ * Below what systems take for outgoing connections, so a server that is away for a while finds its port free again.
+ * Also below Kubernetes' NodePorts, which look free although their connections are sent elsewhere.
+ */
+const SERVER_PORTS = { from: 20_000, to: 30_000 } as const;
+
+/** Finds consecutive ports that are free at this moment and not `promised`. */
+export const freePorts = (count: number, promised: readonly number[] = []): Promise<readonly number[]> =>
+  findFreePorts(count, () => realRandom.below(SERVER_PORTS.from, SERVER_PORTS.to - count), promised);
+
+export const portsFrom = (first: number, count: number): readonly number[] =>
+  Array.from({ length: count }, (_, index) => first + index);
+
+/** Tries `count` consecutive ports from each `nextFirst()` on, until all are free at this moment. */
+export async function findFreePorts(count: number, nextFirst: () => number, promised: readonly number[] = []) {
+  for (;;) {
+    const ports = portsFrom(nextFirst(), count);
+    if (ports.some((port) => promised.includes(port))) continue;
+    const problem = await whyNot(ports);
+    if (problem === undefined) return ports;
+    if (problem.code !== 'EADDRINUSE') throw problem;
+  }
+}
+
+/** Why these ports cannot all be bound now; undefined if they can. */
+export async function whyNot(ports: readonly number[]): Promise<NodeJS.ErrnoException | undefined> {
+  const problems = (await Promise.all(ports.map(problemOf))).filter((problem) => problem !== undefined);
+  return problems.find(({ code }) => code !== 'EADDRINUSE') ?? problems[0];
+}
+
+/** Why a port cannot be bound now; undefined if it can. */
+export async function problemOf(port: number): Promise<NodeJS.ErrnoException | undefined> {
+  const listener = createServer();
+  const problem = await new Promise<NodeJS.ErrnoException | undefined>((resolve) => {
+    listener.once('error', resolve).listen(port, '127.0.0.1', () => resolve(undefined));
+  });
+  await new Promise((resolve) => listener.close(resolve));
+  return problem;
+}

@@ -1,0 +1,59 @@
+/** `--auto-tls`: a self-signed certificate for a node's clients, kept where etcd keeps its own. */
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { mkdirSync, readFileSync } from 'node:fs';
+import { isIP } from 'node:net';
+import { join } from 'node:path';
+import { realClock } from '../process/clock.js';
+import { errorText } from '../process/error-text.js';
+import { listenUrls } from '../options/listeners.js';
+import { hasTls, listenAddressOf, socketPathOf } from '../process/listen.js';
+import { ConfigError } from '../config/config.js';
+import { defaultDirectory } from '../options/data-directory.js';
+import { nodeSettings, type ServeValues } from '../options/node-options.js';
+import { writePrivate } from '../own-nats/files.js';
+import { isWildcard } from '../options/own-nats-options.js';
+import { selfSignedCertificate } from '../tls/certificate.js';
+
+const DAY_MS = 86_400_000;
+const RENEWED_BEFORE_MS = 30 * DAY_MS;
+
+/** Fills in `--cert-file` and `--key-file`, unless they are given. Throws ConfigError. */
+export function withAutoTls(values: ServeValues): ServeValues {
+  if (!values['auto-tls'] || (values['cert-file'] ?? values['key-file']) !== undefined) return values;
+  const urls = [...listenUrls(values), values['listen-nats-urls']?.replace(/^tls/i, 'https') ?? ''].filter(hasTls);
+  if (urls.length === 0) {
+    throw new ConfigError('--auto-tls means nothing without TLS: give --listen-client-urls that begin with https://');
+  }
+  const named = [...urls, ...(values['advertise-client-urls'] ?? [])]
+    .filter((url) => socketPathOf(url) === undefined)
+    .map((url) => listenAddressOf(url).host);
+  const hosts = [...new Set(['localhost', '127.0.0.1', ...named])].filter((host) => !isWildcard(host));
+  const directory = join(values['data-dir'] ?? defaultDirectory(nodeSettings(values).name), 'fixtures', 'client');
+  const [certFile, keyFile] = [join(directory, 'cert.pem'), join(directory, 'key.pem')];
+  if (!isUsable(certFile, keyFile, hosts)) {
+    const end = new Date(realClock.wall_ms() + values['self-signed-cert-validity'] * 365 * DAY_MS);
+    const { cert, key } = selfSignedCertificate(hosts, end);
+    try {
+      mkdirSync(directory, { recursive: true });
+      writePrivate(keyFile, key, true);
+      writePrivate(certFile, cert, true);
+    } catch (error) {
+      throw new ConfigError(`--auto-tls: the certificate cannot be written: ${errorText(error)}`, { cause: error });
+    }
+  }
+  return { ...values, 'cert-file': certFile, 'key-file': keyFile };
+}
+
+/** Clients may have been told to trust it, so it is kept for as long as it serves. */
+function isUsable(certFile: string, keyFile: string, hosts: readonly string[]): boolean {
+  try {
+    const certificate = new X509Certificate(readFileSync(certFile));
+    return (
+      certificate.checkPrivateKey(createPrivateKey(readFileSync(keyFile))) &&
+      Date.parse(certificate.validTo) - realClock.wall_ms() > RENEWED_BEFORE_MS &&
+      hosts.every((host) => (isIP(host) ? certificate.checkIP(host) : certificate.checkHost(host)))
+    );
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,189 @@
+/** Reads the certificate, key, authorities and revocations of a listener, and follows their renewal. */
+import { constants, X509Certificate } from 'node:crypto';
+import { readFileSync, statSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { createSecureContext } from 'node:tls';
+import type { Logger } from '../../actors/ports.js';
+import type { RenewTls, ServerTls } from '../../transport/http2/tls-server.js';
+import { pemOf, whyUnreadable } from '../../transport/nats/access-files.js';
+import { every, realClock } from '../process/clock.js';
+import { errorText } from '../process/error-text.js';
+import { ConfigError } from '../config/config.js';
+import { type AllowedNames, clientCheck } from './client-check.js';
+import { protocolSettings, type TlsProtocol } from './protocol.js';
+import { revokedIn } from './revocation.js';
+
+interface TlsSettings {
+  readonly certFile: string;
+  readonly keyFile: string;
+  readonly caFile: string | undefined;
+  readonly crlFile?: string | undefined;
+  /** For errors; by default those of the client URLs. */
+  readonly flags?: FlagNames;
+  readonly protocol?: TlsProtocol;
+  readonly allowed?: AllowedNames;
+}
+
+export interface ListenerTls {
+  readonly settings: TlsSettings;
+  readonly cert: Buffer;
+  readonly key: Buffer;
+  /** The CA of the required client certificates; null: clients need none. */
+  readonly clientCa: Buffer | null;
+  readonly revoked: readonly string[];
+}
+
+type FlagNames = readonly [cert: string, key: string, ca: string];
+const CLIENT_FLAGS: FlagNames = ['cert-file', 'key-file', 'trusted-ca-file'];
+
+/** Throws a ConfigError that names the file that is wrong. */
+export function readTlsFiles(settings: TlsSettings): ListenerTls {
+  const { certFile, keyFile, caFile, crlFile } = settings;
+  const [certFlag, keyFlag, caFlag] = settings.flags ?? CLIENT_FLAGS;
+  const cert = readPem(certFlag, certFile, (pem) => createSecureContext({ cert: pem }));
+  const key = readPem(keyFlag, keyFile, (pem) => createSecureContext({ key: pem }));
+  const clientCa = caFile === undefined ? null : readPem(caFlag, caFile, (pem) => void checkCa(pem));
+  try {
+    createSecureContext({ cert, key });
+  } catch (error) {
+    throw new ConfigError(
+      `--${keyFlag}: "${keyFile}" is not the key of --${certFlag} "${certFile}": ${errorText(error)}`,
+    );
+  }
+  return { settings, cert, key, clientCa, revoked: crlFile === undefined ? [] : readRevoked(crlFile) };
+}
+
+function readBytes(flag: string, file: string): Buffer {
+  try {
+    return readFileSync(file);
+  } catch (error) {
+    throw new ConfigError(`--${flag}: ${whyUnreadable(file, error)}`);
+  }
+}
+
+function readRevoked(file: string): readonly string[] {
+  const bytes = readBytes('client-crl-file', file);
+  try {
+    return revokedIn(bytes);
+  } catch (error) {
+    throw new ConfigError(`--client-crl-file: "${file}" is not a revocation list in DER or PEM: ${errorText(error)}`);
+  }
+}
+
+function readPem(flag: string, file: string, check: (pem: Buffer) => void): Buffer {
+  const pem = Buffer.from(pemOf(readBytes(flag, file)));
+  try {
+    check(pem);
+  } catch (error) {
+    throw new ConfigError(`--${flag}: "${file}" is not what it takes, a file in PEM: ${errorText(error)}`);
+  }
+  return pem;
+}
+
+/** Node.js accepts a file without any certificate, and would then reject every client. */
+function checkCa(pem: Buffer): void {
+  if (parsed(pem.toString()) === undefined) throw new Error('it holds no certificate');
+}
+
+export function tlsOptions({ settings, cert, key, clientCa, revoked }: ListenerTls): ServerTls {
+  const checkClient = clientCheck(revoked, certificatesIn(clientCa), settings.allowed ?? {});
+  return {
+    cert,
+    key,
+    ...(clientCa === null ? {} : { ca: asTrustAnchors(clientCa), requestCert: true, rejectUnauthorized: true }),
+    ...(settings.protocol && protocolSettings(settings.protocol)),
+    // [safety] A resumed session has no chain to check.
+    ...(checkClient && { checkClient, secureOptions: constants.SSL_OP_NO_TICKET }),
+  };
+}
+
+export const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
+
+/** What `openssl x509 -addtrust clientAuth` appends to a certificate. */
+const TRUSTED_FOR_CLIENTS = Buffer.from('300c300a06082b06010505070302', 'hex');
+
+/**
+ * OpenSSL trusts an intermediate authority without its root only if it is marked so. Node's TLS server does not pass
+ * `allowPartialTrustChain` on, which would do the same. [safety] OpenSSL does not check the dates of a marked
+ * certificate, so only one that is valid now gets the mark.
+ */
+const asTrustAnchors = (pem: Buffer): string =>
+  pem.toString().replace(CERTIFICATE, (block) => {
+    const certificate = parsed(block);
+    if (certificate === undefined || certificate.subject === certificate.issuer) return block;
+    if (countPast(datesOf(certificate)) !== 1) return block;
+    const base64 = Buffer.concat([certificate.raw, TRUSTED_FOR_CLIENTS]).toString('base64');
+    const lines = base64.replace(/.{1,64}/g, '$&\n');
+    return `-----BEGIN TRUSTED CERTIFICATE-----\n${lines}-----END TRUSTED CERTIFICATE-----`;
+  });
+
+function parsed(pem: string): X509Certificate | undefined {
+  try {
+    return new X509Certificate(pem);
+  } catch {
+    return undefined;
+  }
+}
+
+const datesOf = ({ validFrom, validTo }: X509Certificate): number[] => [Date.parse(validFrom), Date.parse(validTo)];
+
+const countPast = (dates: readonly number[]): number => dates.filter((date) => date <= realClock.wall_ms()).length;
+
+const certificatesIn = (pem: Buffer | null): readonly X509Certificate[] =>
+  (pem?.toString().match(CERTIFICATE) ?? []).flatMap((block) => parsed(block) ?? []);
+
+const authorityDates = ({ clientCa }: ListenerTls): readonly number[] => certificatesIn(clientCa).flatMap(datesOf);
+
+export const TLS_CHECK_MS = 1_000;
+
+/** Looks at the files once a second, and at SIGHUP. */
+export function keepTlsCurrent(first: ListenerTls, renew: RenewTls, logger: Logger): void {
+  const check = followTlsFiles(first, renew, logger);
+  process.on('SIGHUP', () => void check());
+  every(TLS_CHECK_MS, () => void check());
+}
+
+/** Returns a function that calls `renew` if the files have changed, or an authority has become valid or expired. */
+function followTlsFiles(first: ListenerTls, renew: RenewTls, logger: Logger) {
+  const readChanged = changeReader(first.settings, logger);
+  let tls = first;
+  let dates = authorityDates(tls);
+  let past = countPast(dates);
+  return async (): Promise<void> => {
+    const read = await readChanged();
+    if (read !== undefined && JSON.stringify(read) !== JSON.stringify(tls)) {
+      [tls, dates] = [read, authorityDates(read)];
+      logger.info('the renewed TLS files are in use', {
+        certificate: tls.settings.certFile,
+        expires: parsed(tls.cert.toString())?.validTo,
+      });
+    } else if (countPast(dates) === past) return;
+    past = countPast(dates);
+    renew(tlsOptions(tls));
+  };
+}
+
+/** It compares content, so it does not matter whether a file was overwritten, or it or a link above it replaced. */
+function changeReader(files: TlsSettings, logger: Logger): () => Promise<ListenerTls | undefined> {
+  // A pipe, as of `<(command)`, can be read only once.
+  const paths = [files.certFile, files.keyFile, files.caFile, files.crlFile].filter((path) => path !== undefined);
+  const isPipe = (path: string): boolean => statSync(path, { throwIfNoEntry: false })?.isFile() === false;
+  if (paths.some(isPipe)) return () => Promise.resolve(undefined);
+  let seen = '';
+  let failures = 0;
+  return async () => {
+    const content = (await Promise.all(paths.map((path) => readFile(path, 'latin1').catch(String)))).join();
+    if (content !== seen) failures = 0;
+    else if (failures === 0) return undefined;
+    seen = content;
+    try {
+      const tls = readTlsFiles(files);
+      failures = 0;
+      return tls;
+    } catch (error) {
+      // A certificate and its key are replaced one after the other, so the first failure is no news.
+      if (++failures === 2) logger.warn('the TLS files are not usable; the former stay in use', { reason: error });
+      return undefined;
+    }
+  };
+}
