@@ -1,6 +1,6 @@
 /** Routes the transports' callbacks to the current handler: the bootstrap code, an actor, or none. */
 import { errorOf } from '../common/api/errors.js';
-import type { Operation } from '../common/api/operations/registry.js';
+import type { Operation } from '../common/operations/registry.js';
 import type { Principal } from '../common/api/principal.js';
 import type { ClientApiHandlers, PendingRequest } from '../transport/ports/client-api.js';
 import type { NodeStatus, OwnNode } from '../transport/ports/own-node.js';

@@ -2,7 +2,7 @@
 import type { LoggedWarning } from '../machines/doctor/examination.js';
 import type { AutoCompaction } from '../machines/auto-compaction.js';
 import type { Buckets } from '../common/base/histogram.js';
-import type { VitalSigns } from '../common/api/status.js';
+import type { VitalSigns } from '../common/operations/status.js';
 import type { Clock, Random } from '../common/base/clock.js';
 import type { BackupDirectory, CopyFiles, IdentityStore, KvStore, LogStore, SnapshotStore } from '../store/ports.js';
 import type { ClientApi } from '../transport/ports/client-api.js';

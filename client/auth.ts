@@ -1,5 +1,5 @@
 /** The client's methods for users and roles. */
-import type { RequestBody } from '../common/api/operations/registry.js';
+import type { RequestBody } from '../common/operations/registry.js';
 import type { Operation, Request } from '../transport/ports/client-api.js';
 import type { Auth } from './auth-types.js';
 import type { Connection } from './connection/connection.js';

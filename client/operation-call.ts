@@ -1,6 +1,6 @@
 /** Calls a declared operation: the step that all methods of the client's API share. */
 import { asQuorateError, badRequest, detailedError, QuorateError, truncatedError } from '../common/api/errors.js';
-import type { RequestBody, ResultBody } from '../common/api/operations/registry.js';
+import type { RequestBody, ResultBody } from '../common/operations/registry.js';
 import type { Operation, Request } from '../transport/ports/client-api.js';
 import { checkName } from '../transport/subjects.js';
 import { checkCallOptions } from './arguments/option-names.js';

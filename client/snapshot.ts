@@ -1,5 +1,5 @@
 /** Downloads the cluster's state as an etcd snapshot file. */
-import { isOptional, OPTIONAL_MS, openDownload, type SendRequest } from '../common/api/snapshot-download.js';
+import { isOptional, OPTIONAL_MS, openDownload, type SendRequest } from '../common/operations/snapshot-download.js';
 import type { Request } from '../transport/ports/client-api.js';
 import { CALL_OPTIONS } from './arguments/option-names.js';
 import { type OptionNames, optionsOf } from './arguments/options.js';

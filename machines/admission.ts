@@ -2,8 +2,8 @@
 import { errorOf, type QuorateError } from '../common/api/errors.js';
 import { limits } from '../common/limits.js';
 import type { MemberId, Role, Term } from '../common/raft-types.js';
-import type { Route } from '../common/api/operations/operation.js';
-import { declarationOf, type Operation, type Request } from '../common/api/operations/registry.js';
+import type { Route } from '../common/operations/operation.js';
+import { declarationOf, type Operation, type Request } from '../common/operations/registry.js';
 
 /** The member's state when a request arrives. */
 export interface AdmissionState {

@@ -5,9 +5,9 @@
  * except for what rests on a member's notes: the leader checks that here, before it proposes.
  */
 import { errorOf, type QuorateError } from '../common/api/errors.js';
-import { declarations, type Request } from '../common/api/operations/registry.js';
-import { sessionDeclarations, type SessionRequest } from '../common/api/operations/sessions.js';
-import type { CommandBody } from '../common/api/commands.js';
+import { declarations, type Request } from '../common/operations/registry.js';
+import { sessionDeclarations, type SessionRequest } from '../common/operations/sessions.js';
+import type { CommandBody } from '../common/operations/commands.js';
 import { type Principal, userBy } from '../common/api/principal.js';
 import type { PutRequest } from '../common/api/store-types.js';
 import { forEachOperation } from '../common/api/transactions.js';

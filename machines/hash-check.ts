@@ -2,7 +2,7 @@
  * Detects diverged states: each member sends the others the hash of its keys at one revision, and compares those it
  * receives. Equal states have equal hashes at the same revision and compaction.
  */
-import type { StateHash } from '../common/api/status.js';
+import type { StateHash } from '../common/operations/status.js';
 import type { MemberId } from '../common/raft-types.js';
 
 /** The newest comparison, with the hash that each member has reported for it. */

@@ -10,7 +10,7 @@
  */
 import { compareBytes, concatBytes, EMPTY, fromText, prefixEnd } from '../common/base/bytes.js';
 import type { Compare, KeyValue, RangeRequest, TxnRequest, TxnResult } from '../common/api/store-types.js';
-import type { CampaignRequest } from '../common/api/lock-types.js';
+import type { CampaignRequest } from '../common/operations/lock-types.js';
 import { defaultCompare, defaultPut, defaultRange } from '../common/api/default-requests.js';
 
 export interface Contender {

@@ -11,11 +11,11 @@ import type {
   TxnRequest,
   TxnResult,
 } from '../common/api/store-types.js';
-import type { Command, CommandResult, CommandBody } from '../common/api/commands.js';
+import type { Command, CommandResult, CommandBody } from '../common/operations/commands.js';
 import type { QuorateError } from '../common/api/errors.js';
 import type { Lease } from '../common/api/leases.js';
 import type { ClientAddresses } from '../common/api/members.js';
-import type { RequestBody, ResultBody } from '../common/api/operations/registry.js';
+import type { RequestBody, ResultBody } from '../common/operations/registry.js';
 import type { KeyRange, RevisionEvents, WatchEvent } from '../common/api/watch-types.js';
 import type { Clock } from '../common/base/clock.js';
 import type { Lineage, RestoredState } from '../common/lineage.js';
@@ -33,7 +33,7 @@ import type {
   SnapshotMark,
   Term,
 } from '../common/raft-types.js';
-import type { AuthHash } from '../common/api/status.js';
+import type { AuthHash } from '../common/operations/status.js';
 import type { Accounts } from '../common/auth/accounts.js';
 
 /* ---- backup files ------------------------------------------------------------------------------------------------- */

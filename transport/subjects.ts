@@ -5,8 +5,8 @@ import { badRequest } from '../common/api/errors.js';
 import type { Drill } from '../common/api/inspection.js';
 import { checkMemberName } from '../common/api/members.js';
 import type { MemberId } from '../common/raft-types.js';
-import { declarations } from '../common/api/operations/registry.js';
-import type { SessionOperation } from '../common/api/operations/sessions.js';
+import { declarations } from '../common/operations/registry.js';
+import type { SessionOperation } from '../common/operations/sessions.js';
 import type { Operation } from './ports/client-api.js';
 
 const NAME = new RegExp(`^[A-Za-z0-9_-]{1,${limits.name_length_max}}$`);

@@ -5,7 +5,7 @@
 import { fromCallback } from 'xstate';
 import { beginRetention, retain, type Retention } from '../../machines/auto-compaction.js';
 import { errorOf } from '../../common/api/errors.js';
-import { fillsQuota } from '../../common/api/status.js';
+import { fillsQuota } from '../../common/operations/status.js';
 import type { Term } from '../../common/raft-types.js';
 import { post } from '../dispatch.js';
 import { logStorageTroubles } from '../report/storage-troubles.js';

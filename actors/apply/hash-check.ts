@@ -6,7 +6,7 @@ import { fromCallback } from 'xstate';
 import { type Comparison, findingOf, noComparison, receiveHash, type Finding } from '../../machines/hash-check.js';
 import { QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
-import type { StateHash } from '../../common/api/status.js';
+import type { StateHash } from '../../common/operations/status.js';
 import type { Configuration, MemberId } from '../../common/raft-types.js';
 import { DamagedStateError } from '../../store/errors.js';
 import type { Self } from '../../transport/ports/peers.js';

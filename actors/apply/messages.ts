@@ -1,5 +1,5 @@
 /** The messages that the actors of the state machine accept. */
-import type { StateHash } from '../../common/api/status.js';
+import type { StateHash } from '../../common/operations/status.js';
 import type { EffectOf, MemberId, SnapshotMark } from '../../common/raft-types.js';
 import type { Tick } from '../tick.js';
 

@@ -2,7 +2,7 @@
  * Logs changes of rights and, throttled, refusals. [safety] It names only users that exist, because people type
  * passwords where a name belongs.
  */
-import type { CommandBody } from '../../common/api/commands.js';
+import type { CommandBody } from '../../common/operations/commands.js';
 import { isError, type QuorateError } from '../../common/api/errors.js';
 import type { Principal } from '../../common/api/principal.js';
 import { toText } from '../../common/base/bytes.js';

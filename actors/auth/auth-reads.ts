@@ -1,7 +1,7 @@
 /** Logins, and the reads of users and roles. */
 import { errorOf, QuorateError } from '../../common/api/errors.js';
 import { membersOf } from '../../common/api/members.js';
-import type { RequestBody, ResultBody } from '../../common/api/operations/registry.js';
+import type { RequestBody, ResultBody } from '../../common/operations/registry.js';
 import type { Principal } from '../../common/api/principal.js';
 import { type Accounts, ROOT } from '../../common/auth/accounts.js';
 import { isUsableHash } from '../../common/auth/passwords.js';

@@ -1,6 +1,6 @@
 /** Signs tokens, and recognises those that clients send. */
 import { QuorateError } from '../../common/api/errors.js';
-import type { Operation, ResultBody } from '../../common/api/operations/registry.js';
+import type { Operation, ResultBody } from '../../common/operations/registry.js';
 import { type Principal, userBy, type UserPrincipal } from '../../common/api/principal.js';
 import { type Claims, isJwt, readToken, type Sign, writeToken } from '../../common/auth/tokens.js';
 import { limits } from '../../common/limits.js';

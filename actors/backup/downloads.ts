@@ -2,7 +2,7 @@
 import { toHex } from '../../common/base/bytes.js';
 import { errorOf, QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
-import type { RequestBody, ResultBody } from '../../common/api/operations/registry.js';
+import type { RequestBody, ResultBody } from '../../common/operations/registry.js';
 import type { CopyQueue } from './copy-queue.js';
 import type { CopyPorts } from './copy.js';
 import { createPace, type RateLimit } from './pace.js';

@@ -1,6 +1,6 @@
 /** The messages that the backup actors accept. */
-import type { RequestBody, ResultBody } from '../../common/api/operations/registry.js';
-import type { BackupReport } from '../../common/api/status.js';
+import type { RequestBody, ResultBody } from '../../common/operations/registry.js';
+import type { BackupReport } from '../../common/operations/status.js';
 import type { EffectOf, MemberId } from '../../common/raft-types.js';
 import type { Tick } from '../tick.js';
 import type { ExportResult } from '../../store/ports.js';

@@ -10,7 +10,7 @@ import {
   stepSchedule,
 } from '../../machines/backup/schedule.js';
 import type { MemberId } from '../../common/raft-types.js';
-import type { BackupReport } from '../../common/api/status.js';
+import type { BackupReport } from '../../common/operations/status.js';
 import type { BackupState } from '../requests/member-state.js';
 import { findNewest, type ScheduleFiles, writeScheduled } from './schedule-files.js';
 

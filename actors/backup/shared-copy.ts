@@ -1,7 +1,7 @@
 /** One copy of the state in a scratch file, for the downloads that waited for it together. */
 import { EMPTY } from '../../common/base/bytes.js';
 import { badRequest, type QuorateError } from '../../common/api/errors.js';
-import type { ResultBody } from '../../common/api/operations/registry.js';
+import type { ResultBody } from '../../common/operations/registry.js';
 import type { CopyFile, ExportProgress, ExportResult } from '../../store/ports.js';
 import type { CopyQueue } from './copy-queue.js';
 import { asCopyError, type CopyPorts, copyState } from './copy.js';

@@ -1,7 +1,7 @@
 /** The messages that the lease ticker accepts. */
 import type { QuorateError } from '../../common/api/errors.js';
 import type { EffectOf, Term } from '../../common/raft-types.js';
-import type { Operation, ResultBody } from '../../common/api/operations/registry.js';
+import type { Operation, ResultBody } from '../../common/operations/registry.js';
 import type { Tick } from '../tick.js';
 import type { LeaseChange } from '../../store/ports.js';
 

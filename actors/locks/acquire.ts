@@ -16,13 +16,13 @@ import {
 } from '../../machines/lock-queue.js';
 import { toHex } from '../../common/base/bytes.js';
 import type { KeyValue } from '../../common/api/store-types.js';
-import type { CampaignRequest, CoordinationResult, LockResult } from '../../common/api/lock-types.js';
+import type { CampaignRequest, CoordinationResult, LockResult } from '../../common/operations/lock-types.js';
 import { errorOf, isError, QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
 import { type LockContext, type Freed, answerWith, transact, type Transacted, type Waiting } from './context.js';
 import { postIfOpen } from '../dispatch.js';
-import { drawLeaseId } from '../../common/api/new-leases.js';
+import { drawLeaseId } from '../../common/operations/new-leases.js';
 
 /** Resolves once the contender has won. Otherwise throws a QuorateError and leaves no key of its own behind. */
 export async function acquire(

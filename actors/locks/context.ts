@@ -1,6 +1,6 @@
 /** The lock service's state, and its access to the store as an in-process client of this member. */
 import type { RangeResult, TxnRequest, TxnResult } from '../../common/api/store-types.js';
-import type { CoordinationResult } from '../../common/api/lock-types.js';
+import type { CoordinationResult } from '../../common/operations/lock-types.js';
 import { errorOf, QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
 import type { Revision, Term } from '../../common/raft-types.js';

@@ -1,7 +1,7 @@
 /** Serves `election.observe`: waits for an election's next leader, or for the current leader's next value. */
 import { holder, isBelow } from '../../machines/lock-queue.js';
 import type { KeyValue } from '../../common/api/store-types.js';
-import type { ObserveRequest } from '../../common/api/lock-types.js';
+import type { ObserveRequest } from '../../common/operations/lock-types.js';
 import { hasLeaderChanged } from '../../common/api/election-leader.js';
 import { errorOf, isError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';

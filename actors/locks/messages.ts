@@ -1,5 +1,5 @@
 /** The messages that the lock service accepts. */
-import type { CoordinationRequest } from '../../common/api/lock-types.js';
+import type { CoordinationRequest } from '../../common/operations/lock-types.js';
 import type { EffectOf } from '../../common/raft-types.js';
 import type { Tick } from '../tick.js';
 import type { FlushResult } from '../../store/ports.js';

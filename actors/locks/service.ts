@@ -5,7 +5,7 @@
 import { fromCallback } from 'xstate';
 import { leave, proclaim, WAITING_TTL_MS } from '../../machines/lock-queue.js';
 import { EMPTY, toHex } from '../../common/base/bytes.js';
-import type { CoordinationRequest } from '../../common/api/lock-types.js';
+import type { CoordinationRequest } from '../../common/operations/lock-types.js';
 import { errorOf, QuorateError } from '../../common/api/errors.js';
 import { unreachable } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';

@@ -2,7 +2,7 @@
 import type { Lineage } from '../../common/lineage.js';
 import { type JoinRequest, type MembershipMessage } from '../../common/api/members.js';
 import type { ClusterId, MemberId } from '../../common/raft-types.js';
-import { LOG_FORMAT } from '../../common/api/commands.js';
+import { LOG_FORMAT } from '../../common/operations/commands.js';
 import { RemovedError } from '../../store/errors.js';
 import { createLogThrottle } from '../stats/log-throttle.js';
 import type { NodePorts, NodeSettings } from '../ports.js';

@@ -1,6 +1,6 @@
 /** Describes the members of a configuration to clients. */
 import { type CatchUp, type ClientAddresses, findMember, hasVoter, membersOf } from '../../common/api/members.js';
-import type { ResultBody } from '../../common/api/operations/registry.js';
+import type { ResultBody } from '../../common/operations/registry.js';
 import { type Configuration, type Member, type MemberId, memberId } from '../../common/raft-types.js';
 import { peerUrlsOf } from '../../machines/members/peer-urls.js';
 

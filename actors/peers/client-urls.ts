@@ -6,7 +6,7 @@ import { limits } from '../../common/limits.js';
 import type { Configuration, MemberId } from '../../common/raft-types.js';
 import type { ClientAddresses, Self } from '../../transport/ports/peers.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
-import { LOG_FORMAT } from '../../common/api/commands.js';
+import { LOG_FORMAT } from '../../common/operations/commands.js';
 
 export interface ClientUrls {
   /** Takes in the URLs that another member knows. */

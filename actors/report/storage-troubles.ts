@@ -1,5 +1,5 @@
 /** Logs a slow disk and a full quota, each once when it begins and once when it ends. */
-import { fillsQuota } from '../../common/api/status.js';
+import { fillsQuota } from '../../common/operations/status.js';
 import { diskTrouble } from '../../machines/doctor/resource-rules.js';
 import type { Logger, NodePorts, NodeSettings } from '../ports.js';
 import { quotaUsed } from '../requests/member-state.js';

@@ -1,7 +1,7 @@
 /** The part of admission at the leader that concerns users: fresh rights, tokens, and new passwords. */
 import { defaultRange } from '../../common/api/default-requests.js';
 import { type ErrorName, errorOf, type QuorateError } from '../../common/api/errors.js';
-import type { Route } from '../../common/api/operations/operation.js';
+import type { Route } from '../../common/operations/operation.js';
 import { indexOf, MEMBER } from '../../common/api/principal.js';
 import { mayWriteLeases } from '../../common/auth/key-rules.js';
 import { deny } from '../../common/auth/rights.js';

@@ -2,8 +2,8 @@
 import { overQuota, refusal, type AdmissionState } from '../../machines/admission.js';
 import { encodeCommand } from '../../common/formats/codec.js';
 import { type ErrorName, errorOf, isError } from '../../common/api/errors.js';
-import { routeOf, validate } from '../../common/api/operations/registry.js';
-import { formatOf, toCommand } from '../../common/api/commands.js';
+import { routeOf, validate } from '../../common/operations/registry.js';
+import { formatOf, toCommand } from '../../common/operations/commands.js';
 import { AUTH_FORMAT } from '../../common/auth/accounts.js';
 import { deny } from '../../common/auth/rights.js';
 import { denial, takesOverLease } from '../../machines/guard.js';

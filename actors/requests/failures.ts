@@ -1,6 +1,6 @@
 /** An exception while one request is checked, read or answered fails that request, and not the node. */
 import { QuorateError } from '../../common/api/errors.js';
-import { isWrite } from '../../common/api/operations/registry.js';
+import { isWrite } from '../../common/operations/registry.js';
 import { DamagedError, DiskError } from '../../store/errors.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
 import type { LogThrottle } from '../stats/log-throttle.js';

@@ -1,7 +1,7 @@
 /** The handler of each operation that the leader carries out in several steps, and answers when it is done. */
 import { invariant } from '../../common/base/invariant.js';
-import type { CoordinationRequest } from '../../common/api/lock-types.js';
-import type { RoutedTo } from '../../common/api/operations/registry.js';
+import type { CoordinationRequest } from '../../common/operations/lock-types.js';
+import type { RoutedTo } from '../../common/operations/registry.js';
 import type { Operation, PendingRequest } from '../../transport/ports/client-api.js';
 import { post } from '../dispatch.js';
 import type { RequestsState } from './state.js';

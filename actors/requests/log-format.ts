@@ -1,5 +1,5 @@
 /** What a leader may write into the log: formats that every member knows, and a principal once there are users. */
-import { type Author, type CommandBody, formatOf } from '../../common/api/commands.js';
+import { type Author, type CommandBody, formatOf } from '../../common/operations/commands.js';
 import { errorOf, type QuorateError } from '../../common/api/errors.js';
 import { CONFIGURATION_FORMAT, membersOf } from '../../common/api/members.js';
 import type { Principal } from '../../common/api/principal.js';

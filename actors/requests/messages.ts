@@ -1,5 +1,5 @@
 /** The messages that the requests actor accepts. */
-import type { CommandBody } from '../../common/api/commands.js';
+import type { CommandBody } from '../../common/operations/commands.js';
 import type { QuorateError } from '../../common/api/errors.js';
 import type { EffectOf, Index, Term } from '../../common/raft-types.js';
 import type { MemberState } from './member-state.js';

@@ -1,7 +1,7 @@
 /** The handler of each operation that is answered from a member's state. reads.ts decides when it may run. */
 import { invariant } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
-import type { RequestBody, ResultBody, RoutedTo } from '../../common/api/operations/registry.js';
+import type { RequestBody, ResultBody, RoutedTo } from '../../common/operations/registry.js';
 import { type Configuration, type Index, revision } from '../../common/raft-types.js';
 import type { WatchEvent } from '../../common/api/watch-types.js';
 import { normalize } from '../../common/api/ranges.js';

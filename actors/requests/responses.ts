@@ -2,7 +2,7 @@
 import type { Header } from '../../common/api/store-types.js';
 import { errorOf, type QuorateError } from '../../common/api/errors.js';
 import { invariant } from '../../common/base/invariant.js';
-import { fillsQuota, type StatusResult, STORAGE_VERSION, type VitalSigns } from '../../common/api/status.js';
+import { fillsQuota, type StatusResult, STORAGE_VERSION, type VitalSigns } from '../../common/operations/status.js';
 import {
   type ClusterId,
   type Index,

@@ -8,7 +8,7 @@ import type { MemberState } from './member-state.js';
 import type { RoundDelay } from './round-delay.js';
 import type { Transfers } from './transfers.js';
 import { type Repeats, writesWaiting, type Writes } from './writes.js';
-import type { LeaderChoices } from '../../common/api/operations/operation.js';
+import type { LeaderChoices } from '../../common/operations/operation.js';
 import type { AuthLog } from '../auth/auth-log.js';
 
 export interface RequestsState extends RequestsInput {

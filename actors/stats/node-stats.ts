@@ -1,5 +1,5 @@
 /** A node's current statistics, for NATS service discovery and for metrics. */
-import type { StatusResult } from '../../common/api/status.js';
+import type { StatusResult } from '../../common/operations/status.js';
 import type { Index, MemberId } from '../../common/raft-types.js';
 import { statusOf } from '../requests/responses.js';
 import type { System } from '../dispatch.js';

@@ -3,7 +3,7 @@
  * once a member reports that there has been no leader for longer than an election takes.
  */
 import { errorOf } from '../../common/api/errors.js';
-import type { StatusResult } from '../../common/api/status.js';
+import type { StatusResult } from '../../common/operations/status.js';
 import { leaderlessSubject } from '../../transport/subjects.js';
 import { decodeAnswer, encodeRequest, headerNames } from '../../transport/wire/codec.js';
 import type { Call, SendQueue } from './call.js';

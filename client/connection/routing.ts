@@ -1,5 +1,5 @@
 /** Where the client sends a request and whether it gets a request id, as its operation's declaration implies. */
-import { declarationOf } from '../../common/api/operations/registry.js';
+import { declarationOf } from '../../common/operations/registry.js';
 import type { Request } from '../../transport/ports/client-api.js';
 import type { Destination } from './destination.js';
 

@@ -2,7 +2,7 @@
 import { NUL } from '../../common/base/bytes.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
 import { limits } from '../../common/limits.js';
-import { declarationOf } from '../../common/api/operations/registry.js';
+import { declarationOf } from '../../common/operations/registry.js';
 import { LinkError, type LinkMessage } from '../../transport/ports/link.js';
 import { type BatchRequest, encodeBatch } from '../../transport/wire/batch.js';
 import { encodeRequest, headerNames, MESSAGE_BYTES_MAX } from '../../transport/wire/codec.js';

@@ -10,9 +10,9 @@ import type {
   TxnResult,
 } from '../../common/api/store-types.js';
 import type { LeaseTimeToLiveResult } from '../../common/api/leases.js';
-import type { StatusResult } from '../../common/api/status.js';
+import type { StatusResult } from '../../common/operations/status.js';
 import type { WatchEvent as WireEvent, WatchResponse as WireResponse } from '../../common/api/watch-types.js';
-import type { ResultBody } from '../../common/api/operations/registry.js';
+import type { ResultBody } from '../../common/operations/registry.js';
 import type { Renewed } from '../lease-keepalive.js';
 import type { GrantResponse, LeasesResponse, TimeToLiveResponse } from '../lease-types.js';
 import type {

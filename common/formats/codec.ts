@@ -4,16 +4,16 @@
 import { Encoder } from '@msgpack/msgpack';
 import { EMPTY, putUint32, takeUint32 } from '../base/bytes.js';
 import { commandFromTuple, commandToTuple } from './command-codec.js';
-import type { Command } from '../api/commands.js';
+import type { Command } from '../operations/commands.js';
 import { invariant } from '../base/invariant.js';
 import { configurationFromTuple, configurationToTuple } from './configuration-codec.js';
 import { messageFromTuple, messageToTuple } from './peer-codec.js';
-import { count, DecodeError, list, tuple, UnknownVersionError } from './decode-checks.js';
-import { MalformedError, unpack as unpackValue } from './msgpack-decode.js';
+import { count, DecodeError, list, tuple, UnknownVersionError } from '../decoding/decode-checks.js';
+import { MalformedError, unpack as unpackValue } from '../decoding/msgpack-decode.js';
 import type { Configuration, Entry, Index, PeerMessage, Term } from '../raft-types.js';
 import { Slab } from '../base/slab.js';
 
-export { DecodeError, UnknownVersionError } from './decode-checks.js';
+export { DecodeError, UnknownVersionError } from '../decoding/decode-checks.js';
 
 const PEER_VERSION = 1;
 

@@ -1,8 +1,8 @@
 /** Commands as tuples: compact arrays in a fixed order, so that equal commands are equal bytes on every member. */
-import { type Author, type Command, type CommandBody, commandOf, formatOf, LOG_FORMAT } from '../api/commands.js';
+import { type Author, type Command, type CommandBody, commandOf, formatOf, LOG_FORMAT } from '../operations/commands.js';
 import { type ErrorName, errors } from '../api/errors.js';
-import type { CommandDeclaration } from '../api/operations/command.js';
-import { commandDeclarations } from '../api/operations/registry.js';
+import type { CommandDeclaration } from '../operations/command.js';
+import { commandDeclarations } from '../operations/registry.js';
 import type { RequestId } from '../api/store-types.js';
 import {
   word,
@@ -15,7 +15,7 @@ import {
   tuple,
   text,
   UnknownVersionError,
-} from './decode-checks.js';
+} from '../decoding/decode-checks.js';
 import { PROOFS } from '../api/principal.js';
 import { AUTH_FORMAT } from '../auth/accounts.js';
 

@@ -4,7 +4,7 @@
  */
 import { CONFIGURATION_FORMAT } from '../api/members.js';
 import type { Configuration, Member, MemberId } from '../raft-types.js';
-import { count, flag, id64, list, text, type Tuple, tuple, UnknownVersionError } from './decode-checks.js';
+import { count, flag, id64, list, text, type Tuple, tuple, UnknownVersionError } from '../decoding/decode-checks.js';
 
 export function configurationToTuple({ voters, learners, history }: Configuration): Tuple {
   if (history === undefined) return [voters.map(shortMemberToTuple), learners.map(shortMemberToTuple)];

@@ -1,6 +1,6 @@
 /** Peer messages as tuples: [kind, from, term, …]. Entries are sent in the same bytes that the log holds. */
 import { unreachable } from '../base/invariant.js';
-import { bytes, count, flag, id64, list, refuse, type Tuple, tuple, text } from './decode-checks.js';
+import { bytes, count, flag, id64, list, refuse, type Tuple, tuple, text } from '../decoding/decode-checks.js';
 import type {
   Entry,
   Index,

@@ -3,7 +3,7 @@
  * an extra backup, but cannot prevent one. All waiting is by the member's own monotonic clock.
  */
 import type { MemberId } from '../../common/raft-types.js';
-import type { BackupReport } from '../../common/api/status.js';
+import type { BackupReport } from '../../common/operations/status.js';
 
 /** A volunteer waits this many report periods for better volunteers, and for news of a recent backup. */
 const SETTLE_PERIODS = 2;

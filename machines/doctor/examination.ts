@@ -1,6 +1,6 @@
 /** What was found by asking NATS and the members, and the diagnosis that the rules make of it. */
-import type { ResultBody } from '../../common/api/operations/registry.js';
-import type { StatusResult } from '../../common/api/status.js';
+import type { ResultBody } from '../../common/operations/registry.js';
+import type { StatusResult } from '../../common/operations/status.js';
 import type { ClusterId, MemberId } from '../../common/raft-types.js';
 
 export type MemberReport = ResultBody<'maintenance.report'>;

@@ -1,5 +1,5 @@
 /** The rule about leaders that change often: when each went, and why. */
-import { DEPARTURES } from '../../common/api/operations/report.js';
+import { DEPARTURES } from '../../common/fields/report.js';
 import { type ClusterView, highest, type Rule, warning } from './cluster-view.js';
 import type { MemberReport } from './examination.js';
 import { duration } from './words.js';

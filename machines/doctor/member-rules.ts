@@ -1,5 +1,5 @@
 /** Rules about the members: who is missing or behind, and whether there is a quorum. */
-import { isCorrupt } from '../../common/api/status.js';
+import { isCorrupt } from '../../common/operations/status.js';
 import { hex16 } from '../../common/base/bytes.js';
 import { type ClusterView, down, highest, type Rule, warning } from './cluster-view.js';
 import { peerPorts, refusedPeer, stoppedNode, waitingNode } from './node-rules.js';

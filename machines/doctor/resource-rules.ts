@@ -1,5 +1,5 @@
 /** Rules about speed and space: disks, event loops, links, the quota, and backups. */
-import { hasNoSpace, type VitalSigns } from '../../common/api/status.js';
+import { hasNoSpace, type VitalSigns } from '../../common/operations/status.js';
 import { toText } from '../../common/base/bytes.js';
 import { down, highest, type Reported, type Rule, warning } from './cluster-view.js';
 import { bytes, duration, listed, percent } from './words.js';

@@ -2,7 +2,7 @@
 import { hex16 } from '../../common/base/bytes.js';
 import { limits } from '../../common/limits.js';
 import { findMember, hasVoter, membersOf } from '../../common/api/members.js';
-import type { Request, RequestBody } from '../../common/api/operations/registry.js';
+import type { Request, RequestBody } from '../../common/operations/registry.js';
 import type { Member, MemberId } from '../../common/raft-types.js';
 import { quorumSize } from '../raft/quorum.js';
 import { holdersOf, isPeerUrl, peerUrlsOf, tidyPeerUrl } from './peer-urls.js';

@@ -1,7 +1,7 @@
 /** The inputs and results of the membership policy. */
 import type { QuorateError } from '../../common/api/errors.js';
 import type { JoinRequest } from '../../common/api/members.js';
-import type { Request } from '../../common/api/operations/registry.js';
+import type { Request } from '../../common/operations/registry.js';
 import type { Configuration, ConfigurationChange, Index, Member, MemberId } from '../../common/raft-types.js';
 
 export type MemberOperation = `cluster.${'add' | 'remove' | 'promote' | 'update' | 'replace'}`;

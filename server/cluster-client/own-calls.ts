@@ -5,7 +5,7 @@
 import type { RequestId } from '../../common/api/store-types.js';
 import { errorOf, isError } from '../../common/api/errors.js';
 import type { Principal } from '../../common/api/principal.js';
-import { routeOf } from '../../common/api/operations/registry.js';
+import { routeOf } from '../../common/operations/registry.js';
 import { TransientMap } from '../../common/base/transient-map.js';
 import type { Answered, RequestOptions } from '../../transport/etcd-api/cluster-port.js';
 import type { Answer, PendingRequest, Request } from '../../transport/ports/client-api.js';

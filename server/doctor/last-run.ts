@@ -1,8 +1,8 @@
 /** `last-run.json` in a data directory: what `doctor` can learn of a node that answers nobody. No node needs it. */
 import { join } from 'node:path';
-import { field } from '../../common/api/operations/field.js';
-import { message } from '../../common/api/operations/message.js';
-import type { Value } from '../../common/formats/msgpack-decode.js';
+import { field } from '../../common/fields/field.js';
+import { message } from '../../common/fields/message.js';
+import type { Value } from '../../common/decoding/msgpack-decode.js';
 import { readJson } from '../own-nats/files.js';
 
 const lastRun = message('last run', {

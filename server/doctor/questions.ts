@@ -1,6 +1,6 @@
 /** The requests of one examination. Each is sent once, and all that are still open end together. */
 import { errorOf, isError } from '../../common/api/errors.js';
-import type { RequestBody, ResultBody } from '../../common/api/operations/registry.js';
+import type { RequestBody, ResultBody } from '../../common/operations/registry.js';
 import type { Header } from '../../common/api/store-types.js';
 import { EMPTY } from '../../common/base/bytes.js';
 import { DISCOVERY_SUBJECT, type MemberInfo, readMemberInfo } from '../../transport/wire/member-info.js';

@@ -1,8 +1,8 @@
 /** Finds the members of a cluster, by service discovery and by each other's lists, and asks each of them. */
 import { isAboutRights, isError } from '../../common/api/errors.js';
 import { isMemberName } from '../../common/api/members.js';
-import { rangeRequest } from '../../common/api/operations/kv-request-codec.js';
-import type { StatusResult } from '../../common/api/status.js';
+import { rangeRequest } from '../../common/fields/kv-request-codec.js';
+import type { StatusResult } from '../../common/operations/status.js';
 import type { Examination, MemberAnswer } from '../../machines/doctor/examination.js';
 import type { Operation } from '../../transport/ports/client-api.js';
 import type { ClientLink } from '../../transport/ports/link.js';

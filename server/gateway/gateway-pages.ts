@@ -1,5 +1,5 @@
 /** etcd's /health and /version, at a server that is no member. */
-import { STORAGE_VERSION } from '../../common/api/status.js';
+import { STORAGE_VERSION } from '../../common/operations/status.js';
 import { limits } from '../../common/limits.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
 import type { ClusterPort } from '../../transport/etcd-api/cluster-port.js';

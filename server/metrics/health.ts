@@ -4,7 +4,7 @@ import type { RunningNode } from '../../actors/node.js';
 import { NUL } from '../../common/base/bytes.js';
 import type { RangeRequest } from '../../common/api/store-types.js';
 import { defaultRange } from '../../common/api/default-requests.js';
-import { hasNoSpace, isCorrupt } from '../../common/api/status.js';
+import { hasNoSpace, isCorrupt } from '../../common/operations/status.js';
 import { MEMBER } from '../../common/api/principal.js';
 import type { Answer, PendingRequest, Request } from '../../transport/ports/client-api.js';
 import type { LinkMeters } from '../../transport/ports/peers.js';

@@ -2,7 +2,7 @@
 import type { NodeStats } from '../../actors/stats/node-stats.js';
 import type { Counts, NodeSettings } from '../../actors/ports.js';
 import type { Buckets } from '../../common/base/histogram.js';
-import type { VitalSigns } from '../../common/api/status.js';
+import type { VitalSigns } from '../../common/operations/status.js';
 import type { MethodMeters } from '../../transport/grpc/metrics.js';
 import type { ClientApiMeters } from '../../transport/ports/client-api.js';
 import type { LinkMeters, PeerMeters } from '../../transport/ports/peers.js';

@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import type { RunningNode } from '../../actors/node.js';
 import type { NodePorts, NodeSettings } from '../../actors/ports.js';
-import { STORAGE_VERSION } from '../../common/api/status.js';
+import { STORAGE_VERSION } from '../../common/operations/status.js';
 import { LinkError } from '../../transport/ports/link.js';
 import type { ClientApiMeters } from '../../transport/ports/client-api.js';
 import type { LinkMeters, PeerMeters } from '../../transport/ports/peers.js';

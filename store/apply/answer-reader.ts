@@ -11,7 +11,7 @@ import { UNCOUNTED } from '../read/read-budget.js';
 import { rangeAt } from '../read/reads.js';
 import { readRecords } from '../read/records.js';
 import type { StoreState } from '../state/store-state.js';
-import { KV_WEIGHT, weightOfKvs } from '../../common/formats/kv-results.js';
+import { KV_WEIGHT, weightOfKvs } from '../../common/operations/kv-results.js';
 
 /** What a pair counts for besides its key and value: about what its other fields take in an answer. */
 const ROW_BYTES = 64;

@@ -1,6 +1,6 @@
 /** Applies a batch of committed entries to the overlay, and collects their changes for the next flush. */
 import { decodeCommand } from '../../common/formats/codec.js';
-import type { Command, CommandResult } from '../../common/api/commands.js';
+import type { Command, CommandResult } from '../../common/operations/commands.js';
 import { limits } from '../../common/limits.js';
 import type { Entry, Index, Revision } from '../../common/raft-types.js';
 import { pairBytes } from '../../common/api/sizes.js';

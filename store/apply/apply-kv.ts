@@ -14,7 +14,7 @@ import type { ErrorName } from '../../common/api/errors.js';
 import { EMPTY } from '../../common/base/bytes.js';
 import type { Revision } from '../../common/raft-types.js';
 import { RECORD_WORK } from '../../common/base/time-slices.js';
-import type { CommandResponse } from '../../common/api/commands.js';
+import type { CommandResponse } from '../../common/operations/commands.js';
 import type { AnswerReader } from './answer-reader.js';
 import { errorInLease, makeOwnLease } from './apply-lease.js';
 import type { StateOverlay } from './state-overlay.js';

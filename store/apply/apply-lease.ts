@@ -1,5 +1,5 @@
 /** Applies lease grants, revocations and checkpoints. No clock is read here: the leader proposes each expiry. */
-import type { CommandResponse } from '../../common/api/commands.js';
+import type { CommandResponse } from '../../common/operations/commands.js';
 import type { ErrorName } from '../../common/api/errors.js';
 import type { LeaseCheckpoint } from '../../common/api/leases.js';
 import type { PutRequest } from '../../common/api/store-types.js';

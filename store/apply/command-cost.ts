@@ -10,7 +10,7 @@ import type {
   TxnOperation,
   TxnRequest,
 } from '../../common/api/store-types.js';
-import type { CommandBody } from '../../common/api/commands.js';
+import type { CommandBody } from '../../common/operations/commands.js';
 import { QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
 import { workOfBytes } from '../../common/base/time-slices.js';

@@ -9,7 +9,7 @@ import {
   type CommandResponse,
   type CommandResult,
   type CommandType,
-} from '../../common/api/commands.js';
+} from '../../common/operations/commands.js';
 import type { ErrorName } from '../../common/api/errors.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
 import type { WritableAccounts } from '../../common/auth/accounts.js';

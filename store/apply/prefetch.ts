@@ -1,7 +1,7 @@
 /** Fills the value cache for commands that are about to be applied, so that not each of them waits for the engine. */
 import { decodeCommand } from '../../common/formats/codec.js';
 import type { TxnOperation } from '../../common/api/store-types.js';
-import type { CommandBody } from '../../common/api/commands.js';
+import type { CommandBody } from '../../common/operations/commands.js';
 import type { Entry } from '../../common/raft-types.js';
 import { forEachOperation, isKeyOperation } from '../../common/api/transactions.js';
 import { locateOne } from '../read/locate.js';

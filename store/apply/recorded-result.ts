@@ -2,8 +2,8 @@
  * A command's result as it is recorded, to answer a retry whose first response was lost. A plain put is stored as
  * its revision and anything else is packed. A result that is too large keeps only its revision, marked truncated.
  */
-import { commandOf, type CommandResult } from '../../common/api/commands.js';
-import { shortName } from '../../common/api/operations/operation.js';
+import { commandOf, type CommandResult } from '../../common/operations/commands.js';
+import { shortName } from '../../common/operations/operation.js';
 import { Slab } from '../../common/base/slab.js';
 import { pack, unpack } from '../../common/formats/codec.js';
 import { limits } from '../../common/limits.js';

@@ -3,7 +3,7 @@
  * is applied. Once outside the window, it is dropped when the flush that covers it is durable.
  */
 import type { RequestId } from '../../common/api/store-types.js';
-import type { CommandResult } from '../../common/api/commands.js';
+import type { CommandResult } from '../../common/operations/commands.js';
 import { limits } from '../../common/limits.js';
 import { EMPTY } from '../../common/base/bytes.js';
 import type { Revision } from '../../common/raft-types.js';

@@ -1,7 +1,7 @@
 /** A 53-bit digest of a command, which detects a request id reused for another. [safety] It is replicated state. */
 import { crc32c } from '@node-rs/crc32';
-import { type Author, type CommandBody, commandOf } from '../../common/api/commands.js';
-import type { Digest } from '../../common/api/operations/command.js';
+import { type Author, type CommandBody, commandOf } from '../../common/operations/commands.js';
+import type { Digest } from '../../common/operations/command.js';
 import { shortCrc } from '../engine/short-crc.js';
 
 const UINT32 = 2 ** 32;

@@ -2,7 +2,7 @@
  * Writes the flushed state as an etcd snapshot, in slices, while the store keeps working. The file depends only on the
  * replicated state: it has what a finished compaction keeps, however far this member's sweep has got.
  */
-import { STORAGE_VERSION } from '../../common/api/status.js';
+import { STORAGE_VERSION } from '../../common/operations/status.js';
 import type { Clock } from '../../common/base/clock.js';
 import { limits } from '../../common/limits.js';
 import type { Index, Revision } from '../../common/raft-types.js';

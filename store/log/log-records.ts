@@ -11,7 +11,7 @@ import {
   type Tuple,
   text,
   UnknownVersionError,
-} from '../../common/formats/decode-checks.js';
+} from '../../common/decoding/decode-checks.js';
 import type { ClusterId, Entry, HardState, MemberId, SnapshotMark } from '../../common/raft-types.js';
 import { FRAME_HEAD } from './log-frames.js';
 

@@ -1,6 +1,6 @@
 /** Reads the log's files at startup, and distinguishes a torn tail, which is cut, from damage, which stops the node. */
 import { decodeEntry, encodeEntry } from '../../common/formats/codec.js';
-import { DecodeError, UnknownVersionError } from '../../common/formats/decode-checks.js';
+import { DecodeError, UnknownVersionError } from '../../common/decoding/decode-checks.js';
 import { applyRecord, emptyContent, type LogContent, requireWhole } from './log-state.js';
 import { findFrame, type Frame, FRAME_HEAD, frameAt, isZero, payloadOf, type FramePosition } from './log-frames.js';
 import { decodeRecords, type LogRecord } from './log-records.js';

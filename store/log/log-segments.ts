@@ -5,7 +5,7 @@
 import { crc32c } from '@node-rs/crc32';
 import { pack, unpack } from '../../common/formats/codec.js';
 import { configurationFromTuple, configurationToTuple } from '../../common/formats/configuration-codec.js';
-import { count, id64, list, tuple, text, UnknownVersionError } from '../../common/formats/decode-checks.js';
+import { count, id64, list, tuple, text, UnknownVersionError } from '../../common/decoding/decode-checks.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import { emptyContent, lastIndex, type LogContent } from './log-state.js';
 import type { FramePosition } from './log-frames.js';

@@ -2,7 +2,7 @@
 import type { StoreEvent } from '../../common/api/store-types.js';
 import { futureRevision } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
-import type { RequestBody, ResultBody } from '../../common/api/operations/registry.js';
+import type { RequestBody, ResultBody } from '../../common/operations/registry.js';
 import type { Revision } from '../../common/raft-types.js';
 import { DamagedStateError } from '../errors.js';
 import { changeAt, isAliveAt, type KeyHistory, type RevisionLocation } from '../state/key-history.js';

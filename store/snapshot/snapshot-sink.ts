@@ -2,7 +2,7 @@
 import { createHash, type Hash } from 'node:crypto';
 import { crc32c } from '@node-rs/crc32';
 import { limits } from '../../common/limits.js';
-import { DecodeError } from '../../common/formats/decode-checks.js';
+import { DecodeError } from '../../common/decoding/decode-checks.js';
 import { DamagedError } from '../errors.js';
 import type { EnginePair } from '../engine/ports.js';
 import {

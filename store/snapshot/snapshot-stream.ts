@@ -12,7 +12,7 @@ import { pack, unpack } from '../../common/formats/codec.js';
 import { limits } from '../../common/limits.js';
 import { configurationFromTuple, configurationToTuple } from '../../common/formats/configuration-codec.js';
 import { indexOf, termOf } from '../../common/formats/peer-codec.js';
-import { count, id64, refuse, text, UnknownVersionError } from '../../common/formats/decode-checks.js';
+import { count, id64, refuse, text, UnknownVersionError } from '../../common/decoding/decode-checks.js';
 import type { ClusterId, Index, Revision, SnapshotMark, Term } from '../../common/raft-types.js';
 import type { SnapshotSource } from '../ports.js';
 import type { EnginePair } from '../engine/ports.js';

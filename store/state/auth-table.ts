@@ -6,7 +6,7 @@
  *     u u <name>                user, as JSON
  */
 import { crc32c } from '@node-rs/crc32';
-import type { AuthHash } from '../../common/api/status.js';
+import type { AuthHash } from '../../common/operations/status.js';
 import { FIRST_AUTH_REVISION, type Permission, type Role, type User } from '../../common/auth/accounts.js';
 import type { WritableAccounts } from '../../common/auth/accounts.js';
 import type { Engine, EngineWrite } from '../engine/ports.js';

@@ -12,7 +12,7 @@ import { realClock } from '../../server/process/clock.js';
 import { backupOptions, backupSchedule } from '../../server/options/backup-options.js';
 import { resolveOptions } from '../../server/config/config.js';
 import { type ClusterId, memberId } from '../../common/raft-types.js';
-import type { BackupReport } from '../../common/api/status.js';
+import type { BackupReport } from '../../common/operations/status.js';
 import { FileBackupDirectory } from '../../store/backup/backup-directory.js';
 import { stillVitals } from '../../test-kit/testing/simulated/still-vitals.js';
 

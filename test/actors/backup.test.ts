@@ -9,7 +9,7 @@ import type { CopyPorts } from '../../actors/backup/copy.js';
 import { createPace } from '../../actors/backup/pace.js';
 import type { System } from '../../actors/dispatch.js';
 import { limits } from '../../common/limits.js';
-import type { ResultBody } from '../../common/api/operations/registry.js';
+import type { ResultBody } from '../../common/operations/registry.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
 import type { ExportResult, LogStore } from '../../store/ports.js';

@@ -5,7 +5,7 @@ import type { NodeSettings } from '../../actors/ports.js';
 import type { MemberReport } from '../../machines/doctor/examination.js';
 import { serveOptions } from '../../server/options/node-options.js';
 import { startMemoryCluster } from '../../test-kit/testing/memory-cluster.js';
-import type { RequestBody, ResultBody } from '../../common/api/operations/registry.js';
+import type { RequestBody, ResultBody } from '../../common/operations/registry.js';
 import { MEMBER } from '../../common/api/principal.js';
 import type { Answer, Operation, PendingRequest } from '../../transport/ports/client-api.js';
 import { putRequest } from '../store/kv-steps.js';

@@ -10,7 +10,7 @@ import type { Client, KeyValue, ResponseHeader } from '../../client/types.js';
 import type { EventCause, Watcher, WatchEvent, WatchOptions, WatchResponse } from '../../client/watch-types.js';
 import { fromText, prefixEnd, toHex, toText } from '../../common/base/bytes.js';
 import type { PutRequest, TxnOperation } from '../../common/api/store-types.js';
-import type { CommandBody } from '../../common/api/commands.js';
+import type { CommandBody } from '../../common/operations/commands.js';
 import { errorOf, QuorateError } from '../../common/api/errors.js';
 import { type ClusterId, index, memberId, term } from '../../common/raft-types.js';
 import type { Request, Result } from '../../transport/ports/client-api.js';

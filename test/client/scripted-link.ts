@@ -1,6 +1,6 @@
 /** A link whose other end is the test: it sees every message a client sends, decoded, and answers as it likes. */
 import { errorOf, type ErrorName, type QuorateError } from '../../common/api/errors.js';
-import type { StatusResult } from '../../common/api/status.js';
+import type { StatusResult } from '../../common/operations/status.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import { memberId, revision } from '../../common/raft-types.js';
 import type { WatchMessage, WatchRequest } from '../../common/api/watch-types.js';

@@ -1,6 +1,6 @@
 /** Random commands, entries and peer messages from a seed, with the numbers at which encodings go wrong. */
 import type { Compare, PutRequest, RangeRequest, TxnOperation, TxnRequest } from '../../common/api/store-types.js';
-import type { Command } from '../../common/api/commands.js';
+import type { Command } from '../../common/operations/commands.js';
 import type {
   Configuration,
   Entry,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { PutRequest, TxnRequest } from '../../common/api/store-types.js';
-import type { Command, CommandBody } from '../../common/api/commands.js';
+import type { Command, CommandBody } from '../../common/operations/commands.js';
 import { InvariantError } from '../../common/base/invariant.js';
 import {
   decodeCommand,

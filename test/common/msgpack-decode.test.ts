@@ -1,7 +1,7 @@
 /** The MessagePack decoder keeps similar names apart, though it caches them, and refuses what is cut short. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MalformedError, unpack, type Value } from '../../common/formats/msgpack-decode.js';
+import { MalformedError, unpack, type Value } from '../../common/decoding/msgpack-decode.js';
 import { pack } from '../../transport/wire/msgpack-encode.js';
 
 const pair = {

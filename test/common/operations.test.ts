@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { badRequest } from '../../common/api/errors.js';
-import { checked, field } from '../../common/api/operations/field.js';
-import { writeAll } from '../../common/api/operations/message.js';
-import { operation } from '../../common/api/operations/operation.js';
-import { commandDeclarations, declarations } from '../../common/api/operations/registry.js';
+import { checked, field } from '../../common/fields/field.js';
+import { writeAll } from '../../common/fields/message.js';
+import { operation } from '../../common/operations/operation.js';
+import { commandDeclarations, declarations } from '../../common/operations/registry.js';
 
 const name = checked(field.text, (text) => {
   if (text.includes('.')) throw badRequest('a name has no dot');

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { errorOf } from '../../common/api/errors.js';
-import { openDownload, type SendRequest } from '../../common/api/snapshot-download.js';
+import { openDownload, type SendRequest } from '../../common/operations/snapshot-download.js';
 
 const anyMember = { serializable: false, member: undefined };
 

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { TxnOperation, TxnRequest } from '../../common/api/store-types.js';
 import { type ErrorName, errors } from '../../common/api/errors.js';
 import { isSerializable, isReadOnly } from '../../common/api/transactions.js';
-import { validate } from '../../common/api/operations/registry.js';
+import { validate } from '../../common/operations/registry.js';
 import { ALL, compare, deleteRequest, putRequest, rangeRequest, txnRequest } from '../store/kv-steps.js';
 import { makeRandom } from '../store/random-operations.js';
 

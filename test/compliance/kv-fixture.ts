@@ -1,7 +1,7 @@
 /** A revision store on a given engine, with shorthands for requests. */
 import assert from 'node:assert/strict';
 import type { KeyValue, RangeResult } from '../../common/api/store-types.js';
-import type { CommandResult } from '../../common/api/commands.js';
+import type { CommandResult } from '../../common/operations/commands.js';
 import { type ErrorName, errors, QuorateError } from '../../common/api/errors.js';
 import { MvccStore } from '../../store/mvcc.js';
 import type { EngineFactory } from '../../store/engine/ports.js';

@@ -1,6 +1,6 @@
 /** Leases as the replicated state has them: B-51 … B-53 and B-57, and a TTL given on a put. */
 import assert from 'node:assert/strict';
-import type { CommandBody } from '../../common/api/commands.js';
+import type { CommandBody } from '../../common/operations/commands.js';
 import { fromText } from '../../common/base/bytes.js';
 import type { StoreEvent } from '../../common/api/store-types.js';
 import { clusterOf, entryOf, plain, put, putRequest, remove, txn } from '../store/kv-steps.js';

@@ -1,5 +1,5 @@
 /** What every PeerTransport promises; NATS and memory run the same cases. */
-import type { BackupReport, StateHash } from '../../common/api/status.js';
+import type { BackupReport, StateHash } from '../../common/operations/status.js';
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, test } from 'node:test';
 import {

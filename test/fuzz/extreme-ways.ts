@@ -1,6 +1,6 @@
 /** The ways into a node, as senders of raw bytes, and what a request looks like on each. */
 import { encode } from '@msgpack/msgpack';
-import { declarations } from '../../common/api/operations/registry.js';
+import { declarations } from '../../common/operations/registry.js';
 import { routes } from '../../transport/etcd-api/json/gateway-routes.js';
 import { messageType } from '../../transport/etcd-api/schema.js';
 import { framed, type RawSession } from '../transport/etcd-api/raw-client.js';

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeConfiguration, encodeConfiguration, pack, UnknownVersionError } from '../../common/formats/codec.js';
-import type { Fields } from '../../common/formats/msgpack-decode.js';
+import type { Fields } from '../../common/decoding/msgpack-decode.js';
 import { detailedError, errors, withoutDetail } from '../../common/api/errors.js';
-import type { Request } from '../../common/api/operations/registry.js';
+import type { Request } from '../../common/operations/registry.js';
 import { index, type Member, memberId } from '../../common/raft-types.js';
 import { decide, type Decision } from '../../machines/members/policy.js';
 import type { MemberOperation, View } from '../../machines/members/types.js';

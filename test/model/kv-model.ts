@@ -15,7 +15,7 @@ import type {
   TxnRequest,
   TxnResult,
 } from '../../common/api/store-types.js';
-import type { CommandResult, CommandBody } from '../../common/api/commands.js';
+import type { CommandResult, CommandBody } from '../../common/operations/commands.js';
 import type { ErrorName } from '../../common/api/errors.js';
 import type { Revision } from '../../common/raft-types.js';
 

@@ -1,7 +1,7 @@
 /** Users and roles in the store: flushes, restarts, formats, hashes, snapshots and etcd's file. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { CommandBody } from '../../common/api/commands.js';
+import type { CommandBody } from '../../common/operations/commands.js';
 import { EMPTY, NUL } from '../../common/base/bytes.js';
 import { unpack } from '../../common/formats/codec.js';
 import { index, term } from '../../common/raft-types.js';

@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { decodeCommand } from '../../common/formats/codec.js';
-import type { Author, CommandBody } from '../../common/api/commands.js';
+import type { Author, CommandBody } from '../../common/operations/commands.js';
 import { userBy } from '../../common/api/principal.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';

@@ -1,7 +1,7 @@
 /** Replaying the journal in key order gives the same index as adding each change when it was written. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { CommandBody } from '../../common/api/commands.js';
+import type { CommandBody } from '../../common/operations/commands.js';
 import { applyBatch } from '../../store/apply/apply-batch.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { sweep } from '../../store/state/compaction.js';

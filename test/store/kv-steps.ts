@@ -11,12 +11,12 @@ import type {
   TxnOperation,
   TxnRequest,
 } from '../../common/api/store-types.js';
-import type { Author, CommandResult, CommandBody } from '../../common/api/commands.js';
+import type { Author, CommandResult, CommandBody } from '../../common/operations/commands.js';
 import { defaultCompare, defaultPut, defaultRange } from '../../common/api/default-requests.js';
 import type { ErrorName } from '../../common/api/errors.js';
 import type { Clock } from '../../common/base/clock.js';
 import type { ClusterId, Entry, Index, Member, MemberId, Term } from '../../common/raft-types.js';
-import type { LeaderChoices } from '../../common/api/operations/operation.js';
+import type { LeaderChoices } from '../../common/operations/operation.js';
 import type { AppliedEntry, KvStore, FlushResult } from '../../store/ports.js';
 
 const NONE = new Uint8Array(0);

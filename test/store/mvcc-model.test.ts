@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RangeRequest } from '../../common/api/store-types.js';
-import type { CommandBody } from '../../common/api/commands.js';
+import type { CommandBody } from '../../common/operations/commands.js';
 import { QuorateError, errors } from '../../common/api/errors.js';
 import type { Entry } from '../../common/raft-types.js';
 import type { Index } from '../../common/raft-types.js';

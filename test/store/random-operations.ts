@@ -9,7 +9,7 @@ import type {
   TxnOperation,
   TxnRequest,
 } from '../../common/api/store-types.js';
-import type { CommandBody } from '../../common/api/commands.js';
+import type { CommandBody } from '../../common/operations/commands.js';
 import { ALL, compare, deleteRequest, putRequest, rangeRequest } from './kv-steps.js';
 
 /** mulberry32: small, seeded, good enough for choosing. */

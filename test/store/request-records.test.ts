@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RequestId } from '../../common/api/store-types.js';
-import type { CommandBody } from '../../common/api/commands.js';
+import type { CommandBody } from '../../common/operations/commands.js';
 import { limits } from '../../common/limits.js';
 import type { Entry, Index, Term } from '../../common/raft-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';

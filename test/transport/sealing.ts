@@ -1,6 +1,6 @@
 /** Peer frames of each kind, sealed as the peer protocol does. */
 import { encodePeerMessages } from '../../common/formats/codec.js';
-import type { Value } from '../../common/formats/msgpack-decode.js';
+import type { Value } from '../../common/decoding/msgpack-decode.js';
 import type { MemberId, PeerMessage } from '../../common/raft-types.js';
 import type { FrameAuth } from '../../transport/peers/frame-auth.js';
 import { seal } from '../../transport/peers/frame-sealing.js';

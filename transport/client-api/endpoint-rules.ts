@@ -1,6 +1,6 @@
 /** The requests that an endpoint refuses before the node sees them. */
 import { badRequest, type QuorateError } from '../../common/api/errors.js';
-import { declarationOf } from '../../common/api/operations/registry.js';
+import { declarationOf } from '../../common/operations/registry.js';
 import { changesNothing } from '../../common/api/transactions.js';
 import type { Request } from '../ports/client-api.js';
 import { tooLarge } from '../wire/message-size.js';

@@ -1,6 +1,6 @@
 /** Encodes and publishes the event feed, for the NATS and the memory adapter alike. */
 import { limits } from '../../common/limits.js';
-import { writeEvent } from '../../common/api/operations/watch-fields.js';
+import { writeEvent } from '../../common/fields/watch-fields.js';
 import { pairBytes } from '../../common/api/sizes.js';
 import type { EventFeed, FeedBeat, FeedEvent } from '../ports/client-api.js';
 import { beatSubject, eventSubject } from '../subjects.js';

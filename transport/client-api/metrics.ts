@@ -1,6 +1,6 @@
 /** The client API's metrics: the latency and the outcome of each kind of request. */
 import { count, doubling } from '../../common/base/histogram.js';
-import { declarationOf } from '../../common/api/operations/registry.js';
+import { declarationOf } from '../../common/operations/registry.js';
 import type { ClientApiCounter, Served, ServedKind } from '../ports/client-api.js';
 
 /** From a half of a millisecond to a quarter of a minute, in seconds. */

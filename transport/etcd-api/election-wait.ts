@@ -1,5 +1,5 @@
 /** Lets the check for a leader sit out a quick election, so that calls that require a leader do not fail in it. */
-import type { StatusResult } from '../../common/api/status.js';
+import type { StatusResult } from '../../common/operations/status.js';
 import type { Clock } from '../../common/base/clock.js';
 
 /** A leader whose process has ended is replaced well within this time. */

@@ -1,6 +1,6 @@
 /** The in-process peer transport: the same protocol, authentication and pieces as on NATS. */
 import type { Clock } from '../../common/base/clock.js';
-import { unpack } from '../../common/formats/msgpack-decode.js';
+import { unpack } from '../../common/decoding/msgpack-decode.js';
 import { type Pack, PeerProtocol } from '../peers/protocol.js';
 import { controlSubjects, type Route } from '../peers/routes.js';
 import type { PeerHandlers, Self } from '../ports/peers.js';

@@ -1,6 +1,6 @@
 /** Reads the sender's name from a frame whose signature is wrong, so that the operator knows where to look. */
 import { isMemberName } from '../../common/api/members.js';
-import { MalformedError, unpack } from '../../common/formats/msgpack-decode.js';
+import { MalformedError, unpack } from '../../common/decoding/msgpack-decode.js';
 import { PREFIX_BYTES } from './frame-auth.js';
 
 /** More than a head with the longest names. */

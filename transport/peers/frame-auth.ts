@@ -2,7 +2,7 @@
  * Authenticates and decodes peer frames; frame-sealing.ts encodes them. A frame is a head (sender, receiver and their
  * epochs), a body and, with a cluster key, an HMAC-SHA256 over both.
  */
-import type { BackupReport, StateHash } from '../../common/api/status.js';
+import type { BackupReport, StateHash } from '../../common/operations/status.js';
 import { decodePeerMessages, DecodeError, UnknownVersionError } from '../../common/formats/codec.js';
 import type { ClusterId, Configuration, Epoch, MemberId, PeerMessage } from '../../common/raft-types.js';
 import type { BootstrapMessage, ClientAddresses, Self } from '../ports/peers.js';
@@ -20,7 +20,7 @@ import {
   readPiece,
   readPull,
 } from './payloads.js';
-import { MalformedError, unpack, type Value } from '../../common/formats/msgpack-decode.js';
+import { MalformedError, unpack, type Value } from '../../common/decoding/msgpack-decode.js';
 import { isMemberName, type MembershipMessage } from '../../common/api/members.js';
 
 export const VERSION = 1;

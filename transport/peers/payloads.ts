@@ -2,12 +2,12 @@
  * The payloads of peer frames other than Raft messages: bootstrap, joins, snapshot pieces, client URLs, hashes and
  * backup reports. Decoding checks every field.
  */
-import { BACKUP_PHASES, type BackupReport, type StateHash } from '../../common/api/status.js';
+import { BACKUP_PHASES, type BackupReport, type StateHash } from '../../common/operations/status.js';
 import { type Lineage, PREDECESSORS_MAX, type RestoredState } from '../../common/lineage.js';
 import { limits } from '../../common/limits.js';
 import type { ClusterId, Epoch, MemberId } from '../../common/raft-types.js';
 import type { BootstrapMessage, ClientAddresses } from '../ports/peers.js';
-import { MalformedError, type Value } from '../../common/formats/msgpack-decode.js';
+import { MalformedError, type Value } from '../../common/decoding/msgpack-decode.js';
 import { CATCH_UP_PHASES, type CatchUp, type MembershipMessage } from '../../common/api/members.js';
 
 export interface PullRequest {

@@ -1,9 +1,9 @@
 /** The peer protocol, shared by NATS and memory: seals outgoing messages into frames, and dispatches incoming ones. */
 import type { MembershipMessage } from '../../common/api/members.js';
-import type { BackupReport, StateHash } from '../../common/api/status.js';
+import type { BackupReport, StateHash } from '../../common/operations/status.js';
 import type { Clock } from '../../common/base/clock.js';
 import { encodePeerMessages } from '../../common/formats/codec.js';
-import type { Value } from '../../common/formats/msgpack-decode.js';
+import type { Value } from '../../common/decoding/msgpack-decode.js';
 import { limits } from '../../common/limits.js';
 import type { ClusterId, Configuration, Epoch, MemberId, PeerMessage, SnapshotOffer } from '../../common/raft-types.js';
 import { LinkError } from '../ports/link.js';

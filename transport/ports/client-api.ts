@@ -2,7 +2,7 @@
 import type { Header, RequestId, StoreEvent } from '../../common/api/store-types.js';
 import type { QuorateError } from '../../common/api/errors.js';
 import type { Drill, InspectionFrame, InspectionRequest } from '../../common/api/inspection.js';
-import type { Operation, Request, Result } from '../../common/api/operations/registry.js';
+import type { Operation, Request, Result } from '../../common/operations/registry.js';
 import type { WatchCreate, WatchEvent, WatchMessage, WatchRequest } from '../../common/api/watch-types.js';
 import type { Buckets } from '../../common/base/histogram.js';
 import type { ClusterId, Revision, Term } from '../../common/raft-types.js';
@@ -11,7 +11,7 @@ import type { Principal } from '../../common/api/principal.js';
 import type { LinkMeters, Refused, Self } from './peers.js';
 
 export type { Operation, Request, Result };
-export { isWrite } from '../../common/api/operations/registry.js';
+export { isWrite } from '../../common/operations/registry.js';
 
 /**
  * A node's reply to one request: a header with the operation's result, or an error. A response is the encoded message

@@ -1,7 +1,7 @@
 /** The port between members. The NATS and in-memory adapters implement it and pass the same tests. */
 import type { Buckets } from '../../common/base/histogram.js';
 import type { ClientAddresses, MembershipMessage } from '../../common/api/members.js';
-import type { BackupReport, StateHash } from '../../common/api/status.js';
+import type { BackupReport, StateHash } from '../../common/operations/status.js';
 import type { RestoredState } from '../../common/lineage.js';
 import type {
   ClusterId,

@@ -2,7 +2,7 @@
 import { badRequest, QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
 import type { Header } from '../../common/api/store-types.js';
-import type { Fields, Value } from '../../common/formats/msgpack-decode.js';
+import type { Fields, Value } from '../../common/decoding/msgpack-decode.js';
 import {
   describe,
   isMap,
@@ -12,9 +12,9 @@ import {
   readInteger,
   readList,
   readText,
-} from '../../common/formats/read-fields.js';
-import { field } from '../../common/api/operations/field.js';
-import { type WriteList, propertiesOf } from '../../common/api/operations/message.js';
+} from '../../common/decoding/read-fields.js';
+import { field } from '../../common/fields/field.js';
+import { type WriteList, propertiesOf } from '../../common/fields/message.js';
 import { writeLater } from './long-lists.js';
 import { type Answer, isWrite, type Operation, type Request } from '../ports/client-api.js';
 import type { LateFields } from './sliced-encoding.js';

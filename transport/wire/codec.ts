@@ -4,7 +4,7 @@
  */
 import { badRequest, httpStatus, QuorateError } from '../../common/api/errors.js';
 import type { ClusterId } from '../../common/raft-types.js';
-import { shortName } from '../../common/api/operations/operation.js';
+import { shortName } from '../../common/operations/operation.js';
 import { type Answer, isWrite, type Operation, type Request } from '../ports/client-api.js';
 import { readAnswer, writeAnswer } from './responses.js';
 import { type Encoding, encodingOf, parse, parseAnswer, print } from './values.js';

@@ -8,10 +8,10 @@ import {
   type InspectionRequest,
 } from '../../common/api/inspection.js';
 import { limits } from '../../common/limits.js';
-import type { Fields, Value } from '../../common/formats/msgpack-decode.js';
-import { describe, readFields, readInteger, readList } from '../../common/formats/read-fields.js';
-import { field } from '../../common/api/operations/field.js';
-import { propertiesOf } from '../../common/api/operations/message.js';
+import type { Fields, Value } from '../../common/decoding/msgpack-decode.js';
+import { describe, readFields, readInteger, readList } from '../../common/decoding/read-fields.js';
+import { field } from '../../common/fields/field.js';
+import { propertiesOf } from '../../common/fields/message.js';
 import { parse } from './values.js';
 
 const filterProperties = propertiesOf({

@@ -1,6 +1,6 @@
 /** The JSON Schema of each endpoint's request, which service discovery shows with the endpoint. */
-import type { Properties } from '../../common/api/operations/message.js';
-import { declarationOf } from '../../common/api/operations/registry.js';
+import type { Properties } from '../../common/fields/message.js';
+import { declarationOf } from '../../common/operations/registry.js';
 import { type Endpoint, isDrillEndpoint } from '../subjects.js';
 import { batchProperties } from './batch.js';
 import { drillProperties, inspectionProperties } from './inspection.js';

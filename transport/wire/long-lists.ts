@@ -1,6 +1,6 @@
 /** Long lists in an answer, whose items are converted only when the encoder reaches them. */
-import type { Value } from '../../common/formats/msgpack-decode.js';
-import type { WriteList } from '../../common/api/operations/message.js';
+import type { Value } from '../../common/decoding/msgpack-decode.js';
+import type { WriteList } from '../../common/fields/message.js';
 import type { MessageSize } from './held-messages.js';
 
 /** Items that become values only when they are encoded. */

@@ -1,5 +1,5 @@
 /** A MessagePack encoder that writes into one growing buffer: the counterpart of msgpack-decode.ts. */
-import type { Fields, Value } from '../../common/formats/msgpack-decode.js';
+import type { Fields, Value } from '../../common/decoding/msgpack-decode.js';
 import { Slab } from '../../common/base/slab.js';
 
 const TWO_32 = 2 ** 32;

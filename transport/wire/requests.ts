@@ -1,6 +1,6 @@
 /** Converts between requests and maps of etcd's field names, by the codec in each operation's declaration. */
-import type { Fields, Value } from '../../common/formats/msgpack-decode.js';
-import { declarationOf, declarations } from '../../common/api/operations/registry.js';
+import type { Fields, Value } from '../../common/decoding/msgpack-decode.js';
+import { declarationOf, declarations } from '../../common/operations/registry.js';
 import type { Operation, Request } from '../ports/client-api.js';
 
 /** The names of each request's fields on the wire. */

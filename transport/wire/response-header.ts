@@ -1,8 +1,8 @@
 /** Reads and writes an answer's header, either whole or as its difference from the header of a batch. */
 import type { Header } from '../../common/api/store-types.js';
 import { type ClusterId, memberId } from '../../common/raft-types.js';
-import type { Fields, Value } from '../../common/formats/msgpack-decode.js';
-import { readId, readInteger, readMap } from '../../common/formats/read-fields.js';
+import type { Fields, Value } from '../../common/decoding/msgpack-decode.js';
+import { readId, readInteger, readMap } from '../../common/decoding/read-fields.js';
 
 export const writeHeader = (header: Header): Fields => ({
   cluster_id: header.cluster_id,

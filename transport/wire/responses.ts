@@ -3,10 +3,10 @@ import type { Header } from '../../common/api/store-types.js';
 import { type ErrorCode, httpStatus, QuorateError } from '../../common/api/errors.js';
 import type { Answer, Operation, Result } from '../ports/client-api.js';
 import { difference, readHeader, writeHeader } from './response-header.js';
-import type { Fields, Value } from '../../common/formats/msgpack-decode.js';
-import { isMap, readFlag, readMap, readText } from '../../common/formats/read-fields.js';
-import { writeAll, type WriteList } from '../../common/api/operations/message.js';
-import { declarationOf } from '../../common/api/operations/registry.js';
+import type { Fields, Value } from '../../common/decoding/msgpack-decode.js';
+import { isMap, readFlag, readMap, readText } from '../../common/decoding/read-fields.js';
+import { writeAll, type WriteList } from '../../common/fields/message.js';
+import { declarationOf } from '../../common/operations/registry.js';
 
 /* ---- writing --------------------------------------------------------------------------------------------------- */
 

@@ -1,6 +1,6 @@
 /** Encodes a large answer in slices, so that other work can run in between. */
-import type { Fields, Value } from '../../common/formats/msgpack-decode.js';
-import { isMap } from '../../common/formats/read-fields.js';
+import type { Fields, Value } from '../../common/decoding/msgpack-decode.js';
+import { isMap } from '../../common/decoding/read-fields.js';
 import { LongList } from './long-lists.js';
 import { pack, packListHead, packMapHead, packSome } from './msgpack-encode.js';
 import { type Encoding, printText } from './values.js';

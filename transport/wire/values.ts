@@ -1,9 +1,9 @@
 /** Converts between the bytes of a message, in JSON or MessagePack, and plain values. */
 import { badRequest, tooManyValues } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
-import { SECRET_FIELD } from '../../common/formats/read-fields.js';
+import { SECRET_FIELD } from '../../common/decoding/read-fields.js';
 import { pack } from './msgpack-encode.js';
-import { type Fields, MalformedError, unpack, type Value } from '../../common/formats/msgpack-decode.js';
+import { type Fields, MalformedError, unpack, type Value } from '../../common/decoding/msgpack-decode.js';
 
 export type Encoding = 'json' | 'msgpack';
 

@@ -1,6 +1,6 @@
 /** Encodes and decodes the requests of a watch stream, as maps of etcd's field names. */
 import { badRequest } from '../../common/api/errors.js';
-import type { Fields, Value } from '../../common/formats/msgpack-decode.js';
+import type { Fields, Value } from '../../common/decoding/msgpack-decode.js';
 import { WATCH_FILTERS, type WatchCreate, type WatchFilter, type WatchRequest } from '../../common/api/watch-types.js';
 import {
   describe,
@@ -11,11 +11,11 @@ import {
   readInteger,
   readList,
   readText,
-} from '../../common/formats/read-fields.js';
-import { withoutDefaults } from '../../common/api/operations/kv-request-writers.js';
-import { keyRanges, readRanges, writeRanges } from '../../common/api/operations/watch-fields.js';
-import { field } from '../../common/api/operations/field.js';
-import { propertiesOf } from '../../common/api/operations/message.js';
+} from '../../common/decoding/read-fields.js';
+import { withoutDefaults } from '../../common/fields/kv-request-writers.js';
+import { keyRanges, readRanges, writeRanges } from '../../common/fields/watch-fields.js';
+import { field } from '../../common/fields/field.js';
+import { propertiesOf } from '../../common/fields/message.js';
 import type { WatchOpening } from '../ports/client-api.js';
 import { type Encoding, encodingOf, parse, print } from './values.js';
 

@@ -1,11 +1,11 @@
 /** Encodes and decodes the messages of a watch stream. An event is encoded once per encoding, for all watchers. */
 import { concatBytes, fromText } from '../../common/base/bytes.js';
 import { badRequest } from '../../common/api/errors.js';
-import type { Fields, Value } from '../../common/formats/msgpack-decode.js';
+import type { Fields, Value } from '../../common/decoding/msgpack-decode.js';
 import type { WatchEvent, WatchMessage, WatchResponse } from '../../common/api/watch-types.js';
-import { isMap, readFlag, readInteger, readList, readMap, readText } from '../../common/formats/read-fields.js';
-import { withoutDefaults } from '../../common/api/operations/kv-request-writers.js';
-import { readEvent, writeEvent } from '../../common/api/operations/watch-fields.js';
+import { isMap, readFlag, readInteger, readList, readMap, readText } from '../../common/decoding/read-fields.js';
+import { withoutDefaults } from '../../common/fields/kv-request-writers.js';
+import { readEvent, writeEvent } from '../../common/fields/watch-fields.js';
 import { pack, packListHead } from './msgpack-encode.js';
 import { readError } from './responses.js';
 import { readHeader, writeHeader } from './response-header.js';

@@ -1,7 +1,7 @@
 /** Runtime measurements for nodes in virtual time, where no work takes any time. */
 import { newCounts } from '../../../actors/stats/metric-counters.js';
 import type { RuntimeStats } from '../../../actors/ports.js';
-import type { VitalSigns } from '../../../common/api/status.js';
+import type { VitalSigns } from '../../../common/operations/status.js';
 
 export const stillSigns: VitalSigns = {
   event_loop_delay_p50_ms: 0,

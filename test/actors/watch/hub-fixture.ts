@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { createActor, fromCallback, fromTransition, setup } from 'xstate';
 import { toText } from '../../../common/base/bytes.js';
-import type { CommandBody } from '../../../common/api/commands.js';
+import type { CommandBody } from '../../../common/operations/commands.js';
 import type { Index } from '../../../common/raft-types.js';
 import type { WatchCreate, WatchEvent, WatchMessage, WatchRequest } from '../../../common/api/watch-types.js';
 import { post, type System } from '../../../actors/dispatch.js';

@@ -2,7 +2,7 @@
 import type { EventObject } from 'xstate';
 import type { RequestsMessage } from '../../../actors/requests/messages.js';
 import type { WatchHubMessage } from '../../../actors/watch/messages.js';
-import type { Author } from '../../../common/api/commands.js';
+import type { Author } from '../../../common/operations/commands.js';
 import { MEMBER } from '../../../common/api/principal.js';
 import { mayReadAll, single } from '../../../common/auth/key-rules.js';
 import { deny } from '../../../common/auth/rights.js';

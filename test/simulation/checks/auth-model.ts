@@ -1,5 +1,5 @@
 /** Users and roles as far as the simulation uses them: changes that succeed, and users who put keys. */
-import type { Command, CommandBody } from '../../../common/api/commands.js';
+import type { Command, CommandBody } from '../../../common/operations/commands.js';
 
 interface Grant {
   readonly access: string;

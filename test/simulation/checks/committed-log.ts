@@ -2,7 +2,7 @@
  * The ground truth: the committed entries, replayed by the model. Every member's results, states and local reads are
  * compared with it.
  */
-import type { Command, CommandResult, CommandBody } from '../../../common/api/commands.js';
+import type { Command, CommandResult, CommandBody } from '../../../common/operations/commands.js';
 import { decodeCommand } from '../../../common/formats/codec.js';
 import { toHex } from '../../../common/base/bytes.js';
 import type { Entry } from '../../../common/raft-types.js';

@@ -4,7 +4,7 @@
  */
 import { toText } from '../../../common/base/bytes.js';
 import type { Compare, PutRequest, TxnOperation } from '../../../common/api/store-types.js';
-import type { CommandBody } from '../../../common/api/commands.js';
+import type { CommandBody } from '../../../common/operations/commands.js';
 import type { ErrorName } from '../../../common/api/errors.js';
 import { changeKeys, type KeyChange, type State } from './model.js';
 

@@ -8,7 +8,7 @@ import type {
   RequestId,
   TxnRequest,
 } from '../../../common/api/store-types.js';
-import type { Command, CommandResult } from '../../../common/api/commands.js';
+import type { Command, CommandResult } from '../../../common/operations/commands.js';
 import { errors, type QuorateError } from '../../../common/api/errors.js';
 import { defaultCompare, defaultPut, defaultRange } from '../../../common/api/default-requests.js';
 import { isOutcome } from '../../../client/connection/retry-policy.js';

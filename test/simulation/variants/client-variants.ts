@@ -6,7 +6,7 @@ import { clientOver } from '../../../client/client.js';
 import type { Random } from '../../../common/base/clock.js';
 import { encodeCommand } from '../../../common/formats/codec.js';
 import { index, memberId, revision, term, type ClusterId } from '../../../common/raft-types.js';
-import { toCommand } from '../../../common/api/commands.js';
+import { toCommand } from '../../../common/operations/commands.js';
 import type { Answer } from '../../../transport/ports/client-api.js';
 import { toAnswer } from '../../../actors/requests/responses.js';
 import { follow } from '../../client/client-of.js';

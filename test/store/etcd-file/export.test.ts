@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { CommandBody } from '../../../common/api/commands.js';
+import type { CommandBody } from '../../../common/operations/commands.js';
 import type { Index, Term } from '../../../common/raft-types.js';
 import { CheckedEngineFactory } from '../../../store/engine/checked-engine.js';
 import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';

@@ -1,8 +1,8 @@
 /** Declared methods with nested messages and enumerations, on messages of etcd's Auth service. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { field } from '../../../common/api/operations/field.js';
-import { message } from '../../../common/api/operations/message.js';
+import { field } from '../../../common/fields/field.js';
+import { message } from '../../../common/fields/message.js';
 import { messageType } from '../../../transport/etcd-api/schema.js';
 import { messageReader, toMessage } from '../../../transport/etcd-api/services/declared-methods.js';
 import { bytesOf, plain } from '../../store/kv-steps.js';

@@ -1,7 +1,7 @@
 /** The check for a leader: it sits out a quick election, and does not delay the news of a lost quorum. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { StatusResult } from '../../../common/api/status.js';
+import type { StatusResult } from '../../../common/operations/status.js';
 import { leaderCheck } from '../../../transport/etcd-api/election-wait.js';
 import { follow } from '../../client/client-of.js';
 import { manualClock } from '../../client/manual-clock.js';

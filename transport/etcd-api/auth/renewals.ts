@@ -1,6 +1,6 @@
 /** The requests with which an API server renews a token, and extends it at the members. */
 import { isError } from '../../../common/api/errors.js';
-import type { ResultBody } from '../../../common/api/operations/registry.js';
+import type { ResultBody } from '../../../common/operations/registry.js';
 import { MEMBER, type Principal } from '../../../common/api/principal.js';
 import type { ClusterPort } from '../cluster-port.js';
 import { resultOf } from '../service-context.js';

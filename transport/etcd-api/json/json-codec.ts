@@ -2,9 +2,9 @@
 import protobuf from 'protobufjs';
 import { badRequest, errorOf } from '../../../common/api/errors.js';
 import { limits } from '../../../common/limits.js';
-import { isText } from '../../../common/formats/decode-checks.js';
-import type { Value } from '../../../common/formats/msgpack-decode.js';
-import { SECRET_FIELD } from '../../../common/formats/read-fields.js';
+import { isText } from '../../../common/decoding/decode-checks.js';
+import type { Value } from '../../../common/decoding/msgpack-decode.js';
+import { SECRET_FIELD } from '../../../common/decoding/read-fields.js';
 import { LongList } from '../../wire/long-lists.js';
 import { fromId, type Int64, readWhole, toId } from '../int64.js';
 import { isLargeValue } from '../long-responses.js';

@@ -1,11 +1,11 @@
 /** The methods of etcd's API that are derived from the `grpc` entry of an operation's declaration. */
 import protobuf from 'protobufjs';
-import type { Fields, Value } from '../../../common/formats/msgpack-decode.js';
+import type { Fields, Value } from '../../../common/decoding/msgpack-decode.js';
 import { badRequest } from '../../../common/api/errors.js';
 import { invariant } from '../../../common/base/invariant.js';
-import type { JsonSchema, Properties } from '../../../common/api/operations/message.js';
-import type { GrpcMethod } from '../../../common/api/operations/operation.js';
-import { declarationOf, declarations, type Operation } from '../../../common/api/operations/registry.js';
+import type { JsonSchema, Properties } from '../../../common/fields/message.js';
+import type { GrpcMethod } from '../../../common/operations/operation.js';
+import { declarationOf, declarations, type Operation } from '../../../common/operations/registry.js';
 import { readRequest } from '../../wire/requests.js';
 import { type FieldBytes, fromId, type Int64, toBytes, toCount, toId } from '../int64.js';
 import { type Message, messageType, methodTypes } from '../schema.js';

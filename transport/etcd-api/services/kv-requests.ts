@@ -8,13 +8,13 @@ import type {
   TxnRequest,
 } from '../../../common/api/store-types.js';
 import { badRequest, errorOf } from '../../../common/api/errors.js';
-import type { RequestBody } from '../../../common/api/operations/registry.js';
+import type { RequestBody } from '../../../common/operations/registry.js';
 import {
   COMPARE_RESULTS,
   COMPARE_TARGETS,
   SORT_ORDERS,
   SORT_TARGETS,
-} from '../../../common/api/operations/kv-request-codec.js';
+} from '../../../common/fields/kv-request-codec.js';
 import { type FieldBytes, type Int64, toBytes, toCount, toId } from '../int64.js';
 
 export interface RangeMessage {

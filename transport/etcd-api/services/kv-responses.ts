@@ -7,7 +7,7 @@ import type {
   RangeResult,
   TxnResult,
 } from '../../../common/api/store-types.js';
-import type { Fields } from '../../../common/formats/msgpack-decode.js';
+import type { Fields } from '../../../common/decoding/msgpack-decode.js';
 import { type MessageSize, FEW_PAIRS } from '../../wire/held-messages.js';
 import { areMany, ROWS_AT_ONCE, weightOfAll } from '../../wire/message-size.js';
 import { LongList } from '../../wire/long-lists.js';

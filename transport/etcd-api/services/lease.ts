@@ -1,10 +1,10 @@
 /** etcd's Lease service. Its TTLs are whole seconds, while Quorate's are milliseconds. */
 import { errorOf } from '../../../common/api/errors.js';
-import type { Value } from '../../../common/formats/msgpack-decode.js';
+import type { Value } from '../../../common/decoding/msgpack-decode.js';
 import { writeLater } from '../../wire/long-lists.js';
 import { ROWS_AT_ONCE } from '../../wire/message-size.js';
 import { limits } from '../../../common/limits.js';
-import { grantedSeconds } from '../../../common/api/operations/lease-fields.js';
+import { grantedSeconds } from '../../../common/fields/lease-fields.js';
 import { type Service, type Streaming, type StreamListener, noopListener } from '../service-types.js';
 import { type ServiceContext, resultOf } from '../service-context.js';
 import { fromId, type Int64, toCount, toId } from '../int64.js';

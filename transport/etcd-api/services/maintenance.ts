@@ -1,6 +1,6 @@
 /** etcd's Maintenance service. */
 import { badRequest, QuorateError } from '../../../common/api/errors.js';
-import { hasNoSpace, isCorrupt } from '../../../common/api/status.js';
+import { hasNoSpace, isCorrupt } from '../../../common/operations/status.js';
 import type { CallerChecks } from '../auth/caller-checks.js';
 import type { Service } from '../service-types.js';
 import { type ServiceContext, resultOf, unbuilt } from '../service-context.js';

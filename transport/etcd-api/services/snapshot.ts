@@ -2,15 +2,15 @@
 import type { Clock } from '../../../common/base/clock.js';
 import { errorOf, QuorateError } from '../../../common/api/errors.js';
 import { limits } from '../../../common/limits.js';
-import type { ResultBody } from '../../../common/api/operations/registry.js';
+import type { ResultBody } from '../../../common/operations/registry.js';
 import {
   type Download,
   isOptional,
   OPTIONAL_MS,
   openDownload,
   type SendRequest,
-} from '../../../common/api/snapshot-download.js';
-import { STORAGE_VERSION } from '../../../common/api/status.js';
+} from '../../../common/operations/snapshot-download.js';
+import { STORAGE_VERSION } from '../../../common/operations/status.js';
 import type { Request } from '../../ports/client-api.js';
 import { resultOf, type ServiceContext } from '../service-context.js';
 import type { Streaming, StreamMethod } from '../service-types.js';

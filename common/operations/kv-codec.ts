@@ -24,8 +24,8 @@ import {
   tuple,
   signed64,
   word,
-} from './decode-checks.js';
-import type { TupleCodec } from '../api/operations/command.js';
+} from '../decoding/decode-checks.js';
+import type { TupleCodec } from './command.js';
 
 const sortOrders: readonly SortOrder[] = ['none', 'ascend', 'descend'];
 const sortTargets: readonly SortTarget[] = ['key', 'version', 'create', 'mod', 'value'];

@@ -1,6 +1,6 @@
 /** A member's status, the alarms that follow from it, and the hash of its state. */
 import { limits } from '../limits.js';
-import type { ResultBody } from './operations/registry.js';
+import type { ResultBody } from './registry.js';
 
 export type StatusResult = ResultBody<'maintenance.status'>;
 export type VitalSigns = NonNullable<StatusResult['vitals']>;

@@ -1,5 +1,5 @@
 /** Names for the requests and results of the lock and election operations (operations/lock.ts). */
-import type { Operation, Request, RequestBody, Result, ResultBody } from './operations/registry.js';
+import type { Operation, Request, RequestBody, Result, ResultBody } from './registry.js';
 
 type Coordination = Extract<Operation, `${'lock' | 'election'}.${string}`>;
 

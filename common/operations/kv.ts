@@ -1,19 +1,19 @@
 /** The key-value operations and commands. Those that a transaction can contain have hand-written codecs, for speed. */
-import { integer } from '../../formats/decode-checks.js';
-import { deleteTuple, kind, putTuple, txnTuple } from '../../formats/kv-codec.js';
-import { digestOperation } from '../../formats/kv-digest.js';
-import { deleteResult, putResult, txnResult } from '../../formats/kv-results.js';
-import { withNewLease, withNewLeases } from '../new-leases.js';
-import { putCost, txnCost } from '../sizes.js';
-import { isReadOnly, isSerializable, makesLease } from '../transactions.js';
-import { validateKey, validatePut, validateTxn } from '../validation.js';
+import { integer } from '../decoding/decode-checks.js';
+import { deleteTuple, kind, putTuple, txnTuple } from './kv-codec.js';
+import { digestOperation } from './kv-digest.js';
+import { deleteResult, putResult, txnResult } from './kv-results.js';
+import { withNewLease, withNewLeases } from './new-leases.js';
+import { putCost, txnCost } from '../api/sizes.js';
+import { isReadOnly, isSerializable, makesLease } from '../api/transactions.js';
+import { validateKey, validatePut, validateTxn } from '../api/validation.js';
 import { command, tupleOf } from './command.js';
-import { field } from './field.js';
-import { deleteRequest, putRequest, rangeRequest, txnRequest } from './kv-request-codec.js';
-import { deleteResponse, putResponse, rangeResponse, txnResponse } from './kv-response-codec.js';
+import { field } from '../fields/field.js';
+import { deleteRequest, putRequest, rangeRequest, txnRequest } from '../fields/kv-request-codec.js';
+import { deleteResponse, putResponse, rangeResponse, txnResponse } from '../fields/kv-response-codec.js';
 import { operation } from './operation.js';
-import { storeEvent } from './watch-fields.js';
-import { mayDelete, mayPut, mayRead, mayTransact, single } from '../../auth/key-rules.js';
+import { storeEvent } from '../fields/watch-fields.js';
+import { mayDelete, mayPut, mayRead, mayTransact, single } from '../auth/key-rules.js';
 
 export const kvOperations = [
   operation('kv.range', {

@@ -2,8 +2,8 @@
  * The declaration of a logged command: how it is stored. store/apply/handlers.ts has what it does.
  * [safety] All of it is replicated state. Once a command is released, its declaration never changes.
  */
-import { type Tuple, tuple } from '../../formats/decode-checks.js';
-import type { Rule } from '../../auth/rights.js';
+import { type Tuple, tuple } from '../decoding/decode-checks.js';
+import type { Rule } from '../auth/rights.js';
 
 /** Takes in the fields that distinguish a retry from another request with the same id. */
 export interface Digest {

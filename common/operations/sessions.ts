@@ -1,8 +1,8 @@
 /** The endpoints that are no request with one response: watches, inspections and drills. They have their own codecs. */
-import { DRILLS } from '../inspection.js';
-import { mayReadAll } from '../../auth/key-rules.js';
-import type { Rule } from '../../auth/rights.js';
-import type { WatchCreate } from '../watch-types.js';
+import { DRILLS } from '../api/inspection.js';
+import { mayReadAll } from '../auth/key-rules.js';
+import type { Rule } from '../auth/rights.js';
+import type { WatchCreate } from '../api/watch-types.js';
 
 export const sessionDeclarations = [
   { name: 'watch.create', needs: mayReadAll },

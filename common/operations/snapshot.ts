@@ -1,6 +1,6 @@
 /** The operations that download a member's state as an etcd snapshot file. */
-import { badRequest } from '../errors.js';
-import { checked, field } from './field.js';
+import { badRequest } from '../api/errors.js';
+import { checked, field } from '../fields/field.js';
 import { operation } from './operation.js';
 
 const byteCount = (name: string) =>

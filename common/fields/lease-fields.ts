@@ -1,9 +1,9 @@
 /** Lease fields that have two forms on the wire: etcd's (seconds, one lease) and ours (milliseconds, many leases). */
-import type { Fields } from '../../formats/msgpack-decode.js';
-import { readBytes, readId, readInteger, readList, readMap } from '../../formats/read-fields.js';
-import { badRequest } from '../errors.js';
-import type { LeaseTimeToLiveResult } from '../leases.js';
-import { limits } from '../../limits.js';
+import type { Fields } from '../decoding/msgpack-decode.js';
+import { readBytes, readId, readInteger, readList, readMap } from '../decoding/read-fields.js';
+import { badRequest } from '../api/errors.js';
+import type { LeaseTimeToLiveResult } from '../api/leases.js';
+import { limits } from '../limits.js';
 import { field, valueField } from './field.js';
 import { type Field, message, propertiesOf, type ResponseCodec, type TypeOf, writeAll } from './message.js';
 

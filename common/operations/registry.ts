@@ -1,5 +1,5 @@
 /** All declared operations, and the types that are derived from their declarations. */
-import { errorOf, type QuorateError } from '../errors.js';
+import { errorOf, type QuorateError } from '../api/errors.js';
 import { authOperations } from './auth.js';
 import { authCommands } from './auth-commands.js';
 import { clusterOperations } from './cluster.js';

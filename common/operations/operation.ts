@@ -1,8 +1,8 @@
 /** The declaration of an operation: all that the layers need to know of it. See docs/adding-an-operation.md. */
-import type { ErrorName } from '../errors.js';
-import { message, type RequestCodec, type ResponseCodec, type Shape, type TypeOf } from './message.js';
-import type { Random } from '../../base/clock.js';
-import type { Rule } from '../../auth/rights.js';
+import type { ErrorName } from '../api/errors.js';
+import { message, type RequestCodec, type ResponseCodec, type Shape, type TypeOf } from '../fields/message.js';
+import type { Random } from '../base/clock.js';
+import type { Rule } from '../auth/rights.js';
 
 /** How a node serves a request. */
 export type Route =

@@ -1,14 +1,14 @@
 /** The lease operations and commands. */
-import { count, flag, list, signed64, type Tuple, tuple } from '../../formats/decode-checks.js';
-import type { LeaseCheckpoint } from '../leases.js';
-import { newLease } from '../new-leases.js';
-import { validateTtl } from '../validation.js';
+import { count, flag, list, signed64, type Tuple, tuple } from '../decoding/decode-checks.js';
+import type { LeaseCheckpoint } from '../api/leases.js';
+import { newLease } from './new-leases.js';
+import { validateTtl } from '../api/validation.js';
 import { command, tupleOf } from './command.js';
-import { always, field } from './field.js';
-import { grantedTtl, leaseIds, listedLease, renewedLeases, requestedTtl, timeToLiveResponse } from './lease-fields.js';
-import { message } from './message.js';
+import { always, field } from '../fields/field.js';
+import { grantedTtl, leaseIds, listedLease, renewedLeases, requestedTtl, timeToLiveResponse } from '../fields/lease-fields.js';
+import { message } from '../fields/message.js';
 import { operation } from './operation.js';
-import { mayWriteLeases } from '../../auth/key-rules.js';
+import { mayWriteLeases } from '../auth/key-rules.js';
 
 const LEASE_COST_BYTES = 64;
 

@@ -1,6 +1,6 @@
 /** Turns a set of named fields into the reader, the writer and the JSON Schema properties of a message. */
-import type { Fields, Value } from '../../formats/msgpack-decode.js';
-import { readFields, readMap } from '../../formats/read-fields.js';
+import type { Fields, Value } from '../decoding/msgpack-decode.js';
+import { readFields, readMap } from '../decoding/read-fields.js';
 
 export interface JsonSchema {
   readonly type?: string | readonly string[];

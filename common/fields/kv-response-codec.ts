@@ -1,9 +1,9 @@
 /** Codecs of range, put, delete and transaction responses, written by hand because most traffic goes through them. */
-import type { Fields, Value } from '../../formats/msgpack-decode.js';
-import { readBytes, readFlag, readId, readInteger, readList, readMap } from '../../formats/read-fields.js';
-import type { DeleteResult, KeyValue, OperationResult, PutResult, RangeResult, TxnResult } from '../store-types.js';
-import { badRequest } from '../errors.js';
-import { revision as asRevision } from '../../raft-types.js';
+import type { Fields, Value } from '../decoding/msgpack-decode.js';
+import { readBytes, readFlag, readId, readInteger, readList, readMap } from '../decoding/read-fields.js';
+import type { DeleteResult, KeyValue, OperationResult, PutResult, RangeResult, TxnResult } from '../api/store-types.js';
+import { badRequest } from '../api/errors.js';
+import { revision as asRevision } from '../raft-types.js';
 import { valueField } from './field.js';
 import type { ResponseCodec, WriteList } from './message.js';
 

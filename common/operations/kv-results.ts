@@ -1,5 +1,5 @@
 /** The recorded results of puts, deletes and transactions. [safety] Weights and order are replicated state. */
-import type { ResultFormat } from '../api/operations/command.js';
+import type { ResultFormat } from './command.js';
 import { pairBytes } from '../api/sizes.js';
 import type { DeleteResult, KeyValue, OperationResult, PutResult, TxnResult } from '../api/store-types.js';
 

@@ -1,5 +1,5 @@
 /** Codecs of range, put, delete and transaction requests, written by hand because most traffic goes through them. */
-import type { Fields, Value } from '../../formats/msgpack-decode.js';
+import type { Fields, Value } from '../decoding/msgpack-decode.js';
 import {
   describe,
   isMap,
@@ -10,9 +10,9 @@ import {
   readInteger,
   readList,
   readWord,
-} from '../../formats/read-fields.js';
-import type { Compare, DeleteRequest, PutRequest, RangeRequest, TxnOperation, TxnRequest } from '../store-types.js';
-import { badRequest, errorOf, QuorateError } from '../errors.js';
+} from '../decoding/read-fields.js';
+import type { Compare, DeleteRequest, PutRequest, RangeRequest, TxnOperation, TxnRequest } from '../api/store-types.js';
+import { badRequest, errorOf, QuorateError } from '../api/errors.js';
 import { field } from './field.js';
 import { readTtl, requestedTtl } from './lease-fields.js';
 import { propertiesOf, type RequestCodec } from './message.js';

@@ -1,7 +1,7 @@
 /** The reader's side of the snapshot operations, shared by the client and the etcd API. */
-import { detailedError, QuorateError } from './errors.js';
+import { detailedError, QuorateError } from '../api/errors.js';
 import { limits } from '../limits.js';
-import type { Operation, RequestBody, ResultBody } from './operations/registry.js';
+import type { Operation, RequestBody, ResultBody } from './registry.js';
 
 type Part = ResultBody<'snapshot.read'>;
 type Begun = ResultBody<'snapshot.begin'>;

@@ -1,8 +1,8 @@
 /** Gives a new lease an id if it has none, and no less than the smallest TTL. */
 import type { Random } from '../base/clock.js';
-import type { LeaderChoices } from './operations/operation.js';
-import type { PutRequest, TxnOperation, TxnRequest } from './store-types.js';
-import { makesLease } from './transactions.js';
+import type { LeaderChoices } from './operation.js';
+import type { PutRequest, TxnOperation, TxnRequest } from '../api/store-types.js';
+import { makesLease } from '../api/transactions.js';
 
 export const newLease = (id: bigint, ttl_ms: number, { random, min_lease_ttl_ms }: LeaderChoices) => ({
   id: id === 0n ? drawLeaseId(random) : id,

@@ -1,11 +1,11 @@
 /** The fields that `watch.history` and `kv.history` share with watch streams: key ranges and events. */
-import { NUL } from '../../base/bytes.js';
-import type { Fields, Value } from '../../formats/msgpack-decode.js';
-import { readBytes, readFields, readList, readMap, readText } from '../../formats/read-fields.js';
-import type { DeleteCause } from '../store-types.js';
-import { badRequest } from '../errors.js';
-import { limits } from '../../limits.js';
-import type { KeyRange, WatchEvent } from '../watch-types.js';
+import { NUL } from '../base/bytes.js';
+import type { Fields, Value } from '../decoding/msgpack-decode.js';
+import { readBytes, readFields, readList, readMap, readText } from '../decoding/read-fields.js';
+import type { DeleteCause } from '../api/store-types.js';
+import { badRequest } from '../api/errors.js';
+import { limits } from '../limits.js';
+import type { KeyRange, WatchEvent } from '../api/watch-types.js';
 import { field, valueField } from './field.js';
 import { type Field, propertiesOf } from './message.js';
 import { withoutDefaults } from './kv-request-writers.js';

@@ -1,6 +1,6 @@
 /** The membership operations. */
-import { CATCH_UP_PHASES, checkMemberName } from '../members.js';
-import { checked, field } from './field.js';
+import { CATCH_UP_PHASES, checkMemberName } from '../api/members.js';
+import { checked, field } from '../fields/field.js';
 import { operation } from './operation.js';
 
 const member = field.map('member', {

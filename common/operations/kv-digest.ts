@@ -1,5 +1,5 @@
 /** The fields of a put, delete or transaction that count in its digest. [safety] Their order is replicated state. */
-import type { Digest } from '../api/operations/command.js';
+import type { Digest } from './command.js';
 import type { Compare, RangeRequest, TxnOperation } from '../api/store-types.js';
 
 export function digestOperation(operation: TxnOperation, digest: Digest): Digest {

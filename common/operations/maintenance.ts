@@ -1,8 +1,8 @@
 /** The maintenance operations: a member's status, its hash, releasing its free space, and transferring leadership. */
-import { field } from './field.js';
-import { message } from './message.js';
+import { field } from '../fields/field.js';
+import { message } from '../fields/message.js';
 import { operation } from './operation.js';
-import { report } from './report.js';
+import { report } from '../fields/report.js';
 
 const vitals = field.optionalMap('vitals', {
   /** How late the event loop ran its timers. */

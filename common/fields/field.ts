@@ -1,5 +1,5 @@
 /** The field types of an operation's declaration. Each reads, writes and describes one field of a message. */
-import type { Fields, Value } from '../../formats/msgpack-decode.js';
+import type { Fields, Value } from '../decoding/msgpack-decode.js';
 import {
   isMap,
   readBytes,
@@ -11,8 +11,8 @@ import {
   readText,
   readTexts,
   readWord,
-} from '../../formats/read-fields.js';
-import { memberId, revision, type Revision } from '../../raft-types.js';
+} from '../decoding/read-fields.js';
+import { memberId, revision, type Revision } from '../raft-types.js';
 import { type Field, type JsonSchema, message, type Shape, type TypeOf, writeAll, type WriteList } from './message.js';
 
 /** A field that is a single value on the wire, so that it can also be an item of a list. */

@@ -1,12 +1,12 @@
 /** The commands that the log carries, and their results. The types are derived from the declarations. */
 import type { Revision } from '../raft-types.js';
-import type { ErrorName } from './errors.js';
-import type { CommandDeclaration } from './operations/command.js';
-import type { LeaderChoices } from './operations/operation.js';
-import { commandDeclarations, declarations, type Operation, type Request } from './operations/registry.js';
-import type { RequestId } from './store-types.js';
+import type { ErrorName } from '../api/errors.js';
+import type { CommandDeclaration } from './command.js';
+import type { LeaderChoices } from './operation.js';
+import { commandDeclarations, declarations, type Operation, type Request } from './registry.js';
+import type { RequestId } from '../api/store-types.js';
 import { invariant } from '../base/invariant.js';
-import type { UserPrincipal } from './principal.js';
+import type { UserPrincipal } from '../api/principal.js';
 
 type ByType = { [Each in (typeof commandDeclarations)[number] as Each['type']]: Each };
 

@@ -1,6 +1,6 @@
 /** Hand-written writers of range, put and transaction requests. Fields that have their default are left out. */
-import type { Fields, Value } from '../../formats/msgpack-decode.js';
-import type { PutRequest, RangeRequest, TxnOperation, TxnRequest } from '../store-types.js';
+import type { Fields, Value } from '../decoding/msgpack-decode.js';
+import type { PutRequest, RangeRequest, TxnOperation, TxnRequest } from '../api/store-types.js';
 import { isZero } from './message.js';
 
 export function writeRange(range: RangeRequest): Fields {

@@ -1,14 +1,14 @@
 /** The lock and election operations. */
-import { isMap, readMap } from '../../formats/read-fields.js';
-import { errorOf, QuorateError } from '../errors.js';
-import { validateTtl } from '../validation.js';
-import { always, checked, field } from './field.js';
-import { keyValue } from './kv-response-codec.js';
-import { requestedTtl } from './lease-fields.js';
+import { isMap, readMap } from '../decoding/read-fields.js';
+import { errorOf, QuorateError } from '../api/errors.js';
+import { validateTtl } from '../api/validation.js';
+import { always, checked, field } from '../fields/field.js';
+import { keyValue } from '../fields/kv-response-codec.js';
+import { requestedTtl } from '../fields/lease-fields.js';
 import { operation } from './operation.js';
-import { message, propertiesOf } from './message.js';
-import type { Rights } from '../../auth/rights.js';
-import { concatBytes, fromText, prefixEnd } from '../../base/bytes.js';
+import { message, propertiesOf } from '../fields/message.js';
+import type { Rights } from '../auth/rights.js';
+import { concatBytes, fromText, prefixEnd } from '../base/bytes.js';
 
 const key = always(
   checked(field.bytes, (bytes) => {

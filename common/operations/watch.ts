@@ -1,9 +1,9 @@
 /** The watch operation that has a single response. Watch streams are in transport/wire/watch-requests.ts. */
-import { field } from './field.js';
-import { message } from './message.js';
+import { field } from '../fields/field.js';
+import { message } from '../fields/message.js';
 import { operation } from './operation.js';
-import { keyRanges, watchEvent } from './watch-fields.js';
-import { mayReadAll } from '../../auth/key-rules.js';
+import { keyRanges, watchEvent } from '../fields/watch-fields.js';
+import { mayReadAll } from '../auth/key-rules.js';
 
 export const watchOperations = [
   operation('watch.history', {

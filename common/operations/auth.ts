@@ -1,7 +1,7 @@
 /** The operations on users and roles, with the fields of etcd's Auth service. auth-commands.ts has their commands. */
-import { PERMISSION_TYPES } from '../../auth/accounts.js';
-import { checkNewName, hashIn } from '../../auth/passwords.js';
-import { checked, field } from './field.js';
+import { PERMISSION_TYPES } from '../auth/accounts.js';
+import { checkNewName, hashIn } from '../auth/passwords.js';
+import { checked, field } from '../fields/field.js';
 import { operation } from './operation.js';
 
 const { text, texts, bytes, headerRevision: revision } = field;

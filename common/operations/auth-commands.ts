@@ -1,6 +1,6 @@
 /** The commands that change users and roles. */
-import { AUTH_FORMAT, PERMISSION_TYPES, type Permission } from '../../auth/accounts.js';
-import { bytes, flag, refuse, text } from '../../formats/decode-checks.js';
+import { AUTH_FORMAT, PERMISSION_TYPES, type Permission } from '../auth/accounts.js';
+import { bytes, flag, refuse, text } from '../decoding/decode-checks.js';
 import { command, tupleOf } from './command.js';
 
 /** The first number in the code of an auth command, and in its digest. */
