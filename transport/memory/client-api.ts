@@ -2,39 +2,26 @@
 import { EMPTY } from '../../common/base/bytes.js';
 import { userBy } from '../../common/api/principal.js';
 import type { Clock } from '../../common/base/clock.js';
-import type { ClusterId, Term } from '../../common/raft-types.js';
+import type { ClusterId } from '../../common/raft-types.js';
+import { BaseClientApi, type OpenedApi } from '../client-api/base-client-api.js';
 import { createFeed } from '../client-api/event-feed.js';
-import { createRequestHandler, type RequestHandler } from '../client-api/request-handler.js';
+import { createRequestHandler } from '../client-api/request-handler.js';
 import type { SessionMessage } from '../client-api/types.js';
 import { SelfProbe } from './self-probe.js';
 import type { MemoryNetwork, MemoryRequest } from './network.js';
-import {
-  leaderlessService,
-  leaderService,
-  memberService,
-  nameInUse,
-  type Plan,
-  planKey,
-  readyService,
-} from '../client-api/services.js';
-import { LinkError } from '../ports/link.js';
-import type { ClientApi, ClientApiHandlers, ClientApiMeters, EventFeed, ServingMember } from '../ports/client-api.js';
+import { memberService, nameInUse, type Plan, planKey } from '../client-api/services.js';
+import type { ClientApi, ClientApiHandlers, ClientApiMeters, ServingMember } from '../ports/client-api.js';
 import type { Self } from '../ports/peers.js';
 import { probeSubject, splitUserSubject, watchSubject } from '../subjects.js';
 import { formatClusterId } from '../wire/codec.js';
 
-interface Opened {
-  readonly self: Self;
-  readonly handlers: ClientApiHandlers;
-  readonly handler: RequestHandler;
+interface Opened extends OpenedApi {
   readonly selfProbe: SelfProbe;
-  readonly feed: EventFeed;
 }
 
 const NO_HEADERS: ReadonlyMap<string, string> = new Map();
 
-export class MemoryClientApi implements ClientApi {
-  private opened: Opened | null = null;
+export class MemoryClientApi extends BaseClientApi<Opened> implements ClientApi {
   private sessions = 0;
   private readonly sessionSubscriptions = new Map<string, () => void>();
   private readonly plans = new Map<string, readonly (() => void)[]>();
@@ -42,7 +29,9 @@ export class MemoryClientApi implements ClientApi {
   constructor(
     private readonly network: MemoryNetwork,
     private readonly clock: Clock,
-  ) {}
+  ) {
+    super();
+  }
 
   async open(self: Self, handlers: ClientApiHandlers): Promise<void> {
     const { network, clock } = this;
@@ -69,16 +58,8 @@ export class MemoryClientApi implements ClientApi {
     this.opened = { self, handlers, handler, selfProbe, feed };
   }
 
-  get feed(): EventFeed {
-    return this.whenOpen().feed;
-  }
-
   get meters(): ClientApiMeters {
     return { ...this.counter.meters, misdirected: 0, links: [] };
-  }
-
-  get counter(): ClientApi['counter'] {
-    return this.whenOpen().handler.counter;
   }
 
   /** Whether a client has a stream open here, such as a watch. */
@@ -102,46 +83,19 @@ export class MemoryClientApi implements ClientApi {
     this.add(memberService(self, handlers.drills));
   }
 
-  noteLeader(hasLeader: boolean): void {
-    const { self, handler } = this.whenOpen();
-    handler.leaderWaiters.noteLeader(hasLeader);
-    const plan = readyService(self);
-    if (hasLeader) this.remove(planKey(leaderlessService(self)));
-    if (!hasLeader) this.remove(planKey(plan));
-    else if (!this.plans.has(planKey(plan))) this.add(plan);
-  }
-
-  missLeader(missed: boolean): void {
-    const plan = leaderlessService(this.whenOpen().self);
-    if (!missed) this.remove(planKey(plan));
-    else if (!this.plans.has(planKey(plan))) this.add(plan);
-  }
-
-  requireClusterId(required: boolean): void {
-    this.whenOpen().handler.requireClusterId(required);
-  }
-
-  lead(term: Term): void {
-    this.add(leaderService(this.whenOpen().self, term));
-  }
-
-  retire(term: Term): void {
-    this.remove(planKey({ service: 'quorate-leader', term }));
-  }
-
   probe(): void {
     this.opened?.selfProbe.probe();
   }
 
   async drain(): Promise<void> {
     const { handler } = this.whenOpen();
-    for (const key of [...this.plans.keys()]) this.remove(key);
+    for (const key of [...this.plans.keys()]) this.stop(key);
     handler.leaderWaiters.answerAll();
     await handler.settled();
   }
 
   async close(): Promise<void> {
-    for (const key of [...this.plans.keys()]) this.remove(key);
+    for (const key of [...this.plans.keys()]) this.stop(key);
     for (const stop of this.sessionSubscriptions.values()) stop();
     this.sessionSubscriptions.clear();
     this.network.serving.delete(this);
@@ -149,7 +103,8 @@ export class MemoryClientApi implements ClientApi {
     this.opened = null;
   }
 
-  private add(plan: Plan): void {
+  protected add(plan: Plan): void {
+    if (this.plans.has(planKey(plan))) return;
     const { self } = this.whenOpen();
     const stops = plan.endpoints.map((endpoint) =>
       this.network.subscribe({
@@ -162,7 +117,11 @@ export class MemoryClientApi implements ClientApi {
     this.plans.set(planKey(plan), stops);
   }
 
-  private remove(key: string): void {
+  protected remove(plan: Pick<Plan, 'service' | 'term'>): void {
+    this.stop(planKey(plan));
+  }
+
+  private stop(key: string): void {
     for (const stop of this.plans.get(key) ?? []) stop();
     this.plans.delete(key);
   }
@@ -211,10 +170,5 @@ export class MemoryClientApi implements ClientApi {
     const subject = watchSubject(self.cluster_name, self.member.name, session);
     const notice = { subject, body: EMPTY, headers: NO_HEADERS, reply: () => undefined };
     return { subject, gone: () => this.receiveAtSession(session, notice) };
-  }
-
-  private whenOpen(): Opened {
-    if (this.opened === null) throw new LinkError('closed', 'the client API is not open');
-    return this.opened;
   }
 }

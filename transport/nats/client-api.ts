@@ -19,7 +19,8 @@ import { nuid } from 'nats';
 import { inject, Lifecycle, scoped } from 'tsyringe';
 import { limits } from '../../common/limits.js';
 import { CLOCK, type Clock } from '../../common/base/clock.js';
-import type { ClusterId, Term } from '../../common/raft-types.js';
+import type { ClusterId } from '../../common/raft-types.js';
+import { BaseClientApi, type OpenedApi } from '../client-api/base-client-api.js';
 import { createFeed } from '../client-api/event-feed.js';
 import { createRequestHandler } from '../client-api/request-handler.js';
 import { findForeignCluster } from './discovery.js';
@@ -31,23 +32,20 @@ import { ProbedConnection } from './probed-connection.js';
 import { RunningServices } from './running-services.js';
 import { NATS_SETTINGS, type NatsSettings } from './peers.js';
 import { LinkError } from '../ports/link.js';
-import type { ClientApi, ClientApiHandlers, ClientApiMeters, EventFeed, ServingMember } from '../ports/client-api.js';
+import type { ClientApi, ClientApiHandlers, ClientApiMeters, ServingMember } from '../ports/client-api.js';
 import type { Self } from '../ports/peers.js';
 import { checkName, probeSubject } from '../subjects.js';
 import { formatClusterId } from '../wire/codec.js';
 import { atMost } from './waiting.js';
 import * as services from '../client-api/services.js';
 
-/** The state that exists after open(). */
-interface Opened {
+interface Opened extends OpenedApi {
   readonly receiver: Receiver;
   readonly running: RunningServices;
-  readonly feed: EventFeed;
 }
 
 @scoped(Lifecycle.ContainerScoped)
-export class NatsClientApi implements ClientApi {
-  private opened: Opened | null = null;
+export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
   private cluster: ClusterId | null = null;
   private silent = false;
   /** The link's count of interruptions when the control line was measured; null before the first probe. */
@@ -56,7 +54,9 @@ export class NatsClientApi implements ClientApi {
   constructor(
     @inject(NATS_SETTINGS) private readonly settings: NatsSettings,
     @inject(CLOCK) private readonly clock: Clock,
-  ) {}
+  ) {
+    super();
+  }
 
   async open(self: Self, handlers: ClientApiHandlers): Promise<void> {
     const cluster_name = checkName('cluster name', self.cluster_name);
@@ -92,22 +92,14 @@ export class NatsClientApi implements ClientApi {
     const credentials = new CredentialsCheck(link, settings.connection, `${cluster_name} ${name} credentials test`);
     const receiver: Receiver = { self, handlers, handler, link, line, credentials, clock, misdirected: 0 };
     const running: RunningServices = new RunningServices(receiver, settings.version);
-    this.opened = { receiver, running, feed };
+    this.opened = { self, handlers, handler, feed, receiver, running };
     await link.open();
     await line.measure(serverOf(link.nats));
-  }
-
-  get feed(): EventFeed {
-    return this.whenOpen().feed;
   }
 
   get meters(): ClientApiMeters {
     const { link, misdirected } = this.whenOpen().receiver;
     return { ...this.counter.meters, misdirected, links: [{ link: 'door', ...link.meters }] };
-  }
-
-  get counter(): ClientApi['counter'] {
-    return this.whenOpen().receiver.handler.counter;
   }
 
   async findServing(): Promise<ServingMember | null> {
@@ -125,39 +117,12 @@ export class NatsClientApi implements ClientApi {
   }
 
   async serve(cluster: ClusterId): Promise<void> {
-    const { self, handlers, handler } = this.whenOpen().receiver;
+    const { self, handlers, handler } = this.whenOpen();
     const foreign = await this.findOutside(cluster);
     if (foreign !== null) throw services.nameInUse(self.cluster_name, formatClusterId(foreign.cluster), cluster);
     this.cluster = cluster;
     handler.serve(cluster);
     this.add(services.memberService(self, handlers.drills));
-  }
-
-  noteLeader(hasLeader: boolean): void {
-    const { receiver, running } = this.whenOpen();
-    receiver.handler.leaderWaiters.noteLeader(hasLeader);
-    if (!hasLeader) return running.remove({ service: 'quorate-ready', term: null });
-    this.missLeader(false);
-    this.add(services.readyService(receiver.self));
-  }
-
-  missLeader(missed: boolean): void {
-    const { receiver, running } = this.whenOpen();
-    if (missed) this.add(services.leaderlessService(receiver.self));
-    else running.remove({ service: 'quorate-leaderless', term: null });
-  }
-
-  requireClusterId(required: boolean): void {
-    this.whenOpen().receiver.handler.requireClusterId(required);
-  }
-
-  lead(term: Term): void {
-    const { self } = this.whenOpen().receiver;
-    this.add(services.leaderService(self, term));
-  }
-
-  retire(term: Term): void {
-    this.whenOpen().running.remove({ service: 'quorate-leader', term });
   }
 
   probe(): void {
@@ -187,13 +152,12 @@ export class NatsClientApi implements ClientApi {
     await this.opened?.receiver.link.close();
   }
 
-  private add(plan: services.Plan): void {
+  protected add(plan: services.Plan): void {
     const { receiver, running } = this.whenOpen();
     running.add(plan, services.describeMember(receiver.self, this.cluster ?? (0n as ClusterId), plan.term));
   }
 
-  private whenOpen(): Opened {
-    if (this.opened === null) throw new LinkError('closed', 'the client API is not open');
-    return this.opened;
+  protected remove(plan: Pick<services.Plan, 'service' | 'term'>): void {
+    this.whenOpen().running.remove(plan);
   }
 }
