@@ -6,7 +6,7 @@ import type { Drill, InspectionFrame } from '../common/api/inspection.js';
 import { fromText, toText } from '../common/base/bytes.js';
 import type { Clock } from '../common/base/clock.js';
 import { LinkError } from '../transport/ports/link.js';
-import { DISCOVERY_SUBJECT, readMemberInfo } from '../transport/wire/member-info.js';
+import { discoverMembers, DISCOVERY_SUBJECT, type MemberInfo } from '../transport/wire/member-info.js';
 import { memberSubject } from '../transport/subjects.js';
 import { errorText } from '../server/process/error-text.js';
 import type { Examiner } from './examiner.js';
@@ -161,9 +161,8 @@ function denialOf({ cluster }: Watch, error: unknown): Trouble | null {
 async function findMembers(watch: Watch): Promise<void> {
   const { link, cluster, trackedMembers } = watch;
   const before = trackedMembers.size;
-  const receive = (body: Uint8Array): void => {
-    const { cluster: of, member: name } = readMemberInfo(body);
-    if (of !== cluster || name === undefined || trackedMembers.has(name)) return;
+  const receive = ({ cluster: of, member: name }: MemberInfo): 'more' => {
+    if (of !== cluster || name === undefined || trackedMembers.has(name)) return 'more';
     trackedMembers.set(name, {
       name,
       reported_ms: -Infinity,
@@ -173,13 +172,10 @@ async function findMembers(watch: Watch): Promise<void> {
       known: null,
       refusal: null,
     });
+    return 'more';
   };
   try {
-    const question = new Uint8Array(0);
-    await link.requestMany(DISCOVERY_SUBJECT, question, NO_HEADERS, ANSWERS_WITHIN_MS, ({ body }) => {
-      receive(body);
-      return 'more';
-    });
+    await discoverMembers(link, ANSWERS_WITHIN_MS, receive);
   } catch (error) {
     // Discovery always ends by timing out.
     if (!(error instanceof LinkError) || error.reason === 'denied') throw error;

@@ -3,9 +3,8 @@
  * from a cluster that is wholly down, so the error keeps its code and the start of its text.
  */
 import { isError, QuorateError } from '../../common/api/errors.js';
-import { EMPTY } from '../../common/base/bytes.js';
 import { listed } from '../../common/base/suggestions.js';
-import { DISCOVERY_SUBJECT, readMemberInfo } from '../../transport/wire/member-info.js';
+import { discoverMembers } from '../../transport/wire/member-info.js';
 import { warnOnce } from '../arguments/options.js';
 import type { ConnectionState } from './state.js';
 
@@ -22,8 +21,7 @@ export function clusterSearch(state: ConnectionState): (now_ms: number) => void 
     if (![...state.queues.values()].some(({ unserved }) => unserved)) return;
     next_ms = now_ms + REPEAT_MS;
     const found = new Set<string>();
-    const asking = state.link.requestMany(DISCOVERY_SUBJECT, EMPTY, new Map(), ANSWERS_WITHIN_MS, ({ body }) => {
-      const { cluster } = readMemberInfo(body);
+    const asking = discoverMembers(state.link, ANSWERS_WITHIN_MS, ({ cluster }) => {
       if (cluster === undefined) return 'more';
       if (found.size < NAMES_MAX || cluster === search.name) found.add(cluster);
       search.found = new Set([...search.found, ...found]);

@@ -1,5 +1,6 @@
-/** Reads a member's metadata from its `$SRV.INFO` response. */
-import { toText } from '../../common/base/bytes.js';
+/** Finds members by NATS service discovery, and reads their metadata from the `$SRV.INFO` responses. */
+import { EMPTY, toText } from '../../common/base/bytes.js';
+import type { ClientLink } from '../ports/link.js';
 
 /** Every member of every cluster answers here. */
 export const DISCOVERY_SUBJECT = '$SRV.INFO.quorate';
@@ -10,6 +11,14 @@ export interface MemberInfo {
   readonly cluster_id?: string;
   readonly member?: string;
 }
+
+/** Calls `found` for each member of any cluster. Unless that ends the search, it rejects with the link's error. */
+export const discoverMembers = (
+  link: Pick<ClientLink, 'requestMany'>,
+  within_ms: number,
+  found: (info: MemberInfo) => 'more' | 'done',
+): Promise<void> =>
+  link.requestMany(DISCOVERY_SUBJECT, EMPTY, new Map(), within_ms, ({ body }) => found(readMemberInfo(body)));
 
 /** Empty if the response has no readable metadata. */
 export function readMemberInfo(data: Uint8Array): MemberInfo {

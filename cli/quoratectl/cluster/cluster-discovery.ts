@@ -1,7 +1,7 @@
 /** While no member answers, finds out whether the named cluster exists or its name is mistyped. */
 import { fromText } from '../../../common/base/bytes.js';
 import { type ClientLink, LinkError } from '../../../transport/ports/link.js';
-import { DISCOVERY_SUBJECT, readMemberInfo } from '../../../transport/wire/member-info.js';
+import { discoverMembers } from '../../../transport/wire/member-info.js';
 import { clusterSubject } from '../../../transport/subjects.js';
 import { every, realClock } from '../../../server/process/clock.js';
 import { isAboutRights } from '../../../common/api/errors.js';
@@ -91,8 +91,7 @@ export function searchCluster({
 async function othersThan(cluster: string, link: ClientLink): Promise<readonly string[] | undefined> {
   const found = new Set<string>();
   const discovered = await outcomeOf(
-    link.requestMany(DISCOVERY_SUBJECT, new Uint8Array(0), NO_HEADERS, LOOK_EVERY_MS, ({ body }) => {
-      const { cluster: name } = readMemberInfo(body);
+    discoverMembers(link, LOOK_EVERY_MS, ({ cluster: name }) => {
       if (name !== undefined) found.add(name);
       return found.has(cluster) ? 'done' : 'more';
     }),
