@@ -13,7 +13,7 @@ import {
   take,
   taken,
   untake,
-} from '../../machines/lock-queue.js';
+} from '../../common/operations/lock-queue.js';
 import { toHex } from '../../common/base/bytes.js';
 import type { KeyValue } from '../../common/api/store-types.js';
 import type { CampaignRequest, CoordinationResult, LockResult } from '../../common/operations/lock-types.js';

@@ -1,5 +1,5 @@
 /** Serves `election.observe`: waits for an election's next leader, or for the current leader's next value. */
-import { holder, isBelow } from '../../machines/lock-queue.js';
+import { holder, isBelow } from '../../common/operations/lock-queue.js';
 import type { KeyValue } from '../../common/api/store-types.js';
 import type { ObserveRequest } from '../../common/operations/lock-types.js';
 import { hasLeaderChanged } from '../../common/api/election-leader.js';

@@ -1,9 +1,10 @@
 /**
- * The actor that serves locks and elections while this member leads (machines/lock-queue.ts). It holds nothing that
- * must survive: keys and leases are in the store, so a contender that retries at the next leader keeps its position.
+ * The actor that serves locks and elections while this member leads (common/operations/lock-queue.ts). It holds nothing
+ * that must survive: keys and leases are in the store, so a contender that retries at the next leader keeps its
+ * position.
  */
 import { fromCallback } from 'xstate';
-import { leave, proclaim, WAITING_TTL_MS } from '../../machines/lock-queue.js';
+import { leave, proclaim, WAITING_TTL_MS } from '../../common/operations/lock-queue.js';
 import { EMPTY, toHex } from '../../common/base/bytes.js';
 import type { CoordinationRequest } from '../../common/operations/lock-types.js';
 import { errorOf, QuorateError } from '../../common/api/errors.js';

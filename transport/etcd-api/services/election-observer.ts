@@ -1,9 +1,9 @@
 /** Finds the leader of an election, and streams its changes for the Observe method. */
-import { prefixEnd } from '../../../common/base/bytes.js';
-import type { KeyValue, RangeRequest } from '../../../common/api/store-types.js';
+import { contenders, holder } from '../../../common/operations/lock-queue.js';
+import type { KeyValue } from '../../../common/api/store-types.js';
 import { hasLeaderChanged } from '../../../common/api/election-leader.js';
 import { errorOf, QuorateError } from '../../../common/api/errors.js';
-import { defaultRange, defaultWatch } from '../../../common/api/default-requests.js';
+import { defaultWatch } from '../../../common/api/default-requests.js';
 import { type Caller, type Streaming, type StreamListener, noopListener } from '../service-types.js';
 import { type ServiceContext, resultOf } from '../service-context.js';
 import { writePair } from './kv-responses.js';
@@ -13,16 +13,8 @@ export interface NameMessage {
   readonly name: FieldBytes;
 }
 
-/** The keys of an election's candidates. */
-function candidates(name: Uint8Array): { readonly key: Uint8Array; readonly range_end: Uint8Array } {
-  const key = Buffer.concat([name, Buffer.from('/')]);
-  return { key, range_end: prefixEnd(key) };
-}
-
 export async function leaderOf(context: ServiceContext, name: Uint8Array, caller: Caller) {
-  const { key, range_end } = candidates(name);
-  const body: RangeRequest = { ...defaultRange(key), range_end, limit: 1, sort_order: 'ascend', sort_target: 'create' };
-  const answered = await context.request({ op: 'kv.range', body }, caller);
+  const answered = await context.request({ op: 'kv.range', body: holder(name) }, caller);
   const { kvs, revision } = resultOf(answered, 'kv.range');
   return { answered, revision, leader: kvs[0] };
 }
@@ -66,7 +58,7 @@ export function observe(context: ServiceContext, streaming: Streaming): StreamLi
   const follow = async (name: Uint8Array): Promise<void> => {
     const revision = await look(name);
     if (over) return;
-    const create = { ...defaultWatch(candidates(name)), start_revision: revision + 1 };
+    const create = { ...defaultWatch(contenders(name)), start_revision: revision + 1 };
     const watch = context.cluster.watch(create, streaming.principal, {
       created: () => undefined,
       fragment: () => undefined,

@@ -1,9 +1,7 @@
 /** etcd's Election service. */
-import { EMPTY } from '../../../common/base/bytes.js';
-import type { Compare, TxnOperation } from '../../../common/api/store-types.js';
+import { leave, proclaim } from '../../../common/operations/lock-queue.js';
 import { errorOf, QuorateError } from '../../../common/api/errors.js';
-import { defaultCompare, defaultPut } from '../../../common/api/default-requests.js';
-import type { Caller, Service } from '../service-types.js';
+import type { Service } from '../service-types.js';
 import { contend, type ContendMessage, unmapped } from './lock-acquire.js';
 import { type ServiceContext, resultOf } from '../service-context.js';
 import { leaderOf, type NameMessage, observe } from './election-observer.js';
@@ -38,10 +36,10 @@ export const electionService = (context: ServiceContext): Service => ({
       }),
     Proclaim: ({ leader, value }: ProclaimMessage, caller) =>
       unmapped(async () => {
-        const { key, lease, ...queued } = readLeader(leader);
-        const put = { ...defaultPut(key), value: toBytes(value), lease };
-        const { answered, succeeded } = await whileStill(context, { key, ...queued }, { put }, caller);
-        if (!succeeded) throw errorOf('ElectionNotLeader');
+        const { key, revision, lease } = readLeader(leader);
+        const body = proclaim(key, revision, toBytes(value), lease);
+        const answered = await context.request({ op: 'kv.txn', body }, caller);
+        if (!resultOf(answered, 'kv.txn').succeeded) throw errorOf('ElectionNotLeader');
         return { header: context.header(answered.header) };
       }),
     Leader: ({ name }: NameMessage, caller) =>
@@ -52,9 +50,8 @@ export const electionService = (context: ServiceContext): Service => ({
       }),
     Resign: ({ leader }: ProclaimMessage, caller) =>
       unmapped(async () => {
-        const queued = readLeader(leader);
-        const operation = { delete: { key: queued.key, range_end: EMPTY, prev_kv: false } };
-        const { answered } = await whileStill(context, queued, operation, caller);
+        const { key, revision } = readLeader(leader);
+        const answered = await context.request({ op: 'kv.txn', body: leave(key, revision) }, caller);
         return { header: context.header(answered.header) };
       }),
   },
@@ -64,17 +61,4 @@ export const electionService = (context: ServiceContext): Service => ({
 function readLeader(leader: LeaderKey | null) {
   if (leader === null) throw new QuorateError('Unknown', '"leader" field must be provided');
   return { key: toBytes(leader.key), revision: toNumber('rev', leader.rev), lease: toId(leader.lease) };
-}
-
-/** Runs the operation only if the key is still the one that won the election. */
-async function whileStill(
-  context: ServiceContext,
-  { key, revision }: { readonly key: Uint8Array; readonly revision: number },
-  operation: TxnOperation,
-  caller: Caller,
-) {
-  const isStill: Compare = { ...defaultCompare(key), target: 'create', create_revision: revision };
-  const body = { compare: [isStill], success: [operation], failure: [] };
-  const answered = await context.request({ op: 'kv.txn', body }, caller);
-  return { answered, succeeded: resultOf(answered, 'kv.txn').succeeded };
 }

@@ -8,10 +8,10 @@
  * expired session never wins. The client's recipes do not share this code, because their keys wait on the session's
  * lease, as in etcd.
  */
-import { compareBytes, concatBytes, EMPTY, fromText, prefixEnd } from '../common/base/bytes.js';
-import type { Compare, KeyValue, RangeRequest, TxnRequest, TxnResult } from '../common/api/store-types.js';
-import type { CampaignRequest } from '../common/operations/lock-types.js';
-import { defaultCompare, defaultPut, defaultRange } from '../common/api/default-requests.js';
+import { compareBytes, concatBytes, EMPTY, fromText, prefixEnd } from '../base/bytes.js';
+import type { Compare, KeyValue, RangeRequest, TxnRequest, TxnResult } from '../api/store-types.js';
+import type { CampaignRequest } from './lock-types.js';
+import { defaultCompare, defaultPut, defaultRange } from '../api/default-requests.js';
 
 export interface Contender {
   readonly name: Uint8Array;
@@ -36,10 +36,10 @@ const prefixOf = (name: Uint8Array): Uint8Array => concatBytes([name, Uint8Array
 const keyOf = (name: Uint8Array, lease: bigint): Uint8Array =>
   concatBytes([prefixOf(name), fromText(BigInt.asUintN(64, lease).toString(16))]);
 
-const below = (name: Uint8Array): RangeRequest => ({
-  ...defaultRange(prefixOf(name)),
-  range_end: prefixEnd(prefixOf(name)),
-});
+/** The keys of all contenders for the name. */
+export const contenders = (name: Uint8Array) => ({ key: prefixOf(name), range_end: prefixEnd(prefixOf(name)) });
+
+const below = (name: Uint8Array): RangeRequest => ({ ...defaultRange(EMPTY), ...contenders(name) });
 
 /** `draw` makes an id for a lease. */
 export function contenderFor(request: CampaignRequest, draw: () => bigint): Contender {
@@ -136,10 +136,10 @@ export const stopWaiting = (contender: Contender): TxnRequest => deleteWhere(con
 export const untake = (key: Uint8Array, mod_revision: number): TxnRequest =>
   deleteWhere(key, { ...defaultCompare(key), target: 'mod', mod_revision });
 
-/** A new value, for the leader of that revision alone. */
-export const proclaim = (key: Uint8Array, rev: number, value: Uint8Array): TxnRequest => ({
+/** A new value, for the leader of that revision alone. Without `lease`, the key keeps the one it has. */
+export const proclaim = (key: Uint8Array, rev: number, value: Uint8Array, lease?: bigint): TxnRequest => ({
   compare: [createdAt(key, rev)],
-  success: [{ put: { ...defaultPut(key), value, ignore_lease: true } }],
+  success: [{ put: { ...defaultPut(key), value, lease: lease ?? 0n, ignore_lease: lease === undefined } }],
   failure: [],
 });
 
