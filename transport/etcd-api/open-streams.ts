@@ -1,6 +1,6 @@
 /** Tracks open streams, so that a closing server can end them with an error after which clients reconnect. */
 import type { QuorateError } from '../../common/api/errors.js';
-import { type Service, type Streaming, type StreamMethod, whenClosed } from './service-types.js';
+import { type Service, type Streaming, type StreamMethod, whenClosed, wrapMethods } from './service-types.js';
 
 export interface OpenStreams {
   /** Wraps a service so that its streams are tracked. */
@@ -22,10 +22,7 @@ export function createOpenStreams(): OpenStreams {
       return whenClosed(listener, () => open.delete(streaming));
     };
   return {
-    follow: (service) => ({
-      ...service,
-      streams: Object.fromEntries(Object.entries(service.streams).map(([name, method]) => [name, followed(method)])),
-    }),
+    follow: (service) => wrapMethods(service, (method) => method, followed),
     end: (error) => {
       ended = error;
       for (const streaming of [...open]) streaming.end(error);
