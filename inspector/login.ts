@@ -1,7 +1,7 @@
 /** The inspector's user, for the requests that it sends without the client: inspections, drills and its put. */
 import { logIn } from '../client/connection/login.js';
 import type { ConnectionState } from '../client/connection/state.js';
-import { errors } from '../common/api/errors.js';
+import { refusalByText } from '../common/api/errors.js';
 import type { ClientLink } from '../transport/ports/link.js';
 import { headerNames } from '../transport/wire/codec.js';
 import type { Caller, Trouble } from './feed.js';
@@ -31,13 +31,13 @@ export function userLink(state: ConnectionState, natsUser: string | undefined): 
     // Service discovery reaches other clusters too, so it carries no token.
     requestMany: (...given) => link.requestMany(...given),
     refused: (message) => {
-      const isDenied = message === errors.PermissionDenied.message;
-      if (!isDenied && message !== errors.UserEmpty.message && message !== errors.InvalidAuthToken.message) return null;
+      const reason = refusalByText(message);
+      if (reason === undefined) return null;
       const remedy =
         'start quorate inspect --user NAME for a user with the role root, with its password in QUORATE_PASSWORD';
       const needs = `${message}: this view and its drills need the role root`;
       if (login === null) return { text: `${needs}. Start quorate inspect with --user`, remedy };
-      if (isDenied) {
+      if (reason === 'PermissionDenied') {
         return { text: `${needs}, which user ${JSON.stringify(login.name)} lacks. Keys has what it may read`, remedy };
       }
       if (clock.now_ms() - failure.at_ms > LOGIN_PAUSE_MS) {

@@ -3,7 +3,7 @@
  * passwords where a name belongs.
  */
 import type { CommandBody } from '../../common/operations/commands.js';
-import { isError, type QuorateError } from '../../common/api/errors.js';
+import { isAboutRights, type QuorateError } from '../../common/api/errors.js';
 import type { Principal } from '../../common/api/principal.js';
 import { toText } from '../../common/base/bytes.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
@@ -17,8 +17,6 @@ export interface AuthLog {
   tick(): void;
 }
 
-const REFUSALS = ['PermissionDenied', 'UserEmpty', 'InvalidAuthToken', 'AuthFailed'] as const;
-
 export function openAuthLog({ kv, clock, logger }: Pick<NodePorts, 'kv' | 'clock' | 'logger'>): AuthLog {
   const refusals = createLogThrottle<object>(clock, (fields, times) =>
     logger.warn('a request is refused', { ...fields, times }),
@@ -26,7 +24,7 @@ export function openAuthLog({ kv, clock, logger }: Pick<NodePorts, 'kv' | 'clock
   const nameOf = (principal: Principal): string | undefined => (principal.type === 'user' ? principal.name : undefined);
   return {
     refused: ({ principal, request }, error) => {
-      if (!REFUSALS.some((name) => isError(error, name))) return;
+      if (!isAboutRights(error)) return;
       const name = request.op === 'auth.authenticate' ? request.body.name : nameOf(principal);
       const user = name !== undefined && kv.auth.users.has(name) ? name : undefined;
       refusals.note(`${request.op} ${user ?? ''}`, { op: request.op, user, reason: error.message });

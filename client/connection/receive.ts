@@ -1,5 +1,5 @@
 /** Handles answers: an outcome settles its call, and anything else has it resent until its deadline. */
-import { asQuorateError, errorOf, type QuorateError } from '../../common/api/errors.js';
+import { asQuorateError, errorOf, needsLogin, type QuorateError } from '../../common/api/errors.js';
 import { LinkError, type LinkMessage } from '../../transport/ports/link.js';
 import type { Answer } from '../../transport/ports/client-api.js';
 import { clusterSubject } from '../../transport/subjects.js';
@@ -14,7 +14,7 @@ import { markSilent, nextMember } from './members.js';
 import { deniedError, isForeign, isOutcome, outcomeError, refusedUnsent } from './retry-policy.js';
 import { backOff, noteAnswered, resetBackoff, stopAwaiting } from './send-queue.js';
 import { type ConnectionState, fail, noteAnswer, pinCluster, sendQueueTo, sendAgain, succeed } from './state.js';
-import { errorFor, needsLogin } from './tokens.js';
+import { errorFor } from './tokens.js';
 
 /** The longest pause allowed between the parts of a large answer or request. */
 const NEXT_PART_MS = 1_000;

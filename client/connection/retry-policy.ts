@@ -1,8 +1,7 @@
 /** Decides whether an error settles a call or is retried, and builds the errors that callers get. */
-import { errorOf, errors, isError, QuorateError, silentMember } from '../../common/api/errors.js';
+import { errorOf, errors, isError, needsLogin, QuorateError, silentMember } from '../../common/api/errors.js';
 import type { LinkError } from '../../transport/ports/link.js';
 import type { Call } from './call.js';
-import { needsLogin } from './tokens.js';
 
 /** Texts that say nothing about the request: another member, or the same one later, may serve it. */
 const transient: ReadonlySet<string> = new Set([

@@ -9,9 +9,6 @@ export function tokenToSend(principal: Principal): string {
   return token !== '' && (isOwnToken(token) || isJwt(token)) ? token : '';
 }
 
-export const needsLogin = (error: unknown): boolean =>
-  isError(error, 'UserEmpty') || isError(error, 'InvalidAuthToken');
-
 /** A token of another form was not sent, so the node took its caller for anonymous. */
 export const errorFor = (principal: Principal, error: QuorateError): QuorateError =>
   isError(error, 'UserEmpty') && principal.type === 'token' && principal.token !== '' && tokenToSend(principal) === ''

@@ -1,16 +1,15 @@
 /** What becomes of a watcher that a member has refused or cancelled: it ends, or goes on after a login. */
-import { errorOf, errors, QuorateError } from '../../common/api/errors.js';
+import { errorOf, needsLogin, QuorateError, refusalByText } from '../../common/api/errors.js';
 import type { WatchResponse } from '../../common/api/watch-types.js';
 import { logIn, mayLogInAgain } from '../connection/login.js';
 import type { ConnectionState } from '../connection/state.js';
 import { setTimer } from '../connection/timers.js';
-import { errorFor, needsLogin } from '../connection/tokens.js';
+import { errorFor } from '../connection/tokens.js';
 import type { Subscription } from './subscription.js';
 import { CompactedWatchError } from './watcher.js';
 
 /** The pause after a login that no member has answered. */
 const RETRY_MS = 200;
-const FOR_RIGHTS = ['PermissionDenied', 'InvalidAuthToken', 'UserEmpty'] as const;
 
 export function handleCancel(
   { connection }: { readonly connection: ConnectionState },
@@ -34,7 +33,7 @@ export function handleCancel(
 
 function errorIn({ compact_revision, cancel_reason }: WatchResponse): QuorateError {
   if (compact_revision > 0) return new CompactedWatchError(compact_revision);
-  const denial = FOR_RIGHTS.find((name) => errors[name].message === cancel_reason);
+  const denial = refusalByText(cancel_reason);
   if (denial !== undefined) return errorOf(denial);
   return new QuorateError('Canceled', cancel_reason === '' ? errorOf('WatchCanceled').message : cancel_reason);
 }

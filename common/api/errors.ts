@@ -169,8 +169,17 @@ export const detailedError = (name: ErrorName, detail: string): QuorateError =>
 export const isError = (error: unknown, name: ErrorName): boolean =>
   error instanceof QuorateError && error.message === errors[name].message;
 
-export const isAboutRights = (error: unknown): boolean =>
-  (['UserEmpty', 'AuthFailed', 'InvalidAuthToken', 'PermissionDenied'] as const).some((name) => isError(error, name));
+const REFUSALS = ['PermissionDenied', 'UserEmpty', 'InvalidAuthToken'] as const;
+
+/** Which of the errors that refuse a caller has this text. */
+export const refusalByText = (message: string): ErrorName | undefined =>
+  REFUSALS.find((name) => errors[name].message === message);
+
+export const isRefusal = (error: unknown): boolean => REFUSALS.some((name) => isError(error, name));
+
+export const needsLogin = (error: unknown): boolean => isRefusal(error) && !isError(error, 'PermissionDenied');
+
+export const isAboutRights = (error: unknown): boolean => isRefusal(error) || isError(error, 'AuthFailed');
 
 export const silentMember = (name: string): QuorateError =>
   new QuorateError('Unavailable', `quorate: no member named "${name}" answers`);

@@ -1,8 +1,7 @@
 /** Serves `/keys/NAME`: checks the access, makes the call, and sends its result or error. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { needsLogin } from '../../client/connection/tokens.js';
 import { type Client, QuorateError } from '../../client/index.js';
-import { isError } from '../../common/api/errors.js';
+import { isError, needsLogin } from '../../common/api/errors.js';
 import type { Examiner } from '../examiner.js';
 import { type JsonBody, readJson, respond } from '../json-http.js';
 import { type KeyAccess, refusalOf } from './access.js';

@@ -2,12 +2,12 @@
  * The rights that etcd's API asks for where Quorate's operation asks for none (B-86). Nodes of earlier versions know
  * no `auth.*` operation, so none is sent for a check before auth is known to have been enabled.
  */
-import { isError } from '../../../common/api/errors.js';
+import { isError, isRefusal } from '../../../common/api/errors.js';
 import { ANONYMOUS, type Principal } from '../../../common/api/principal.js';
 import { isCertified } from '../connections.js';
 import type { ServiceContext } from '../service-context.js';
 import type { Caller } from '../service-types.js';
-import { isRefusal, refusalFor } from './refusals.js';
+import { refusalFor } from './refusals.js';
 
 export interface CallerChecks {
   /** True if auth is disabled. False if it is enabled, or has been. */

@@ -1,12 +1,11 @@
 /** Lets a trusted certificate that names no user pass `etcdctl endpoint health`, also with `--cluster`, as in etcd. */
-import { errorOf, isError } from '../../../common/api/errors.js';
+import { errorOf, isError, isRefusal } from '../../../common/api/errors.js';
 import { MEMBER } from '../../../common/api/principal.js';
 import { toText } from '../../../common/base/bytes.js';
 import { isCertified, NAMELESS } from '../connections.js';
 import { type FieldBytes, toBytes } from '../int64.js';
 import type { UnaryMethod } from '../service-types.js';
 import { callAs } from './caller-checks.js';
-import { isRefusal } from './refusals.js';
 
 /**
  * The probe reads the key `health`, and takes a denial for success. Other keys keep `user name is empty`, at which a

@@ -1,14 +1,7 @@
 /** Puts the cluster's refusals of a caller into the form by which etcd's clients decide to log in again. */
-import { errorOf, isError, type QuorateError } from '../../../common/api/errors.js';
+import { errorOf, isRefusal, needsLogin, type QuorateError } from '../../../common/api/errors.js';
 import type { Principal } from '../../../common/api/principal.js';
 import type { Request } from '../../ports/client-api.js';
-
-const REFUSALS = ['PermissionDenied', 'UserEmpty', 'InvalidAuthToken'] as const;
-
-export const isRefusal = (error: unknown): boolean => REFUSALS.some((name) => isError(error, name));
-
-export const needsLogin = (error: unknown): boolean =>
-  isError(error, 'UserEmpty') || isError(error, 'InvalidAuthToken');
 
 export function refusalFor(principal: Principal, error: unknown): unknown {
   if (!needsLogin(error)) return error;

@@ -2,11 +2,11 @@
 import type { Clock } from '../../../common/base/clock.js';
 import type { TakeTurn } from '../../../common/base/time-slices.js';
 import type { Header } from '../../../common/api/store-types.js';
-import { errors, eventsNotEncoded, QuorateError } from '../../../common/api/errors.js';
+import { errors, eventsNotEncoded, needsLogin, QuorateError } from '../../../common/api/errors.js';
 import { limits } from '../../../common/limits.js';
 import { NO_WATCH_ID, type WatchEvent } from '../../../common/api/watch-types.js';
 import { isEmptyRange } from '../../../common/base/bytes.js';
-import { needsLogin, cancelReason } from '../auth/refusals.js';
+import { cancelReason } from '../auth/refusals.js';
 import type { Service, Streaming, StreamListener } from '../service-types.js';
 import type { WatchEnd, WatchListener } from '../cluster-port.js';
 import type { ServiceContext } from '../service-context.js';
