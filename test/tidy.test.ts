@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { dirname } from 'node:path';
 import { describe, test } from 'node:test';
 import ts from 'typescript';
-import { importCycles } from './tidy/cycles.js';
+import { folderCycles, importCycles } from './tidy/cycles.js';
 import { deadExports } from './tidy/dead-exports.js';
 import { confined, contractTables, lengths, layers } from './tidy/rules.js';
 import type { Layer } from './tidy/rules.js';
@@ -64,6 +64,10 @@ test('the checker sees every file that git knows', (t) => {
   assert.ok(known.length > 20, 'git knows the files');
 });
 
+refuse('deploy/ has no TypeScript', code, ({ path }) =>
+  path.startsWith('deploy/') ? [[1, 'belongs in a source folder']] : [],
+);
+
 describe('imports', () => {
   const layerOf = (path: string): Layer | undefined => layers.find((layer) => path.startsWith(layer.prefix));
 
@@ -87,6 +91,22 @@ describe('imports', () => {
   test('there are no cycles', () => {
     const cycles = importCycles(sources);
     assert.equal(cycles.length, 0, `\n${cycles.join('\n')}`);
+  });
+
+  test('folders with the same parent form no cycles', () => {
+    const cycles = folderCycles(code.flatMap(({ path, imports }) => imports.map(({ from }) => [path, from] as const)));
+    assert.equal(cycles.length, 0, `\n${cycles.join('\n')}`);
+  });
+
+  test('the checker finds a cycle through three folders and a subfolder', () => {
+    const chain = [
+      ['x/a/1', 'x/b/1'],
+      ['x/b/deep/2', 'x/c/1'],
+    ] as const;
+    assert.deepEqual(folderCycles(chain), []);
+    assert.deepEqual(folderCycles([...chain, ['x/c/2', 'x/a/2']]), [
+      'x/a/1 imports x/b/1, x/b/deep/2 imports x/c/1, x/c/2 imports x/a/2',
+    ]);
   });
 
   refuse('nothing imports test/', code, (source) =>
