@@ -1,10 +1,14 @@
-/** Allows one `quorate up` per directory, by a lock file with the owner's process id. */
-import { open, readFile, rm } from 'node:fs/promises';
+/**
+ * Allows one `quorate up` per directory, by the kind of lock that nodes take. `up.pid` names the owner and shows that
+ * one was killed. Earlier versions know only that file.
+ */
+import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isInUse } from '../../store/engine/directory-lock.js';
+import { isInUse, SocketLock } from '../../store/engine/directory-lock.js';
 import { pause } from '../../server/process/clock.js';
 import { ConfigError } from '../../server/config/config.js';
 import { commandLineOf, isAlive } from '../../server/process/process-control.js';
+import { errorText } from '../../server/process/error-text.js';
 
 /** Longer than a clean shutdown takes. If an old node is still there then, the node reports it. */
 const LEFT_NODES_WAIT_MS = 20_000;
@@ -12,26 +16,29 @@ const LOOK_EVERY_MS = 50;
 
 /** Returns a function that releases the directory. */
 export async function claimDirectory(directory: string): Promise<() => Promise<void>> {
-  const file = fileIn(directory);
-  for (;;) {
-    const claimed = await open(file, 'wx').catch((error: NodeJS.ErrnoException) => {
-      if (error.code === 'EEXIST') return undefined;
-      throw new ConfigError(`--data-dir: ${directory} cannot be written to: ${error.message}`);
-    });
-    if (claimed !== undefined) {
-      await claimed.writeFile(`${process.pid}\n`);
-      await claimed.close();
-      return () => rm(file, { force: true });
-    }
-    const owner = await ownerOf(directory);
-    if (owner !== undefined && owner !== process.pid && runsUp(owner)) {
-      throw new ConfigError(
-        `--data-dir: ${directory} is in use by another quorate up (process ${owner}): ` +
-          'stop that one, or give another directory',
-      );
-    }
-    await rm(file, { force: true }); // left by one that was killed
+  const lock = new SocketLock(join(directory, 'up'));
+  await refuseOtherOwner(directory);
+  try {
+    await lock.acquire();
+    await writeFile(fileIn(directory), `${process.pid}\n`);
+  } catch (error) {
+    await lock.release();
+    await refuseOtherOwner(directory);
+    throw new ConfigError(`--data-dir: ${directory} cannot be written to: ${errorText(error)}`);
   }
+  return async () => {
+    await rm(fileIn(directory), { force: true });
+    await lock.release();
+  };
+}
+
+async function refuseOtherOwner(directory: string): Promise<void> {
+  const owner = await ownerOf(directory);
+  if (owner === undefined || owner === process.pid || !runsUp(owner)) return;
+  throw new ConfigError(
+    `--data-dir: ${directory} is in use by another quorate up (process ${owner}): ` +
+      'stop that one, or give another directory',
+  );
 }
 
 /**
