@@ -9,7 +9,7 @@ import { shownServers, loginOf } from '../server/config/client-settings.js';
 import { realClock } from '../server/process/clock.js';
 import { examine, withLocalNode } from '../server/doctor/examine.js';
 import { ConfigError, type Given, type Options, resolveOptions, type Values } from '../server/config/config.js';
-import { isLoopback } from '../server/options/listeners.js';
+import { isLoopback } from '../common/base/hosts.js';
 import { exitCodes } from '../server/process/exit-codes.js';
 import { hasCredentials, natsAccess } from '../server/options/nats-options.js';
 import { clusterOptions, inboxOptions, natsOptions, serveOptions } from '../server/options/node-options.js';
@@ -67,7 +67,7 @@ export async function inspect(given: Given): Promise<number> {
   const client = clientOn(connection);
   const { login } = connection.state;
   const readable = new Readable(client, () => (login?.principal.token ? login.name : undefined));
-  const onLoopback = isLoopback(values.host) || values.host === '::1';
+  const onLoopback = isLoopback(values.host);
   const identity = identityOf(values, completed !== given);
   const keys = keyAccess(
     { mode: values.keys, onLoopback, hasUser: login !== null, hasNatsCredentials: hasCredentials(access), identity },

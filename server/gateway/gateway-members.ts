@@ -2,7 +2,8 @@
 import type { ClusterClient } from '../cluster-client/cluster-client.js';
 import type { Result } from '../../transport/ports/client-api.js';
 import type { EtcdApiValues } from '../options/etcd-api-options.js';
-import { advertisedUrls, isLoopback, isUnspecified } from '../options/listeners.js';
+import { advertisedUrls } from '../options/listeners.js';
+import { isLoopback, isUnspecified } from '../../common/base/hosts.js';
 
 export interface GatewayUrls {
   readonly urls: readonly string[];

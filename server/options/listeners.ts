@@ -1,5 +1,4 @@
 /** The addresses and TLS settings of the etcd API, from its flags. Invalid ones are refused before it listens. */
-import { isIPv4 } from 'node:net';
 import { hostname } from 'node:os';
 import type { HttpSettings } from '../../transport/etcd-api/json/gateway.js';
 import { ConfigError } from '../config/config.js';
@@ -8,6 +7,7 @@ import { tlsProtocol } from '../tls/protocol.js';
 import { CLIENT_CHECK_FLAGS, type EtcdApiValues } from './etcd-api-options.js';
 import { readTlsFiles } from '../tls/tls-files.js';
 import type { ListenerTls } from '../tls/tls-files.js';
+import { isLoopback, isUnspecified } from '../../common/base/hosts.js';
 
 export interface EtcdApiListener {
   readonly url: string;
@@ -107,12 +107,7 @@ export const openToOthers = (listeners: readonly EtcdApiListener[]): readonly st
 
 /* ---- addresses ------------------------------------------------------------------------------------------------- */
 
-export const isLoopback = (hostname: string): boolean =>
-  hostname === 'localhost' || hostname === '[::1]' || (isIPv4(hostname) && hostname.startsWith('127.'));
-
 const isLocal = (url: string): boolean => socketPathOf(url) !== undefined || isLoopback(new URL(url).hostname);
-
-export const isUnspecified = (hostname: string): boolean => hostname === '0.0.0.0' || hostname === '[::]';
 
 const withHost = (url: string): string => url.replace(/\/\/.*:/, '//HOST:');
 

@@ -1,7 +1,6 @@
 /** The flags of a node that runs a NATS server of its own, and the plan that follows from them. */
 import { hostname } from 'node:os';
 import { limits } from '../../common/limits.js';
-import { readAddress } from '../../transport/nats/server-urls.js';
 import type { EtcdApiValues } from './etcd-api-options.js';
 import { type ListenerTls, readTlsFiles } from '../tls/tls-files.js';
 import { type ListenAddress, listenAddressOf } from '../process/listen.js';
@@ -10,6 +9,7 @@ import { type Kind, listOf, path, yesOrNo } from '../config/flag-types.js';
 import type { memberOptions } from './member-options.js';
 import { bare } from '../config/spellings.js';
 import { type TlsProtocol, tlsProtocol } from '../tls/protocol.js';
+import { isLoopback, isUnspecified } from '../../common/base/hosts.js';
 
 const urlOf = (schemes: string, example: string): Kind<string> => ({
   takes: `a URL with a port and no path, such as ${example}`,
@@ -82,10 +82,6 @@ type ServeValues = Values<typeof ownNatsOptions & typeof memberOptions> &
   EtcdApiValues &
   Readonly<Record<(typeof OUTSIDE_ONLY)[number] | 'peer-key-file', string | undefined>>;
 
-export const isLoopback = (host: string): boolean =>
-  readAddress(`nats://${host.includes(':') ? `[${host}]` : host}:1`)?.isLocal === true && !isWildcard(host);
-export const isWildcard = (host: string): boolean => host === '0.0.0.0' || host === '::';
-
 /** Null for a node on outside servers. `hasServers`: `--servers` was given. Throws ConfigError. */
 export function planOwnNats(
   values: ServeValues,
@@ -127,7 +123,7 @@ export function planOwnNats(
 
 /** The URL of a node that was given none to advertise. */
 export const defaultPeerUrl = ({ host, port }: ListenAddress): string =>
-  `https://${hostAndPort({ host: isWildcard(host) ? hostname() : host, port })}`;
+  `https://${hostAndPort({ host: isUnspecified(host) ? hostname() : host, port })}`;
 
 export const hostAndPort = ({ host, port }: ListenAddress): string =>
   `${host.includes(':') ? `[${host}]` : host}:${port}`;

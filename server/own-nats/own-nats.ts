@@ -16,7 +16,8 @@ import { aliasesOf } from './aliases.js';
 import { routeCertificates } from '../tls/certificate.js';
 import { openClientPort } from './client-port.js';
 import { type ClientAccess, filesIn, type OwnNatsFiles, readDirectPassword, writePrivate } from './files.js';
-import { defaultPeerUrl, hostAndPort, isLoopback, isWildcard, type OwnNatsPlan } from '../options/own-nats-options.js';
+import { defaultPeerUrl, hostAndPort, type OwnNatsPlan } from '../options/own-nats-options.js';
+import { isLoopback, isUnspecified } from '../../common/base/hosts.js';
 import type { RouteLogin } from './route-login.js';
 import { Routes } from './routes.js';
 import { type Routing, startRouting } from './routing.js';
@@ -144,7 +145,7 @@ async function layOut(setup: OwnNatsSetup, files: OwnNatsFiles, secrets: Secrets
 }
 
 const localUrl = ({ host, port }: ListenAddress): string =>
-  `nats://${hostAndPort({ host: isWildcard(host) ? '127.0.0.1' : host, port })}`;
+  `nats://${hostAndPort({ host: isUnspecified(host) ? '127.0.0.1' : host, port })}`;
 
 /** The function that it returns brings the files up to date, and tells whether they have changed. */
 function configWriter(files: OwnNatsFiles, config: ServerConfig, secrets: Secrets, routes: Routes) {

@@ -11,7 +11,7 @@ import { ConfigError } from '../config/config.js';
 import { defaultDirectory } from '../options/data-directory.js';
 import { nodeSettings, type ServeValues } from '../options/node-options.js';
 import { writePrivate } from '../own-nats/files.js';
-import { isWildcard } from '../options/own-nats-options.js';
+import { isUnspecified } from '../../common/base/hosts.js';
 import { selfSignedCertificate } from '../tls/certificate.js';
 
 const DAY_MS = 86_400_000;
@@ -27,7 +27,7 @@ export function withAutoTls(values: ServeValues): ServeValues {
   const named = [...urls, ...(values['advertise-client-urls'] ?? [])]
     .filter((url) => socketPathOf(url) === undefined)
     .map((url) => listenAddressOf(url).host);
-  const hosts = [...new Set(['localhost', '127.0.0.1', ...named])].filter((host) => !isWildcard(host));
+  const hosts = [...new Set(['localhost', '127.0.0.1', ...named])].filter((host) => !isUnspecified(host));
   const directory = join(values['data-dir'] ?? defaultDirectory(nodeSettings(values).name), 'fixtures', 'client');
   const [certFile, keyFile] = [join(directory, 'cert.pem'), join(directory, 'key.pem')];
   if (!isUsable(certFile, keyFile, hosts)) {

@@ -1,5 +1,5 @@
 /** The flags of `quorate test-server`. */
-import { isLoopback, isUnspecified } from '../../server/options/listeners.js';
+import { isLoopback, isUnspecified } from '../../common/base/hosts.js';
 import { ConfigError, type Given, type Options, resolveOptions, type Values } from '../../server/config/config.js';
 import { host, wholeNumber, yesOrNo } from '../../server/config/flag-types.js';
 import { MEMBERS_MAX } from '../testing/memory-cluster.js';

@@ -1,4 +1,5 @@
 /** Parses NATS server URLs, and separates the credentials in them. */
+import { isLoopback } from '../../common/base/hosts.js';
 
 interface Address {
   /** The address without credentials, for nats.js and for messages. */
@@ -20,7 +21,7 @@ export function readAddress(server: string): Address | undefined {
   }
   try {
     const [user, secret] = [decodeURIComponent(username), decodeURIComponent(password)];
-    const isLocal = /^(localhost|127\..*|\[::1\])$/.test(hostname);
+    const isLocal = isLoopback(hostname);
     return { bare: `${protocol}//${host}`, tls: protocol === 'tls:', user, password: secret, isLocal };
   } catch {
     return undefined; // invalid percent-encoding

@@ -1,0 +1,13 @@
+/** Recognises the special hosts. An IPv6 address may stand in brackets, as it does in a URL. */
+
+/** [safety] A name such as `127.example.com` may lead anywhere. */
+export const isLoopback = (host: string): boolean => /^(localhost|127(\.\d+){3}|\[::1\])$/.test(canonical(host));
+
+/** A server that listens there listens on every interface. No client can dial it. */
+export const isUnspecified = (host: string): boolean => ['0.0.0.0', '[::]'].includes(canonical(host));
+
+/** Empty if it is no host. */
+function canonical(host: string): string {
+  const url = `http://${host.includes(':') && !host.startsWith('[') ? `[${host}]` : host}`;
+  return URL.canParse(url) ? new URL(url).hostname : '';
+}
