@@ -9,7 +9,7 @@ import { fillsQuota } from '../../common/operations/status.js';
 import type { Term } from '../../common/raft-types.js';
 import { post } from '../dispatch.js';
 import { logStorageTroubles } from '../report/storage-troubles.js';
-import type { ProposalResult } from '../requests/messages.js';
+import type { ProposalResult } from '../proposals.js';
 import type { CompactorMessage } from './messages.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 

@@ -9,7 +9,7 @@ import { EMPTY, NUL } from '../../common/base/bytes.js';
 import { limits } from '../../common/limits.js';
 import type { NodePorts } from '../ports.js';
 import { type Tokens, withoutPeerKey } from './tokens.js';
-import type { MemberState } from '../requests/member-state.js';
+import type { MemberState } from '../status/member-state.js';
 
 interface Node {
   readonly ports: Pick<NodePorts, 'kv' | 'secrets'>;

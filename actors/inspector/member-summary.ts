@@ -11,9 +11,8 @@ import { lastIndex } from '../../machines/raft/unstable-log.js';
 import type { System } from '../dispatch.js';
 import type { NodePorts } from '../ports.js';
 import { raftNow } from '../raft/raft.js';
-import { stateOf } from '../members/member-list.js';
+import { stateOf, nameOf } from '../members/member-list.js';
 import { isResponsive } from '../members/state.js';
-import { nameOf } from '../peers/role-log.js';
 
 /** The name of a member, or its id where it is none of the cluster's. */
 export function memberName(system: System, id: MemberId): string {

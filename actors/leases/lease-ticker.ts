@@ -18,7 +18,7 @@ import {
 import type { LeaseChange } from '../../store/ports.js';
 import { post } from '../dispatch.js';
 import type { LeaseTickerMessage } from './messages.js';
-import type { ProposalResult } from '../requests/messages.js';
+import type { ProposalResult } from '../proposals.js';
 import { checkpoint, type LeaseTickerInput, type LeaseTickerState, resumeAll } from './state.js';
 import { renewAll, timeToLive } from './renewals.js';
 

@@ -4,7 +4,7 @@ import type { LeaseCheckpoint } from '../../common/api/leases.js';
 import type { Term } from '../../common/raft-types.js';
 import type { LeaseTimers, Pulse } from '../../machines/lease-timers.js';
 import { post, type System } from '../dispatch.js';
-import type { ProposalResult } from '../requests/messages.js';
+import type { ProposalResult } from '../proposals.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 
 export interface LeaseTickerInput {

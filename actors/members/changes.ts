@@ -9,7 +9,7 @@ import type { RaftContext } from '../../machines/raft/context.js';
 import type { PendingRequest, Result } from '../../transport/ports/client-api.js';
 import { raftNow } from '../raft/raft.js';
 import { countFailedPromotion } from '../stats/metric-counters.js';
-import { headerOf } from '../requests/responses.js';
+import { headerOf } from '../status/header.js';
 import { listMembers } from './member-list.js';
 import { type Caller, type Job, type MembersState, viewSince } from './state.js';
 

@@ -3,6 +3,7 @@ import { type CatchUp, type ClientAddresses, findMember, hasVoter, membersOf } f
 import type { ResultBody } from '../../common/operations/registry.js';
 import { type Configuration, type Member, type MemberId, memberId } from '../../common/raft-types.js';
 import { peerUrlsOf } from '../../machines/members/peer-urls.js';
+import { hex16 } from '../../common/base/bytes.js';
 
 type Listed = ResultBody<'cluster.list'>['members'][number];
 
@@ -37,3 +38,6 @@ export function stateOf(configuration: Configuration, member: Member): Listed['s
 
 export const advertisedUrls = (reports: readonly ClientAddresses[]): ReadonlyMap<MemberId, readonly string[]> =>
   new Map(reports.flatMap(({ member, peer_urls }) => (peer_urls === undefined ? [] : [[member, peer_urls]])));
+
+export const nameOf = (member: MemberId, { voters, learners }: Configuration): string =>
+  [...voters, ...learners].find(({ id }) => id === member)?.name || hex16(member);

@@ -7,7 +7,7 @@ import type { Intent, MemberOperation, View } from '../../machines/members/types
 import type { RaftContext } from '../../machines/raft/context.js';
 import { activeConfiguration, configurationAt } from '../../machines/raft/membership.js';
 import type { Progress } from '../../machines/raft/progress.js';
-import { membersKnowing } from '../../machines/format-gate.js';
+import { membersKnowing } from '../../machines/members/format-gate.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 import type { ClientAddresses, Self } from '../../transport/ports/peers.js';
 import type { System } from '../dispatch.js';

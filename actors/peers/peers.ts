@@ -1,14 +1,7 @@
 /** The actor between Raft and the peer transport: sends Raft's messages, and passes on those received. */
 import { fromCallback } from 'xstate';
 import { limits } from '../../common/limits.js';
-import {
-  type ClusterId,
-  type Configuration,
-  type EffectOf,
-  type Member,
-  type MemberId,
-  type PeerMessage,
-} from '../../common/raft-types.js';
+import type { ClusterId, Configuration, EffectOf, Member, MemberId, PeerMessage } from '../../common/raft-types.js';
 import type { PeerHandlers, Self } from '../../transport/ports/peers.js';
 import { type ClientUrls, gossipClientUrls } from './client-urls.js';
 import { newerFormatError, supersededError, logDroppedFrames, logUnknownMembers } from './warnings.js';
@@ -16,7 +9,8 @@ import { linkChanged, type InboundHandlers } from '../inbound.js';
 import { failIn, post, type System } from '../dispatch.js';
 import type { PeersMessage } from './messages.js';
 import { LeaderProbe } from './leader-probe.js';
-import { nameOf, logRoleChanges, reasonOf } from './role-log.js';
+import { nameOf } from '../members/member-list.js';
+import { logRoleChanges, reasonOf } from './role-log.js';
 import { holdNotices, type Notices, type Outgoing, WaitingReports, WATCHING } from './commit-notices.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import { Observer } from '../report/observer.js';

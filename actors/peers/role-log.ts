@@ -1,7 +1,7 @@
 /** Logs each change of role, with its term and its cause. */
-import { hex16 } from '../../common/base/bytes.js';
-import type { Cause, Configuration, EffectOf, MemberId, Role } from '../../common/raft-types.js';
+import type { Cause, EffectOf, Role } from '../../common/raft-types.js';
 import type { NodePorts } from '../ports.js';
+import { nameOf } from '../members/member-list.js';
 
 /** The text for each cause. `by` is the member that brought it about. */
 const reasons: Readonly<Record<Cause['why'], (by: string) => string>> = {
@@ -24,9 +24,6 @@ const reasons: Readonly<Record<Cause['why'], (by: string) => string>> = {
 
 export const reasonOf = ({ cause, configuration }: EffectOf<'reportStatus'>): string =>
   reasons[cause.why](cause.by === null ? '' : nameOf(cause.by, configuration));
-
-export const nameOf = (member: MemberId, { voters, learners }: Configuration): string =>
-  [...voters, ...learners].find(({ id }) => id === member)?.name || hex16(member);
 
 export function logRoleChanges({ logger }: Pick<NodePorts, 'logger'>) {
   let role: Role | null = null;

@@ -2,7 +2,7 @@
 import type { Clock } from '../../common/base/clock.js';
 import type { EffectOf, MemberId, Term } from '../../common/raft-types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
-import { nameOf } from '../peers/role-log.js';
+import { nameOf } from '../members/member-list.js';
 import type { MemberReport } from '../../machines/doctor/examination.js';
 
 const KEPT_MS = 3_600_000;

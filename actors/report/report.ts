@@ -2,16 +2,20 @@
 import type { MemberReport } from '../../machines/doctor/examination.js';
 import type { Clock } from '../../common/base/clock.js';
 import type { Tokens } from '../auth/tokens.js';
-import type { NodeSettings } from '../ports.js';
-import type { RequestsInput } from '../requests/input.js';
-import { type MemberState, quotaUsed } from '../requests/member-state.js';
+import type { NodeSettings, NodePorts } from '../ports.js';
+import { type MemberState, quotaUsed } from '../status/member-state.js';
+import type { InboundHandlers } from '../inbound.js';
 
 /** A member whose disk stands still must report too, so what needs the disk is left out after this long. */
 const DISK_WAIT_MS = 700;
 
-export async function reportOf(
-  node: RequestsInput & { readonly memberState: MemberState; readonly tokens: Tokens },
-): Promise<MemberReport> {
+export async function reportOf(node: {
+  readonly ports: NodePorts;
+  readonly settings: NodeSettings;
+  readonly inbound: InboundHandlers;
+  readonly memberState: MemberState;
+  readonly tokens: Tokens;
+}): Promise<MemberReport> {
   const { ports, settings, inbound, memberState } = node;
   const { clock, kv, host } = ports;
   // Below a quarter of the quota, neither history nor any prefix is worth a finding.

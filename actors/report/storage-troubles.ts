@@ -2,7 +2,7 @@
 import { fillsQuota } from '../../common/operations/status.js';
 import { diskTrouble } from '../../machines/doctor/resource-rules.js';
 import type { Logger, NodePorts, NodeSettings } from '../ports.js';
-import { quotaUsed } from '../requests/member-state.js';
+import { quotaUsed } from '../status/member-state.js';
 
 const CHECK_EVERY_MS = 1_000;
 /** A trouble has ended once it was absent for so long, or a figure near its limit would fill the log. */

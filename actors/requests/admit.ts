@@ -12,10 +12,10 @@ import type { Answer, PendingRequest } from '../../transport/ports/client-api.js
 import { toAnswer } from './responses.js';
 import { holdLeases } from '../leases/lease-requests.js';
 import { failIn } from '../dispatch.js';
-import type { ProposalResult } from './messages.js';
+import type { ProposalResult } from '../proposals.js';
 import { isBeyondLog, refuseBeyondLog } from './foreign-writes.js';
 import { addRead, noteShown } from './reads.js';
-import { admissionStateOf } from './member-state.js';
+import { admissionStateOf } from '../status/member-state.js';
 import { gatherOnce, gatherWrite, type Group } from './writes.js';
 import { handleAtLeader } from './leader-handlers.js';
 import { type RequestsState, requestsWaiting } from './state.js';

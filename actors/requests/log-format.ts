@@ -4,7 +4,7 @@ import { errorOf, type QuorateError } from '../../common/api/errors.js';
 import { CONFIGURATION_FORMAT, membersOf } from '../../common/api/members.js';
 import type { Principal } from '../../common/api/principal.js';
 import { AUTH_FORMAT } from '../../common/auth/accounts.js';
-import { membersKnowing, notCapable, UNGATED_COMMAND_FORMAT } from '../../machines/format-gate.js';
+import { membersKnowing, notCapable, UNGATED_COMMAND_FORMAT } from '../../machines/members/format-gate.js';
 import type { RequestsState } from './state.js';
 
 /** The error for a command that some member may be unable to read, or null. */

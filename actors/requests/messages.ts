@@ -1,11 +1,10 @@
 /** The messages that the requests actor accepts. */
-import type { CommandBody } from '../../common/operations/commands.js';
-import type { QuorateError } from '../../common/api/errors.js';
-import type { EffectOf, Index, Term } from '../../common/raft-types.js';
-import type { MemberState } from './member-state.js';
+import type { EffectOf, Index } from '../../common/raft-types.js';
+import type { MemberState } from '../status/member-state.js';
 import type { Tick } from '../tick.js';
 import type { AppliedEntry, FlushResult } from '../../store/ports.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
+import type { OwnProposal } from '../proposals.js';
 
 export type RequestsMessage =
   | { readonly type: 'received'; readonly requests: readonly PendingRequest[] }
@@ -33,14 +32,3 @@ export type RequestsMessage =
       | 'stopServing'
       | 'reportStatus'
     >;
-
-/** The result of a proposal. */
-export type ProposalResult =
-  { readonly ok: true; readonly entry: AppliedEntry } | { readonly ok: false; readonly error: QuorateError };
-
-/** A proposal that the node makes itself. [safety] It names the term it was made in; Raft refuses it in another. */
-export interface OwnProposal {
-  readonly operation: CommandBody;
-  readonly term: Term;
-  readonly done: (outcome: ProposalResult) => void;
-}

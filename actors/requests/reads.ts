@@ -4,7 +4,7 @@ import { errorOf, type QuorateError } from '../../common/api/errors.js';
 import { index, type Index, type ReadId, bootCount } from '../../common/raft-types.js';
 import type { PendingRequest, Request, Result } from '../../transport/ports/client-api.js';
 import type { Failures } from './failures.js';
-import { headerOf } from './responses.js';
+import { headerOf } from '../status/header.js';
 import { countRead } from '../stats/metric-counters.js';
 import type { Group } from './writes.js';
 import { handleRead, ofKeys, type ReadContext, withoutState } from './read-handlers.js';

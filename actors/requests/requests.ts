@@ -11,7 +11,8 @@ import { committedConfiguration } from '../members/state.js';
 import { nodeStatsOf } from '../stats/node-stats.js';
 import { linkChanged } from '../inbound.js';
 import { failIn, post, postIfOpen, type System } from '../dispatch.js';
-import type { OwnProposal, RequestsMessage } from './messages.js';
+import type { OwnProposal } from '../proposals.js';
+import type { RequestsMessage } from './messages.js';
 import type { RequestsInput } from './input.js';
 import {
   expireReads,
@@ -25,7 +26,7 @@ import {
   takeReads,
   cancelReads,
 } from './reads.js';
-import { updateLeader, missesLeader, initialState } from './member-state.js';
+import { updateLeader, missesLeader, initialState } from '../status/member-state.js';
 import { beginTransfers, expireTransfers, noteLeader, openTransfers } from './transfers.js';
 import {
   answerWrites,

@@ -4,7 +4,7 @@ import { isFetchingState, raftNow } from '../raft/raft.js';
 import type { System } from '../dispatch.js';
 import type { RequestsInput } from './input.js';
 import { readsWaiting, type Reads } from './reads.js';
-import type { MemberState } from './member-state.js';
+import type { MemberState } from '../status/member-state.js';
 import type { RoundDelay } from './round-delay.js';
 import type { Transfers } from './transfers.js';
 import { type Repeats, writesWaiting, type Writes } from './writes.js';

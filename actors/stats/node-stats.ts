@@ -1,11 +1,11 @@
 /** A node's current statistics, for NATS service discovery and for metrics. */
 import type { StatusResult } from '../../common/operations/status.js';
 import type { Index, MemberId } from '../../common/raft-types.js';
-import { statusOf } from '../requests/responses.js';
+import { statusOf } from '../status/status.js';
 import type { System } from '../dispatch.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import { isFetchingState, raftNow } from '../raft/raft.js';
-import type { MemberState } from '../requests/member-state.js';
+import type { MemberState } from '../status/member-state.js';
 import type { WatchStats } from '../watch/hub-state.js';
 
 export interface NodeStats extends WatchStats {

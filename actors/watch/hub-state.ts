@@ -4,7 +4,7 @@ import type { ClusterId, Index, MemberId, Term } from '../../common/raft-types.j
 import type { RevisionEvents } from '../../common/api/watch-types.js';
 import { makeRangeIndex, type RangeIndex } from '../../machines/range-index.js';
 import type { WatchStream } from '../../transport/ports/client-api.js';
-import { headerOf } from '../requests/responses.js';
+import { headerOf } from '../status/header.js';
 import type { System } from '../dispatch.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import type { Backlog } from './backlog.js';

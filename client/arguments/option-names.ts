@@ -2,7 +2,7 @@
 import type { Operation } from '../../transport/ports/client-api.js';
 import type { UserAddOptions } from '../auth-types.js';
 import type { CallOptions, RangeOptions } from '../base-types.js';
-import type { HistoryOptions } from '../history/types.js';
+import type { HistoryOptions } from '../history-types.js';
 import type { GrantOptions, Leases } from '../lease-types.js';
 import type { CompactOptions, DeleteOptions, GetOptions, MemberListOptions, PutOptions } from '../types.js';
 import type { WatchOptions } from '../watch-types.js';

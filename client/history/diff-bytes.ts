@@ -1,5 +1,5 @@
 /** Compares binary values in one pass. */
-import type { ByteChange } from './types.js';
+import type { ByteChange } from '../history-types.js';
 
 /** Changes with fewer equal bytes between them are reported as one. */
 const GAP_BYTES = 16;

@@ -1,7 +1,7 @@
 /** Compares JSON by field. The items of arrays are aligned first, so one insertion is one change. */
 import { type Budget, editsBetween, makeNumbering, newBudget } from './edits.js';
 import { compactJson, type JsonNode, readJsonTree } from './json-tree.js';
-import type { FieldChange } from './types.js';
+import type { FieldChange } from '../history-types.js';
 
 /** Every path repeats the names above it, so all paths together could be far larger than the values. */
 const PATH_CHARACTERS_MAX = 4_000_000;

@@ -1,6 +1,6 @@
 /** Compares texts by line, as `diff -u` does. */
 import { editsBetween, makeNumbering, newBudget } from './edits.js';
-import type { Hunk, HunkLine } from './types.js';
+import type { Hunk, HunkLine } from '../history-types.js';
 
 const CONTEXT_LINES = 3;
 

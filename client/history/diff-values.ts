@@ -5,7 +5,7 @@ import { toBytes } from '../convert/requests.js';
 import { diffBytes } from './diff-bytes.js';
 import { diffJson } from './diff-json.js';
 import { diffLines } from './diff-lines.js';
-import type { Difference } from './types.js';
+import type { Difference } from '../history-types.js';
 
 /** Compares JSON objects and arrays by field, other text by line, and the rest by byte. Null is an absent key. */
 export function diffValues(before: Bytes | null, after: Bytes | null): Difference {

@@ -7,7 +7,7 @@ import { toBytes } from '../convert/requests.js';
 import { call } from '../operation-call.js';
 import type { Bytes, CallOptions, KeyValue, Kv, ResponseHeader } from '../types.js';
 import { diffValues } from './diff-values.js';
-import type { DiffOptions, DiffResponse, HistoryOptions, HistoryResponse } from './types.js';
+import type { DiffOptions, DiffResponse, HistoryOptions, HistoryResponse } from '../history-types.js';
 
 export function atLeast(least: number, name: string, value: number): number {
   if (Number.isSafeInteger(value) && value >= least) return value;

@@ -5,7 +5,7 @@ import { checkOptions, type OptionNames } from '../arguments/options.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, CallOptions, GetResponse, Kv } from '../types.js';
 import { atLeast, pairAt } from './reads.js';
-import type { UndoOptions, UndoResponse } from './types.js';
+import type { UndoOptions, UndoResponse } from '../history-types.js';
 
 const OPTIONS: OptionNames<UndoOptions & CallOptions> = { to: true, seen: true, lease: true, ...CALL_OPTIONS };
 

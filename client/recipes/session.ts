@@ -12,7 +12,7 @@ import type { TimedKeepAlive } from '../lease-keepalive.js';
 import type { KeepAlive } from '../lease-types.js';
 import type { Client } from '../types.js';
 import { withTurns } from './locks/turns.js';
-import { canceledError } from './wait.js';
+import { canceledError } from '../wait.js';
 
 const DEFAULT_TTL_MS = 60_000;
 

@@ -1,7 +1,8 @@
 /** Waits for a single put or delete. */
 import type { Bytes, Client } from '../types.js';
 import type { WatchOptions } from '../watch-types.js';
-import { canceledError } from './wait.js';
+import { canceledError } from '../wait.js';
+import { isCompacted } from '../watch/watcher.js';
 
 /**
  * True when the key is deleted at `startRevision` or later. False when the watch ends without an event, as after a
@@ -43,6 +44,3 @@ async function firstEvent(
   if (options.signal.aborted) throw canceledError(options.signal.reason);
   return false;
 }
-
-/** The watcher's revision was compacted, so the state must be read again. */
-export const isCompacted = (error: unknown): boolean => error instanceof Error && 'compactRevision' in error;

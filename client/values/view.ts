@@ -8,7 +8,7 @@ import { clockOf } from '../clock.js';
 import { onAbort } from '../connection/abort-signals.js';
 import { toBytes } from '../convert/requests.js';
 import { type Closing, disposable } from '../disposable.js';
-import { canceledError, type WaitOptions, WAIT_OPTIONS } from '../recipes/wait.js';
+import { canceledError, type WaitOptions, WAIT_OPTIONS } from '../wait.js';
 import type { Bytes, Client } from '../types.js';
 import { type Decode, decodeBytes, isInvalid, jsonCodec, keyText, textCodec, validating } from './codec.js';
 import { type InvalidValueError, ViewTooLargeError } from './errors.js';

@@ -216,3 +216,6 @@ function makeEmitter<Events>(): Emitter<Events> {
     hasListener: (events) => listeners.size > 0 && events.some((event) => (listeners.get(event)?.size ?? 0) > 0),
   };
 }
+
+/** The watcher's revision was compacted, so the state must be read again. */
+export const isCompacted = (error: unknown): boolean => error instanceof Error && 'compactRevision' in error;

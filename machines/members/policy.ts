@@ -1,5 +1,5 @@
 /** Decides whether the leader may append a membership change now: the rules that hold for every kind of change. */
-import { notCapable } from '../format-gate.js';
+import { notCapable } from './format-gate.js';
 import { invariant } from '../../common/base/invariant.js';
 import { CONFIGURATION_FORMAT, findMember, membersOf } from '../../common/api/members.js';
 import type { ChangeHistory, Configuration, EventOf, Member, MemberId } from '../../common/raft-types.js';

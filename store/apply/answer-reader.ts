@@ -7,7 +7,7 @@ import { limits } from '../../common/limits.js';
 import type { Revision } from '../../common/raft-types.js';
 import { keyBytesOf, type Reading } from '../read/locate.js';
 import { type Located, returnsAllRows } from '../read/range.js';
-import { UNCOUNTED } from '../read/read-budget.js';
+import { UNCOUNTED } from '../state/read-budget.js';
 import { rangeAt } from '../read/reads.js';
 import { readRecords } from '../read/records.js';
 import type { StoreState } from '../state/store-state.js';

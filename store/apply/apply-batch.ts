@@ -10,10 +10,10 @@ import { AnswerReader } from './answer-reader.js';
 import { execute } from './handlers.js';
 import { prefetch } from './prefetch.js';
 import { digestOf } from './request-digest.js';
-import { recordResult, truncated } from './recorded-result.js';
+import { recordResult, truncated } from '../tables/recorded-result.js';
 import type { AppliedEntry } from '../ports.js';
-import { UNCOUNTED } from '../read/read-budget.js';
-import { clientName, type RequestRecord } from './request-dedup.js';
+import { UNCOUNTED } from '../state/read-budget.js';
+import { clientName, type RequestRecord } from '../tables/request-dedup.js';
 import type { StoreState } from '../state/store-state.js';
 
 /** A batch ends with the entry at which its answers reach this size, so that they can leave. */

@@ -18,7 +18,7 @@ import { isKeyOperation, sortedPutKeys } from '../../common/api/transactions.js'
 import type { KeyRange } from '../../common/api/watch-types.js';
 import { needsLastRows, rowsWanted } from '../read/range.js';
 import { keyRange } from '../state/key-index.js';
-import { toLatin1 } from '../state/keys.js';
+import { toLatin1 } from '../rows/bytes.js';
 import type { StoreState } from '../state/store-state.js';
 
 const MiB = 1024 * 1024;

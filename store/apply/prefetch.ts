@@ -6,9 +6,9 @@ import type { Entry } from '../../common/raft-types.js';
 import { forEachOperation, isKeyOperation } from '../../common/api/transactions.js';
 import { locateOne } from '../read/locate.js';
 import type { Located } from '../read/range.js';
-import { UNCOUNTED } from '../read/read-budget.js';
+import { UNCOUNTED } from '../state/read-budget.js';
 import { cachedRecord, visitRecords } from '../read/records.js';
-import { toLatin1 } from '../state/keys.js';
+import { toLatin1 } from '../rows/bytes.js';
 import type { StoreState } from '../state/store-state.js';
 
 /** How far it looks ahead. */

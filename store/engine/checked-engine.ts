@@ -11,7 +11,8 @@ import 'reflect-metadata';
 import { inject, Lifecycle, scoped } from 'tsyringe';
 import { ChecksumBatch } from './checksum-batch.js';
 import { shortCrc } from './short-crc.js';
-import { asBuffer, nameKey } from '../state/keys.js';
+import { asBuffer } from '../rows/bytes.js';
+import { nameKey } from '../rows/keys.js';
 import { DamagedStateError, DirectoryError } from '../errors.js';
 import {
   BARE_ENGINE_FACTORY,

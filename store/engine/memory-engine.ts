@@ -1,6 +1,6 @@
 /** An in-memory Engine: ordered and atomic, with a simulated crash that loses unsynced batches. */
 import SortedBTree from 'sorted-btree';
-import { fromLatin1, toLatin1 } from '../state/keys.js';
+import { fromLatin1, toLatin1 } from '../rows/bytes.js';
 import type { Engine, EngineBatch, EngineFactory, EnginePair } from './ports.js';
 import { wholeBatch } from './batch-pages.js';
 

@@ -6,7 +6,7 @@ import { type Key, RocksDatabase as Binding, Store, type Transaction } from '@ha
 import type { Clock } from '../../common/base/clock.js';
 import type { BatchPages } from './batch-pages.js';
 import { type RocksDatabase, rocksLimits, type RocksPackage, type RocksPages } from './rocks-engine.js';
-import { asBuffer } from '../state/keys.js';
+import { asBuffer } from '../rows/bytes.js';
 import type { EnginePair, EngineWrite } from './ports.js';
 
 const openOptions = {

@@ -1,12 +1,12 @@
 /** RocksDB from the npm package `rocksdb`: the only file that imports it, and the one place that knows its traps. */
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import rocksdb from 'rocksdb';
 import type { BatchPages } from './batch-pages.js';
 import { type RocksDatabase, rocksLimits, type RocksPackage, type RocksPages } from './rocks-engine.js';
-import { asBuffer } from '../state/keys.js';
+import { asBuffer } from '../rows/bytes.js';
 import { DirectoryError } from '../errors.js';
 import type { EnginePair, EngineWrite } from './ports.js';
+import rocksdb from 'rocksdb';
 
 const openOptions = {
   createIfMissing: true,

@@ -10,7 +10,7 @@ import { type BatchPages, pagesOfBatch } from './batch-pages.js';
 import { QuorateError } from '../../common/api/errors.js';
 import { type FileChecksums, openChecksums } from './file-checksums.js';
 import { ignoreMissing } from './ignore-missing.js';
-import { asBuffer } from '../state/keys.js';
+import { asBuffer } from '../rows/bytes.js';
 import { DamagedStateError, DiskError } from '../errors.js';
 import { DATA_DIRECTORY, type Engine, type EngineBatch, type EngineFactory, type EnginePair } from './ports.js';
 

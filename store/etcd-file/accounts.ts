@@ -5,7 +5,7 @@ import { compareBytes, toText } from '../../common/base/bytes.js';
 import type { Refuse } from '../bolt/format.js';
 import type { BoltReader } from '../bolt/reader.js';
 import type { TreeWriter } from '../bolt/tree-writer.js';
-import { decodeRow } from '../state/auth-table.js';
+import { decodeRow } from '../tables/auth-table.js';
 import { optionsTags, permissionTags, readNumber, roleTags, userTags } from './layout.js';
 import { FieldReader, writeField } from './protobuf.js';
 

@@ -1,7 +1,7 @@
 /** Converts the store's rows to etcd's entries, bytes to bytes, in the buffer of the page that they go into. */
 import type { TreeWriter } from '../bolt/tree-writer.js';
 import { DamagedStateError } from '../errors.js';
-import { authPrefix, leasePrefix, prefixRange } from '../state/keys.js';
+import { authPrefix, leasePrefix, prefixRange } from '../rows/keys.js';
 import type { Tables } from '../state/store-state.js';
 import { recordLayout } from '../state/revision-record.js';
 import { putAccount } from './accounts.js';

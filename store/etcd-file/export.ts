@@ -13,7 +13,7 @@ import { holdLaterSweeps } from '../state/compaction.js';
 import type { Mark } from '../state/index-journal.js';
 import { countFrom, isAliveAt, isNewestAt } from '../state/key-history.js';
 import { FIRST_KEY, PAST_LAST_KEY } from '../state/key-index.js';
-import { prefixRange, revisionPrefix } from '../state/keys.js';
+import { prefixRange, revisionPrefix } from '../rows/keys.js';
 import { keyOfRecord } from '../state/revision-record.js';
 import type { StoreState } from '../state/store-state.js';
 import { ExportFile } from './export-file.js';

@@ -7,7 +7,7 @@ import { keyRange } from '../state/key-index.js';
 import { tombstoneOf } from '../state/revision-record.js';
 import { locateOne, type Reading, scanKeys } from './locate.js';
 import type { Located } from './range.js';
-import { type Share, UNCOUNTED } from './read-budget.js';
+import { type Share, UNCOUNTED } from '../state/read-budget.js';
 import { visitRecords } from './records.js';
 
 const ZEROS = tombstoneOf(EMPTY, 0);

@@ -6,7 +6,7 @@ import type { RequestBody, ResultBody } from '../../common/operations/registry.j
 import type { Revision } from '../../common/raft-types.js';
 import { DamagedStateError } from '../errors.js';
 import { changeAt, isAliveAt, type KeyHistory, type RevisionLocation } from '../state/key-history.js';
-import { toLatin1 } from '../state/keys.js';
+import { toLatin1 } from '../rows/bytes.js';
 import { eventOfRecord, revisionKey } from '../state/revision-record.js';
 import type { StoreState } from '../state/store-state.js';
 

@@ -9,7 +9,7 @@ import { createOf, isAliveAt, isNewestAt, type KeyHistory, locationAt, versionOf
 import { type KeyRange, keyRange } from '../state/key-index.js';
 import type { StoreState } from '../state/store-state.js';
 import { type Found, type Located, needsLastRows, needsValues, rowsWanted } from './range.js';
-import { FEW_KEYS, type Share } from './read-budget.js';
+import { FEW_KEYS, type Share } from '../state/read-budget.js';
 
 /** One read, or one command that is being applied. */
 export interface Reading {

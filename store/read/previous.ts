@@ -7,7 +7,7 @@ import { limits } from '../../common/limits.js';
 import { pairBytes } from '../../common/api/sizes.js';
 import type { WatchEvent } from '../../common/api/watch-types.js';
 import type { RevisionLocation } from '../state/key-history.js';
-import { toLatin1 } from '../state/keys.js';
+import { toLatin1 } from '../rows/bytes.js';
 import { decodeRecord, revisionKey } from '../state/revision-record.js';
 import type { StoreState } from '../state/store-state.js';
 import { locateOne } from './locate.js';

@@ -19,7 +19,7 @@ import { locate, locateOne, type Reading } from './locate.js';
 import { finishLongRange, finishRange, needsLastRows, needsValues, rowsWanted } from './range.js';
 import { cachedRecord, readRecords, SLICE_RECORDS } from './records.js';
 import type { StoreState } from '../state/store-state.js';
-import { manyFromLatin1 } from '../state/keys.js';
+import { manyFromLatin1 } from '../rows/bytes.js';
 import { SHORT_RANGE_KEYS } from '../state/range-cache.js';
 
 /** The revisions that can be read. */

@@ -6,12 +6,12 @@ import { pairBytes } from '../../common/api/sizes.js';
 import { RECORD_WORK } from '../../common/base/time-slices.js';
 import { DamagedStateError } from '../errors.js';
 import type { RevisionLocation } from '../state/key-history.js';
-import { writeLatin1 } from '../state/keys.js';
+import { writeLatin1 } from '../rows/bytes.js';
 import { decodeRecord, revisionKey } from '../state/revision-record.js';
 import type { StoreState } from '../state/store-state.js';
 import { keyBytesOf, type Reading } from './locate.js';
 import type { Located } from './range.js';
-import { FEW_KEYS } from './read-budget.js';
+import { FEW_KEYS } from '../state/read-budget.js';
 
 /** Records fetched in one call: few at first, then as many as their size allows. */
 const RECORDS_PER_FETCH = 500;

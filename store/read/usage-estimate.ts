@@ -5,8 +5,8 @@
 import type { UsageEstimate } from '../ports.js';
 import { countFrom, isDeleted, type KeyHistory, locationAtNumber } from '../state/key-history.js';
 import { FIRST_KEY, type KeyIndex, PAST_LAST_KEY } from '../state/key-index.js';
-import { fromLatin1 } from '../state/keys.js';
-import { ROW_BYTES } from '../state/replicated-table.js';
+import { fromLatin1 } from '../rows/bytes.js';
+import { ROW_BYTES } from '../tables/replicated-table.js';
 import { revisionKey } from '../state/revision-record.js';
 import type { StoreState } from '../state/store-state.js';
 

@@ -9,14 +9,15 @@ import type { EtcdFile } from '../etcd-file/etcd-file.js';
 import type { Engine, EngineWrite } from '../engine/ports.js';
 import { EMPTY_MARK, type Mark, page } from '../state/index-journal.js';
 import { isDeleted, locationAt, type RevisionLocation } from '../state/key-history.js';
-import { numberPartKey, pagePrefix, toLatin1 } from '../state/keys.js';
-import { moveWrites } from '../state/lease-table.js';
+import { numberPartKey, pagePrefix } from '../rows/keys.js';
+import { toLatin1 } from '../rows/bytes.js';
+import { moveWrites } from '../tables/lease-table.js';
 import { withNewIds } from '../state/rebase.js';
 import { decodeRecord, encodeRecord, revisionKey } from '../state/revision-record.js';
 import { type Base, baseKey, EMPTY_BASE, encodeJson, FORMAT_WITH_AUTH, newTables } from '../state/store-state.js';
 import { BulkWriter } from './bulk-writer.js';
 import { ChangeList } from './change-list.js';
-import type { ReplicatedTable } from '../state/replicated-table.js';
+import type { ReplicatedTable } from '../tables/replicated-table.js';
 
 export type ImportSource = Pick<EtcdFile, 'sha256' | 'revision' | 'compact_revision' | 'leases' | 'history'> & {
   /** The users and roles to restore, if any. */

@@ -7,7 +7,7 @@ import type { Clock } from '../../common/base/clock.js';
 import { pause } from './compaction.js';
 import { page } from './index-journal.js';
 import { FIRST_KEY, PAST_LAST_KEY } from './key-index.js';
-import { journalPrefix, numberKey, numberPartKey, pagePrefix, prefixRange } from './keys.js';
+import { journalPrefix, numberKey, numberPartKey, pagePrefix, prefixRange } from '../rows/keys.js';
 import type { EngineWrite } from '../engine/ports.js';
 import { type Base, baseKey, encodeJson, type StoreState } from './store-state.js';
 

@@ -4,7 +4,7 @@
  * checkpoint replaces older rows with pages of the index.
  */
 import { invariant } from '../../common/base/invariant.js';
-import { BytesReader, makeWriter } from './varint.js';
+import { BytesReader, makeWriter } from '../rows/varint.js';
 import type { KeyHistory } from './key-history.js';
 import type { KeyIndex } from './key-index.js';
 import { sortRoughly } from './key-sort.js';

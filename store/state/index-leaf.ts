@@ -16,8 +16,8 @@ import {
   newestOnly,
   stableFrom,
 } from './key-history.js';
-import { readLatin1, writeLatin1 } from './keys.js';
-import { readVarint, varintBytes, writeVarint } from './varint.js';
+import { readLatin1, writeLatin1 } from '../rows/bytes.js';
+import { readVarint, varintBytes, writeVarint } from '../rows/varint.js';
 
 const BUFFER_BYTES = 4096;
 /** Less than the buffer, so that the entry which fills a leaf seldom needs a larger one. */

@@ -8,7 +8,7 @@ import { workOfBytes } from '../../common/base/time-slices.js';
 import { Branch, CHILDREN_MAX, type IndexNode } from './index-branch.js';
 import { Leaf, type Update } from './index-leaf.js';
 import { append, isNewer, type KeyHistory } from './key-history.js';
-import { toLatin1 } from './keys.js';
+import { toLatin1 } from '../rows/bytes.js';
 import type { Change } from './revision-record.js';
 
 export const FIRST_KEY = '';

@@ -1,5 +1,5 @@
 /** A radix sort of keys that lie in one buffer, each behind its length as a varint. It makes no object for a key. */
-import { readVarint, varintBytes } from './varint.js';
+import { readVarint, varintBytes } from '../rows/varint.js';
 
 /** Bucket 0 is for keys that have ended, and the others for each value of a byte. */
 const BUCKETS = 257;

@@ -5,13 +5,14 @@ import { invariant } from '../../common/base/invariant.js';
 import type { Lease } from '../../common/api/leases.js';
 import type { Rebase } from '../ports.js';
 import type { Engine, EngineWrite } from '../engine/ports.js';
-import { numberOfKey, partOfKey, prefixRange, revisionPrefix, toLatin1 } from './keys.js';
-import { moveWrites } from './lease-table.js';
+import { numberOfKey, partOfKey, prefixRange, revisionPrefix } from '../rows/keys.js';
+import { toLatin1 } from '../rows/bytes.js';
+import { moveWrites } from '../tables/lease-table.js';
 import { recoverState } from './recovery.js';
 import { decodeRecord, encodeRecord } from './revision-record.js';
 import type { StoreState } from './store-state.js';
 import { emptyPending, writeBatch } from './write-batch.js';
-import { PAGE_BYTES } from './replicated-table.js';
+import { PAGE_BYTES } from '../tables/replicated-table.js';
 
 export async function rebaseState(
   engine: Engine,

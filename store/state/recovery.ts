@@ -5,11 +5,11 @@
 import { limits } from '../../common/limits.js';
 import type { Clock } from '../../common/base/clock.js';
 import { makePace } from '../../common/base/time-slices.js';
-import { StateOverlay } from '../apply/state-overlay.js';
+import { StateOverlay } from './state-overlay.js';
 import { JournalReplay, type Mark, readPage } from './index-journal.js';
 import { type KeyIndex, makeIndexLoader } from './key-index.js';
-import { journalPrefix, numberKey, numberPartKey, pagePrefix, prefixRange } from './keys.js';
-import { PAGE_BYTES, type ReplicatedTable } from './replicated-table.js';
+import { journalPrefix, numberKey, numberPartKey, pagePrefix, prefixRange } from '../rows/keys.js';
+import { PAGE_BYTES, type ReplicatedTable } from '../tables/replicated-table.js';
 import { DamagedStateError, DirectoryError } from '../errors.js';
 import type { Engine } from '../engine/ports.js';
 import {
@@ -26,7 +26,7 @@ import {
   NOT_CONFIGURED,
   type StoreState,
 } from './store-state.js';
-import { makeReadBudget } from '../read/read-budget.js';
+import { makeReadBudget } from './read-budget.js';
 import { makeValueCache } from './value-cache.js';
 import { RangeCache } from './range-cache.js';
 import { readCompactionRow } from './usage.js';

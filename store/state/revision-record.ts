@@ -8,8 +8,9 @@ import type { DeleteCause, KeyValue, StoreEvent } from '../../common/api/store-t
 import { EMPTY } from '../../common/base/bytes.js';
 import { invariant } from '../../common/base/invariant.js';
 import { pairBytes } from '../../common/api/sizes.js';
-import type { Move } from './lease-table.js';
-import { asBuffer, numberPartKey, revisionPrefix } from './keys.js';
+import type { Move } from '../tables/lease-table.js';
+import { asBuffer } from '../rows/bytes.js';
+import { numberPartKey, revisionPrefix } from '../rows/keys.js';
 
 const PUT = 1;
 /** Kinds of tombstones, by why the key was deleted. */

@@ -4,18 +4,18 @@ import type { StoredConfiguration } from '../../common/api/store-types.js';
 import type { Configuration } from '../../common/raft-types.js';
 import { encodeConfiguration, decodeConfiguration } from '../../common/formats/codec.js';
 import type { Pace } from '../../common/base/time-slices.js';
-import type { StateOverlay } from '../apply/state-overlay.js';
+import type { StateOverlay } from './state-overlay.js';
 import { EMPTY_MARK, type Mark } from './index-journal.js';
 import type { KeyIndex } from './key-index.js';
-import { nameKey } from './keys.js';
-import { LeaseTable } from './lease-table.js';
+import { nameKey } from '../rows/keys.js';
+import { LeaseTable } from '../tables/lease-table.js';
 import type { Engine } from '../engine/ports.js';
-import type { ReadBudget } from '../read/read-budget.js';
-import { RequestTable } from '../apply/request-dedup.js';
+import type { ReadBudget } from './read-budget.js';
+import { RequestTable } from '../tables/request-dedup.js';
 import type { ValueCache } from './value-cache.js';
 import type { RangeCache } from './range-cache.js';
-import type { ReplicatedTable } from './replicated-table.js';
-import { AuthTable } from './auth-table.js';
+import type { ReplicatedTable } from '../tables/replicated-table.js';
+import { AuthTable } from '../tables/auth-table.js';
 
 /**
  * [safety] The format of a state from its first auth command on. An earlier build would overlook the users and roles,

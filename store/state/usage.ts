@@ -1,9 +1,9 @@
 /** Counts the bytes of a state that are in use: what the engine would hold if it were rewritten now. */
 import type { Engine, EngineWrite } from '../engine/ports.js';
 import type { Mark } from './index-journal.js';
-import { prefixRange, revisionPrefix } from './keys.js';
+import { prefixRange, revisionPrefix } from '../rows/keys.js';
 import { compactionKey, decodeJson, encodeJson, type StoreState } from './store-state.js';
-import { ROW_BYTES } from './replicated-table.js';
+import { ROW_BYTES } from '../tables/replicated-table.js';
 
 export type RecordCounts = Pick<Mark, 'records' | 'record_bytes'>;
 

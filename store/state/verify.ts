@@ -6,7 +6,7 @@ import { limits } from '../../common/limits.js';
 import type { Clock } from '../../common/base/clock.js';
 import { countFrom, isNewestAt, locationAt } from './key-history.js';
 import { FIRST_KEY, PAST_LAST_KEY } from './key-index.js';
-import { numberOfKey, partOfKey, revisionPrefix } from './keys.js';
+import { numberOfKey, partOfKey, revisionPrefix } from '../rows/keys.js';
 import { DamagedStateError } from '../errors.js';
 import type { Engine } from '../engine/ports.js';
 import { decodeRecord, keyOfRecord } from './revision-record.js';

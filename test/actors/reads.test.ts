@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createLogThrottle } from '../../actors/stats/log-throttle.js';
-import { initialState } from '../../actors/requests/member-state.js';
+import { initialState } from '../../actors/status/member-state.js';
 import { addRead, serveApplied, serveFlushed } from '../../actors/requests/reads.js';
 import { trackFailures } from '../../actors/requests/failures.js';
 import { probe } from '../../server/metrics/health.js';

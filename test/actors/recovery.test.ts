@@ -6,7 +6,7 @@ import { recover } from '../../actors/recovery.js';
 import type { NodePorts } from '../../actors/ports.js';
 import { index } from '../../common/raft-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
-import { numberKey } from '../../store/state/keys.js';
+import { numberKey } from '../../store/rows/keys.js';
 import { DamagedStateError } from '../../store/errors.js';
 import { eagerClock, entryOf, memberOf, put } from '../store/kv-steps.js';
 import { hardState, mark } from '../store/log/log-support.js';

@@ -4,7 +4,7 @@ import { newCounts } from '../../actors/stats/metric-counters.js';
 import { newInboundHandlers } from '../../actors/inbound.js';
 import type { RequestsInput } from '../../actors/requests/input.js';
 import { trackFailures } from '../../actors/requests/failures.js';
-import { initialState } from '../../actors/requests/member-state.js';
+import { initialState } from '../../actors/status/member-state.js';
 import { openReads, type Reads } from '../../actors/requests/reads.js';
 import { createLogThrottle } from '../../actors/stats/log-throttle.js';
 import { defaultSettings } from '../../test-kit/testing/member.js';
@@ -27,7 +27,7 @@ import { replace } from '../model/replace.js';
 import { memoryDisk } from '../store/engine/memory-disk.js';
 import { small } from '../store/log/log-support.js';
 import { Tokens } from '../../actors/auth/tokens.js';
-import { AuthTable } from '../../store/state/auth-table.js';
+import { AuthTable } from '../../store/tables/auth-table.js';
 import { instantSecrets } from '../../test-kit/testing/simulated/instant-secrets.js';
 
 type StatusReport = Extract<Effect, { type: 'reportStatus' }>;

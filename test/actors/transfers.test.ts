@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { System } from '../../actors/dispatch.js';
-import { initialState } from '../../actors/requests/member-state.js';
+import { initialState } from '../../actors/status/member-state.js';
 import {
   beginTransfers,
   expireTransfers,

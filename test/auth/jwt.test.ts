@@ -12,7 +12,7 @@ import { instantSecrets } from '../../test-kit/testing/simulated/instant-secrets
 import { principalOf } from '../../common/api/principal.js';
 import { hasTokenEnded } from '../../machines/guard.js';
 import type { KvStore } from '../../store/ports.js';
-import { AuthTable } from '../../store/state/auth-table.js';
+import { AuthTable } from '../../store/tables/auth-table.js';
 import { clusterOf } from '../store/kv-steps.js';
 import { enableAuth, OWNER } from './accounts.js';
 

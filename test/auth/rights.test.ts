@@ -10,8 +10,8 @@ import { deny, type Rights } from '../../common/auth/rights.js';
 import { isOwnToken, readToken, writeToken } from '../../common/auth/tokens.js';
 import { EMPTY, NUL } from '../../common/base/bytes.js';
 import type { ClusterId } from '../../common/raft-types.js';
-import { AuthTable } from '../../store/state/auth-table.js';
-import { LeaseTable } from '../../store/state/lease-table.js';
+import { AuthTable } from '../../store/tables/auth-table.js';
+import { LeaseTable } from '../../store/tables/lease-table.js';
 
 function stateWith(roles: readonly (readonly Permission[])[]) {
   const auth = new AuthTable();

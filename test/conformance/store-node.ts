@@ -2,7 +2,8 @@
  * A node without Raft, in this process: the real client, wire format, client API and revision store, with each request
  * applied at once. What the cases show of it holds whatever replication does.
  */
-import { headerOf, toAnswer } from '../../actors/requests/responses.js';
+import { headerOf } from '../../actors/status/header.js';
+import { toAnswer } from '../../actors/requests/responses.js';
 import { clientOver } from '../../client/client.js';
 import type { Client } from '../../client/types.js';
 import { realClock, realRandom } from '../../server/process/clock.js';

@@ -9,7 +9,7 @@ import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
 import { importState } from '../../store/restore/import-state.js';
 import { StateDirectories } from '../../store/snapshot/state-directories.js';
-import { AuthTable } from '../../store/state/auth-table.js';
+import { AuthTable } from '../../store/tables/auth-table.js';
 import { type Base, baseKey, decodeJson } from '../../store/state/store-state.js';
 import { memoryDisk } from './engine/memory-disk.js';
 import { boltBytes, type Buckets, exportBytes, hex, readBolt, readContents } from './etcd-file/files.js';

@@ -1,7 +1,7 @@
 /** One client's remembered requests against a plain list. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ClientRequests } from '../../store/apply/client-requests.js';
+import { ClientRequests } from '../../store/tables/client-requests.js';
 import { makeRandom } from './random-operations.js';
 
 test('[safety] every request is found until it is removed, in whatever order the numbers come', () => {

@@ -11,7 +11,7 @@ import type { Author, CommandBody } from '../../common/operations/commands.js';
 import { userBy } from '../../common/api/principal.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
-import { numberKey, requestsPrefix } from '../../store/state/keys.js';
+import { numberKey, requestsPrefix } from '../../store/rows/keys.js';
 import {
   ALL,
   compact,

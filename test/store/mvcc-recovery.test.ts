@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
-import { numberKey, numberPartKey } from '../../store/state/keys.js';
+import { numberKey, numberPartKey } from '../../store/rows/keys.js';
 import { MvccStore } from '../../store/mvcc.js';
 import { DamagedError } from '../../store/errors.js';
 import type { Engine, EngineWrite } from '../../store/engine/ports.js';

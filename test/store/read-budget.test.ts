@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { limits } from '../../common/limits.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
-import { FEW_KEYS, makeReadBudget, type Share } from '../../store/read/read-budget.js';
+import { FEW_KEYS, makeReadBudget, type Share } from '../../store/state/read-budget.js';
 import type { Engine } from '../../store/engine/ports.js';
 import { replace } from '../model/replace.js';
 import { ALL, Driver, eagerClock, put, rangeRequest } from './kv-steps.js';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeCommand } from '../../common/formats/codec.js';
 import type { Revision } from '../../common/raft-types.js';
-import { recordResult } from '../../store/apply/recorded-result.js';
+import { recordResult } from '../../store/tables/recorded-result.js';
 import { makeValueCache } from '../../store/state/value-cache.js';
 import { kv } from '../compliance/kv-fixture.js';
 import { put } from './kv-steps.js';

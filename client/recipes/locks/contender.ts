@@ -11,7 +11,7 @@ import { LockHeldError } from './lock-held.js';
 import { awaitTurn, confirmTurn, type Counts, currentClaim, remove, type ClaimValue, takeBack } from './lock-queue.js';
 import { turnsAt, type TurnTaker } from './turns.js';
 import { actorOptions, type Inspect, type Session } from '../session.js';
-import { canceledError, retryUntilDone, WAIT_OPTIONS, type WaitOptions, onTimeoutOrAbort } from '../wait.js';
+import { canceledError, retryUntilDone, WAIT_OPTIONS, type WaitOptions, onTimeoutOrAbort } from '../../wait.js';
 
 export interface ContenderParts {
   readonly session: Session;

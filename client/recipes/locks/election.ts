@@ -12,8 +12,9 @@ import { claim, firstCreated, isStill, keyUnder } from './lock-queue.js';
 import { RECIPE_OPTIONS, type RecipeOptions } from './mutex.js';
 import { firstMatch, getWithRetry, textOf } from '../reads.js';
 import type { Session } from '../session.js';
-import { awaitPut, isCompacted } from '../wait-for-event.js';
-import type { WaitOptions } from '../wait.js';
+import { awaitPut } from '../wait-for-event.js';
+import { isCompacted } from '../../watch/watcher.js';
+import type { WaitOptions } from '../../wait.js';
 
 /** `await using` resigns, or ends a campaign. */
 export interface Election extends Closing {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CheckedEngineFactory } from '../../../store/engine/checked-engine.js';
-import { prefixRange } from '../../../store/state/keys.js';
+import { prefixRange } from '../../../store/rows/keys.js';
 import { rocksIn } from '../../store/engine/rocks.js';
 import { withCluster } from '../support/with-cluster.js';
 

@@ -11,7 +11,7 @@ import { decodeCommand, encodeCommand } from '../../../common/formats/codec.js';
 import { type Entry, index } from '../../../common/raft-types.js';
 import type { EngineWrite } from '../../../store/engine/ports.js';
 import type { KvStore } from '../../../store/ports.js';
-import { authPrefix } from '../../../store/state/keys.js';
+import { authPrefix } from '../../../store/rows/keys.js';
 import type { PendingRequest } from '../../../transport/ports/client-api.js';
 import { replace } from '../../model/replace.js';
 import type { ClusterTwist } from '../engine/cluster.js';

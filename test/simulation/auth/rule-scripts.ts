@@ -3,7 +3,7 @@ import type { ClientAddresses } from '../../../common/api/members.js';
 import { errors } from '../../../common/api/errors.js';
 import { ANONYMOUS, principalOf, userBy } from '../../../common/api/principal.js';
 import { fromText } from '../../../common/base/bytes.js';
-import type { AuthTable } from '../../../store/state/auth-table.js';
+import type { AuthTable } from '../../../store/tables/auth-table.js';
 import type { ClientApiHandlers } from '../../../transport/ports/client-api.js';
 import { replace } from '../../model/replace.js';
 import { putRequest } from '../../store/kv-steps.js';

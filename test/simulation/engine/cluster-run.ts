@@ -3,7 +3,7 @@
  */
 // First: the rest reads these limits when it is loaded.
 import { request_window } from './small-limits.js';
-import { oldestForgotten } from '../../../store/apply/request-dedup.js';
+import { oldestForgotten } from '../../../store/tables/request-dedup.js';
 import type { RaftEvent } from '../../../common/raft-types.js';
 import { checkHistory, type Recorded } from '../checks/checker.js';
 import { startClients, type ClientSettings } from './clients.js';

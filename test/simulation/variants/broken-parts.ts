@@ -5,7 +5,7 @@ import { errors, QuorateError } from '../../../common/api/errors.js';
 import type { ClusterId, SnapshotMark } from '../../../common/raft-types.js';
 import type { NodePorts } from '../../../actors/ports.js';
 import { wholeBatch } from '../../../store/engine/batch-pages.js';
-import { journalPrefix, requestsPrefix } from '../../../store/state/keys.js';
+import { journalPrefix, requestsPrefix } from '../../../store/rows/keys.js';
 import { FRAME_HEAD, frameAt, payloadOf } from '../../../store/log/log-frames.js';
 import { decodeSegmentHead, LOG_DIRECTORY } from '../../../store/log/log-segments.js';
 import type { AppliedEntry, KvStore, LogStore } from '../../../store/ports.js';

@@ -1,7 +1,8 @@
 /** Broken variants of leases and watches, caught through the responses that clients receive. */
 import type { Term } from '../../../common/raft-types.js';
 import { raftChart } from '../../../machines/raft/raft.machine.js';
-import type { OwnProposal, RequestsMessage } from '../../../actors/requests/messages.js';
+import type { OwnProposal } from '../../../actors/proposals.js';
+import type { RequestsMessage } from '../../../actors/requests/messages.js';
 import type { KvStore, FlushResult } from '../../../store/ports.js';
 import type { ClusterTwist, IncarnationTwist } from '../engine/cluster.js';
 import type { ClusterVariant } from './cluster-variants.js';

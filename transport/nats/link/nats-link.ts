@@ -2,7 +2,7 @@
 import type { Msg } from 'nats';
 import { EMPTY, toHex } from '../../../common/base/bytes.js';
 import type { Clock } from '../../../common/base/clock.js';
-import { BaseLink } from '../../base-link.js';
+import { BaseLink } from '../../wire/base-link.js';
 import { LinkError, type LinkMessage } from '../../ports/link.js';
 import type { NatsConnectionLike } from '../../ports/nats-connection.js';
 import { acknowledgement } from '../../wire/piece-headers.js';

@@ -1,6 +1,6 @@
 /** `diff`: compares a key's values at two revisions. */
 import type { Command } from 'commander';
-import type { DiffResponse } from '../../../../client/history/types.js';
+import type { DiffResponse } from '../../../../client/history-types.js';
 import type { Client, KeyValue } from '../../../../client/types.js';
 import { quote } from '../../go-format/quote.js';
 import { leaseHex } from '../../output/format-lease.js';

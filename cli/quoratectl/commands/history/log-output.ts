@@ -1,6 +1,6 @@
 /** A key's changes in each output format. */
 import { textOfValue } from '../../../../client/history/diff-values.js';
-import type { Difference, HistoryResponse, KeyChange } from '../../../../client/history/types.js';
+import type { Difference, HistoryResponse, KeyChange } from '../../../../client/history-types.js';
 import { omitEmpty } from '../../go-format/json.js';
 import { escapeControls, quoteText } from '../../go-format/quote.js';
 import { formatSize } from '../../output/format-bytes.js';

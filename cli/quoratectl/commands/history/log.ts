@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import type { Client } from '../../../../client/types.js';
 import { diffValues } from '../../../../client/history/diff-values.js';
-import type { Difference, HistoryResponse, KeyChange } from '../../../../client/history/types.js';
+import type { Difference, HistoryResponse, KeyChange } from '../../../../client/history-types.js';
 import { quote } from '../../go-format/quote.js';
 import { defineCommand, type Run } from '../../command-context.js';
 import { badArguments } from '../../command-error.js';

@@ -1,6 +1,6 @@
 /** `undo`: makes a key what it was at an earlier revision. */
 import type { Command } from 'commander';
-import type { UndoResponse } from '../../../../client/history/types.js';
+import type { UndoResponse } from '../../../../client/history-types.js';
 import { QuorateError } from '../../../../common/api/errors.js';
 import { omitEmpty } from '../../go-format/json.js';
 import { leaseHex } from '../../output/format-lease.js';

@@ -1,6 +1,6 @@
 /** The public types of a key's history, of the difference between two values, and of undo. */
-import type { DeleteCause } from '../../common/api/store-types.js';
-import type { Bytes, CallOptions, KeyValue, ResponseHeader } from '../base-types.js';
+import type { DeleteCause } from '../common/api/store-types.js';
+import type { Bytes, CallOptions, KeyValue, ResponseHeader } from './base-types.js';
 
 export type { DeleteCause };
 

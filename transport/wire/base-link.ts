@@ -1,10 +1,10 @@
 /** What a client's links share: open requests and streams, their timeouts, and the joining of answers in pieces. */
-import type { Clock } from '../common/base/clock.js';
-import { TransientMap } from '../common/base/transient-map.js';
-import { type ClientLink, LinkError, type LinkMessage, type LinkStream, type StreamHandlers } from './ports/link.js';
-import { headerNames } from './wire/codec.js';
-import { wholeOf } from './wire/piece-headers.js';
-import type { Assembly } from './wire/pieces.js';
+import type { Clock } from '../../common/base/clock.js';
+import { TransientMap } from '../../common/base/transient-map.js';
+import { type ClientLink, LinkError, type LinkMessage, type LinkStream, type StreamHandlers } from '../ports/link.js';
+import { headerNames } from './codec.js';
+import { wholeOf } from './piece-headers.js';
+import type { Assembly } from './pieces.js';
 
 /** A request or stream that still expects answers. */
 interface PendingAnswer {

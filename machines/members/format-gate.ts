@@ -1,8 +1,8 @@
 /** [safety] A member stops at an entry that it cannot read, so a new log format waits until every member knows it. */
-import { detailedError, type QuorateError } from '../common/api/errors.js';
-import type { ClientAddresses } from '../common/api/members.js';
-import type { Member, MemberId } from '../common/raft-types.js';
-import { namesOf } from './members/plans.js';
+import { detailedError, type QuorateError } from '../../common/api/errors.js';
+import type { ClientAddresses } from '../../common/api/members.js';
+import type { Member, MemberId } from '../../common/raft-types.js';
+import { namesOf } from './plans.js';
 
 /** Every released member reads commands up to this format, even one that reports none. */
 export const UNGATED_COMMAND_FORMAT = 2;

@@ -7,7 +7,8 @@
 import SortedBTree from 'sorted-btree';
 import type { Lease } from '../../common/api/leases.js';
 import { invariant } from '../../common/base/invariant.js';
-import { asBuffer, attachmentPrefix, fromLatin1, leaseKey, leasePrefix, prefixRange, readLatin1 } from './keys.js';
+import { asBuffer, fromLatin1, readLatin1 } from '../rows/bytes.js';
+import { attachmentPrefix, leaseKey, leasePrefix, prefixRange } from '../rows/keys.js';
 import type { LeaseChange } from '../ports.js';
 import type { Engine, EnginePair, EngineWrite } from '../engine/ports.js';
 import { PAGE_BYTES, type Pages, type ReplicatedTable, ROW_BYTES, type TableFlush } from './replicated-table.js';

@@ -7,10 +7,16 @@
  */
 import { crc32c } from '@node-rs/crc32';
 import type { AuthHash } from '../../common/operations/status.js';
-import { FIRST_AUTH_REVISION, type Permission, type Role, type User } from '../../common/auth/accounts.js';
-import type { WritableAccounts } from '../../common/auth/accounts.js';
+import {
+  FIRST_AUTH_REVISION,
+  type Permission,
+  type Role,
+  type User,
+  type WritableAccounts,
+} from '../../common/auth/accounts.js';
 import type { Engine, EngineWrite } from '../engine/ports.js';
-import { authPrefix, fromLatin1, prefixRange, toLatin1 } from './keys.js';
+import { authPrefix, prefixRange } from '../rows/keys.js';
+import { fromLatin1, toLatin1 } from '../rows/bytes.js';
 import { PAGE_BYTES, type Pages, type ReplicatedTable, ROW_BYTES, type TableFlush } from './replicated-table.js';
 import { AuthNotesTable } from './auth-notes.js';
 

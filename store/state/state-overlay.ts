@@ -7,9 +7,9 @@ import type { DeleteCause, KeyValue } from '../../common/api/store-types.js';
 import { invariant } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
 import { type Pace, RECORD_WORK } from '../../common/base/time-slices.js';
-import { manyFromLatin1 } from '../state/keys.js';
-import type { LeaseTable } from '../state/lease-table.js';
-import { type Change, tombstoneOf } from '../state/revision-record.js';
+import { manyFromLatin1 } from '../rows/bytes.js';
+import type { LeaseTable } from '../tables/lease-table.js';
+import { type Change, tombstoneOf } from './revision-record.js';
 
 type SortedKeys = SortedBTree.default<string, undefined>;
 

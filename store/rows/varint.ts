@@ -1,6 +1,6 @@
 /** Small numbers and byte strings one after another: a growing writer, and its reader. Numbers are LEB128 varints. */
 import { invariant, InvariantError } from '../../common/base/invariant.js';
-import { readLatin1, writeLatin1 } from './keys.js';
+import { readLatin1, writeLatin1 } from './bytes.js';
 
 export function varintBytes(value: number): number {
   if (value < 2 ** 14) return value < 2 ** 7 ? 1 : 2;

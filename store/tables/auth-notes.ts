@@ -7,7 +7,7 @@
  */
 import type { AuthNotes } from '../../common/auth/accounts.js';
 import type { Engine, EngineWrite } from '../engine/ports.js';
-import { notesPrefix, prefixRange } from './keys.js';
+import { notesPrefix, prefixRange } from '../rows/keys.js';
 import { PAGE_BYTES, type ReplicatedTable, ROW_BYTES, type TableFlush } from './replicated-table.js';
 
 export class AuthNotesTable implements ReplicatedTable, AuthNotes {

@@ -1,7 +1,6 @@
 /**
  * The layout of the engine's keys: one character names the kind, then big-endian numbers, so that the engine's
- * order is ours. Also keys as latin-1 strings (one character a byte): they compare as bytes do, and V8 keeps them in
- * one byte each.
+ * order is ours.
  *
  *     a <lease:8> <key>         attachment of a key to a lease (lease-table.ts)
  *     j <to:8>                  journal: one batch, as a link of the chain, and the keys it changed (index-journal.ts)
@@ -9,7 +8,7 @@
  *     l <lease:8>               lease: its TTL and what remained of it (lease-table.ts)
  *     m <name>                  single rows: start of the chain, membership, finished compaction (store-state.ts)
  *     n <kind> <name>           notes about callers, outside the state's hash (auth-notes.ts)
- *     q <to:8>                  request records of one batch (store/apply/request-dedup.ts)
+ *     q <to:8>                  request records of one batch (request-dedup.ts)
  *     r <main:8> <sub:4>        revision: the record of one change of one key (revision-record.ts)
  *     u <kind> <name>           users and roles (auth-table.ts)
  */
@@ -79,42 +78,4 @@ function writeNumber(key: Buffer, at: number, number: number): void {
   invariant(Number.isSafeInteger(number) && number >= 0, 'a stored number is below 2^53', { number });
   key.writeUInt32BE(Math.floor(number / UINT32), at);
   key.writeUInt32BE(number % UINT32, at + 4);
-}
-
-/**
- * Works on any byte array: a Buffer over the same memory, made only to be read once, would cost three times as much.
- */
-const { latin1Slice } = Buffer.prototype as unknown as {
-  latin1Slice: (this: Uint8Array, from: number, to: number) => string;
-};
-
-/** One character a byte, in the bytes' order. */
-export const toLatin1 = (bytes: Uint8Array): string => latin1Slice.call(bytes, 0, bytes.length);
-
-export const readLatin1 = (bytes: Uint8Array, from: number, to: number): string => latin1Slice.call(bytes, from, to);
-
-/** Up to this length, a loop is faster than a native call. */
-const LOOPED_LENGTH_MAX = 48;
-
-/** Returns where the text ends. */
-export function writeLatin1(bytes: Buffer, at: number, text: string): number {
-  if (text.length > LOOPED_LENGTH_MAX) bytes.write(text, at, 'latin1');
-  else for (let n = 0; n < text.length; n++) bytes[at + n] = text.charCodeAt(n);
-  return at + text.length;
-}
-
-/** Returns a plain Uint8Array: a Buffer prints differently and must not reach watchers. */
-export const fromLatin1 = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'latin1'));
-
-/** Views of one buffer, which is several times faster than allocating one for each. */
-export function manyFromLatin1(texts: readonly string[]): readonly Uint8Array[] {
-  const all = fromLatin1(texts.join(''));
-  if (texts.length === 1) return [all];
-  let at = 0;
-  return texts.map(({ length }) => all.subarray(at, (at += length)));
-}
-
-/** The same memory seen as a Buffer. */
-export function asBuffer(bytes: Uint8Array): Buffer {
-  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

@@ -7,12 +7,13 @@ import type { CommandResult } from '../../common/operations/commands.js';
 import { limits } from '../../common/limits.js';
 import { EMPTY } from '../../common/base/bytes.js';
 import type { Revision } from '../../common/raft-types.js';
-import { BytesReader, makeWriter } from '../state/varint.js';
+import { BytesReader, makeWriter } from '../rows/varint.js';
 import { readResult, type RecordedResult } from './recorded-result.js';
-import { numberKey, numberOfKey, prefixRange, requestsPrefix, toLatin1 } from '../state/keys.js';
+import { numberKey, numberOfKey, prefixRange, requestsPrefix } from '../rows/keys.js';
+import { toLatin1 } from '../rows/bytes.js';
 import { ClientRequests } from './client-requests.js';
 import type { Engine, EnginePair, EngineWrite } from '../engine/ports.js';
-import { PAGE_BYTES, type Pages, type ReplicatedTable, ROW_BYTES, type TableFlush } from '../state/replicated-table.js';
+import { PAGE_BYTES, type Pages, type ReplicatedTable, ROW_BYTES, type TableFlush } from './replicated-table.js';
 
 /** [safety] Replicated state, not a flag: this length is part of command version 1. */
 const WINDOW = limits.request_window_entries;

@@ -1,0 +1,57 @@
+/** A member's answer to `maintenance.status`, with its alarms and errors. */
+import { fillsQuota, type StatusResult, STORAGE_VERSION, type VitalSigns } from '../../common/operations/status.js';
+import { type Index, type MemberId, revision } from '../../common/raft-types.js';
+import type { NodePorts, NodeSettings } from '../ports.js';
+import { type MemberState, quotaUsed } from './member-state.js';
+
+const WITHOUT_NATS =
+  'quorate: its connection for clients is lost, or NATS refuses its subscriptions; its log says which';
+
+export function statusOf(of: {
+  readonly self: { readonly member: { readonly id: MemberId } };
+  readonly ports: NodePorts;
+  readonly settings: NodeSettings;
+  readonly memberState: MemberState;
+  readonly applied: Index;
+}): StatusResult {
+  const { kv, log } = of.ports;
+  const leader = of.memberState.raftStatus?.leader ?? null;
+  const vitals = of.ports.vitals.read();
+  const db_size_in_use = quotaUsed(of.ports);
+  return {
+    name: of.settings.name,
+    version: of.settings.version,
+    storage_version: STORAGE_VERSION,
+    db_size: kv.status.db_size + kv.unflushed_bytes,
+    db_size_quota: of.settings.quota_bytes,
+    db_size_in_use,
+    leader: leader ?? 0n,
+    leader_lost: leader === null && of.memberState.had_leader,
+    raft_index: Math.max(log.last, of.applied),
+    raft_term: of.memberState.term,
+    raft_applied_index: of.applied,
+    is_learner: of.memberState.role === 'learner' || of.memberState.joining,
+    errors: [
+      ...(leader === null ? ['etcdserver: no leader'] : []),
+      ...(fillsQuota(db_size_in_use, of.settings.quota_bytes) ? [`memberID:${of.self.member.id} alarm:NOSPACE`] : []),
+      ...(of.memberState.corrupt ? [`memberID:${of.self.member.id} alarm:CORRUPT`] : []),
+      ...stalledWrites(vitals, of.settings),
+      ...(of.ports.clientApi.meters.links.every(({ connected }) => connected) ? [] : [WITHOUT_NATS]),
+    ],
+    own_nats: of.settings.own_nats === true,
+    backup_error: of.memberState.backup?.error ?? '',
+    role: of.memberState.joining ? 'learner' : of.memberState.role,
+    revision: revision(Math.max(kv.status.revision, of.memberState.shown_revision)),
+    vitals,
+  };
+}
+
+/** Reports writes that have taken an election timeout: the disk is stalled, though the node still responds. */
+function stalledWrites(vitals: VitalSigns, { election_ticks, tick_ms }: NodeSettings): readonly string[] {
+  const writes = { log: vitals.log_sync_under_way_ms, store: vitals.store_write_under_way_ms };
+  return Object.entries(writes)
+    .filter(([, under_way_ms]) => under_way_ms >= election_ticks * tick_ms)
+    .map(
+      ([what, under_way_ms]) => `quorate: a write to the ${what} has been under way for ${Math.round(under_way_ms)} ms`,
+    );
+}
