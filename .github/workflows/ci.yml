@@ -14,11 +14,20 @@ concurrency:
 
 jobs:
   ci:
+    name: ${{ matrix.part }} on Node ${{ matrix.node }}
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { part: lint, node: 20 }
+          - { part: suite, node: 20 }
+          - { part: suite, node: 26 }
+          - { part: install, node: 20 }
     runs-on: ubuntu-latest
     timeout-minutes: 90
     # .ci/run installs Debian's etcd, Patroni and Chromium with apt-get, which takes root.
     container:
-      image: node:20-bookworm
+      image: node:${{ matrix.node }}-bookworm
       # Without an init process, the processes that tests kill would stay as zombies.
       options: --init
     steps:
@@ -31,8 +40,9 @@ jobs:
       - run: git config --global --add safe.directory '*'
       # Debian's Go is too old for the NATS server. This also keeps Go's build cache between runs.
       - uses: actions/setup-go@v5
+        if: matrix.part != 'lint'
         with:
           go-version-file: deploy/nats-package/go.mod
           cache-dependency-path: deploy/nats-package/go.sum
       - run: apt-get update
-      - run: .ci/run
+      - run: .ci/run ${{ matrix.part }}
