@@ -188,11 +188,12 @@ async function layOut(options: TestClusterOptions = {}): Promise<TestCluster> {
     stopNats: async (signal = 'SIGKILL') => nats?.stop(signal),
     startNats: async () => nats?.start(),
     stop: async () => {
-      const running = [...processes.values()].map((node) => node.child).filter((child) => !hasEnded(child));
-      for (const child of running) child.kill('SIGCONT');
-      await nats?.stop('SIGCONT');
-      await Promise.all(running.map((child) => endChild(child, drain_max_ms)));
-      await nats?.stop('SIGTERM');
+      const running = [...processes.values()].filter(({ child }) => !hasEnded(child));
+      // The data is thrown away, so only a node that has its own NATS server to end is given time.
+      for (const { child } of running) child.kill(servers.length > 0 ? 'SIGKILL' : 'SIGCONT');
+      await Promise.all(running.map(({ child }) => endChild(child, drain_max_ms)));
+      await within(drain_max_ms, Promise.all(running.map(({ ended }) => ended)));
+      await nats?.stop('SIGKILL');
       rmSync(directory, { recursive: true, force: true });
     },
   };
