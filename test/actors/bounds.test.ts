@@ -60,7 +60,7 @@ test('reads that are with the store count as waiting: beyond the bound, another 
   actor.stop();
 });
 
-test('a put that just fits is not too large because there is no space for it', () => {
+test('a put that just fits is not too large because there is no space for it', async () => {
   const request = { op: 'kv.put' as const, body: { ...defaultPut(fromText('a')), value: new Uint8Array(500) } };
   const id = { client: new Uint8Array(16), number: 1, since: index(0) };
   const request_bytes_max = encodeCommand({
@@ -74,6 +74,7 @@ test('a put that just fits is not too large because there is no space for it', (
     clientApi: { lead: nothing },
     clock: { ...manualClock(), soon: nothing },
   });
+  await ports.kv.open('store/0');
   const actor = startRequests(ports, { request_bytes_max, quota_bytes: 1 });
   const term = 1 as Term;
   actor.send({ type: 'startServing', term });

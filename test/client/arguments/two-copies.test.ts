@@ -12,7 +12,7 @@ import { compile } from '../../examples/documents.js';
 const root = fileURLToPath(new URL('../../../../', import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'quorate-copy-'));
 after(() => rmSync(folder, { recursive: true, force: true }));
-for (const part of ['package.json', 'dist/client', 'dist/machines', 'dist/transport'])
+for (const part of ['package.json', 'dist/client', 'dist/common', 'dist/machines', 'dist/transport'])
   cpSync(join(root, part), join(folder, part), { recursive: true, filter: (path) => !path.endsWith('.map') });
 symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'));
 const second = (await import(pathToFileURL(join(folder, 'dist/client/index.js')).href)) as typeof first;

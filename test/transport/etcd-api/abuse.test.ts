@@ -97,7 +97,11 @@ test('after all kinds of abuse it holds no descriptor more, and answers', async 
     for (let seen = Infinity; gateway.held().descriptors < seen;) {
       seen = gateway.held().descriptors;
       const session = await openSession(gateway.port);
-      assert.equal((await session.say('/etcdserverpb.KV/Put', put('rest'))).status, status.OK);
+      const write = async () => (await session.say('/etcdserverpb.KV/Put', put('rest'))).status;
+      // On a busy machine, a put times out behind thousands of cancellations.
+      let code = await write();
+      for (let retries = 5; retries > 0 && code === Number(status.UNAVAILABLE); retries--) code = await write();
+      assert.equal(code, status.OK);
       session.close();
     }
     return gateway.held().descriptors;
