@@ -54,6 +54,7 @@ function main() {
   installPackages();
   if (process.argv.includes('--package')) return preparePackage();
   checkStorageBinding();
+  if (process.argv.includes('--dependencies')) return;
   if (process.argv.includes('--built')) {
     buildPage();
     return writeFileSync(builtStamp, '');

@@ -1,10 +1,12 @@
 /**
  * Runs every test file that has a source, each in a process of its own. Arguments choose files by a part of their path;
- * flags go to Node. `node --test` is not used, since it sorts the files by name and gives all the same priority.
+ * `--quick` chooses among those that need no server, and other flags go to Node.
+ * `node --test` is not used, since it sorts the files by name and gives all the same priority.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { SourceMap } from 'node:module';
 import { availableParallelism, constants, getPriority, setPriority } from 'node:os';
 import { dirname, join } from 'node:path';
 import { performance } from 'node:perf_hooks';
@@ -14,7 +16,8 @@ import { unlistedSkips } from './skips.mjs';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const wanted = process.argv.slice(2).filter((argument) => !argument.startsWith('-'));
-const flags = process.argv.slice(2).filter((argument) => argument.startsWith('-'));
+const flags = process.argv.slice(2).filter((argument) => argument.startsWith('-') && argument !== '--quick');
+const isQuick = process.argv.includes('--quick');
 const cores = Math.min(4, availableParallelism());
 
 /** Files with real processes spend much of their time waiting for timeouts and leases, so two share a core. */
@@ -27,14 +30,38 @@ const stop_max_ms = 10_000;
 /** These only compute. In a whole run they get a low priority: they use the idle time and delay no heartbeat. */
 const computesOnly = /^(simulation|machines|scenarios)\//;
 /** Long files start first, so that the run does not end with one of them alone. */
-const longestFirst = ['simulation/', 'interop/', 'process/', 'access/', 'examples/', 'fuzz/', 'transport/', ''];
+const longestFirst = [
+  'simulation/',
+  'interop/',
+  'process/',
+  'server/',
+  'cli/',
+  'inspector/',
+  'access/',
+  'auth/',
+  'examples/',
+  'fuzz/',
+  'conformance/',
+  'docs.',
+  'tidy.',
+  'transport/',
+  '',
+];
 const rankOf = (path) => longestFirst.findIndex((folder) => path.startsWith(folder));
+
+/** These start no server. */
+const quick = /^(actors|client|common|machines|scenarios|store|tidy)\b/;
+/** Of those, these compute for many seconds. A quick run takes them only when it is given parts of paths. */
+const slow = ['chart-coverage'];
+const fitsQuickRun = (path) =>
+  quick.test(path) && (wanted.length > 0 || !slow.some((name) => path.endsWith(`/${name}.test.js`)));
 
 /** A built file whose source is gone is no test any more. */
 const files = readdirSync(join(root, 'dist', 'test'), { recursive: true })
   .filter((path) => path.endsWith('.test.js'))
   .filter((path) => existsSync(join(root, 'test', path.replace(/\.js$/, '.ts'))))
   .filter((path) => wanted.length === 0 || wanted.some((part) => path.includes(part)))
+  .filter((path) => !isQuick || fitsQuickRun(path))
   .sort((a, b) => rankOf(a) - rankOf(b) || a.localeCompare(b));
 
 /** Node 20 parses these certificates at every start, which triples its cost. Only installing needs them. */
@@ -44,7 +71,22 @@ const running = new Set();
 const results = [];
 let isInterrupted = false;
 
-const print = (text) => process.stdout.write(`${text}\n`);
+/** Points stack traces at the sources. With `--enable-source-maps`, every process would load every module's map. */
+function withSourceLines(text) {
+  return text.replace(
+    /\bdist\/(?<!(?:\.cache|node_modules)\/\S*)([\w./-]+)\.js:(\d+):(\d+)/g,
+    (place, name, line, column) => {
+      const file = join(root, 'dist', `${name}.js.map`);
+      if (!existsSync(file)) return place;
+      const entry = new SourceMap(JSON.parse(readFileSync(file, 'utf8'))).findEntry(line - 1, column - 1);
+      return entry.originalLine === undefined
+        ? place
+        : `${name}.ts:${entry.originalLine + 1}:${entry.originalColumn + 1}`;
+    },
+  );
+}
+
+const print = (text) => process.stdout.write(`${withSourceLines(text)}\n`);
 const seconds = (duration_ms) => `${(duration_ms / 1_000).toFixed(1)} s`;
 
 function refuse(reason) {
@@ -69,7 +111,7 @@ function interrupt() {
 
 async function runFile(path, isBackground) {
   const started_ms = performance.now();
-  const args = ['--enable-source-maps', '--test-reporter=spec', ...flags, join('dist', 'test', path)];
+  const args = ['--test-reporter=spec', ...flags, join('dist', 'test', path)];
   const child = spawn(process.execPath, args, { cwd: root, env, stdio: ['ignore', 'pipe', 'pipe'] });
   if (isBackground) setPriority(child.pid, Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
   running.add(child);
@@ -77,7 +119,7 @@ async function runFile(path, isBackground) {
   for (const stream of [child.stdout, child.stderr]) {
     stream.setEncoding('utf8').on('data', (text) => {
       output += text;
-      if (files.length === 1) process.stdout.write(text);
+      if (files.length === 1) process.stdout.write(withSourceLines(text));
     });
   }
   let failure;
@@ -108,11 +150,19 @@ async function runQueue(queue, atOnce, isBackground) {
   await Promise.all(Array.from({ length: atOnce }, work));
 }
 
-function printSummary() {
-  print('slowest files:');
-  for (const { path, duration_ms } of results.toSorted((a, b) => b.duration_ms - a.duration_ms).slice(0, 10)) {
-    print(`${seconds(duration_ms).padStart(9)}  ${path}`);
+/** Adds up the times of the files that `groupOf` gives one name, and prints the longest first. */
+function printTimes(title, groupOf, rows_max) {
+  const times = new Map();
+  for (const { path, duration_ms } of results) times.set(groupOf(path), (times.get(groupOf(path)) ?? 0) + duration_ms);
+  print(title);
+  for (const [name, duration_ms] of [...times].sort((a, b) => b[1] - a[1]).slice(0, rows_max)) {
+    print(`${seconds(duration_ms).padStart(9)}  ${name}`);
   }
+}
+
+function printSummary() {
+  printTimes('slowest files:', (path) => path, 10);
+  printTimes('folders (the sum of their files, which run side by side):', (path) => path.replace(/\/.*/, '/'));
   for (const name of ['tests', 'pass', 'fail', 'cancelled', 'skipped', 'todo']) {
     const counts = results.map(({ totals }) => Number(new RegExp(`ℹ ${name} (\\d+)`).exec(totals)?.[1] ?? 0));
     print(`ℹ ${name} ${counts.reduce((sum, count) => sum + count, 0)}`);
@@ -121,7 +171,9 @@ function printSummary() {
 }
 
 if (files.length === 0) {
-  refuse(`no test file${wanted.length > 0 ? ` with ${wanted.join(' or ')} in its path` : ''} in dist/test`);
+  refuse(
+    `no ${isQuick ? 'quick ' : ''}test file${wanted.length > 0 ? ` with ${wanted.join(' or ')} in its path` : ''} in dist/test`,
+  );
 }
 if (!Number.isInteger(concurrency) || concurrency < 1) {
   refuse(`--test-concurrency is "${given}": give a whole number of files, 1 or more`);
@@ -130,7 +182,7 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, interrupt);
 // The reader of a pipe has gone, as `head` does.
 process.stdout.on('error', interrupt);
 
-const background = wanted.length === 0 ? files.filter((path) => computesOnly.test(path)) : [];
+const background = wanted.length === 0 && !isQuick ? files.filter((path) => computesOnly.test(path)) : [];
 const foreground = files.filter((path) => !background.includes(path));
 await Promise.all([runQueue(foreground, concurrency, false), runQueue(background, Math.min(cores, concurrency), true)]);
 

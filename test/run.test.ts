@@ -1,24 +1,34 @@
-/** The runner's check of skips, on a copy of it with test files of its own. */
+/** The runner, on a copy of it with test files of its own, and the ports that keep its processes apart. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
+import { freePorts, reservePort } from './process/support/ports.js';
 
-/** Runs one test file that has a passing test and `source`. */
-function run(name: string, source: string, TEST_SKIPS?: string) {
+/** Runs test files that each have a passing test and `source`. */
+function run(names: string | string[], source: string, TEST_SKIPS?: string, ...args: string[]) {
   const root = mkdtempSync(join(tmpdir(), 'quorate-runner-'));
   const write = (path: string, text: string): void => {
     mkdirSync(dirname(join(root, path)), { recursive: true });
     writeFileSync(join(root, path), text);
   };
   try {
-    write(`test/${name}.test.ts`, '');
-    write(`dist/test/${name}.test.js`, `const { describe, test } = require('node:test'); test('runs'); ${source}`);
+    for (const name of [names].flat()) {
+      write(`test/${name}.test.ts`, '');
+      write(`dist/test/${name}.test.js`, `const { describe, test } = require('node:test'); test('runs'); ${source}`);
+      // Everything comes from the source's third line.
+      write(
+        `dist/test/${name}.test.js.map`,
+        JSON.stringify({ version: 3, sources: ['source'], mappings: 'AAEA,CAAA;' }),
+      );
+    }
     for (const file of ['test/run.mjs', 'test/skips.mjs']) cpSync(file, join(root, file));
     const env = { ...process.env, NODE_TEST_CONTEXT: undefined, TEST_SKIPS };
-    return spawnSync(process.execPath, [join(root, 'test/run.mjs')], { env, encoding: 'utf8' });
+    return spawnSync(process.execPath, [join(root, 'test/run.mjs'), ...args], { env, encoding: 'utf8' });
   } finally {
     rmSync(root, { recursive: true });
   }
@@ -46,6 +56,28 @@ test('a listed skip passes, but only in its file and for its reason', () => {
   assert.equal(run('conformance/etcd', skipped('since 3.5: it is new'), 'listed').status, 0);
   assert.equal(run('conformance/quorate', skipped('since 3.5: it is new'), 'listed').status, 1);
   assert.equal(run('conformance/etcd', skipped('no etcd on PATH'), 'listed').status, 1);
+});
+
+test('a quick run leaves out servers and mutants, and prints the time of each folder', () => {
+  const names = ['store/one', 'store/log/two', 'client/three', 'process/four', 'machines/raft/chart-coverage'];
+  const { stdout } = run(names, '', undefined, '--quick');
+  assert.match(stdout, /3 of 3 files/);
+  assert.deepEqual(stdout.match(/(?<=\d s {2})\S+\/$/gm)?.sort(), ['client/', 'store/']);
+});
+
+test('a failure names the line of the source', () => {
+  assert.match(run('some', `test('it', () => { throw new Error(); });`).stdout, /at .*\/test\/some\.test\.ts:3:1/);
+});
+
+test('a reserved port can be listened on, but no process can reserve it again', async () => {
+  const [port = 0] = await freePorts(1);
+  assert.equal(await reservePort(port), false);
+  const url = new URL('process/support/ports.js', import.meta.url).href;
+  const script = `import(${JSON.stringify(url)}).then((ports) => ports.reservePort(${port})).then(String).then(console.log)`;
+  assert.equal(spawnSync(process.execPath, ['-e', script], { encoding: 'utf8' }).stdout, 'false\n');
+  const server = createServer().listen(port, '127.0.0.1');
+  await once(server, 'listening');
+  server.close();
 });
 
 test('.ci/run turns the check on', () => {

@@ -1,10 +1,10 @@
 /** Asks a real etcd through its JSON gateway: bytes as base64, 64-bit numbers as strings, defaults left out. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { once } from 'node:events';
+import { freePorts } from '../process/support/ports.js';
 import {
   Refused,
   type CompareAsked,
@@ -185,7 +185,7 @@ async function run(program: string, words: string[]): Promise<{ readonly code: n
 /** A single etcd of its own, on free ports of this machine, in a directory that goes with it. */
 export async function startEtcd(version: string): Promise<Driver> {
   const directory = await mkdtemp(join(tmpdir(), 'quorate-etcd-'));
-  const [client, peer] = [`http://127.0.0.1:${await freePort()}`, `http://127.0.0.1:${await freePort()}`];
+  const [client = '', peer = ''] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
   const flags = ['--data-dir', directory, '--listen-client-urls', client, '--advertise-client-urls', client];
   flags.push('--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer, '--initial-cluster', `default=${peer}`);
   const child = spawn('etcd', [...flags, '--log-level', 'error'], { stdio: 'ignore' });
@@ -217,13 +217,4 @@ async function healthy(url: string, child: ChildProcess): Promise<void> {
     await new Promise((resolve) => setTimeout(resolve, 50));
   }
   throw new Error(`etcd at ${url} was not healthy within 10 s`);
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const address = server.address();
-  await new Promise((resolve) => server.close(resolve));
-  if (address === null || typeof address === 'string') throw new Error('no port was given');
-  return address.port;
 }

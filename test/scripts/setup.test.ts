@@ -82,6 +82,12 @@ test('a newer source builds', () => {
   assert.deepEqual(setUp().asked, ['run --silent build']);
 });
 
+test('the quick tests get no NATS server and no checked build', () => {
+  write('machines/source.ts', '', 60);
+  rmSync(join(root, 'bin'), { recursive: true });
+  assert.deepEqual(setUp('--dependencies'), { status: 0, stderr: '', asked: [] });
+});
+
 test('a newer part of the page builds the page alone', () => {
   write('inspector/page/main.tsx', '', 60);
   const { status, stderr, asked: requests } = setUp();
