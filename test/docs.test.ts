@@ -9,7 +9,7 @@ import { connect } from 'nats';
 import { connect as connectClient } from '../client/index.js';
 import { pause } from '../server/process/clock.js';
 import { drawDocuments } from '../scripts/docs-gen/main.js';
-import { freePorts } from '../server/process/free-ports.js';
+import { freePorts } from './process/support/ports.js';
 import { routes } from '../transport/etcd-api/json/gateway-routes.js';
 import { blocks } from './examples/blocks.js';
 import { startTestCluster } from './process/support/cluster.js';

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { after, test, type TestContext } from 'node:test';
 import { TLSSocket } from 'node:tls';
 import { Events, type NatsConnection } from 'nats';
-import { freePorts } from '../../server/process/free-ports.js';
+import { freePorts } from '../process/support/ports.js';
 import { connectNats } from '../../transport/nats/connection.js';
 import { startNatsServer } from '../process/support/nats-server.js';
 import { makeRealDirectory } from '../process/support/real-directory.js';

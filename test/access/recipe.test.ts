@@ -9,7 +9,7 @@ import { promisify } from 'node:util';
 import { connect } from 'nats';
 import { endChild } from '../../server/process/process-control.js';
 import { findNatsServer } from '../../server/nats-server/program.js';
-import { freePorts } from '../../server/process/free-ports.js';
+import { freePorts } from '../process/support/ports.js';
 import { whatIsMissing } from '../interop/etcd-process.js';
 import { makeRealDirectory } from '../process/support/real-directory.js';
 

@@ -1,6 +1,6 @@
 /** `--only auth`: what users and roles cost. One cluster has authentication on and off in turns. */
 import { type Client, connect, QuorateError } from '../../client/index.js';
-import { freePorts } from '../../server/process/free-ports.js';
+import { freePorts } from '../process/support/ports.js';
 import { userBy } from '../../common/api/principal.js';
 import { defaultRange } from '../../common/api/default-requests.js';
 import * as change from '../../common/auth/changes.js';

@@ -1,5 +1,5 @@
 /** Three Quorate nodes that serve the etcd API, under load from etcd's own Go client. */
-import { freePorts } from '../../server/process/free-ports.js';
+import { freePorts } from '../process/support/ports.js';
 import { operations } from './cases.js';
 import { buildGoLoad } from './etcd.js';
 import { startQuorate } from './quorate.js';

@@ -5,7 +5,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { pause, within } from '../../server/process/clock.js';
-import { freePorts } from '../../server/process/free-ports.js';
+import { freePorts } from '../process/support/ports.js';
 import { endChild, hasEnded } from '../../server/process/process-control.js';
 import { buildGoProgram, hasGoClient } from '../interop/go-program.js';
 import { endWithThisProcess } from '../process/support/processes.js';

@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { connect, StorageType } from 'nats';
 import { pause } from '../../server/process/clock.js';
 import { findNatsServer } from '../../server/nats-server/program.js';
-import { freePorts } from '../../server/process/free-ports.js';
+import { freePorts } from '../process/support/ports.js';
 import { endChild } from '../../server/process/process-control.js';
 import { endWithThisProcess } from '../process/support/processes.js';
 import { makeRealDirectory } from '../process/support/real-directory.js';

@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs';
 import { pause } from '../../server/process/clock.js';
 import { endChild } from '../../server/process/process-control.js';
 import { greets, startNatsServers } from '../../cli/up/nats-server.js';
-import { freePorts } from '../../server/process/free-ports.js';
+import { freePorts } from '../process/support/ports.js';
 import { endWithThisProcess } from '../process/support/processes.js';
 import { makeRealDirectory } from '../process/support/real-directory.js';
 

@@ -4,7 +4,7 @@ import { connect } from '../../client/index.js';
 import { pause } from '../../server/process/clock.js';
 import { findNatsServer } from '../../server/nats-server/program.js';
 import { filesIn } from '../../server/own-nats/files.js';
-import { freePorts } from '../../server/process/free-ports.js';
+import { freePorts } from '../process/support/ports.js';
 import { leaderOf, startTestCluster, type TestCluster } from '../process/support/cluster.js';
 import { log } from './attempts.js';
 import type { Case, Measured } from './cases.js';

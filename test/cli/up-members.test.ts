@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { type Client, connect } from '../../client/index.js';
 import { endChild } from '../../server/process/process-control.js';
-import { freePorts } from '../../server/process/free-ports.js';
+import { freePorts } from '../process/support/ports.js';
 import { makeRealDirectory } from '../process/support/real-directory.js';
 import { startUp, type Up } from './up-process.js';
 

@@ -8,7 +8,7 @@ import { createServer } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { connect as dial } from 'nats';
 import { connect } from '../../client/index.js';
-import { freePorts } from '../../server/process/free-ports.js';
+import { freePorts } from '../process/support/ports.js';
 import { program } from '../../cli/up/node-process.js';
 import { endChild, hasEnded } from '../../server/process/process-control.js';
 import { listProcesses } from '../process/support/processes.js';

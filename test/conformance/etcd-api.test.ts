@@ -1,5 +1,5 @@
 /** The cases through the JSON routes of one node's etcd API; quorate.test.ts runs them against three. */
-import { freePorts } from '../../server/process/free-ports.js';
+import { freePorts } from '../process/support/ports.js';
 import { startTestCluster } from '../process/support/cluster.js';
 import { shortLivedFlags } from '../process/support/with-cluster.js';
 import { allGroups } from './cases/all.js';

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pause } from '../../server/process/clock.js';
-import { freePorts } from '../../server/process/free-ports.js';
+import { freePorts } from '../process/support/ports.js';
 import { endChild } from '../../server/process/process-control.js';
 import type { CommandLine } from './command-lines.js';
 import type { Output } from './masks.js';

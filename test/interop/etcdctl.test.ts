@@ -4,7 +4,7 @@ import { before, test } from 'node:test';
 import { connectCluster } from '../../cli/quoratectl/cluster/connect.js';
 import { runCommandLine } from '../../cli/quoratectl/run.js';
 import type { RunOptions } from '../../cli/quoratectl/run.js';
-import { freePorts } from '../../server/process/free-ports.js';
+import { freePorts } from '../process/support/ports.js';
 import { scriptedTerminal } from '../cli/quoratectl/scripted-terminal.js';
 import { aboutMembers, conversation } from './command-lines.js';
 import { compare, record, type Speaker, withIds } from './conversing.js';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { chmodSync, rmSync } from 'node:fs';
 import { after, before, test } from 'node:test';
 import { pause } from '../../server/process/clock.js';
-import { freePorts } from '../../server/process/free-ports.js';
+import { freePorts } from '../process/support/ports.js';
 import { makeRealDirectory } from '../process/support/real-directory.js';
 import { enableAuth, passwordOf } from './auth/calls.js';
 import { type PatroniMember, postgres, startMember } from './patroni-member.js';

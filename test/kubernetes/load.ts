@@ -4,7 +4,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { errorText } from '../../server/process/error-text.js';
 import { onStop } from '../../server/process/process-control.js';
-import { freePorts } from '../../server/process/free-ports.js';
+import { freePorts } from '../process/support/ports.js';
 import { writeCertificates } from '../cli/quorate-etcd/users.js';
 import { Endpoint } from './endpoint.js';
 import { storeRequests } from './metrics.js';

@@ -9,7 +9,7 @@ import { createHealth } from '../../server/metrics/health.js';
 import { answerPage } from '../../server/metrics/pages.js';
 
 import type { View } from '../../server/metrics/metric.js';
-import { freePorts } from '../../server/process/free-ports.js';
+import { freePorts } from '../process/support/ports.js';
 import { count, doubling } from '../../common/base/histogram.js';
 import { errorOf } from '../../common/api/errors.js';
 import type { TxnOperation } from '../../common/api/store-types.js';

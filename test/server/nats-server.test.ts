@@ -9,7 +9,7 @@ import { afterEach, beforeEach, test } from 'node:test';
 import { connect } from 'nats';
 import { ConfigError } from '../../server/config/config.js';
 import { startNatsServers } from '../../cli/up/nats-server.js';
-import { freePorts } from '../../server/process/free-ports.js';
+import { freePorts } from '../process/support/ports.js';
 import type { NatsServer } from '../../cli/up/nats-server.js';
 import { endChild, endProcess, isAlive } from '../../server/process/process-control.js';
 

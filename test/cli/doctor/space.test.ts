@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freePorts } from '../../../server/process/free-ports.js';
+import { freePorts } from '../../process/support/ports.js';
 import { isError } from '../../../common/api/errors.js';
 import { newAuthority } from '../../access/certificates.js';
 import { withCluster } from '../../process/support/with-cluster.js';

@@ -13,7 +13,7 @@ import { after, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { pause } from '../../../server/process/clock.js';
 import { commandLineOf, endChild, hasEnded } from '../../../server/process/process-control.js';
-import { freePorts } from '../../../server/process/free-ports.js';
+import { freePorts } from '../../process/support/ports.js';
 import { whatIsMissing } from '../../interop/etcd-process.js';
 import { listProcesses } from '../../process/support/processes.js';
 import * as users from './users.js';
@@ -28,10 +28,8 @@ after(async () => {
   rmSync(root, { recursive: true });
 });
 
-const promised: number[] = [];
 async function newPlace(): Promise<users.Place> {
-  const [client = 0, peer = 0, metrics = 0] = await freePorts(3, promised);
-  promised.push(client, peer, metrics);
+  const [client = 0, peer = 0, metrics = 0] = await freePorts(3);
   return { directory: mkdtempSync(join(root, 'd')), client, peer, metrics };
 }
 

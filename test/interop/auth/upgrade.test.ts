@@ -4,7 +4,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { freePorts } from '../../../server/process/free-ports.js';
+import { freePorts } from '../../process/support/ports.js';
 import { isJwt } from '../../../common/auth/tokens.js';
 import { withCluster } from '../../process/support/with-cluster.js';
 import { buildReleased, releasedIsMissing as skip } from '../../process/faults/released-build.js';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { pause } from '../../../server/process/clock.js';
 import { hasEnded } from '../../../server/process/process-control.js';
-import { freePorts } from '../../../server/process/free-ports.js';
+import { freePorts } from '../../process/support/ports.js';
 import { makeRealDirectory } from '../../process/support/real-directory.js';
 import { withCluster } from '../../process/support/with-cluster.js';
 import { call } from './json-api.js';

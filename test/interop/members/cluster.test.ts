@@ -6,7 +6,7 @@ import { test, type TestContext } from 'node:test';
 import { promisify } from 'node:util';
 import { pause } from '../../../server/process/clock.js';
 import { endChild } from '../../../server/process/process-control.js';
-import { freePorts } from '../../../server/process/free-ports.js';
+import { freePorts } from '../../process/support/ports.js';
 import { makeRealDirectory } from '../../process/support/real-directory.js';
 import { withCluster } from '../../process/support/with-cluster.js';
 import { buildGoProgram, hasGoClient } from '../go-program.js';

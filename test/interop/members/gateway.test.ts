@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { exitCodes } from '../../../server/process/exit-codes.js';
-import { freePorts } from '../../../server/process/free-ports.js';
+import { freePorts } from '../../process/support/ports.js';
 import { ctl } from '../../access/people.js';
 import { withCluster } from '../../process/support/with-cluster.js';
 import { gatewayBefore, startGateway } from '../../transport/etcd-api/gateway-process.js';

@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { pause } from '../../../server/process/clock.js';
-import { freePorts } from '../../../server/process/free-ports.js';
+import { freePorts } from '../support/ports.js';
 import { withCluster } from '../support/with-cluster.js';
 
 const names = ['n1', 'n2', 'n3'];

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { status } from '@grpc/grpc-js';
-import { freePorts } from '../../../server/process/free-ports.js';
+import { freePorts } from '../support/ports.js';
 import { messageType } from '../../../transport/etcd-api/schema.js';
 import { answerOf, framed, openSession } from '../../transport/etcd-api/raw-client.js';
 import { withCluster } from '../support/with-cluster.js';

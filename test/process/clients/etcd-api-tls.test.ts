@@ -8,7 +8,7 @@ import { text } from 'node:stream/consumers';
 import { after, test } from 'node:test';
 import { connect } from 'node:tls';
 import { pause } from '../../../server/process/clock.js';
-import { freePorts } from '../../../server/process/free-ports.js';
+import { freePorts } from '../support/ports.js';
 import { newAuthority } from '../../access/certificates.js';
 import type { Authority, Certified } from '../../access/certificates.js';
 import { gatewayBefore, startGateway } from '../../transport/etcd-api/gateway-process.js';

@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { op, type WatchResponse } from '../../../client/index.js';
 import { realClock } from '../../../server/process/clock.js';
-import { freePorts } from '../../../server/process/free-ports.js';
+import { freePorts } from '../support/ports.js';
 import { fromText } from '../../../common/base/bytes.js';
 import { defaultWatch } from '../../../common/api/default-requests.js';
 import { toJson } from '../../../transport/etcd-api/json/json-codec.js';

@@ -1,7 +1,7 @@
 /** Choosing the leader of three real nodes: from a client, through their etcd API, and through a gateway. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { freePorts } from '../../../server/process/free-ports.js';
+import { freePorts } from '../support/ports.js';
 import { startTestEtcdApi } from '../support/etcd-api.js';
 import { withCluster } from '../support/with-cluster.js';
 

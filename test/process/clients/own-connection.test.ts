@@ -6,7 +6,7 @@ import { connect as connect3 } from '@nats-io/transport-node';
 import { connect as connect2 } from 'nats';
 import { clientClock } from '../../../client/clock.js';
 import { type Client, connect, type ConnectOptions, openSession } from '../../../client/index.js';
-import { freePorts } from '../../../server/process/free-ports.js';
+import { freePorts } from '../support/ports.js';
 import type { Clock } from '../../../common/base/clock.js';
 import { startNatsServer } from '../support/nats-server.js';
 import { withCluster } from '../support/with-cluster.js';

@@ -4,7 +4,7 @@ import { Agent, request } from 'node:http';
 import { before, test } from 'node:test';
 import { status } from '@grpc/grpc-js';
 import { realClock } from '../../../server/process/clock.js';
-import { freePorts } from '../../../server/process/free-ports.js';
+import { freePorts } from '../support/ports.js';
 import { type Message, messageType } from '../../../transport/etcd-api/schema.js';
 import { connectLink } from '../../../transport/nats/link.js';
 import { memberSubject } from '../../../transport/subjects.js';

@@ -9,7 +9,7 @@ import { messageType } from '../../../transport/etcd-api/schema.js';
 import { answerOf, cut, framed, openSession, type RawSession } from '../../transport/etcd-api/raw-client.js';
 import { startTestEtcdApi, type TestEtcdApi } from '../support/etcd-api.js';
 import { withCluster } from '../support/with-cluster.js';
-import { freePorts } from '../../../server/process/free-ports.js';
+import { freePorts } from '../support/ports.js';
 
 let etcdApi: TestEtcdApi;
 let session: RawSession;

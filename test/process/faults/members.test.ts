@@ -7,7 +7,7 @@ import { rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { createMutex, openSession } from '../../../client/index.js';
 import { exitCodes } from '../../../server/process/exit-codes.js';
-import { freePorts } from '../../../server/process/free-ports.js';
+import { freePorts } from '../support/ports.js';
 import { assertKept, assertSameState, startLoad } from '../support/load.js';
 import { withCluster } from '../support/with-cluster.js';
 

@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { freePorts } from '../../../server/process/free-ports.js';
+import { freePorts } from '../support/ports.js';
 import { openShell, shellNames, whatIsMissing } from '../support/typed-shell.js';
 import type { TypedShell } from '../support/typed-shell.js';
 import { withCluster } from '../support/with-cluster.js';

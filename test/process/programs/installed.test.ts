@@ -9,7 +9,7 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, write
 import { delimiter, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, before, describe, test } from 'node:test';
-import { freePorts } from '../../../server/process/free-ports.js';
+import { freePorts } from '../support/ports.js';
 import { endChild } from '../../../server/process/process-control.js';
 import { plainEnvironment, quietly, run } from '../support/installing.js';
 import { makeRealDirectory } from '../support/real-directory.js';

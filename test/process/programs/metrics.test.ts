@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { pause } from '../../../server/process/clock.js';
-import { freePorts } from '../../../server/process/free-ports.js';
+import { freePorts } from '../support/ports.js';
 import { startEtcd, whatIsMissing } from '../../interop/etcd-process.js';
 import { withCluster } from '../support/with-cluster.js';
 

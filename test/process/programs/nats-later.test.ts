@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { connect } from '../../../client/index.js';
-import { freePorts } from '../../../server/process/free-ports.js';
+import { freePorts } from '../support/ports.js';
 import { startTestCluster } from '../support/cluster.js';
 import type { TestCluster } from '../support/cluster.js';
 import { startNatsServer } from '../support/nats-server.js';

@@ -9,7 +9,7 @@ import { createInterface } from 'node:readline';
 import type { Client } from '../../../client/index.js';
 import { pause, within } from '../../../server/process/clock.js';
 import { startNatsServers } from '../../../cli/up/nats-server.js';
-import { freePorts } from '../../../server/process/free-ports.js';
+import { freePorts } from './ports.js';
 import type { NatsServer } from '../../../cli/up/nats-server.js';
 import { program, runtimeFlags } from '../../../cli/up/node-process.js';
 import { endChild, hasEnded } from '../../../server/process/process-control.js';

@@ -5,7 +5,7 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { findNatsServer } from '../../../server/nats-server/program.js';
-import { freePorts } from '../../../server/process/free-ports.js';
+import { freePorts } from './ports.js';
 import { pause } from '../../../server/process/clock.js';
 
 export interface NatsServerOptions {

@@ -9,7 +9,7 @@ import { type Client, connect, type ConnectOptions } from '../../../client/index
 import { pause } from '../../../server/process/clock.js';
 import { type ClientAccess, filesIn, type OwnNatsFiles } from '../../../server/own-nats/files.js';
 import { commandLineOf, hasEnded } from '../../../server/process/process-control.js';
-import { freePorts } from '../../../server/process/free-ports.js';
+import { freePorts } from '../../process/support/ports.js';
 import { program } from '../../../cli/up/node-process.js';
 import { makeRealDirectory } from '../../process/support/real-directory.js';
 import { shortLivedFlags } from '../../process/support/with-cluster.js';
@@ -100,7 +100,6 @@ export class OwnNodes {
   readonly keyFile = this.file('peer.key', 'a key that only this test cluster has');
   readonly #nodes: OwnNode[] = [];
   readonly #clients: Client[] = [];
-  readonly #ports: number[] = [];
 
   /** Everything ends with the test `t`. */
   constructor(t: TestContext) {
@@ -117,8 +116,7 @@ export class OwnNodes {
   }
 
   async port(): Promise<number> {
-    const [port = 0] = await freePorts(1, this.#ports);
-    this.#ports.push(port);
+    const [port = 0] = await freePorts(1);
     return port;
   }
 

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
-import { freePorts } from '../../../server/process/free-ports.js';
+import { freePorts } from '../../process/support/ports.js';
 import { program } from '../../../cli/up/node-process.js';
 import { endChild, hasEnded } from '../../../server/process/process-control.js';
 import type { TestCluster } from '../../process/support/cluster.js';
