@@ -8,12 +8,13 @@ import type {
   InspectionRequest,
   MemberSummaryReport,
   StateValue,
+  PeerMessageReport,
 } from '../../common/api/inspection.js';
-import type { MemberId } from '../../common/raft-types.js';
+import type { MemberId, PeerMessage } from '../../common/raft-types.js';
 import { type EventBudget, createEventBudget } from './event-budget.js';
 import { createMailboxes, type Mailboxes } from './mailboxes.js';
-import { peerMessagesOf } from './peer-messages.js';
 import { redact } from './redact.js';
+import type { Outgoing } from '../peers/commit-notices.js';
 
 /** The part of an XState actor that is reported. */
 export interface InspectedActor extends ActorRefLike {
@@ -245,3 +246,23 @@ const describeTransition = (transition: unknown) => {
     actions: actions.map(actionName).filter((name) => name !== ''),
   };
 };
+
+interface ObservedMessage {
+  readonly way: PeerMessageReport['way'];
+  readonly peer: MemberId;
+  readonly message: PeerMessage;
+}
+
+/** A `send` to the peers actor is outgoing. A Raft event from another member is incoming. */
+function peerMessagesOf(
+  self: MemberId,
+  systemId: string | undefined,
+  event: { readonly type: string },
+): readonly ObservedMessage[] {
+  if (systemId === 'peers' && event.type === 'send' && 'messages' in event) {
+    return (event.messages as readonly Outgoing[]).map(({ to, message }) => ({ way: 'sent', peer: to, message }));
+  }
+  if (systemId !== 'raft' || !('from' in event) || event.from === self) return [];
+  const message = event as PeerMessage;
+  return [{ way: 'heard', peer: message.from, message }];
+}

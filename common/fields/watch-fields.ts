@@ -8,7 +8,7 @@ import { limits } from '../limits.js';
 import type { KeyRange, WatchEvent } from '../api/watch-types.js';
 import { field, valueField } from './field.js';
 import { type Field, propertiesOf } from './message.js';
-import { withoutDefaults } from './kv-request-writers.js';
+import { withoutDefaults } from './kv-request-codec.js';
 import { readKeyValue, writeKeyValue } from './kv-response-codec.js';
 
 const range = { key: field.bytes, range_end: field.bytes };

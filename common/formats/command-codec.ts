@@ -1,5 +1,12 @@
 /** Commands as tuples: compact arrays in a fixed order, so that equal commands are equal bytes on every member. */
-import { type Author, type Command, type CommandBody, commandOf, formatOf, LOG_FORMAT } from '../operations/commands.js';
+import {
+  type Author,
+  type Command,
+  type CommandBody,
+  commandOf,
+  formatOf,
+  LOG_FORMAT,
+} from '../operations/commands.js';
 import { type ErrorName, errors } from '../api/errors.js';
 import type { CommandDeclaration } from '../operations/command.js';
 import { commandDeclarations } from '../operations/registry.js';

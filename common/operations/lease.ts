@@ -5,7 +5,14 @@ import { newLease } from './new-leases.js';
 import { validateTtl } from '../api/validation.js';
 import { command, tupleOf } from './command.js';
 import { always, field } from '../fields/field.js';
-import { grantedTtl, leaseIds, listedLease, renewedLeases, requestedTtl, timeToLiveResponse } from '../fields/lease-fields.js';
+import {
+  grantedTtl,
+  leaseIds,
+  listedLease,
+  renewedLeases,
+  requestedTtl,
+  timeToLiveResponse,
+} from '../fields/lease-fields.js';
 import { message } from '../fields/message.js';
 import { operation } from './operation.js';
 import { mayWriteLeases } from '../auth/key-rules.js';

@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { initialTransition, transition } from 'xstate';
-import type { ContenderEvent, QueuePosition } from '../../machines/client/contender-types.js';
-import { contenderMachine } from '../../machines/client/contender.machine.js';
+import { type ContenderEvent, type QueuePosition, contenderMachine } from '../../machines/client/contender.machine.js';
 
 const position: QueuePosition = { key: '/lock/1', revision: 7 };
 const error = new Error('no');

@@ -2,8 +2,7 @@
 import { encodePeerMessages } from '../../common/formats/codec.js';
 import type { Value } from '../../common/decoding/msgpack-decode.js';
 import type { MemberId, PeerMessage } from '../../common/raft-types.js';
-import type { FrameAuth } from '../../transport/peers/frame-auth.js';
-import { seal } from '../../transport/peers/frame-sealing.js';
+import { type FrameAuth, seal } from '../../transport/peers/frame-auth.js';
 import type { PullRequest, PullResponse } from '../../transport/peers/payloads.js';
 import type { BootstrapMessage } from '../../transport/ports/peers.js';
 import { pack } from '../../transport/wire/msgpack-encode.js';

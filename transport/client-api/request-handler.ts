@@ -2,7 +2,7 @@
  * Decodes client messages into requests, checks their headers and size, and sends the answers. The NATS and memory
  * adapters only carry the bytes.
  */
-import { errorOf, type QuorateError } from '../../common/api/errors.js';
+import { errorOf, type QuorateError, badRequest } from '../../common/api/errors.js';
 import { EMPTY } from '../../common/base/bytes.js';
 import { invariant } from '../../common/base/invariant.js';
 import type { ClusterId } from '../../common/raft-types.js';
@@ -12,7 +12,6 @@ import { type Outbound, replyError, replyOne } from './responses.js';
 import { checkCluster, principalIn, requestId, timeout } from './headers.js';
 import { createClientApiCounter } from './metrics.js';
 import { OpenRequests } from './open-requests.js';
-import { refusalOf } from './endpoint-rules.js';
 import {
   type Answer,
   type PendingRequest,
@@ -20,6 +19,7 @@ import {
   kindOf,
   isWrite,
   type Operation,
+  type Request,
 } from '../ports/client-api.js';
 import { createLargeAnswers, type LargeAnswer } from './large-responses.js';
 import { openInspection, runDrill } from './inspection.js';
@@ -33,6 +33,8 @@ import { drillOf, type Endpoint, isDrillEndpoint } from '../subjects.js';
 import { decodeBatch } from '../wire/batch.js';
 import { decodeRequest, encodingOf, headerNames } from '../wire/codec.js';
 import { tooLarge } from '../wire/message-size.js';
+import { declarationOf } from '../../common/operations/registry.js';
+import { changesNothing } from '../../common/api/transactions.js';
 
 export interface RequestHandler {
   /** Clients that pin another cluster are refused from now on. */
@@ -239,4 +241,15 @@ function countError(state: HandlerState, { endpoint, tally }: RequestMessage, { 
   if (tally === undefined) return;
   tally.errors += 1;
   tally.last_error = message;
+}
+
+const isRead = ({ op, body }: Request): boolean =>
+  op === 'kv.txn' ? changesNothing(body) : declarationOf(op).effect === 'read';
+
+/** `batch.read` takes only reads, so permission for that subject alone makes a client read-only. */
+function refusalOf(endpoint: Endpoint, request: Request, bytes_max: number): QuorateError | null {
+  if (endpoint === 'batch.read' && !isRead(request)) {
+    return badRequest(`batch.read: ${request.op} given; it takes reads`);
+  }
+  return tooLarge(request, bytes_max);
 }

@@ -1,12 +1,12 @@
 /**
- * Authenticates and decodes peer frames; frame-sealing.ts encodes them. A frame is a head (sender, receiver and their
+ * Encodes and signs peer frames, and authenticates and decodes them. A frame is a head (sender, receiver and their
  * epochs), a body and, with a cluster key, an HMAC-SHA256 over both.
  */
 import type { BackupReport, StateHash } from '../../common/operations/status.js';
 import { decodePeerMessages, DecodeError, UnknownVersionError } from '../../common/formats/codec.js';
 import type { ClusterId, Configuration, Epoch, MemberId, PeerMessage } from '../../common/raft-types.js';
 import type { BootstrapMessage, ClientAddresses, Self } from '../ports/peers.js';
-import { keyOf, SIGNATURE_BYTES, signedContent, type SigningKey } from './signature.js';
+import { keyOf, SIGNATURE_BYTES, signedContent, type SigningKey, signInPlace } from './signature.js';
 import {
   type PullResponse,
   type PullRequest,
@@ -22,10 +22,12 @@ import {
 } from './payloads.js';
 import { MalformedError, unpack, type Value } from '../../common/decoding/msgpack-decode.js';
 import { isMemberName, type MembershipMessage } from '../../common/api/members.js';
+import { pack } from '../wire/msgpack-encode.js';
+import { allocateFrame } from './frame-bytes.js';
 
-export const VERSION = 1;
-export const SIGNED = 0x80;
-export const PREFIX_BYTES = 3;
+const VERSION = 1;
+const SIGNED = 0x80;
+const PREFIX_BYTES = 3;
 export const UNKNOWN = 0 as Epoch;
 /** Beyond this many identities, the epochs of those that are not members are forgotten. */
 const EPOCHS_MAX = 1024;
@@ -69,6 +71,24 @@ export const createFrameAuth = (self: Self, key: Uint8Array | null): FrameAuth =
 export function setMembership(auth: FrameAuth, cluster: ClusterId, configuration: Configuration): void {
   auth.cluster = cluster;
   auth.members = new Set([...configuration.voters, ...configuration.learners].map((member) => member.id));
+}
+
+/** Adds the head and the signature to an outgoing body. */
+export function seal(auth: FrameAuth, kind: FrameKind, to: MemberId | string, body: Uint8Array): Uint8Array {
+  const { self } = auth;
+  const toEpoch = typeof to === 'string' ? UNKNOWN : (auth.epochs.get(to) ?? UNKNOWN);
+  const bootstrap = kind === 'birth';
+  const cluster = bootstrap ? 0n : auth.cluster;
+  const head = pack([kind, cluster, self.cluster_name, self.member.id, self.member.name, to, self.epoch, toEpoch]);
+  const signed = auth.key === null ? 0 : SIGNATURE_BYTES;
+  const frame = allocateFrame(PREFIX_BYTES + head.length + body.length + signed);
+  frame[0] = VERSION | (signed > 0 ? SIGNED : 0);
+  frame[1] = head.length >> 8;
+  frame[2] = head.length & 0xff;
+  frame.set(head, PREFIX_BYTES);
+  frame.set(body, PREFIX_BYTES + head.length);
+  if (auth.key !== null) signInPlace(auth.key, frame);
+  return frame;
 }
 
 export type Opened =
@@ -229,5 +249,26 @@ function openBody(auth: FrameAuth, head: Head, body: Uint8Array): Opened {
       return isCurrentEpoch
         ? { kind: 'piece', from: head.from, piece: readPiece(unpack(body)) }
         : drop('answer to an earlier life');
+  }
+}
+
+/** More than a head with the longest names. */
+const HEAD_BYTES_MAX = 512;
+const NAME_AT = 4;
+
+/**
+ * The sender's name in a frame whose signature is wrong, so that the operator knows where to look.
+ * [safety] Anybody can have written the name. It is for logs and reports, and no decision may rest on it.
+ */
+export function claimedSender(frame: Uint8Array): string | undefined {
+  const length = ((frame[1] ?? 0) << 8) + (frame[2] ?? 0);
+  if (length > HEAD_BYTES_MAX) return undefined;
+  try {
+    const head = unpack(frame.subarray(PREFIX_BYTES, PREFIX_BYTES + length));
+    const name: unknown = Array.isArray(head) ? head[NAME_AT] : undefined;
+    return typeof name === 'string' && isMemberName(name) ? name : undefined;
+  } catch (error) {
+    if (error instanceof MalformedError) return undefined;
+    throw error;
   }
 }

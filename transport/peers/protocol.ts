@@ -26,9 +26,9 @@ import {
   openFrame,
   setMembership,
   UNKNOWN,
+  seal,
+  claimedSender,
 } from './frame-auth.js';
-import { claimedSender } from './claimed-sender.js';
-import { seal } from './frame-sealing.js';
 import { createPeerCounter, type PeerCounter } from './metrics.js';
 import { addressesBody, type PullRequest } from './payloads.js';
 import { createPendingPulls } from './pulls.js';

@@ -12,7 +12,7 @@ import {
   readList,
   readText,
 } from '../../common/decoding/read-fields.js';
-import { withoutDefaults } from '../../common/fields/kv-request-writers.js';
+import { withoutDefaults } from '../../common/fields/kv-request-codec.js';
 import { keyRanges, readRanges, writeRanges } from '../../common/fields/watch-fields.js';
 import { field } from '../../common/fields/field.js';
 import { propertiesOf } from '../../common/fields/message.js';

@@ -4,7 +4,7 @@ import { badRequest } from '../../common/api/errors.js';
 import type { Fields, Value } from '../../common/decoding/msgpack-decode.js';
 import type { WatchEvent, WatchMessage, WatchResponse } from '../../common/api/watch-types.js';
 import { isMap, readFlag, readInteger, readList, readMap, readText } from '../../common/decoding/read-fields.js';
-import { withoutDefaults } from '../../common/fields/kv-request-writers.js';
+import { withoutDefaults } from '../../common/fields/kv-request-codec.js';
 import { readEvent, writeEvent } from '../../common/fields/watch-fields.js';
 import { pack, packListHead } from './msgpack-encode.js';
 import { readError } from './responses.js';

@@ -1,7 +1,11 @@
 /** Runs the contender's chart with the steps of lock-queue.ts, for mutexes and elections. */
 import { createActor, fromPromise, waitFor } from 'xstate';
-import type { Claim, OwnKey, QueuePosition } from '../../../machines/client/contender-types.js';
-import { contenderMachine } from '../../../machines/client/contender.machine.js';
+import {
+  type Claim,
+  type OwnKey,
+  type QueuePosition,
+  contenderMachine,
+} from '../../../machines/client/contender.machine.js';
 import { errorOf, errors, QuorateError } from '../../../common/api/errors.js';
 import { optionsOf } from '../../arguments/options.js';
 import { rejectAtCaller } from '../../caller-stack.js';

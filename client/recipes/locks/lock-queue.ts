@@ -3,7 +3,7 @@
  * contender.ts and etcd-api/lock-by-lease.ts share them. The server's queue (common/operations/lock-queue.ts) has other
  * transactions: it cannot see a NATS caller go away, so its keys wait on a short lease that the leader renews.
  */
-import type { Claim, QueuePosition } from '../../../machines/client/contender-types.js';
+import type { Claim, QueuePosition } from '../../../machines/client/contender.machine.js';
 import { compareBytes } from '../../../common/base/bytes.js';
 import { clockOf } from '../../clock.js';
 import { type RequestOptions, UNTIL_OUTCOME } from '../../connection/call.js';

@@ -2,7 +2,7 @@
  * A lock in etcd's key scheme. A paused holder may believe that it still has a lock that has passed to another. Only a
  * transaction guarded by `isOwner()`, or a resource that refuses older fencing tokens, is safe from that.
  */
-import type { QueuePosition } from '../../../machines/client/contender-types.js';
+import type { QueuePosition } from '../../../machines/client/contender.machine.js';
 import { errorOf } from '../../../common/api/errors.js';
 import { checkSession } from '../../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../../arguments/options.js';

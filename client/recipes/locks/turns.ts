@@ -2,7 +2,7 @@
  * A session has one key in the queue of a lock or an election, as in etcd. Its contenders for one name take turns at
  * that key, in the order of their calls.
  */
-import type { QueuePosition } from '../../../machines/client/contender-types.js';
+import type { QueuePosition } from '../../../machines/client/contender.machine.js';
 import { toHex } from '../../../common/base/bytes.js';
 import { namespacePrefixOf } from '../../namespace.js';
 import { bytesOf } from '../reads.js';
