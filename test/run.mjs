@@ -52,7 +52,7 @@ const rankOf = (path) => longestFirst.findIndex((folder) => path.startsWith(fold
 /** These start no server. */
 const quick = /^(actors|client|common|machines|scenarios|store|tidy)\b/;
 /** Of those, these compute for many seconds. A quick run takes them only when it is given parts of paths. */
-const slow = ['chart-coverage'];
+const slow = ['chart-coverage', 'exclusively', 'large-commands', 'released-raft', 'watch/transfers'];
 const fitsQuickRun = (path) =>
   quick.test(path) && (wanted.length > 0 || !slow.some((name) => path.endsWith(`/${name}.test.js`)));
 
