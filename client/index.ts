@@ -21,7 +21,7 @@ export { LockHeldError } from './recipes/locks/lock-held.js';
 export { oncePerTick } from './recipes/locks/once-per-tick.js';
 export type { Tick, TickOptions } from './recipes/locks/once-per-tick.js';
 export { LockLostError } from './recipes/locks/lock-lost.js';
-export type { WaitOptions } from './wait.js';
+export type { WaitOptions } from './connection/wait.js';
 export type { Presence, PresenceOptions } from './recipes/presence.js';
 export { createPriorityQueue, createQueue } from './recipes/queue.js';
 export type { PriorityQueue, Queue } from './recipes/queue.js';

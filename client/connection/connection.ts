@@ -5,7 +5,7 @@ import { type Clock, type Random, stallMeter } from '../../common/base/clock.js'
 import { asQuorateError, QuorateError } from '../../common/api/errors.js';
 import type { ClientLink } from '../../transport/ports/link.js';
 import type { Request } from '../../transport/ports/client-api.js';
-import { rejectAtCaller } from '../caller-stack.js';
+import { rejectAtCaller } from './caller-stack.js';
 import type { RequestOptions, Succeeded } from './call.js';
 import { checkReplaced } from './cluster-replacement.js';
 import { clusterSearch, explainAbsence } from './cluster-search.js';

@@ -6,7 +6,7 @@ import { clockOf } from '../clock.js';
 import { compare, op } from '../txn.js';
 import type { CallOptions, Client } from '../types.js';
 import { awaitDeletion } from './wait-for-event.js';
-import { retryAcrossRestores, WAIT_OPTIONS, withTimeout, type WaitOptions } from '../wait.js';
+import { retryAcrossRestores, WAIT_OPTIONS, withTimeout, type WaitOptions } from '../connection/wait.js';
 
 /** Blocks all waiters while it is held. */
 export interface Barrier {

@@ -8,7 +8,7 @@ import { getWithRetry } from './reads.js';
 import type { Session } from './session.js';
 import { putUniqueOf, type UniqueKey } from './unique-key.js';
 import { awaitDeletion, awaitPut } from './wait-for-event.js';
-import { withTimeout, retryUntilDone, unlessAborted, WAIT_OPTIONS, type WaitOptions } from '../wait.js';
+import { withTimeout, retryUntilDone, unlessAborted, WAIT_OPTIONS, type WaitOptions } from '../connection/wait.js';
 
 /** One participant. Several may share a session, each with its own `DoubleBarrier`. */
 export interface DoubleBarrier {

@@ -7,7 +7,7 @@ import { keyMissing, op } from '../txn.js';
 import type { Bytes, Client } from '../types.js';
 import { type Inspect, openSession, type Session } from './session.js';
 import { awaitDeletion } from './wait-for-event.js';
-import { pause } from '../wait.js';
+import { pause } from '../connection/wait.js';
 
 /** Options of a key that exists as long as this process runs. */
 export interface PresenceOptions {

@@ -8,7 +8,7 @@ import type { Bytes, CallOptions, Client, GetOptions, KeyValue } from '../types.
 import { firstMatch, kvsOf, textOf } from './reads.js';
 import { putUnique } from './unique-key.js';
 import { awaitPut } from './wait-for-event.js';
-import { retryAcrossRestores, WAIT_OPTIONS, withTimeout, type WaitOptions } from '../wait.js';
+import { retryAcrossRestores, WAIT_OPTIONS, withTimeout, type WaitOptions } from '../connection/wait.js';
 
 /** The consumer's side of a queue. */
 interface Dequeuing {

@@ -3,7 +3,7 @@ import { fromText, toText } from '../../common/base/bytes.js';
 import { badRequest } from '../../common/api/errors.js';
 import { clockOf } from '../clock.js';
 import type { Bytes, Client, GetOptions, GetResponse, KeyValue, OpResponse } from '../types.js';
-import { retryUntilDone } from '../wait.js';
+import { retryUntilDone } from '../connection/wait.js';
 
 /** A read that is retried while the cluster is unavailable. */
 export const getWithRetry = (

@@ -4,7 +4,7 @@ import { type SessionEvent, type SessionLease, sessionMachine } from '../../mach
 import { errorOf, errors, QuorateError } from '../../common/api/errors.js';
 import { checkClient } from '../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../arguments/options.js';
-import { rejectAtCaller } from '../caller-stack.js';
+import { rejectAtCaller } from '../connection/caller-stack.js';
 import { clockOf } from '../clock.js';
 import { onAbort } from '../connection/abort-signals.js';
 import { type Closing, disposable } from '../disposable.js';
@@ -12,7 +12,7 @@ import type { TimedKeepAlive } from '../lease-keepalive.js';
 import type { KeepAlive } from '../lease-types.js';
 import type { Client } from '../types.js';
 import { withTurns } from './locks/turns.js';
-import { canceledError } from '../wait.js';
+import { canceledError } from '../connection/wait.js';
 
 const DEFAULT_TTL_MS = 60_000;
 

@@ -10,7 +10,7 @@ import { clockOf } from '../clock.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, Client, Comparison, GetResponse, KeyValue, Op, PutOptions, TxnResponse } from '../types.js';
 import { bytesOf, kvsOf } from './reads.js';
-import { WAIT_OPTIONS, withTimeout, type WaitOptions } from '../wait.js';
+import { WAIT_OPTIONS, withTimeout, type WaitOptions } from '../connection/wait.js';
 
 /**
  * The guarantees of a commit, strongest first:

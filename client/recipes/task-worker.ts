@@ -26,7 +26,7 @@ import {
   claimedBy,
   writeAs,
 } from './task-records.js';
-import { retryAcrossRestores } from '../wait.js';
+import { retryAcrossRestores } from '../connection/wait.js';
 
 /**
  * How long one request is resent before a new one replaces it. Nodes recognize a resent request, so it does not mistake

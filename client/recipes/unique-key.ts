@@ -4,7 +4,7 @@ import { compare, op } from '../txn.js';
 import type { Bytes, CallOptions, Client } from '../types.js';
 import { kvsOf } from './reads.js';
 import type { Session } from './session.js';
-import { retryUntilDone } from '../wait.js';
+import { retryUntilDone } from '../connection/wait.js';
 
 export interface UniqueKey {
   readonly key: string;

@@ -1,7 +1,7 @@
 /** Waits for a single put or delete. */
 import type { Bytes, Client } from '../types.js';
 import type { WatchOptions } from '../watch-types.js';
-import { canceledError } from '../wait.js';
+import { canceledError } from '../connection/wait.js';
 import { isCompacted } from '../watch/watcher.js';
 
 /**

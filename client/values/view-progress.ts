@@ -2,7 +2,7 @@
 import { errorOf, type QuorateError } from '../../common/api/errors.js';
 import type { Clock } from '../../common/base/clock.js';
 import { setAwaitedTimeout } from '../clock.js';
-import { onTimeoutOrAbort, type WaitOptions } from '../wait.js';
+import { onTimeoutOrAbort, type WaitOptions } from '../connection/wait.js';
 import type { Watcher } from '../watch-types.js';
 
 const POLL_FIRST_MS = 5;

@@ -2,7 +2,7 @@
 import type { QuorateError } from '../../common/api/errors.js';
 import type { ResponseHeader } from '../base-types.js';
 import type { Closing } from '../disposable.js';
-import type { WaitOptions } from '../wait.js';
+import type { WaitOptions } from '../connection/wait.js';
 import type { EventCause } from '../watch-types.js';
 import type { InvalidValueError } from './errors.js';
 

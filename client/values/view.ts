@@ -3,12 +3,12 @@ import { asQuorateError, badRequest, QuorateError } from '../../common/api/error
 import { NUL } from '../../common/base/bytes.js';
 import { checkClient } from '../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../arguments/options.js';
-import { rejectAtCaller } from '../caller-stack.js';
+import { rejectAtCaller } from '../connection/caller-stack.js';
 import { clockOf } from '../clock.js';
 import { onAbort } from '../connection/abort-signals.js';
 import { toBytes } from '../convert/requests.js';
 import { type Closing, disposable } from '../disposable.js';
-import { canceledError, type WaitOptions, WAIT_OPTIONS } from '../wait.js';
+import { canceledError, type WaitOptions, WAIT_OPTIONS } from '../connection/wait.js';
 import type { Bytes, Client } from '../types.js';
 import { type Decode, decodeBytes, isInvalid, jsonCodec, keyText, textCodec, validating } from './codec.js';
 import { type InvalidValueError, ViewTooLargeError } from './errors.js';

@@ -1,5 +1,5 @@
 /** A watcher's unread responses: bounded in bytes, and read as an async iterator. */
-import { rejectAtCaller } from '../caller-stack.js';
+import { rejectAtCaller } from '../connection/caller-stack.js';
 import type { WatchResponse } from '../watch-types.js';
 import { pairBytes } from '../../common/api/sizes.js';
 

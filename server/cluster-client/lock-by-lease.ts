@@ -15,7 +15,7 @@ import {
   stillHolds,
   takeBack,
 } from '../../client/recipes/locks/lock-queue.js';
-import { canceledError, retryUntilDone } from '../../client/wait.js';
+import { canceledError, retryUntilDone } from '../../client/connection/wait.js';
 import type { Client, ResponseHeader } from '../../client/types.js';
 
 /**

@@ -8,14 +8,20 @@ import {
 } from '../../../machines/client/contender.machine.js';
 import { errorOf, errors, QuorateError } from '../../../common/api/errors.js';
 import { optionsOf } from '../../arguments/options.js';
-import { rejectAtCaller } from '../../caller-stack.js';
+import { rejectAtCaller } from '../../connection/caller-stack.js';
 import { clockOf } from '../../clock.js';
 import { onAbort } from '../../connection/abort-signals.js';
 import { LockHeldError } from './lock-held.js';
 import { awaitTurn, confirmTurn, type Counts, currentClaim, remove, type ClaimValue, takeBack } from './lock-queue.js';
 import { turnsAt, type TurnTaker } from './turns.js';
 import { actorOptions, type Inspect, type Session } from '../session.js';
-import { canceledError, retryUntilDone, WAIT_OPTIONS, type WaitOptions, onTimeoutOrAbort } from '../../wait.js';
+import {
+  canceledError,
+  retryUntilDone,
+  WAIT_OPTIONS,
+  type WaitOptions,
+  onTimeoutOrAbort,
+} from '../../connection/wait.js';
 
 export interface ContenderParts {
   readonly session: Session;

@@ -14,7 +14,7 @@ import { firstMatch, getWithRetry, textOf } from '../reads.js';
 import type { Session } from '../session.js';
 import { awaitPut } from '../wait-for-event.js';
 import { isCompacted } from '../../watch/watcher.js';
-import type { WaitOptions } from '../../wait.js';
+import type { WaitOptions } from '../../connection/wait.js';
 
 /** `await using` resigns, or ends a campaign. */
 export interface Election extends Closing {

@@ -7,7 +7,7 @@ import { onAbort } from '../../connection/abort-signals.js';
 import { isForeign } from '../../connection/retry-policy.js';
 import type { Client, Comparison } from '../../types.js';
 import { openTimedSession, type TimedSession } from '../session.js';
-import { pause, retryAcrossRestores, type WaitOptions, withTimeout } from '../../wait.js';
+import { pause, retryAcrossRestores, type WaitOptions, withTimeout } from '../../connection/wait.js';
 import { LockHeldError } from './lock-held.js';
 import { LockLostError } from './lock-lost.js';
 import { createMutex, type HeldLock } from './mutex.js';

@@ -12,7 +12,7 @@ import type { Bytes, CallOptions, Client, Comparison, GetOptions, KeyValue, Resp
 import { bytesOf, firstMatch, kvsOf, getWithRetry } from '../reads.js';
 import type { Session } from '../session.js';
 import { awaitDeletion } from '../wait-for-event.js';
-import { retryUntilDone } from '../../wait.js';
+import { retryUntilDone } from '../../connection/wait.js';
 
 /** A session's key in the queue. etcd's own clients use the same scheme, and contend with ours. */
 export const keyUnder = (prefix: string, session: Session): string => `${prefix}/${session.lease.toString(16)}`;

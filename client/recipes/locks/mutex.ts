@@ -13,7 +13,7 @@ import { type Contender, createContender } from './contender.js';
 import { LockLostError } from './lock-lost.js';
 import { awaitGone, claim, isStill, keyUnder } from './lock-queue.js';
 import type { Inspect, Session } from '../session.js';
-import { canceledError, type WaitOptions } from '../../wait.js';
+import { canceledError, type WaitOptions } from '../../connection/wait.js';
 
 /** Options of locks and elections. */
 export interface RecipeOptions {

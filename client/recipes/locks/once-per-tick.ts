@@ -6,7 +6,7 @@ import { clockOf } from '../../clock.js';
 import { compare, op } from '../../txn.js';
 import type { Client } from '../../types.js';
 import { getWithRetry, textOf } from '../reads.js';
-import { pause, retryUntilDone } from '../../wait.js';
+import { pause, retryUntilDone } from '../../connection/wait.js';
 import { type Exclusive, exclusively } from './exclusively.js';
 
 /** What the work of `oncePerTick` is given. */

@@ -1,5 +1,5 @@
 /** Gives an error that arose in a timer or a socket's callback the stack of the functions that await it. */
-import { QuorateError } from '../common/api/errors.js';
+import { QuorateError } from '../../common/api/errors.js';
 
 /**
  * Rejects with `error`. Resolve the caller's promise with this in place of rejecting it: V8 then finds the awaiting

@@ -1,11 +1,11 @@
 /** Timeouts, aborts and retries for recipes and views, on the client's clock. */
-import type { Clock } from '../common/base/clock.js';
-import { errorOf, QuorateError } from '../common/api/errors.js';
-import type { OptionNames } from './arguments/options.js';
+import type { Clock } from '../../common/base/clock.js';
+import { errorOf, QuorateError } from '../../common/api/errors.js';
+import type { OptionNames } from '../arguments/options.js';
 import { rejectAtCaller } from './caller-stack.js';
-import { setAwaitedTimeout } from './clock.js';
-import { onAbort } from './connection/abort-signals.js';
-import { isForeign } from './connection/retry-policy.js';
+import { setAwaitedTimeout } from '../clock.js';
+import { onAbort } from './abort-signals.js';
+import { isForeign } from './retry-policy.js';
 
 /** How long a call of a recipe may wait. */
 export interface WaitOptions {
