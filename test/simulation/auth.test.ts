@@ -1,11 +1,9 @@
-/** Rights hold under faults and across versions, and the variants without one of their rules are caught. */
+/** Rights hold under faults and across versions. */
 import './engine/small-limits.js';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { authVariants } from './auth/auth-variants.js';
 import { playRevocations } from './auth/revocations.js';
 import * as scripts from './auth/rule-scripts.js';
-import { hunt } from './variants/hunt.js';
 
 test('nothing succeeds, and no event is delivered, after the revocation of its right', async () => {
   for (let seed = 1; seed <= 3; seed++) assert.equal((await playRevocations(seed))?.message, undefined, `seed ${seed}`);
@@ -17,11 +15,5 @@ const diverged = { playDivergedLeader: playDivergedRoles('leader'), playDiverged
 for (const [name, play] of Object.entries({ ...others, ...diverged })) {
   test(`the honest cluster passes ${name}`, async () => {
     for (const seed of [1, 2]) assert.equal((await play(seed))?.message, undefined, `seed ${seed}`);
-  });
-}
-
-for (const variant of authVariants) {
-  test(`broken variant is caught: ${variant.name}`, async () => {
-    assert.equal((await hunt(variant)).caught?.check, variant.check);
   });
 }

@@ -17,9 +17,8 @@ const play = (title: string, script: (scene: Scene) => Promise<void>): void =>
   void test(title, async () => assert.ifError(await succession(script)(1)));
 
 for (const variant of restoreVariants) {
-  test(`the product passes, and its broken variant is caught: ${variant.name}`, async () => {
+  test(`the product passes the script of a broken variant: ${variant.name}`, async () => {
     assert.ifError(await variant.play?.(1));
-    assert.match((await variant.play?.(1, variant.twist))?.check ?? 'not caught', /restored (cluster|directory)/);
   });
 }
 

@@ -86,7 +86,7 @@ const withoutFormatGate = rewriting<RequestsMessage>('requests', (message) => {
   return { ...message, update: { reports: message.update.reports.map((report) => ({ ...report, format: 3 })) } };
 });
 
-type AuthVariant = Pick<ClusterVariant, 'name' | 'breaks' | 'twist' | 'play'> & { readonly check: string };
+type AuthVariant = Pick<ClusterVariant, 'name' | 'breaks' | 'twist' | 'play' | 'check'>;
 
 const variants: readonly AuthVariant[] = [
   {

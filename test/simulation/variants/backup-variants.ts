@@ -40,11 +40,13 @@ export const backupVariants: readonly ClusterVariant[] = [
   {
     name: 'saved snapshot without a read index',
     breaks: "a client's snapshot is taken from the member's state as it is",
+    check: 'a backup has every acknowledged write',
     play: (seed: number) => playBackupApart(seed, true),
   },
   {
     name: 'scheduled backup without a read index',
     breaks: "a backup file is written from the member's state as it is",
+    check: 'a backup has every acknowledged write',
     play: (seed: number) => playBackupApart(seed, false, writeAtOnce),
   },
 ].map((variant) => ({ ...variant, level: 'cluster', seeds: 1, twist: () => ({}) }));

@@ -15,14 +15,10 @@ import { scriptedLink, type Sent } from '../../client/scripted-link.js';
 import { must, SimulationFailure } from '../checks/failure.js';
 import { playCutResponse } from './scripted-watches.js';
 import { noChoices } from '../../store/kv-steps.js';
+import type { BrokenVariant } from './broken-variant.js';
 
-export interface ClientVariant {
+export interface ClientVariant extends BrokenVariant {
   readonly level: 'client';
-  readonly name: string;
-  /** What is replaced, in a sentence. */
-  readonly breaks: string;
-  /** Seeds it may take. */
-  readonly seeds: number;
   readonly play: () => Promise<SimulationFailure | null>;
 }
 
@@ -31,6 +27,7 @@ export const clientVariants: readonly ClientVariant[] = [
     level: 'client',
     name: 'request id of a restarted client reused',
     breaks: 'each run of a client process draws the same bits and counts from the same number',
+    check: 'a write of a new process is done, whatever the one before it wrote',
     seeds: 1,
     play: () => playRestart(sameChance),
   },
@@ -38,6 +35,7 @@ export const clientVariants: readonly ClientVariant[] = [
     level: 'client',
     name: 'resume inside a revision',
     breaks: 'a part of a response is taken for all of it: the client goes on after a revision that it has half of',
+    check: 'a watcher sees a revision whole, and as it was',
     seeds: 1,
     play: () => playCutResponse(1, (part) => ({ ...part, fragment: false })),
   },
@@ -45,6 +43,7 @@ export const clientVariants: readonly ClientVariant[] = [
     level: 'client',
     name: "a probe's 503 taken for the write's",
     breaks: 'when a probe finds no leader, the write that was sent before it counts as not delivered',
+    check: 'a write that was applied is never reported as not applied',
     seeds: 1,
     play: () => playDyingLeader('blame the write'),
   },
@@ -52,6 +51,7 @@ export const clientVariants: readonly ClientVariant[] = [
     level: 'client',
     name: 'repeat under a new request id',
     breaks: 'a write that is repeated after a probe has found no leader gets a new number',
+    check: 'a repeated write is applied once',
     seeds: 1,
     play: () => playDyingLeader('renumber'),
   },

@@ -42,15 +42,11 @@ import {
   type Script,
 } from './scripted-variants.js';
 import { replace } from '../../model/replace.js';
+import type { BrokenVariant } from './broken-variant.js';
 
-export interface ClusterVariant {
+export interface ClusterVariant extends BrokenVariant {
   readonly level: 'cluster';
-  readonly name: string;
-  /** What is replaced, in a sentence. */
-  readonly breaks: string;
   readonly twist: ClusterTwist;
-  /** Seeds it may take. */
-  readonly seeds: number;
   readonly kinds?: readonly string[];
   readonly clients?: Partial<ClientSettings>;
   /** How many of the product's own clients. */
@@ -67,6 +63,7 @@ export const clusterVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'answer before fsync',
     breaks: 'the log says that a batch is durable when it is written, and syncs nothing',
+    check: /^DamagedError: .* is damaged/,
     twist: () => ({ disk: unsyncedLog }),
     seeds: 12,
     kinds: ['crash', 'crashAll'],
@@ -76,6 +73,7 @@ export const clusterVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'messages do not wait for the write',
     breaks: 'what hangs on a write to the log leaves when the write is ordered',
+    check: 'a term is durable before it is sent',
     twist: () => ({
       effects: (effect) => {
         if (effect.type !== 'persist') return [effect];
@@ -93,6 +91,7 @@ export const clusterVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'vote lost at restart',
     breaks: 'the log comes back with the term but without the vote',
+    check: 'a vote that was given is remembered',
     twist: () => ({
       ports: (ports) => ({
         ...ports,
@@ -111,6 +110,7 @@ export const clusterVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'log trimmed past a synced state',
     breaks: 'the state is written without a sync, and raft is told that it is durable',
+    check: 'the cluster makes progress once faults have stopped',
     twist: () => ({ engines: (engines, of) => (of === 'state' ? unsynced(engines) : engines) }),
     seeds: 12,
     kinds: ['crashAll'],
@@ -120,6 +120,7 @@ export const clusterVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'snapshot acknowledged before durable',
     breaks: 'a follower acknowledges a snapshot when it is offered, and then fetches it',
+    check: 'entries are durable before they are acknowledged',
     twist: () => ({
       machine: raftChart.provide({
         actions: { fetchSnapshot: step<'installSnapshot'>((c, event) => acknowledgeAtOnce(c, event, fetchSnapshot)) },
@@ -133,6 +134,7 @@ export const clusterVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'request record missing after a snapshot',
     breaks: 'a received snapshot is stored without its request records',
+    check: 'a decision is what the model says',
     twist: () => ({ engines: (engines, of) => (of === 'snapshots' ? forgetRequests(engines) : engines) }),
     seeds: 2,
     play: playRepeatedAfterSnapshot,
@@ -141,6 +143,7 @@ export const clusterVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'expired retry applied',
     breaks: 'the store takes every request for one that was first sent just now',
+    check: 'a request that came too late is refused, and no other',
     twist: () => ({
       ports: (ports) => ({
         ...ports,
@@ -154,6 +157,7 @@ export const clusterVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'one replica with another limit',
     breaks: 'one of the members never takes a retry for expired',
+    check: 'a request that came too late is refused, and no other',
     twist: (name) => ({
       ports: (ports) =>
         name !== 'n2'
@@ -167,6 +171,7 @@ export const clusterVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'a retry is done again',
     breaks: 'request ids are not looked at',
+    check: 'a request that came too late is refused, and no other',
     twist: () => ({ ports: (ports) => ({ ...ports, kv: withRequest(ports.kv, () => null) }) }),
     seeds: 12,
     clients: busy,
@@ -175,6 +180,7 @@ export const clusterVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'answer matched by index alone',
     breaks: 'a decided entry carries the term in which something was appended there, whatever its own',
+    check: /^InvariantError: a command has a result/,
     twist: () => {
       const terms = new Map<number, Term>();
       return {
@@ -200,6 +206,7 @@ export const clusterVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'read before applied',
     breaks: 'a read index is answered from whatever is applied',
+    check: 'a read sees every write that was acknowledged before it',
     twist: () => ({
       effects: (effect) => [effect.type === 'answerRead' ? { ...effect, index: index(0) } : effect],
     }),
@@ -211,6 +218,7 @@ export const clusterVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: "serializable read older than this member's own answer",
     breaks: 'a local read is answered from the store at once, whatever was answered before',
+    check: 'a local read is not older than what the member has answered',
     twist: () => ({ ports: (ports) => ({ ...ports, clientApi: answerLocally(ports) }) }),
     seeds: 12,
     kinds: ['slowDisk'],
@@ -220,6 +228,7 @@ export const clusterVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'apply out of order',
     breaks: 'a batch of committed entries is handed to the store from its end',
+    check: /^InvariantError: entries are applied in order, none twice/,
     twist: () => ({
       effects: (effect) =>
         effect.type === 'apply' ? [{ ...effect, entries: [...effect.entries].reverse() }] : [effect],
@@ -230,6 +239,7 @@ export const clusterVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'one member decides another command',
     breaks: "one member's store sees another value than the log has",
+    check: 'a decision is what the model says',
     twist: (name) => ({
       ports: (ports) =>
         name !== 'n1' ? ports : { ...ports, kv: replace(ports.kv, { apply: (all) => ports.kv.apply(all.map(twice)) }) },
@@ -240,6 +250,7 @@ export const clusterVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'answer to an earlier boot counted',
     breaks: 'the boot epoch is not raised: frames and read ids of all boots of a member look alike',
+    check: 'a read sees every write that was acknowledged before it',
     twist: () => ({
       ports: (ports) => ({
         ...ports,
@@ -258,6 +269,7 @@ export const clusterVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'read index id reused',
     breaks: 'a member asks its leader for read indexes under two ids, again and again',
+    check: 'a read sees every write that was acknowledged before it',
     twist: () => ({
       machine: raftChart.provide({
         actions: {
@@ -273,6 +285,7 @@ export const clusterVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'applied index and data in different batches',
     breaks: 'the link with the applied index is written in a batch of its own, ahead of the data',
+    check: 'equal applied indexes, equal states',
     twist: () => ({ engines: (engines, of) => (of === 'state' ? splitBatches(engines) : engines) }),
     seeds: 2,
     play: playKilledFlush,
@@ -281,6 +294,7 @@ export const clusterVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'a hole in a reopened file accepted',
     breaks: 'a broken batch in the middle of the log is taken for its torn end',
+    check: 'leader completeness',
     twist: () => ({ disk: holesAreTorn }),
     seeds: 3,
     play: playHole,
@@ -289,6 +303,7 @@ export const clusterVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'snapshot installed in two steps',
     breaks: "one record makes the received state current, the next one moves the log's start",
+    check: /^DamagedError: .* the log has lost what it had kept/,
     twist: () => ({ ports: (ports) => ({ ...ports, log: installInTwoSteps(ports.log) }) }),
     seeds: 5,
     play: playInstall,
@@ -297,6 +312,7 @@ export const clusterVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'wiped member votes',
     breaks: 'the identity of a new directory follows from its name, so that an emptied one is the member it was',
+    check: 'leader completeness',
     twist: nameIsIdentity,
     seeds: 3,
     play: playWiped,
@@ -305,6 +321,7 @@ export const clusterVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'two processes of one name counted',
     breaks: 'the identity of a new directory follows from its name, so that two processes of one name are one member',
+    check: 'one vote a term',
     twist: nameIsIdentity,
     seeds: 3,
     play: playTwins,
@@ -313,6 +330,7 @@ export const clusterVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'learner refuses to vote',
     breaks: 'a learner gives nobody its vote, though it may have been promoted already',
+    check: 'a promoted member gives its vote before it has learned of it',
     twist: () => ({
       machine: raftChart.provide({
         guards: {
@@ -328,6 +346,7 @@ export const clusterVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'no vote while a snapshot is fetched',
     breaks: 'a member that fetches a snapshot gives nobody its vote before it has it or gives up',
+    check: 'an election takes no longer while a member fetches a snapshot',
     twist: () => ({
       machine: raftChart.provide({
         guards: {
@@ -343,6 +362,7 @@ export const clusterVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'membership from the state database at restart',
     breaks: 'a node starts with the membership that its state has, not with the later one in its log',
+    check: 'leader completeness',
     twist: () => ({ ports: membershipOfState }),
     seeds: 3,
     play: playMembership,
@@ -351,6 +371,7 @@ export const clusterVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: "a deposed leader's refusal taken as final",
     breaks: 'a member that does not lead says so in words that settle the request',
+    check: 'what was refused was not done',
     twist: () => ({ ports: (ports) => ({ ...ports, clientApi: finalRefusals(ports.clientApi) }) }),
     seeds: 5,
     play: playRefusals,
@@ -359,6 +380,7 @@ export const clusterVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'request re-proposed after re-election',
     breaks: 'what was refused or lost in one term is proposed again when the member leads again',
+    check: 'a request without an id is done once',
     twist: () => ({ ports: (ports) => ({ ...ports, clientApi: askAgainInNextTerm(ports.clientApi) }) }),
     seeds: 5,
     play: playReelection,
@@ -367,6 +389,7 @@ export const clusterVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'state check before the request lookup',
     breaks: 'a compaction is refused as done already before it is asked whether this very request did it',
+    check: 'a decision is what the model says',
     twist: () => ({ ports: (ports) => ({ ...ports, kv: stateFirst(ports.kv) }) }),
     seeds: 5,
     play: playRepeated,

@@ -15,6 +15,7 @@ export const hintVariants: readonly RaftVariant[] = [
   {
     name: 'hint counted as a vote',
     breaks: 'a follower whose leader is reported gone raises the term without a quorum of pre-votes',
+    check: 'scenario election/leader-not-gone.txt',
     ...withGuards({
       isBestPreCandidate: ({ context }) => goneLeader(context) !== null,
       preVoteWon: ({ context }) => goneLeader(context) !== null || quorumGranted(context),
@@ -24,12 +25,14 @@ export const hintVariants: readonly RaftVariant[] = [
   {
     name: "hint taken on another's word",
     breaks: 'a follower that hears its leader grants a pre-vote to one that has given it up',
+    check: 'scenario election/leader-not-gone.txt',
     ...withGuards({ hasLeaderContact: () => false }),
     ...mistaken,
   },
   {
     name: 'hints end term after term',
     breaks: 'a follower gives up every leader that is reported gone, however often',
+    check: 'scenario election/leader-not-gone.txt',
     ...withGuards({
       isLeaderGone: ({ context, event }) => (event as EventOf<'leader.gone'>).leader === context.leader,
     }),
@@ -38,6 +41,7 @@ export const hintVariants: readonly RaftVariant[] = [
   {
     name: "read from a leader's lease",
     breaks: 'a leader answers reads alone if it has heard a quorum within an election timeout',
+    check: 'a read sees every write that was acknowledged before it',
     ...withGuards({
       leadershipConfirmed: ({ context }) => context.readRound !== null && isQuorumActive(context, context.ticks),
     }),

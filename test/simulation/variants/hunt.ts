@@ -1,13 +1,14 @@
-/** Runs a variant seed by seed until a check fails. */
+/** Runs a variant seed by seed until the check that it names fails. */
 import type { Variant } from './all-variants.js';
+import { isCaughtBy } from './broken-variant.js';
 import { runCluster } from '../engine/cluster-run.js';
 import type { SimulationFailure } from '../checks/failure.js';
 import { runRaft } from '../engine/raft-run.js';
 
 export interface Catch {
   readonly variant: Variant;
-  /** Null: nothing caught it. */
-  readonly caught: SimulationFailure | null;
+  /** Null if its check caught it. Otherwise what happened instead. */
+  readonly miss: string | null;
   /** The seed that caught it, or the highest one tried. */
   readonly seed: number;
 }
@@ -24,12 +25,16 @@ async function run(seed: number, variant: Variant): Promise<SimulationFailure | 
   return (await runCluster(seed, { faulty_ms, twist: variant.twist, sessions, ...kinds, ...clients })).failure;
 }
 
-/** Tries `first`, then the variant's other seeds in order. */
+/** Tries `first`, then the variant's other seeds in order. A seed on which something else fails does not count. */
 export async function hunt(variant: Variant, first = 1): Promise<Catch> {
   const seeds = Array.from({ length: variant.seeds }, (_, i) => i + 1);
+  let other: string | undefined;
   for (const seed of new Set([first, ...seeds])) {
-    const caught = await run(seed, variant);
-    if (caught !== null) return { variant, caught, seed };
+    const failure = await run(seed, variant);
+    if (failure === null) continue;
+    if (isCaughtBy(variant, failure)) return { variant, miss: null, seed };
+    other ??= `seed ${seed} ended with ${failure.message}`;
   }
-  return { variant, caught: null, seed: variant.seeds };
+  const miss = `not caught by "${String(variant.check)}" up to seed ${variant.seeds}: ${other ?? 'nothing failed'}`;
+  return { variant, miss, seed: variant.seeds };
 }

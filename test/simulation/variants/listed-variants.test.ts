@@ -3,9 +3,10 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { allVariants } from './all-variants.js';
-import { clientVariants, playDyingLeader, playRestart } from './client-variants.js';
+import * as memberScripts from '../members/rule-scripts.js';
+import { playBackupApart } from './backup-variants.js';
+import { playDyingLeader, playRestart } from './client-variants.js';
 import { designList } from './design-list.js';
-import { hunt } from './hunt.js';
 import * as leaseScripts from './scripted-leases.js';
 import * as scripts from './scripted-variants.js';
 import { playCutResponse, playSwitched } from './scripted-watches.js';
@@ -43,8 +44,6 @@ test('the honest client passes what its variants do not', async () => {
   assert.equal((await playDyingLeader())?.message, undefined);
 });
 
-for (const variant of clientVariants) {
-  test(`broken variant is caught: ${variant.name}`, async () => {
-    assert.notEqual((await hunt(variant)).caught, null, variant.breaks);
-  });
+for (const [name, play] of Object.entries({ ...memberScripts, playBackupApart })) {
+  test(`the honest cluster passes ${name}`, async () => assert.ifError(await play(1)));
 }

@@ -21,7 +21,7 @@ const byScenario = (file: string) =>
 
 const byScript = (play: Script, check: string) => ({ level: 'cluster', seeds: 1, play, check }) as const;
 
-export const memberVariants: readonly ((RaftVariant | ClusterVariant) & { readonly check: string })[] = [
+export const memberVariants: readonly (RaftVariant | ClusterVariant)[] = [
   {
     name: 'members: two changes at once',
     breaks: 'a leader appends a change while the one before is not committed',

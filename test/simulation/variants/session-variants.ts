@@ -87,6 +87,7 @@ export const sessionVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'event dropped between catching up and live',
     breaks: 'what a watcher reads to catch up lacks its last revision',
+    check: 'a watcher sees every revision, each once and in order',
     twist: () =>
       withKv((kv) => ({
         history: async (request) => {
@@ -103,6 +104,7 @@ export const sessionVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'revision split in two',
     breaks: 'watchers are sent half of a revision with one write, and the rest with the next',
+    check: 'a watcher sees a revision whole, and as it was',
     twist: splitRevisions,
     seeds: 6,
     clients: busy,
@@ -112,6 +114,7 @@ export const sessionVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'watcher stays live over a snapshot',
     breaks: "a member's watches take the state that a snapshot brought for one more write, with nothing in it",
+    check: 'a watcher sees every revision, each once and in order',
     twist: notifiedOfSnapshots,
     seeds: 3,
     play: playSwitched,
@@ -120,6 +123,7 @@ export const sessionVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'lease expired by a deposed leader',
     breaks: 'a re-elected leader counts leases on from where it was deposed',
+    check: 'a lease is not over before its time',
     twist: dropped('leaseTicker', 'stopServing'),
     seeds: 3,
     play: playLeaderReturns,
@@ -128,6 +132,7 @@ export const sessionVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'keepalive answered by a paused leader',
     breaks: 'a leader renews without asking whether it still leads',
+    check: 'a lease that is over is not renewed',
     twist: () => ({
       machine: raftChart.provide({ guards: { leadershipConfirmed: ({ context }) => context.readRound !== null } }),
     }),
@@ -138,6 +143,7 @@ export const sessionVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'lease shortened by a leader change',
     breaks: 'a new leader takes a quarter of the TTL for what remains',
+    check: 'a lease is not over before its time',
     twist: () =>
       withKv((kv) => ({
         get leases() {
@@ -155,6 +161,7 @@ export const sessionVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'revoke decided in one term accepted in another',
     breaks: 'a revocation waits for the next term in which its node leads, and is proposed in its name',
+    check: 'leases end once nobody renews them, and watchers see everything',
     twist: revokeInAnotherTerm,
     seeds: 40,
     kinds: ['partition', 'pause'],

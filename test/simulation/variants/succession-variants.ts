@@ -169,24 +169,28 @@ export const successionVariants: readonly ClusterVariant[] = [
   {
     name: 'forced cluster drops the end of its log',
     breaks: 'only the entries that the survivor knows to be committed are kept',
+    check: 'a forced cluster keeps the whole log',
     twist: () => ({ ports: committedOnly }),
     play: playForce,
   },
   {
     name: 'forced cluster reuses revisions',
     breaks: "the new cluster goes on from the survivor's revision",
+    check: 'revisions jump once in a forced cluster',
     twist: () => ({ ports: withoutJump }),
     play: playForce,
   },
   {
     name: 'forced cluster serves beside the old leader',
     breaks: 'members never report that their cluster has a leader',
+    check: 'a forced cluster stops beside a leader of the old one',
     twist: claiming({ has_leader: false }),
     play: playForceApart,
   },
   {
     name: 'younger lone cluster keeps the name',
     breaks: 'every other cluster counts as younger',
+    check: 'a younger lone cluster yields to an older one',
     twist: claiming({ lineage: { founded_ms: 2 ** 50, succeeded_ms: 0, predecessors: [] } }),
     play: playYoungerAlone,
   },

@@ -14,29 +14,18 @@ export async function huntAll(write: boolean, part: string): Promise<number> {
     const one = await hunt(variant);
     catches.push(one);
     const took = `${((performance.now() - began_ms) / 1000).toFixed(1)} s`;
-    console.log(
-      `${one.caught === null ? 'NOT CAUGHT' : `seed ${one.seed}`}  ${took}  ${variant.name}: ${oneLine(one)}`,
-    );
+    console.log(`seed ${one.seed}  ${took}  ${variant.name}: ${one.miss ?? checkOf(variant)}`);
   }
   if (write) await writeFile(path, tableOf(catches));
-  return catches.every((one) => one.caught !== null) ? 0 : 1;
+  return catches.every((one) => one.miss === null) ? 0 : 1;
 }
 
-const oneLine = ({ caught }: Catch): string => (caught === null ? '' : caught.message.slice(0, 200));
+const checkOf = ({ check }: Variant): string =>
+  typeof check === 'string' ? check : `the product stops itself: ${check.source.replace('^', '').replace('.*', '…')}`;
 
-/** In whose words it was caught: the product's own, those of the checks that see everything, or the clients'. */
-function judgeOf({ caught }: Catch): string {
-  if (caught === null) return '**not caught**';
-  const error = caught.facts['error'];
-  if (typeof error === 'string') {
-    const own = error.split('\n')[0] ?? '';
-    return `the product stops itself: ${own.replace(/[{[|].*/, '').slice(0, 110)}`;
-  }
-  return caught.check.startsWith('linearizable') ? `the history of the clients: ${caught.check}` : caught.check;
-}
-
-/** A row begins so, whatever caught it and after how many seeds. */
-export const beginningOf = (variant: Variant): string => `| ${variant.name} | ${variant.level} | ${variant.breaks} |`;
+/** A row begins so, whichever seed caught it. */
+export const beginningOf = (variant: Variant): string =>
+  `| ${variant.name} | ${variant.level} | ${variant.breaks} | ${checkOf(variant)} |`;
 
 const recordedRow = (variant: Variant): string | undefined =>
   readFileSync(path, 'utf8')
@@ -57,7 +46,7 @@ function tableOf(catches: readonly Catch[]): string {
       .flatMap((variant) => {
         const one = catches.find((each) => each.variant === variant);
         if (one === undefined) return recordedRow(variant) ?? [];
-        return `${beginningOf(variant)} ${judgeOf(one)} | ${faultsOf(variant)} | ${one.seed} |`;
+        return `${beginningOf(variant)} ${faultsOf(variant)} | ${one.miss === null ? one.seed : '**not caught**'} |`;
       });
   return [
     '# Broken variants',
@@ -66,7 +55,7 @@ function tableOf(catches: readonly Catch[]): string {
     'which shows that the simulation can find that kind of bug.',
     '',
     '- **level**: bare Raft machines, a cluster of whole nodes, or the client over a store.',
-    '- **caught by**: the first to fail of a named check, an invariant of the product, and linearizability.',
+    '- **caught by**: the check, or the error of the product, that the variant names. No other failure counts.',
     '- **faults**: a fixed set, a set drawn from the seed (swarm), or a script that the real product passes.',
     '- **seed**: the first seed, counting from 1, that catches the variant.',
     '',

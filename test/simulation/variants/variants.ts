@@ -27,15 +27,11 @@ import type { SimulationFailure } from '../checks/failure.js';
 import { playFigureEight } from './figure-eight.js';
 import { playScenario } from './played-scenario.js';
 import type { RaftTwist } from '../engine/raft-cluster.js';
+import type { BrokenVariant } from './broken-variant.js';
 
-export interface RaftVariant {
+export interface RaftVariant extends BrokenVariant {
   readonly level: 'raft';
-  readonly name: string;
-  /** What is replaced, in a sentence. */
-  readonly breaks: string;
   readonly twist: RaftTwist;
-  /** Seeds it may take. */
-  readonly seeds: number;
   /** A script instead of a swarm. */
   readonly play?: (seed: number, twist: RaftTwist) => Promise<SimulationFailure | null>;
   /** The kinds of faults that bring it out, where the swarm would take long. */
@@ -47,6 +43,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'commit without quorum',
     breaks: 'a leader commits what is durable in its own log',
+    check: 'what is applied is durable on a quorum',
     twist: {
       machine: raftChart.provide({
         actions: {
@@ -64,6 +61,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: "commit by counting an older term's entries",
     breaks: 'a leader commits what a quorum holds, of whatever term (Raft, figure 8)',
+    check: 'no member that lacks a committed entry can be elected',
     twist: { machine: raftChart.provide({ actions: { advanceCommitIndex: step(commitAnyTerm) } }) },
     seeds: 5,
     play: playFigureEight,
@@ -72,6 +70,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'vote twice in a term',
     breaks: 'a vote is given to every candidate whose log will do, and not remembered',
+    check: 'a vote that was given is remembered',
     twist: {
       machine: raftChart.provide({
         guards: {
@@ -92,6 +91,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'vote lost at restart',
     breaks: 'a restarted node remembers its term but not its vote',
+    check: 'a vote that was given is remembered',
     twist: {
       restart: ({ log }) => log.write({ hardState: { ...log.hardState, votedFor: null }, entries: [] }),
     },
@@ -101,6 +101,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'vote asked before it is durable',
     breaks: 'a candidate asks for votes while its own is still on its way to the disk',
+    check: 'a term is durable before it is sent',
     twist: {
       machine: raftChart.provide({
         actions: { becomeCandidate: step((c) => early(election.becomeCandidate(c), toOthers)) },
@@ -112,6 +113,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'vote given before it is durable',
     breaks: 'a voter answers while its vote is still on its way to the disk',
+    check: 'a term is durable before it is sent',
     twist: {
       machine: raftChart.provide({
         actions: { grantVote: step<'requestVote'>((c, event) => early(election.grantVote(c, event), toOthers)) },
@@ -123,6 +125,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'own acknowledgement of an earlier term counted',
     breaks: "a node believes its log's answer whatever the term, and whatever the log holds there now",
+    check: 'what a node believes durable is on its disk',
     twist: { machine: raftChart.provide({ guards: { isWriteCurrent: () => true } }) },
     seeds: 60,
     kinds: ['slowDisk', 'partition', 'pause'],
@@ -131,6 +134,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'answer before fsync',
     breaks: 'a follower acknowledges entries that are still on their way to its disk',
+    check: 'entries are durable before they are acknowledged',
     twist: {
       machine: raftChart.provide({
         actions: { acceptEntries: step<'appendEntries'>((c, event) => early(acceptEntries(c, event), toOthers)) },
@@ -142,6 +146,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'read without a quorum round',
     breaks: 'a leader answers read indexes without asking whether it still leads',
+    check: 'a read sees every write that was acknowledged before it',
     twist: {
       machine: raftChart.provide({ guards: { leadershipConfirmed: ({ context }) => context.readRound !== null } }),
     },
@@ -152,6 +157,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'requester of a read index taken for a quorum',
     breaks: 'a leader of five answers read indexes at once to any requester',
+    check: 'scenario reads/read-index-five.txt',
     twist: { machine: raftChart.provide({ actions: { queueForwardedRead: step<'readIndex'>(answerAtOnce) } }) },
     seeds: 1,
     play: playScenario('reads/read-index-five.txt'),
@@ -160,6 +166,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'heartbeat of an earlier term confirms a read',
     breaks: 'a late heartbeat is answered in the newer term with the round that it had in its own',
+    check: 'scenario reads/heartbeat-of-earlier-term.txt',
     twist: {
       machine: raftChart.provide({
         actions: {
@@ -177,6 +184,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'read index before the own first entry',
     breaks: 'a new leader serves before an entry of its own term is committed',
+    check: 'a read sees every write that was acknowledged before it',
     twist: { machine: raftChart.provide({ guards: { noOpCommitted: () => true } }) },
     seeds: 60,
     kinds: ['newcomer', 'transfer', 'weather'],
@@ -185,6 +193,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'read index id reused',
     breaks: 'reads are asked under few ids, again and again',
+    check: 'a read is answered once, and only if it was asked',
     twist: { readId: (n) => n % 3 },
     seeds: 200,
   },
@@ -192,6 +201,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'read before applied',
     breaks: 'a read index is answered from whatever is applied',
+    check: 'a read sees every write that was acknowledged before it',
     twist: { effect: (effect) => (effect.type === 'answerRead' ? { ...effect, index: index(0) } : effect) },
     seeds: 5,
   },
@@ -199,6 +209,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'log-up-to-date check skipped',
     breaks: 'a vote is given whatever the log of the candidate holds',
+    check: 'leader completeness',
     twist: {
       machine: raftChart.provide({
         guards: {
@@ -214,6 +225,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'a late append that truncates',
     breaks: 'a follower replaces its log by what an append carries, also when it holds all of it already',
+    check: 'a committed entry is never taken out of a log',
     twist: {
       machine: raftChart.provide({
         actions: {
@@ -229,6 +241,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: "heartbeat carries the leader's commit index",
     breaks: 'a follower is told to commit what it may not hold, or holds of another term',
+    check: /^InvariantError: what this member acknowledged is in its log/,
     twist: {
       machine: raftChart.provide({
         actions: { sendHeartbeats: step(sendHeartbeatsWith((c) => c.hardState.commitIndex)) },
@@ -240,6 +253,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'a repeated acknowledgement counted twice',
     breaks: 'an acknowledgement that brings nothing new is counted for another member',
+    check: /^InvariantError: what this member acknowledged is in its log/,
     twist: {
       machine: raftChart.provide({ actions: { advanceMatchIndex: step<'appendEntriesResponse'>(countTwice) } }),
     },
@@ -249,6 +263,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'state written ahead of the own log',
     breaks: 'a leader applies what a quorum holds before its own log does',
+    check: 'a state never runs ahead of its own log',
     twist: { machine: raftChart.provide({ actions: { advanceCommitIndex: step(applyFromTail) } }) },
     seeds: 60,
     kinds: ['slowDisk'],
@@ -257,6 +272,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'log trimmed past a synced state',
     breaks: 'the log is trimmed up to what is committed, applied or not',
+    check: 'the cluster makes progress once faults have stopped',
     twist: {
       machine: raftChart.provide({
         actions: {
@@ -273,6 +289,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'snapshot acknowledged before durable',
     breaks: 'a follower acknowledges a snapshot when it is offered',
+    check: 'entries are durable before they are acknowledged',
     twist: {
       machine: raftChart.provide({
         actions: {
@@ -286,6 +303,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'late snapshot rewinds',
     breaks: 'an offer is taken whatever is committed already',
+    check: 'scenario snapshots/snapshot-late.txt',
     twist: { machine: raftChart.provide({ guards: { snapshotIsNewer: () => true } }) },
     seeds: 1,
     play: playScenario('snapshots/snapshot-late.txt'),
@@ -294,6 +312,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'a member that lost its state never leads',
     breaks: 'a member without a state leaves campaigning to others, also where none of them can win',
+    check: 'scenario election/last-resort.txt',
     twist: { machine: raftChart.provide({ guards: { mustCampaignWithoutState: () => false } }) },
     seeds: 1,
     play: playScenario('election/last-resort.txt'),
@@ -302,6 +321,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'empty state served',
     breaks: 'a member without a state that is elected goes on as if it had one',
+    check: 'scenario election/last-resort.txt',
     twist: {
       machine: raftChart.provide({
         actions: {
@@ -319,6 +339,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'own log taken for progress',
     breaks: 'a leader that commits nothing leads on for as long as its own log takes entries',
+    check: 'scenario election/commit-stands-still.txt',
     twist: {
       machine: raftChart.provide({
         guards: {
@@ -334,6 +355,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'apply out of order',
     breaks: 'a batch of committed entries is applied from its end',
+    check: 'entries are applied in order',
     twist: {
       effect: (effect) => (effect.type === 'apply' ? { ...effect, entries: [...effect.entries].reverse() } : effect),
     },
@@ -343,6 +365,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'answer matched by index alone',
     breaks: 'a proposal is answered by whatever entry stands where it was appended',
+    check: 'an answer is about the entry that was asked for',
     twist: { matchByIndex: true },
     seeds: 200,
   },
