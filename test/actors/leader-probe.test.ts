@@ -1,4 +1,4 @@
-/** Which "no responders" reach Raft, and when probes stop. Whole failovers are in test/simulation/failover.test.ts. */
+/** Which "no responders" reach Raft, and when probes stop. Whole failovers are in test/simulation/. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LeaderProbe } from '../../actors/peers/leader-probe.js';
