@@ -1,8 +1,6 @@
 /** The raft chart read as a table: its states, its arrows, and the same chart with one thing in it changed. */
 import type { RaftEventType } from '../../../common/raft-types.js';
 import { raftChart } from '../../../machines/raft/raft.machine.js';
-import { raft } from '../../../machines/raft/setup.js';
-import type { RaftMachine } from './player.js';
 
 export interface Arrow {
   readonly guard?: unknown;
@@ -75,12 +73,6 @@ export function changedAt(state: State, { path, slot, at }: Location, into: read
   const { [slot]: _, ...others } = state.on ?? {};
   return { ...state, on: changed.length === 0 ? others : { ...others, [slot]: changed as readonly Arrow[] } };
 }
-
-/** A loop without an end is an error soon: a broken chart may turn round and round. */
-export const machineOf = (config: State): RaftMachine =>
-  raft.createMachine({ ...config, options: { maxIterations: 200 } } as unknown as Parameters<
-    typeof raft.createMachine
-  >[0]) as unknown as RaftMachine;
 
 export const describeLocation = ({ path, slot }: Location): string =>
   `${path.length === 0 ? 'root' : path.join('.')} ${ofState.includes(slot) ? slot : `on ${slot}`}`;

@@ -27,9 +27,9 @@ function everywhere(sentence: string, fits: RegExp, check: (stage: Stage, name: 
   everyStage(sentence, fits, (stageOf, name) => check(stageOf(), name));
 }
 
-/** The same for every kind of message. */
+/** The same for every kind of message. Each has its own story, so that a mutant plays only what concerns it. */
 function everyMessage(sentence: string, kinds: readonly Kind[], check: (stage: Stage, kind: Kind) => void): void {
-  everyStage(sentence, /./, (stageOf) => kinds.forEach((kind) => check(stageOf(), kind)));
+  for (const kind of kinds) everywhere(`${sentence} (${kind})`, /./, (stage) => check(stage, kind));
 }
 
 function everyStage(sentence: string, fits: RegExp, check: (stageOf: () => Stage, name: string) => void): void {

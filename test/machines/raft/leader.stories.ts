@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import type { ProposalId, ReadId, Round, MemberId } from '../../../common/raft-types.js';
 import { index, term } from '../../../common/raft-types.js';
 import { createActor } from 'xstate';
+import { raftChart } from '../../../machines/raft/raft.machine.js';
 import { command, effectsOf, members, n1, n2, n3, n4, promised, sent, storybook } from './stage.js';
 
 const { story, stories } = storybook();
@@ -15,9 +16,9 @@ const answer = (from: typeof n1, round: number, inTerm = 2) =>
 const answered = (effects: Parameters<typeof effectsOf>[0]) =>
   effectsOf(effects, 'answerRead').map(({ id, index: at }) => [id, at]);
 
-story('a chart that nobody gave a way out says so', ({ machine, raftOn }) => {
+story('a chart that nobody gave a way out says so', ({ raftOn }) => {
   const raft = raftOn();
-  const actor = createActor(machine, {
+  const actor = createActor(raftChart, {
     input: {
       self: n1,
       hardState: raft.context.hardState,

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { readScenario, scenarioNames } from '../../scenarios/files.js';
 import { play } from '../../scenarios/scenario.js';
-import { arrowWords, changedAt, chart, everyLocation, leaks, list, machineOf, describeLocation } from './chart.js';
+import { arrowWords, changedAt, chart, everyLocation, leaks, list, describeLocation } from './chart.js';
 import type { Arrow, Location, State } from './chart.js';
 import { stagesOf } from './stage.js';
-import type { RaftMachine } from './player.js';
+import { machineOf, type RaftMachine } from './player.js';
 import { allStories } from './stories.js';
 
 interface Judge {
@@ -27,26 +27,28 @@ const judges: readonly Judge[] = [
   ...scenarioNames().map(scenarioJudge),
 ];
 
-/** Which judges see which arrow taken (or entry, exit done), by its number in everyPlace. */
+/** Which judges see which arrow taken (or entry, exit done), by its number in everyLocation. Likely catchers first. */
 function witnesses(): ReadonlyMap<number, readonly Judge[]> {
-  let taken = new Set<number>();
+  let taken: number[] = [];
   const names: Record<string, () => void> = {};
   let marked: State = chart;
   everyLocation().forEach(([location, arrow], n) => {
     const mark = `taken ${n}`;
-    names[mark] = () => void taken.add(n);
+    names[mark] = () => void taken.push(n);
     const entry = location.slot === 'entry' || location.slot === 'exit';
     const shifted = entry ? { ...location, at: location.at * 2 } : location;
     const into = entry ? [mark, arrow.actions] : [{ ...arrow, actions: [mark, ...list(arrow.actions)] }];
     marked = changedAt(marked, shifted, into);
   });
-  const machine = machineOf(marked).provide({ actions: names });
+  const machine = machineOf(marked, names);
   const found = new Map<number, Judge[]>();
-  for (const judge of judges) {
-    taken = new Set();
+  const sightings = judges.flatMap((judge) => {
+    taken = [];
     judge.judge(machine);
-    for (const n of taken) found.set(n, [...(found.get(n) ?? []), judge]);
-  }
+    // A short story is cheap, and a story is mostly about the arrows that it takes last.
+    return [...new Set(taken)].map((n) => ({ judge, n, rank: taken.length * (taken.length - taken.lastIndexOf(n)) }));
+  });
+  for (const { judge, n } of sightings.sort((a, b) => a.rank - b.rank)) found.set(n, [...(found.get(n) ?? []), judge]);
   return found;
 }
 
@@ -111,6 +113,8 @@ function caughtBy(
   { config, seenBy, refusal }: Mutant,
   seen: ReadonlyMap<number, readonly Judge[]>,
 ): string | undefined {
+  // That an event is refused by name changes nothing but what the chart says: only its rule can miss it.
+  if (refusal && !leaks(config).next().done) return 'the rule that no event falls';
   const machine = machineOf(config);
   const candidates = seenBy === 'anybody' ? judges : new Set(seenBy.flatMap((n) => seen.get(n) ?? []));
   for (const { name, judge } of candidates) {
@@ -120,13 +124,14 @@ function caughtBy(
       return name;
     }
   }
-  // That an event is refused by name changes nothing but what the chart says: only its rule can miss it.
-  return refusal && !leaks(config).next().done ? 'the rule that no event falls' : undefined;
+  return undefined;
 }
+
+let witnessed: ReturnType<typeof witnesses> | undefined;
 
 /** Those that nobody caught, and how many were caught by whom. */
 export function hunt(mutants: readonly Mutant[]): { readonly survivors: readonly string[]; readonly summary: string } {
-  const seen = witnesses();
+  const seen = (witnessed ??= witnesses());
   const survivors: string[] = [];
   const counts = new Map<string, number>();
   for (const mutant of mutants) {

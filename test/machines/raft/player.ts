@@ -1,8 +1,8 @@
 /** Runs raft charts for tests and passes on their effects. Each chart is provided once, since that is slow. */
-import { createActor, type Actor } from 'xstate';
+import { createActor, StateMachine, type Actor } from 'xstate';
 import type { Effect } from '../../../common/raft-types.js';
 import type { RaftInput } from '../../../machines/raft/context.js';
-import type { raftChart } from '../../../machines/raft/raft.machine.js';
+import { raftChart } from '../../../machines/raft/raft.machine.js';
 
 export type RaftMachine = typeof raftChart;
 
@@ -11,6 +11,17 @@ const ready = ({ self }: { self: object }, { effects }: { readonly effects: read
   for (const effect of effects) listeners.get(self)?.(effect);
 };
 const provided = new WeakMap<RaftMachine, RaftMachine>();
+
+/** Builds a changed chart ready to be played, since providing would build it a second time. */
+export function machineOf(config: object, moreActions: Record<string, () => void> = {}): RaftMachine {
+  const { implementations } = raftChart;
+  const actions = { ...implementations.actions, ...moreActions, ready };
+  // A broken chart may loop for ever.
+  const bounded = { ...config, options: { maxIterations: 200 } };
+  const machine = new StateMachine(bounded, { ...implementations, actions } as never) as unknown as RaftMachine;
+  provided.set(machine, machine);
+  return machine;
+}
 
 /** Not started yet; `failed` receives the error that stops it. */
 export function playRaft(

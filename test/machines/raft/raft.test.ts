@@ -1,7 +1,19 @@
-/** Runs the stories against the unmodified raft chart. */
+/** Runs the stories against the unmodified raft chart. Those that differ only in state or message share a test. */
 import test from 'node:test';
 import { raftChart } from '../../../machines/raft/raft.machine.js';
 import { stagesOf } from './stage.js';
 import { allStories } from './stories.js';
 
-for (const [name, story] of allStories) test(name, () => story(stagesOf(raftChart)));
+const stories = [...allStories].map(([name, story]) => ({ name, story, sentence: name.replace(/ \(.*\)$/, '') }));
+
+for (const sentence of new Set(stories.map((each) => each.sentence))) {
+  test(sentence, () => {
+    for (const { name, story } of stories.filter((each) => each.sentence === sentence)) {
+      try {
+        story(stagesOf(raftChart));
+      } catch (cause) {
+        throw new Error(name, { cause });
+      }
+    }
+  });
+}

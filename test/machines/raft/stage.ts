@@ -196,13 +196,11 @@ function followerOn(machine: RaftMachine, options: StageOptions): Stage {
 
 /** What a story stands on: the chart itself, or one with something taken out. */
 export interface Stages {
-  readonly machine: RaftMachine;
   readonly raftOn: (options?: StageOptions) => Stage;
   readonly leaderOn: (options?: StageOptions) => Stage;
   readonly followerOn: (options?: StageOptions) => Stage;
 }
 export const stagesOf = (machine: RaftMachine): Stages => ({
-  machine,
   raftOn: (options = {}) => raftOn(machine, options),
   leaderOn: (options = {}) => leaderOn(machine, options),
   followerOn: (options = {}) => followerOn(machine, options),
