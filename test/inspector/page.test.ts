@@ -3,9 +3,10 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { Browser, Page } from 'playwright-core';
 import { connect, type Client } from '../../client/index.js';
-import { findBrowser, pictureAt, startBrowser } from '../process/support/browser.js';
+import { findBrowser, startBrowser } from '../process/support/browser.js';
 import { startTestCluster, type TestCluster } from '../process/support/cluster.js';
 import { type Inspecting, startInspect } from '../process/support/inspecting.js';
+import { takePicture } from './pictures.js';
 
 const wait_ms = 60_000;
 const executable = findBrowser();
@@ -53,6 +54,8 @@ const green = `[...document.querySelectorAll('#page *')].filter((each) => {
     return g > r * 1.04 && g > b * 1.04;
   });
 }).map((each) => each.tagName + ' ' + (each.getAttribute('class') ?? ''))`;
+
+const endTransitions = `document.getAnimations().forEach((each) => each instanceof CSSTransition && each.finish())`;
 
 /** The labels of charts that are drawn smaller than 12 px. */
 const tooSmall = `[...document.querySelectorAll('svg.picture text')]
@@ -102,7 +105,7 @@ describe('the page', { skip }, () => {
     test(`at ${viewport.width}×${viewport.height} the verdict, the members and a message are in sight`, async () => {
       const page = await open(viewport);
       await page.locator('.verdict', { hasText: /is healthy|serves/ }).waitFor();
-      await page.screenshot({ path: pictureAt(`inspector-${viewport.width}.png`) });
+      await takePicture(page, `inspector-${viewport.width}.png`);
       assert.deepEqual(await page.evaluate(hiddenOf('[data-put], [data-drill]')), []);
       assert.equal(await page.locator('.card .facts').count(), 3);
       assert.deepEqual(await page.evaluate(hiddenOf('.verdict, .card > h3, .card .facts, .card svg.picture')), []);
@@ -111,7 +114,7 @@ describe('the page', { skip }, () => {
       assert.match(await page.locator('.cluster').innerText(), /no login/);
       assert.notDeepEqual(await page.evaluate(green), []);
       await openMessage(page);
-      await page.screenshot({ path: pictureAt(`inspector-${viewport.width}-message.png`) });
+      await takePicture(page, `inspector-${viewport.width}-message.png`);
       assert.deepEqual(await page.evaluate(hiddenOf('.opened, .timeline')), []);
       assert.deepEqual(await page.evaluate(tooWide), []);
       await page.close();
@@ -121,7 +124,7 @@ describe('the page', { skip }, () => {
   // Would be red if a part kept its desktop width.
   test('on a phone all stands one below the other, and nothing goes sideways', async () => {
     const page = await open(phone);
-    await page.screenshot({ path: pictureAt('inspector-phone.png'), fullPage: true });
+    await takePicture(page, 'inspector-phone.png', { fullPage: true });
     assert.deepEqual(await page.evaluate(hiddenOf('[data-put]')), []);
     assert.deepEqual(await page.evaluate(tooWide), []);
     assert.deepEqual(await page.evaluate(cutOff), []);
@@ -131,7 +134,7 @@ describe('the page', { skip }, () => {
       assert.deepEqual(await page.evaluate(hiddenOf(`[data-member="${name}"] [data-drill]`)), []);
     }
     await openMessage(page);
-    await page.screenshot({ path: pictureAt('inspector-phone-message.png') });
+    await takePicture(page, 'inspector-phone-message.png');
     assert.deepEqual(await page.evaluate(hiddenOf('.opened')), []);
     assert.equal(await page.evaluate('document.documentElement.scrollWidth - innerWidth'), 0);
     await page.close();
@@ -149,7 +152,7 @@ describe('the page', { skip }, () => {
       assert.match(text, /n\d and n\d have it on disk\. That is 2 of 3/, attempt);
     }
     await page.locator('[data-step="Acknowledgement"] button').click();
-    await page.screenshot({ path: pictureAt('inspector-first-put.png') });
+    await takePicture(page, 'inspector-first-put.png');
     assert.deepEqual(await page.evaluate(hiddenOf('.put-steps button, .put-picture')), []);
     const { kvs } = await client.kv.get('quorate/', { prefix: true });
     assert.deepEqual(
@@ -202,7 +205,7 @@ describe('the page', { skip }, () => {
       led.filter((names) => names.includes(' ')),
       [],
     );
-    await page.screenshot({ path: pictureAt('inspector-leader-gone.png') });
+    await takePicture(page, 'inspector-leader-gone.png');
     await page.close();
     await cluster.start(old);
   });
@@ -219,7 +222,8 @@ describe('the page', { skip }, () => {
     await page.locator('[data-moment="live"]').waitFor();
     for (const theme of ['light', 'dark']) {
       if (theme === 'dark') await page.getByRole('button', { name: 'Show in dark colours' }).click();
-      await page.screenshot({ path: pictureAt(`inspector-no-quorum-${theme}.png`), animations: 'disabled' });
+      await page.evaluate(endTransitions);
+      await takePicture(page, `inspector-no-quorum-${theme}.png`);
       assert.deepEqual(await page.evaluate(green), [], theme);
     }
     assert.equal(await page.locator('[data-put]').count(), 0);

@@ -2,9 +2,10 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { Browser, Locator, Page } from 'playwright-core';
-import { findBrowser, pictureAt, startBrowser } from '../../process/support/browser.js';
+import { findBrowser, startBrowser } from '../../process/support/browser.js';
 import { type Inspecting, startInspect } from '../../process/support/inspecting.js';
 import { withCluster } from '../../process/support/with-cluster.js';
+import { takePicture } from '../pictures.js';
 
 const executable = findBrowser();
 const skip = executable === undefined ? 'no Chromium on PATH (apt-get install chromium)' : false;
@@ -128,7 +129,7 @@ describe('the key browser', { skip }, () => {
     await press('Control+Enter');
     await page.locator('[data-line=added]', { hasText: 'theirs' }).waitFor();
     assert.equal(await stored('app/ini'), 'theirs');
-    await page.screenshot({ path: pictureAt('keys-conflict.png') });
+    await takePicture(page, 'keys-conflict.png');
     await use(/Overwrite revision/);
     await shows('Saved as revision');
     assert.equal(await stored('app/ini'), '\ufeffa=1\r\nb\r\n');
@@ -185,7 +186,7 @@ describe('the key browser', { skip }, () => {
         [1440, 900],
       ] as const) {
         await page.setViewportSize({ width, height });
-        await page.screenshot({ path: pictureAt(`keys-${width}-${theme}.png`) });
+        await takePicture(page, `keys-${width}-${theme}.png`);
         const tooWide =
           '[...document.querySelectorAll("html, main, .panel")].some((e) => e.scrollWidth > e.clientWidth)';
         assert.equal(await page.evaluate(tooWide), false, `something stands out at ${width} px`);

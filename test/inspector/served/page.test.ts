@@ -6,6 +6,7 @@ import { connect, type Client } from '../../../client/index.js';
 import { findBrowser, pictureAt, startBrowser } from '../../process/support/browser.js';
 import { startTestCluster, type TestCluster } from '../../process/support/cluster.js';
 import { type Inspecting, startInspect } from '../../process/support/inspecting.js';
+import { takePicture } from '../pictures.js';
 
 const wait_ms = 60_000;
 const executable = findBrowser();
@@ -56,7 +57,7 @@ describe('the inspector’s page', { skip }, () => {
     const followers = cluster.names.filter((name) => name !== leader);
     for (const name of followers) await litIn(name, 'raft.follower.following').waitFor();
     await page.locator(`[data-listed="${leader} voter"]`, { hasText: 'leads' }).waitFor();
-    await page.screenshot({ path: pictureAt('inspector-serving.png') });
+    await takePicture(page, 'inspector-serving.png');
   });
 
   // Would be red if messages were not reported, or the way of a put were lost between the actors.
@@ -68,9 +69,7 @@ describe('the inspector’s page', { skip }, () => {
     for (const message of ['propose', 'appendEntries', 'appendEntriesResponse', 'applied']) {
       await page.locator(`[data-message="${message}"]`).first().waitFor();
     }
-    await page
-      .locator('section[aria-label="Sequence of messages"]')
-      .screenshot({ path: pictureAt('inspector-put.png') });
+    await takePicture(page.locator('section[aria-label="Sequence of messages"]'), 'inspector-put.png');
     assert.doesNotMatch(await page.content(), /a value that nobody may see/);
     await page.getByRole('button', { name: 'Show all messages again' }).click();
   });
@@ -93,7 +92,7 @@ describe('the inspector’s page', { skip }, () => {
     const fresh = (await leading.first().getAttribute('data-member')) ?? '';
     assert.notEqual(fresh, old);
     await litIn(fresh, 'raft.leader').waitFor();
-    await page.screenshot({ path: pictureAt('inspector-elected.png') });
+    await takePicture(page, 'inspector-elected.png');
 
     const track = await page.locator('.track').boundingBox();
     assert.ok(track !== null);
@@ -107,7 +106,7 @@ describe('the inspector’s page', { skip }, () => {
     await page.locator('[data-verdict="unknown"]', { hasText: 'an earlier moment' }).waitFor();
     await litIn(old, 'raft.leader').waitFor();
     await litIn(fresh, 'raft.follower').waitFor();
-    await page.screenshot({ path: pictureAt('inspector-past.png') });
+    await takePicture(page, 'inspector-past.png');
 
     await page.keyboard.press('End');
     await page.locator('[data-moment="live"]').waitFor();
@@ -150,7 +149,7 @@ describe('the inspector’s page', { skip }, () => {
     await page.getByRole('button', { name: 'Show in dark colours' }).click();
     await page.setViewportSize({ width: 1920, height: 1080 });
     assert.equal(await page.locator('html').getAttribute('data-theme'), 'dark');
-    await page.screenshot({ path: pictureAt('inspector-dark.png') });
+    await takePicture(page, 'inspector-dark.png');
     const overflow = await page.evaluate('document.documentElement.scrollWidth - document.documentElement.clientWidth');
     assert.equal(overflow, 0, 'nothing stands out of the page');
     assert.deepEqual(troubles, []);
