@@ -52,6 +52,7 @@ async function open(
       runtimeFlags: shortLivedFlags,
       servers: [nats.url],
       nodes,
+      steadyLeader: true,
       flags: (name) => flags(name, nats),
     });
     return { nats, cluster };

@@ -21,7 +21,12 @@ const config = [...passwords, snippet].join('\n');
 const nodeFlags = { 'nats-user': 'node', 'nats-password': 'node password', 'event-feed': 'true' };
 
 const nats = await startNatsServer({ config });
-const cluster = await withCluster({ clusterName: 'quorate', servers: [nats.url], flags: nodeFlags });
+const cluster = await withCluster({
+  steadyLeader: true,
+  clusterName: 'quorate',
+  servers: [nats.url],
+  flags: nodeFlags,
+});
 after(() => nats.stop());
 
 const optionsOf = (user: string, inboxPrefix: string | undefined = `_INBOX.${user}`): ConnectOptions => ({

@@ -15,12 +15,13 @@ import { withCluster } from '../process/support/with-cluster.js';
 import { startGateway } from '../transport/etcd-api/gateway-process.js';
 import { bodiesOf, cut, framed, openSession } from '../transport/etcd-api/raw-client.js';
 
-const ports = await freePorts(3);
+const ports = await freePorts(2);
 const portOf = (name: string): number => ports[Number(name.slice(1)) - 1] ?? 0;
 const cluster = await withCluster({
+  nodes: 2,
+  steadyLeader: true,
   flags: (name) => ({
     'listen-client-urls': `http://127.0.0.1:${portOf(name)}`,
-    'election-timeout': '4000',
     'bcrypt-cost': '4',
     'log-level': 'debug',
     drill: 'true',
