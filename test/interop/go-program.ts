@@ -1,6 +1,6 @@
 /** Programs in Go against etcd's own client, from the sources that Debian ships: built without the internet. */
 import { execFile } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, statSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, renameSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -19,6 +19,9 @@ export async function buildGoProgram(folder: string, name: string): Promise<stri
   if (existsSync(program) && statSync(program).mtimeMs > newest) return program;
   mkdirSync(join(projectRoot, '.cache'), { recursive: true });
   const env = { ...process.env, GOPATH: goSources, GO111MODULE: 'off', GOFLAGS: '' };
-  await run('go', ['build', '-o', program, '.'], { cwd: source, env });
+  // Another test file may be running the program, or building it too.
+  const unfinished = `${program}-${process.pid}`;
+  await run('go', ['build', '-o', unfinished, '.'], { cwd: source, env });
+  renameSync(unfinished, program);
   return program;
 }

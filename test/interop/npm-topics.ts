@@ -303,6 +303,15 @@ const elsewhere: Topic = async ({ client, print }) => {
   print(`past its deadline: ${(await why(timeless)).split(' ')[0]}`);
 };
 
+/** As many connections as `etcdctl check perf` opens, with values of its size. */
+const crowd: Topic = async ({ client, another, print }) => {
+  const write = async (writer: Etcd3, number: number): Promise<void> => {
+    for (let turn = 0; turn < 4; turn++) await writer.put(`crowd/${number}/${turn}`).value(Buffer.alloc(1_024));
+  };
+  await Promise.all(Array.from({ length: 50 }, (_, number) => write(another(0), number)));
+  print(`deleted ${(await client.delete().prefix('crowd/')).deleted}`);
+};
+
 export const npmTopics: Readonly<Record<string, Topic>> = {
   kv,
   transactions,
@@ -312,4 +321,5 @@ export const npmTopics: Readonly<Record<string, Topic>> = {
   stm,
   elections,
   elsewhere,
+  crowd,
 };

@@ -1,7 +1,7 @@
-/** Three members that etcd's clients can talk to: of etcd itself, or of Quorate with the etcd API on each node. */
+/** Members that etcd's clients can talk to: of etcd itself, or of Quorate with the etcd API on each node. */
 import { freePorts } from '../../server/process/free-ports.js';
 import { startEtcd } from '../bench/etcd.js';
-import { startTestCluster, type TestCluster } from '../process/support/cluster.js';
+import { startTestCluster, type TestCluster, type TestClusterOptions } from '../process/support/cluster.js';
 import { shortLivedFlags } from '../process/support/with-cluster.js';
 
 export interface Served {
@@ -13,18 +13,19 @@ export interface Served {
   stop(): Promise<void>;
 }
 
-const members = [0, 1, 2] as const;
-
 /** A node each, begun with `--listen-client-urls`. */
 export async function startEtcdApis(
   flags: Readonly<Record<string, string>> = {},
+  { nodes = 3, steadyLeader = false }: Pick<TestClusterOptions, 'nodes' | 'steadyLeader'> = {},
 ): Promise<Served & { readonly nats: string; readonly cluster: TestCluster }> {
-  const ports = await freePorts(members.length);
+  const ports = await freePorts(nodes);
   const endpoints = ports.map((port) => `127.0.0.1:${port}`);
   const scheme = 'cert-file' in flags ? 'https' : 'http';
   const indexOf = (name: string) => Number(name.slice(1)) - 1;
   const cluster = await startTestCluster({
     runtimeFlags: shortLivedFlags,
+    nodes,
+    steadyLeader,
     clusterName: 'interop',
     flags: (name) => ({ ...flags, 'listen-client-urls': `${scheme}://${endpoints[indexOf(name)]}` }),
   });
@@ -38,14 +39,18 @@ export async function startEtcdApis(
   };
 }
 
-export async function startEtcds(flags: Readonly<Record<string, string>> = {}): Promise<Served> {
-  const cluster = await startEtcd({ flags: Object.entries(flags).map(([name, value]) => `--${name}=${value}`) });
+export async function startEtcds(flags: Readonly<Record<string, string>> = {}, nodes = 3): Promise<Served> {
+  const cluster = await startEtcd({ nodes, flags: Object.entries(flags).map(([name, value]) => `--${name}=${value}`) });
   const nameOf = (index: number): string => cluster.members[index] ?? '';
   await cluster.leader();
   return {
     endpoints: cluster.target.servers.map((url) => new URL(url).host),
     kill: (index) => cluster.kill(nameOf(index), 'SIGKILL'),
     start: (index) => cluster.start(nameOf(index)),
-    stop: () => cluster.stop(),
+    stop: async () => {
+      // After SIGTERM, the leader would try for seconds to hand over to members that are stopping too.
+      await Promise.all(cluster.members.map((name) => cluster.kill(name, 'SIGKILL')));
+      await cluster.stop();
+    },
   };
 }

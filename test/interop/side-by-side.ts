@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import type { TestContext } from 'node:test';
-import { type Served, startEtcdApis, startEtcds } from './served.js';
+import type { Served } from './served.js';
 
 /** A line that Quorate answers otherwise than Debian's etcd 3.4.23. */
 export interface OtherLine {
@@ -25,9 +25,12 @@ export function missing(...programs: readonly string[]): string | false {
   return absent.length > 0 && `not installed here: ${absent.join(', ')}`;
 }
 
-export async function runSideBySide(t: TestContext, { topics, otherLines, run }: Comparison): Promise<void> {
-  const [etcd, quorate] = await startBoth();
-  t.after(() => Promise.all([etcd.stop(), quorate.stop()]));
+export async function runSideBySide(
+  t: TestContext,
+  etcd: Served,
+  quorate: Served,
+  { topics, otherLines, run }: Comparison,
+): Promise<void> {
   for (const topic of topics) {
     await t.test(topic, async () => {
       const [theirs, ours] = await Promise.all([run(topic, etcd), run(topic, quorate)]);
@@ -37,8 +40,9 @@ export async function runSideBySide(t: TestContext, { topics, otherLines, run }:
   }
 }
 
-export async function startBoth(flags: Readonly<Record<string, string>> = {}): Promise<readonly [Served, Served]> {
-  const [etcd, quorate] = await Promise.allSettled([startEtcds(flags), startEtcdApis(flags)]);
+/** If one of the two fails to start, the other is stopped. */
+export async function bothStarted(...starts: [Promise<Served>, Promise<Served>]): Promise<readonly [Served, Served]> {
+  const [etcd, quorate] = await Promise.allSettled(starts);
   if (etcd.status === 'fulfilled' && quorate.status === 'fulfilled') return [etcd.value, quorate.value];
   for (const each of [etcd, quorate]) if (each.status === 'fulfilled') await each.value.stop();
   throw (etcd.status === 'rejected' ? etcd : (quorate as PromiseRejectedResult)).reason;

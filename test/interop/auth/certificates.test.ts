@@ -17,12 +17,12 @@ after(() => rmSync(directory, { recursive: true, force: true }));
 const authority = newAuthority('authority');
 const key = bytes('app/a');
 
-async function start(t: TestContext, flags: Readonly<Record<string, string>>) {
+async function start(t: TestContext, nodes: number, flags: Readonly<Record<string, string>>) {
   const server = authority.issue('node', ['localhost', '127.0.0.1']);
   const files = { 'cert-file': server.certificate, 'key-file': server.key, 'trusted-ca-file': authority.certificate };
   for (const [flag, pem] of Object.entries(files)) writeFileSync(join(directory, flag), pem);
   const paths = Object.fromEntries(Object.keys(files).map((flag) => [flag, join(directory, flag)]));
-  const served = await startEtcdApis({ ...paths, ...flags, 'bcrypt-cost': '4' });
+  const served = await startEtcdApis({ ...paths, ...flags, 'bcrypt-cost': '4' }, { nodes, steadyLeader: true });
   t.after(() => served.stop());
   const named = (name: string): Caller => {
     const own = authority.issue(name, []);
@@ -48,7 +48,7 @@ async function statusOfJson(endpoint: string, headers: Readonly<Record<string, s
 }
 
 test('with --client-cert-auth the common name is the user of gRPC calls without a token', async (t) => {
-  const { endpoints, named } = await start(t, { 'client-cert-auth': 'true' });
+  const { endpoints, named } = await start(t, 2, { 'client-cert-auth': 'true' });
   const [app, stranger] = [named('app'), named('stranger')];
   const early = endpoints.map((at) => app.at(at).open('Watch', { create_request: below('app/early') }));
   t.after(() => early.forEach((stream) => stream.close()));
@@ -86,7 +86,7 @@ test('with --client-cert-auth the common name is the user of gRPC calls without 
 });
 
 test('with --trusted-ca-file alone it is no user', async (t) => {
-  const root = (await start(t, {})).named('root');
+  const root = (await start(t, 1, {})).named('root');
   await enableAuth(root, {});
   assert.equal(await root.outcome('Range', { key }), NOBODY);
 });

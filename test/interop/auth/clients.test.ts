@@ -6,17 +6,19 @@ import { after, before, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { Etcd3 } from 'etcd3';
 import { whatIsMissing } from '../etcd-process.js';
-import { buildGoProgram, hasGoClient } from '../go-program.js';
+import { goIsMissing, goProgram } from '../go-client.js';
 import { maskText } from '../masks.js';
-import type { Served } from '../served.js';
-import { missing, startBoth } from '../side-by-side.js';
+import { type Served, startEtcdApis, startEtcds } from '../served.js';
+import { bothStarted } from '../side-by-side.js';
 import { addUser, Caller, passwordOf } from './calls.js';
 import { etcdctlLines } from './etcdctl-lines.js';
 
 const skip = whatIsMissing();
 let both: readonly Served[] = [];
 before(async () => {
-  if (skip === false) both = await startBoth({ 'bcrypt-cost': '4' });
+  const flags = { 'bcrypt-cost': '4' };
+  if (skip === false)
+    both = await bothStarted(startEtcds(flags, 1), startEtcdApis(flags, { nodes: 2, steadyLeader: true }));
 });
 after(() => Promise.all(both.map((each) => each.stop())));
 
@@ -28,10 +30,10 @@ const run = (program: string, words: readonly string[], variables: object = {}):
     ),
   );
 
-const atBoth = (talk: (endpoints: readonly string[]) => Promise<string>) =>
-  Promise.all(both.map(({ endpoints }) => talk(endpoints)));
+const atBoth = (talk: (endpoint: string) => Promise<string>) =>
+  Promise.all(both.map(({ endpoints }) => talk(endpoints.at(-1) ?? '')));
 
-async function assertAlike(talk: (endpoints: readonly string[]) => Promise<string>): Promise<void> {
+async function assertAlike(talk: (endpoint: string) => Promise<string>): Promise<void> {
   const [theirs = '', ours] = await atBoth(talk);
   assert.match(theirs, /permission denied[^]*exit 0$/);
   assert.equal(ours, theirs);
@@ -47,7 +49,7 @@ const patience = ['--dial-timeout=30s', '--command-timeout=30s'];
 test('etcdctl manages users and roles, and calls as them', { skip }, async () => {
   const wrong: string[] = [];
   for (const words of etcdctlLines) {
-    const outputs = await atBoth(([, endpoint]) => run('etcdctl', [`--endpoints=${endpoint}`, ...patience, ...words]));
+    const outputs = await atBoth((endpoint) => run('etcdctl', [`--endpoints=${endpoint}`, ...patience, ...words]));
     const [theirs, ours = ''] = outputs.map(maskText);
     const line = words.join(' ');
     if (!(differences.get(line)?.test(ours) ?? ours === theirs)) wrong.push(`${line}\n${theirs}\n${ours}`);
@@ -57,22 +59,22 @@ test('etcdctl manages users and roles, and calls as them', { skip }, async () =>
 
 test('clients with a name and a password', { skip }, async (t) => {
   for (const { endpoints } of both) {
-    const caller = new Caller(endpoints[1] ?? '');
+    const caller = new Caller(endpoints.at(-1) ?? '');
     for (const [name, prefix] of Object.entries({ go: 'users/', python: 'python/', npm: 'npm/' }))
       await addUser(caller, name, prefix);
     await caller.call('AuthEnable');
   }
-  await t.test('Go', { skip: missing('go') || (!hasGoClient() && "etcd's Go client is not installed") }, async () => {
-    const program = await buildGoProgram('test/interop/go', 'interop-go-users');
+  await t.test('Go', { skip: goIsMissing }, async () => {
+    const program = await goProgram();
     const login = { INTEROP_USER: 'go', INTEROP_PASSWORD: passwordOf('go') };
-    await assertAlike(([, endpoint = '']) => run(program, ['users', endpoint], login));
+    await assertAlike((endpoint) => run(program, ['users', endpoint], login));
   });
   const python = ['/usr/bin/python3', 'python3'].find((each) => spawnSync(each, ['-c', 'import etcd3']).status === 0);
   await t.test('Python', { skip: python === undefined && "Python's etcd3 is not installed" }, () => {
     const program = fileURLToPath(new URL('../../../../test/interop/python_topics.py', import.meta.url));
-    return assertAlike(([, endpoint = '']) => run(python ?? '', [program, 'users', endpoint]));
+    return assertAlike((endpoint) => run(python ?? '', [program, 'users', endpoint]));
   });
-  await t.test('Node.js', () => assertAlike(([, endpoint = '']) => withNpmClient(endpoint)));
+  await t.test('Node.js', () => assertAlike((endpoint) => withNpmClient(endpoint)));
 });
 
 async function withNpmClient(hosts: string): Promise<string> {

@@ -1,25 +1,26 @@
-/** npm's etcd3 client, its locks, leases, watches, transactions and elections: alike on Quorate and on etcd. */
-import { test } from 'node:test';
+/** npm's etcd3 client, its locks, leases, watches, transactions and elections. */
 import { Etcd3 } from 'etcd3';
 import { within } from '../../server/process/clock.js';
 import { npmTopics } from './npm-topics.js';
-import { missing, runSideBySide } from './side-by-side.js';
+import type { Comparison } from './side-by-side.js';
 
 const topic_max_ms = 120_000;
 
-test("npm's etcd3 client sees the same of Quorate as of etcd", { skip: missing('etcd') }, (t) =>
-  runSideBySide(t, {
-    topics: Object.keys(npmTopics),
-    otherLines: [],
-    run: (topic, { endpoints }) => runTopic(topic, endpoints),
-  }),
-);
+export const npmClient: Comparison = {
+  topics: Object.keys(npmTopics),
+  otherLines: [],
+  run: (topic, { endpoints }) => runTopic(topic, endpoints),
+};
 
 async function runTopic(topic: string, endpoints: readonly string[]): Promise<string> {
   const lines: string[] = [];
   const clients: Etcd3[] = [];
   const another = (index?: number) => {
-    const client = new Etcd3({ hosts: [...endpoints.slice(index, index === undefined ? undefined : index + 1)] });
+    const client = new Etcd3({
+      hosts: [...endpoints.slice(index, index === undefined ? undefined : index + 1)],
+      // Otherwise all clients of a process share their connections.
+      grpcOptions: { 'grpc.use_local_subchannel_pool': 1 },
+    });
     clients.push(client);
     return client;
   };
