@@ -453,7 +453,8 @@ test('no password, hash or token is in a log, an error, a statistic or an inspec
   const inspector = await login('brief');
   for (const member of cluster.names)
     nats.publish(`${clusterName}.member.${member}.inspect.start`, '{}', { reply, headers: headersOf(inspector) });
-  while (new Set(seen.map((frame) => (JSON.parse(frame) as Json)['member'])).size < 3) await nats.flush();
+  while (new Set(seen.map((frame) => (JSON.parse(frame) as Json)['member'])).size < cluster.names.length)
+    await nats.flush();
   const hash = btoa(`$2b$04$${'h'.repeat(53)}`);
   const secret = passwordOf('typed');
   for (const [op, body] of [
@@ -476,7 +477,7 @@ test('no password, hash or token is in a log, an error, a statistic or an inspec
   nats.publish('$SRV.STATS', '', { reply: statistics });
   // The end of the inspections shows that they follow their right too.
   await must('auth.userrevokerole', { name: 'brief', role: 'root' }, root);
-  while (ended < 3) await nats.flush();
+  while (ended < cluster.names.length) await nats.flush();
   subscription.unsubscribe();
   for (const port of ports) seen.push(await (await fetch(`http://127.0.0.1:${port}/metrics`)).text());
   const all = [...seen, ...gateway.said, ...cluster.names.map((member) => cluster.output(member))].join('\n');
