@@ -53,8 +53,12 @@ const rankOf = (path) => longestFirst.findIndex((folder) => path.startsWith(fold
 const quick = /^(actors|client|common|machines|scenarios|store|tidy)\b/;
 /** Of those, these compute for many seconds. A quick run takes them only when it is given parts of paths. */
 const slow = ['chart-coverage', 'exclusively', 'large-commands', 'released-raft', 'watch/transfers'];
+/** These read declaration files, which only the checked build writes. */
+const needsDeclarations = /\/(disposal|two-copies)\.test/;
 const fitsQuickRun = (path) =>
-  quick.test(path) && (wanted.length > 0 || !slow.some((name) => path.endsWith(`/${name}.test.js`)));
+  quick.test(path) &&
+  !needsDeclarations.test(path) &&
+  (wanted.length > 0 || !slow.some((name) => path.endsWith(`/${name}.test.js`)));
 
 /** A built file whose source is gone is no test any more. */
 const files = readdirSync(join(root, 'dist', 'test'), { recursive: true })

@@ -73,7 +73,8 @@ test('a reserved port can be listened on, but no process can reserve it again', 
   const [port = 0] = await freePorts(1);
   assert.equal(await reservePort(port), false);
   const url = new URL('process/support/ports.js', import.meta.url).href;
-  const script = `import(${JSON.stringify(url)}).then((ports) => ports.reservePort(${port})).then(String).then(console.log)`;
+  const script = `import(${JSON.stringify(url)}).then((ports) => ports.reservePort(${port}))
+    .then(String).then(console.log)`;
   assert.equal(spawnSync(process.execPath, ['-e', script], { encoding: 'utf8' }).stdout, 'false\n');
   const server = createServer().listen(port, '127.0.0.1');
   await once(server, 'listening');
