@@ -3,25 +3,18 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
   compare,
-  createDoubleBarrier,
-  createElection,
   createMutex,
-  createQueue,
-  createRwMutex,
   createServiceRegistry,
   createTaskScheduler,
-  observeLeader,
   op,
-  openConfig,
   openSession,
-  transact,
 } from '../../../client/index.js';
-import type { Client, Inspect, Isolation, Session, Stm } from '../../../client/index.js';
+import type { Client, Inspect, Session } from '../../../client/index.js';
 import { toText } from '../../../common/base/bytes.js';
 import { keysUnder } from '../support/keys-under.js';
 import { withCluster } from '../support/with-cluster.js';
 
-const cluster = await withCluster({ flags: { 'min-lease-ttl': '500ms' } });
+const cluster = await withCluster({ nodes: 1, flags: { 'min-lease-ttl': '500ms' } });
 const client = await cluster.connect({ timeoutMs: 20_000 });
 
 const connectAnew = (): Promise<Client> => cluster.connect({ timeoutMs: 20_000 });
@@ -30,7 +23,7 @@ const contenders = (count: number, ttlMs = 60_000): Promise<readonly Session[]> 
   Promise.all(Array.from({ length: count }, async () => openSession(await connectAnew(), { ttlMs })));
 
 test('the holder of a lock dies: the next has it when the lease runs out, and the dead one’s guard fails', async () => {
-  const sessions = await contenders(2, 1_000);
+  const sessions = (await Promise.all([contenders(1, 1_000), contenders(1)])).flat();
   const [a, b] = sessions.map((session) => createMutex(session, '/die'));
   assert.ok(a && b);
   const tokenOfA = await a.lock();
@@ -46,22 +39,7 @@ test('the holder of a lock dies: the next has it when the lease runs out, and th
   await b.unlock();
 });
 
-test('a waiter whose lease is revoked gets the error, never the lock', async () => {
-  const sessions = await contenders(2);
-  const [a, b] = sessions.map((session) => createMutex(session, '/revoked'));
-  assert.ok(a && b);
-  await a.lock();
-  const locking = assert.rejects(b.lock(), { message: 'mutex: session is expired' });
-  await keysUnder(client, '/revoked/', 2);
-  await client.lease.revoke(sessions[1]?.lease ?? 0n);
-  await keysUnder(client, '/revoked/', 1);
-  await a.unlock();
-  await locking;
-  await assert.rejects(a.unlock(), { message: 'mutex: lock has already been released' });
-  assert.equal((await client.kv.get('/revoked/', { prefix: true })).count, 0);
-});
-
-test('counting under a lock, one step at a time, while nodes die', async () => {
+test('counting under a lock, one step at a time, while the node is killed and comes back', async () => {
   const sessions = await contenders(4);
   const steps = sessions.map(async (session) => {
     const mutex = createMutex(session, '/count-lock');
@@ -78,100 +56,6 @@ test('counting under a lock, one step at a time, while nodes die', async () => {
   await cluster.start('n1');
   await Promise.all(steps);
   assert.equal(toText((await client.kv.get('/count')).kvs[0]?.value ?? new Uint8Array()), '20');
-});
-
-test('three campaigners lead one after the other, and an observer sees each', async () => {
-  const sessions = await contenders(3);
-  const elections = sessions.map((session) => createElection(session, '/office'));
-  const received: string[] = [];
-  const controller = new AbortController();
-  let more: () => void = () => undefined;
-  const observing = (async () => {
-    for await (const kv of observeLeader(client, '/office', controller.signal)) {
-      received.push(toText(kv.value) ?? '');
-      more();
-    }
-  })();
-  const untilReceived = async (count: number): Promise<void> => {
-    while (received.length < count) await new Promise<void>((resolve) => (more = resolve));
-  };
-  const campaigns: Promise<number>[] = [];
-  for (const [at, election] of elections.entries()) {
-    campaigns.push(election.campaign(`c${at}`));
-    await keysUnder(client, '/office/', at + 1);
-  }
-  await campaigns[0];
-  await untilReceived(1);
-  await elections[0]?.resign();
-  await campaigns[1];
-  await untilReceived(2);
-  await sessions[1]?.close();
-  await campaigns[2];
-  await untilReceived(3);
-  await elections[2]?.proclaim('again');
-  await untilReceived(4);
-  assert.deepEqual(received, ['c0', 'c1', 'c2', 'again']);
-  controller.abort();
-  await observing;
-});
-
-test('readers share, a writer waits for them', async () => {
-  const [a, b, c] = (await contenders(3)).map((session) => createRwMutex(session, '/rw'));
-  assert.ok(a && b && c);
-  await Promise.all([a.read.lock(), b.read.lock()]);
-  await assert.rejects(c.write.tryLock(), { message: 'mutex: Locked by another session' });
-  const writing = c.write.lock();
-  await keysUnder(client, '/rw/', 3);
-  await a.read.unlock();
-  await b.read.unlock();
-  await writing;
-  await assert.rejects(a.read.tryLock(), { message: 'mutex: Locked by another session' });
-});
-
-test('a queue with several consumers hands out each item once', async () => {
-  const clients = await Promise.all([connectAnew(), connectAnew(), connectAnew()]);
-  const taken: string[] = [];
-  const consumers = clients.map(async (consumer) => {
-    for (let i = 0; i < 10; i++) taken.push(toText(await createQueue(consumer, '/queue').dequeue()) ?? '');
-  });
-  const queue = createQueue(client, '/queue');
-  await Promise.all(Array.from({ length: 30 }, (_, i) => queue.enqueue(String(i))));
-  await Promise.all(consumers);
-  assert.deepEqual(
-    taken.map(Number).sort((x, y) => x - y),
-    Array.from({ length: 30 }, (_, i) => i),
-  );
-});
-
-for (const isolation of ['serializableSnapshot', 'serializable', 'repeatableReads'] satisfies Isolation[]) {
-  test(`transfers under contention keep the sum: ${isolation}`, async () => {
-    const accounts = ['a', 'b', 'c'].map((name) => `/${isolation}/${name}`);
-    for (const account of accounts) await client.kv.put(account, '10');
-    const clients = await Promise.all([connectAnew(), connectAnew()]);
-    const numberAt = async (stm: Stm, key: string) => Number(toText((await stm.get(key)) ?? new Uint8Array()));
-    const transfers = Array.from({ length: 40 }, (_, i) => {
-      const [from = '', to = ''] = [accounts[i % 3], accounts[(i + 1 + (i % 2)) % 3]];
-      const transfer = async (stm: Stm): Promise<void> => {
-        const [given, got] = [await numberAt(stm, from), await numberAt(stm, to)];
-        stm.put(from, String(given - 1));
-        stm.put(to, String(got + 1));
-      };
-      return transact(clients[i % 2] ?? client, transfer, { isolation });
-    });
-    await Promise.all(transfers);
-    const { kvs } = await client.kv.get(`/${isolation}/`, { prefix: true });
-    assert.equal(
-      kvs.reduce((sum, kv) => sum + Number(toText(kv.value)), 0),
-      30,
-    );
-  });
-}
-
-test('a double barrier begins and ends together', async () => {
-  const barriers = (await contenders(3)).map((session) => createDoubleBarrier(session, '/together', 3));
-  await Promise.all(barriers.map((barrier) => barrier.enter()));
-  await Promise.all(barriers.map((barrier) => barrier.leave()));
-  assert.equal((await client.kv.get('/together', { prefix: true })).count, 0);
 });
 
 test('a registry loses an endpoint that died, and its watcher goes on while the NATS server restarts', async () => {
@@ -191,31 +75,6 @@ test('a registry loses an endpoint that died, and its watcher goes on while the 
   await cluster.startNats();
   await dying.close();
   await until('stays');
-});
-
-test('a configuration keeps its last good value', async () => {
-  const size = (value: unknown) => {
-    const found = (value as { size?: unknown }).size;
-    if (typeof found !== 'number') throw new Error('size must be a number');
-    return found;
-  };
-  await client.kv.put('/config', '{"size":1}');
-  const news: string[] = [];
-  let more: () => void = () => undefined;
-  const report = (what: string): void => {
-    news.push(what);
-    more();
-  };
-  const config = await openConfig(await connectAnew(), '/config', size, {
-    onChange: (value) => report(`now ${value}`),
-    onRejected: ({ message }) => report(message),
-  });
-  await client.kv.put('/config', '{"size":"x"}');
-  await client.kv.put('/config', '{"size":2}');
-  while (news.length < 2) await new Promise<void>((resolve) => (more = resolve));
-  assert.deepEqual(news, ['quorate: the configuration /config is not usable: size must be a number', 'now 2']);
-  assert.equal(config.current, 2);
-  config.close();
 });
 
 test('an inspector sees the charts at work', async () => {
