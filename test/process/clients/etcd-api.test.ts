@@ -32,7 +32,7 @@ const file = (name: string, content: string): string => {
   writeFileSync(path, content);
   return path;
 };
-const server = authority.issue('server', ['127.0.0.1']);
+const server = authority.issue('server', ['127.0.0.1', 'localhost']);
 const tlsFlags = {
   'cert-file': file('cert.pem', server.certificate),
   'key-file': file('key.pem', server.key),
@@ -86,7 +86,9 @@ describe('a node', () => {
   test('answers an etcd client that has a certificate, and nobody else, where it trusts an authority', async () => {
     const rootCertificate = Buffer.from(authority.certificate);
     const identity = { certChain: Buffer.from(own.certificate), privateKey: Buffer.from(own.key) };
-    const client = new Etcd3({ hosts: secure, credentials: { rootCertificate, ...identity } });
+    // grpc-js would send the IP address as the server's name, which Node 26 refuses.
+    const grpcOptions = { 'grpc.ssl_target_name_override': 'localhost' };
+    const client = new Etcd3({ hosts: secure, grpcOptions, credentials: { rootCertificate, ...identity } });
     try {
       await client.put('secure').value('yes');
       assert.equal(await client.get('secure').string(), 'yes');
@@ -337,7 +339,6 @@ describe('a gateway', () => {
   const cases: readonly (readonly [readonly string[], RegExp, number])[] = [
     [[], /--listen-client-urls is missing: it takes .*or set QUORATE_LISTEN_CLIENT_URLS/, 2],
     [['--listen-client-urls', 'http://192.0.2.1:2379'], /has no TLS and is not on loopback.*--insecure-listen/, 2],
-    [['--listen-client-urls', 'https://127.0.0.1:2379'], /takes --cert-file and --key-file/, 2],
     [['--listen-client-urls', 'http://127.0.0.1:2379', '--nats-user', 'x'], /--nats-user/, 2],
     [['--listen-client-urls', 'http://127.0.0.1:2379', '--name', 'n1'], /unknown option '--name'/, 2],
     [

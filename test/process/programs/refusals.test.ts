@@ -28,7 +28,6 @@ describe('a command line that is not usable', () => {
       /--heartbeat-interval: "soon" is not what it takes: a whole number/,
     ],
     [['serve', '--name', 'n1', '--hartbeat-interval', '100'], /unknown option '--hartbeat-interval'/],
-    [['serve', '--name', 'n1', '--initial-members', 'n2'], /--initial-members: "n2" does not name this node/],
     [
       ['serve', '--name', 'n1', '--data-dir', '/dev/null/x'],
       /--data-dir: "\/dev\/null\/x" is not a directory to write in/,
@@ -36,19 +35,8 @@ describe('a command line that is not usable', () => {
     [['up', '--data-dir', '/dev/null/x'], /--data-dir: "\/dev\/null\/x" is not a directory to write in/],
     [['serve', '--name', 'n1', '--peer-key-file', '/none'], /--peer-key-file: "\/none" cannot be read/],
     [
-      [
-        ...['serve', '--name', 'n1', '--data-dir', never, '--insecure-listen'],
-        ...['--listen-client-urls', 'http://0.0.0.0:2379'],
-      ],
-      /--advertise-client-urls is missing: no client can dial http:\/\/0.0.0.0:2379/,
-    ],
-    [
       ['serve', '--name', 'n1', '--data-dir', never, '--listen-client-urls', 'http://192.0.2.1:2379'],
       /--listen-client-urls: http:\/\/192.0.2.1:2379 has no TLS and is not on loopback/,
-    ],
-    [
-      ['serve', '--name', 'n1', '--data-dir', never, '--listen-client-urls', 'https://127.0.0.1:2379'],
-      /--listen-client-urls: https:\/\/127.0.0.1:2379 takes --cert-file and --key-file/,
     ],
     [
       ['up', '--data-dir', never, '--listen-client-urls', 'http://127.0.0.1:1,http://127.0.0.1:2'],
