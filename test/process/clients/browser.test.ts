@@ -23,7 +23,7 @@ const project = process.cwd();
 const root = makeRealDirectory('quorate-browser-');
 const [port] = await freePorts(1);
 const server = await startNatsServer({ config: `websocket { listen: "127.0.0.1:${port}", no_tls: true }` });
-const cluster = await withCluster({ steadyLeader: true, nodes: 3, clusterName: 'quorate', servers: [server.url] });
+const cluster = await withCluster({ nodes: 1, clusterName: 'quorate', servers: [server.url] });
 after(() => server.stop());
 after(() => rmSync(root, { recursive: true, force: true }));
 await install();

@@ -8,7 +8,7 @@ import { leaderOf } from '../support/cluster.js';
 import { startNatsServer } from '../support/nats-server.js';
 import { withCluster } from '../support/with-cluster.js';
 
-const cluster = await withCluster({ clusterName: 'quorate' });
+const cluster = await withCluster({ nodes: 2, clusterName: 'quorate' });
 const [url = ''] = cluster.servers;
 
 async function use(connecting: Promise<Client>): Promise<void> {
@@ -50,9 +50,8 @@ test('a cluster without a leader keeps the plain text; one that is down, its sta
   await known.kv.get('k');
   const plain = { code: 'Unavailable', message: 'etcdserver: no leader' };
   const leader = await leaderOf(known, cluster.names);
-  const [follower = '', last = ''] = cluster.names.filter((name) => name !== leader);
-  // The leader dies second, or the other two would elect one of themselves at once.
-  for (const name of [follower, leader]) await cluster.kill(name);
+  const [last = ''] = cluster.names.filter((name) => name !== leader);
+  await cluster.kill(leader);
   await assert.rejects((await cluster.connect()).kv.get('k', { timeoutMs: 1_000 }), plain);
   await cluster.kill(last);
   await assert.rejects((await cluster.connect()).kv.get('k', { timeoutMs: 1_000 }), {

@@ -8,7 +8,7 @@ import type { GatewayProcess } from '../../transport/etcd-api/gateway-process.js
 import { withCluster } from '../support/with-cluster.js';
 
 let gateway: GatewayProcess;
-const cluster = await withCluster();
+const cluster = await withCluster({ nodes: 2, steadyLeader: true });
 const client = await cluster.connect();
 before(async () => {
   gateway = await startGateway(gatewayBefore(cluster));
@@ -27,7 +27,7 @@ async function membersAt(url: string): Promise<MemberList['members']> {
 test('the member list leads clients back to the gateway, by where it listens or what it was given', async () => {
   const members = await membersAt(gateway.url);
   assert.deepEqual(members.map(({ name }) => name).sort(), cluster.names);
-  assert.equal(new Set(members.map(({ ID }) => ID)).size, 3);
+  assert.equal(new Set(members.map(({ ID }) => ID)).size, 2);
   for (const { clientURLs } of members) assert.deepEqual(clientURLs, [gateway.url]);
 
   const given = 'http://balancer.example:2379,http://other.example:2379';

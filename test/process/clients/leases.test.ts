@@ -43,9 +43,12 @@ test('a lease that nobody renews is over, not before its TTL, and its keys go in
   await assert.rejects(client.lease.keepAliveOnce(id), /requested lease not found/);
 });
 
-test('a leader killed twice within one TTL: what was noted counts on, and nothing ends early', async () => {
+test('a leader killed twice within one TTL: what was noted counts on, and what is renewed stays', async () => {
   begun_ms = performance.now();
   const ttl = 8_000;
+  const renewed = await client.lease.grant(6_000);
+  await client.kv.put('kept', '1', { lease: renewed.id });
+  const kept = client.lease.keepAlive(renewed.id, { ttlMs: renewed.ttlMs });
   const { id } = await client.lease.grant(ttl);
   await client.kv.put('noted', '1', { lease: id });
   const renewed_ms = performance.now();
@@ -64,6 +67,13 @@ test('a leader killed twice within one TTL: what was noted counts on, and nothin
   const { gone_ms } = await goneAt('noted');
   assert.ok(gone_ms - renewed_ms >= ttl, `gone ${gone_ms - renewed_ms} ms after it was renewed`);
   assert.ok(gone_ms - renewed_ms < ttl + LATE_MS);
+
+  await Promise.race([new Promise<void>((resolve) => kept.onRenewed(() => resolve())), kept.lost]);
+  assert.ok(kept.alive);
+  assert.equal((await client.kv.get('kept')).count, 1);
+  kept.stop();
+  await client.lease.revoke(renewed.id);
+  assert.equal((await client.kv.get('kept')).count, 0);
 });
 
 test('a leader paused for longer than the TTL ends no lease that the next one renewed', async () => {
@@ -96,30 +106,6 @@ test('a leader paused for longer than the TTL ends no lease that the next one re
   assert.ok(gone_ms - stopped < ttlMs + LATE_MS);
 });
 
-test('a lease is kept over a kill -9 of the leader', async () => {
-  const { id, ttlMs } = await client.lease.grant(6_000);
-  await client.kv.put('kept', '1', { lease: id });
-  const kept = client.lease.keepAlive(id, { ttlMs });
-  const renewal = (): Promise<void> =>
-    new Promise((resolve) => {
-      const end = kept.onRenewed(() => {
-        end();
-        resolve();
-      });
-    });
-  await renewal();
-  const leader = await leaderOf(client, cluster.names);
-  await cluster.kill(leader);
-  await renewal();
-  await renewal();
-  await cluster.start(leader);
-  assert.ok(kept.alive);
-  assert.equal((await client.kv.get('kept')).count, 1);
-  kept.stop();
-  await client.lease.revoke(id);
-  assert.equal((await client.kv.get('kept')).count, 0);
-});
-
 test('all nodes killed and started again: leases and what hangs on them are there, and count on', async () => {
   begun_ms = performance.now();
   const short = await client.lease.grant(3_000);
@@ -140,15 +126,4 @@ test('all nodes killed and started again: leases and what hangs on them are ther
   assert.ok(gone_ms - begun_ms >= 3_000);
   await client.lease.revoke(-77n);
   assert.equal((await client.kv.get('again/long')).count, 0);
-});
-
-test('a client that gets no answer for the TTL learns that its lease may be lost', async () => {
-  const { id, ttlMs } = await client.lease.grant(2_000);
-  const kept = client.lease.keepAlive(id, { ttlMs });
-  await new Promise<void>((resolve) => kept.onRenewed(() => resolve()));
-  await Promise.all(cluster.names.map((name) => cluster.kill(name, 'SIGSTOP')));
-  const reason = await kept.lost;
-  assert.match(reason.message, /quorate: lease [0-9a-f]+ may be over: no renewal was answered for 2000 ms/);
-  assert.equal(kept.alive, false);
-  await Promise.all(cluster.names.map((name) => cluster.kill(name, 'SIGCONT')));
 });

@@ -16,8 +16,8 @@ interface Reply {
 
 let nats: NatsConnection;
 
-// Two members are paused for a moment, and the third goes on leading.
-const cluster = await withCluster({ flags: { 'election-timeout': '5000', 'heartbeat-interval': '500' } });
+// The follower is paused for a moment, and the leader goes on leading.
+const cluster = await withCluster({ nodes: 2, steadyLeader: true });
 const client = await cluster.connect({ timeoutMs: 20_000 });
 before(async () => {
   nats = await connect({ servers: [...cluster.servers] });
@@ -55,12 +55,12 @@ test('a contender that waits too long gets an error, and leaves no key behind', 
 test('a contender committed too late leaves no key behind either, though it enters later', async () => {
   const { leader } = await client.maintenance.status();
   const { members } = await client.cluster.memberList();
-  const others = members.filter(({ id }) => id !== leader).map(({ name }) => name);
-  await Promise.all(others.map((name) => cluster.kill(name, 'SIGSTOP')));
+  const follower = members.find(({ id }) => id !== leader)?.name ?? '';
+  await cluster.kill(follower, 'SIGSTOP');
   const contending = ask('lock.lock', { name: 'f' }, 100);
   // Sent later and given up later: by then that of the lock is over.
   const { error: late } = await ask('kv.put', { key: 'f' }, 200);
-  await Promise.all(others.map((name) => cluster.kill(name, 'SIGCONT')));
+  await cluster.kill(follower, 'SIGCONT');
   assert.match(late?.message ?? '', /timed out|deadline/);
   assert.notEqual((await contending).error, undefined);
   const { count } = await client.kv.get('f/', { prefix: true, countOnly: true });

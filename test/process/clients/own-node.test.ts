@@ -13,7 +13,8 @@ const ports = await freePorts(3);
 const urlOf = (name: string) => `http://127.0.0.1:${ports[Number(name.slice(1)) - 1]}`;
 // A busy machine must not change the leader.
 const cluster = await withCluster({
-  flags: (name) => ({ 'listen-client-urls': urlOf(name), 'election-timeout': '4000' }),
+  steadyLeader: true,
+  flags: (name) => ({ 'listen-client-urls': urlOf(name) }),
 });
 const nats = await connect({ servers: [...cluster.servers] });
 after(() => nats.close());

@@ -21,7 +21,7 @@ const LONG_MS = 60_000;
 let nats: NatsConnection;
 let etcdApi: TestEtcdApi;
 
-const cluster = await withCluster({ steadyLeader: true });
+const cluster = await withCluster({ nodes: 1 });
 const client = await cluster.connect();
 before(async () => {
   nats = await connectNats({ servers: [...cluster.servers] });

@@ -1,4 +1,4 @@
-/** Snapshots of a real cluster, through the client and a gateway, while its members die one by one. */
+/** Snapshots of a real cluster, through the client and a gateway, also after a member has died. */
 import assert from 'node:assert/strict';
 import { createHash, randomBytes } from 'node:crypto';
 import { readdirSync } from 'node:fs';
@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { startTestEtcdApi } from '../support/etcd-api.js';
 import { withCluster } from '../support/with-cluster.js';
 
-const cluster = await withCluster();
+const cluster = await withCluster({ nodes: 2 });
 const { kv, maintenance } = await cluster.connect({ timeoutMs: 30_000 });
 for (let i = 0; i < 4; i++) await kv.put(`large/${i}`, randomBytes(800_000));
 
@@ -45,20 +45,20 @@ test("a gateway streams the file in etcd's messages, with the hash in the last",
 });
 
 test('a member that is killed leaves no file behind, and its download fails', async () => {
-  const snapshot = await maintenance.snapshot({ member: 'n3' });
-  await cluster.kill('n3', 'SIGKILL');
+  const snapshot = await maintenance.snapshot({ member: 'n2' });
+  await cluster.kill('n2', 'SIGKILL');
   assert.deepEqual(
-    readdirSync(cluster.dataDirectory('n3')).filter((name) => name.endsWith('.part')),
+    readdirSync(cluster.dataDirectory('n2')).filter((name) => name.endsWith('.part')),
     [],
   );
-  await cluster.start('n3');
+  await cluster.start('n2');
   await assert.rejects(buffer(snapshot), { code: 'NotFound', message: /before a restart/ });
 });
 
 test('without a quorum, only a serializable snapshot is given', async (t) => {
   const api = await startTestEtcdApi(cluster);
   t.after(() => api.close());
-  await Promise.all(['n2', 'n3'].map((name) => cluster.kill(name, 'SIGKILL')));
+  await cluster.kill('n2', 'SIGKILL');
   await assert.rejects(maintenance.snapshot(), /no leader/);
   const refusal = await fetch(`${api.url}/v3/maintenance/snapshot`, { method: 'POST' });
   assert.match(await refusal.text(), /--serializable","code":9/);

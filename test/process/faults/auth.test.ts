@@ -1,7 +1,7 @@
 /** A cluster of real processes is upgraded, gets users, and keeps them through faults. Each test continues the last. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
@@ -14,13 +14,12 @@ import { leaderOf } from '../support/cluster.js';
 import { withCluster } from '../support/with-cluster.js';
 
 const flags: Record<string, Record<string, string>> = { n3: { join: 'true' }, n4: { join: 'true' } };
+const older = new Set(['n2', 'n3', 'n4']);
 const cluster = await withCluster({
   nodes: 0,
-  program: fileURLToPath(new URL('older-node.js', import.meta.url)),
+  program: (name) => (older.has(name) ? fileURLToPath(new URL('older-node.js', import.meta.url)) : undefined),
   flags: (name) => ({ 'initial-members': 'n1,n2', 'bcrypt-cost': '4', 'snapshot-count': '20', ...flags[name] }),
 });
-const olderMark = (name: string): string => `${cluster.dataDirectory(name)}.older`;
-for (const name of ['n2', 'n3', 'n4']) writeFileSync(olderMark(name), '');
 await Promise.all(['n1', 'n2'].map((name) => cluster.start(name)));
 const timeoutMs = 20_000;
 const client = await cluster.connect({ timeoutMs });
@@ -46,7 +45,7 @@ test('beside older members, nodes join and keys are written, but auth writes wai
   assert.deepEqual((await client.auth.roleList()).roles, []);
   for (const name of ['n2', 'n3']) {
     await cluster.kill(name, 'SIGTERM');
-    rmSync(olderMark(name));
+    older.delete(name);
     await cluster.start(name);
   }
   // The last report may still be on its way.
@@ -87,7 +86,7 @@ test('rights and logins hold through a change of leader, a restart, a repair, an
   assert.match(cluster.output('n1'), /repaired whole/);
   await assertGuarded(app, ['n1']);
   for (let count = 0; count < 60; count++) await app.kv.put('app/key', 'value');
-  rmSync(olderMark('n4'));
+  older.delete('n4');
   await cluster.start('n4');
   assert.match(cluster.output('n4'), /snapshot received/);
   await assertGuarded(app, ['n4']);

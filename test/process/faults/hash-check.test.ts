@@ -8,7 +8,7 @@ import { withCluster } from '../support/with-cluster.js';
 
 test('a member whose values are not the others’ has them again', async (t) => {
   const flags = { 'corrupt-check-time': '1s', 'snapshot-count': '20' };
-  const cluster = await withCluster({ flags }, t);
+  const cluster = await withCluster({ steadyLeader: true, flags }, t);
   const client = await cluster.connect({ timeoutMs: 60_000 });
   for (let number = 0; number < 100; number++) await client.kv.put(`key/${number}`, 'right');
   await client.kv.get('key/0', { member: 'n3' });

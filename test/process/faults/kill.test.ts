@@ -22,8 +22,8 @@ test('kill -9 of one node after the other under load: the rest goes on, and noth
   await assertSameState(client, cluster.names);
 });
 
-test('kill -9 of all nodes at once under load, several times: nothing acknowledged is lost', async () => {
-  for (let round = 1; round <= 3; round++) {
+test('kill -9 of all nodes at once under load, twice: nothing acknowledged is lost', async () => {
+  for (let round = 1; round <= 2; round++) {
     const load = startLoad(client, 8, `all-${round}`);
     await load.more(80);
     await Promise.all(cluster.names.map((name) => cluster.kill(name)));

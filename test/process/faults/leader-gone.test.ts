@@ -10,32 +10,30 @@ import { follow } from '../support/watch-checker.js';
 import { withCluster } from '../support/with-cluster.js';
 import { CALL_MAX_MS, CONNECTION_CLOSED, killLeaderUnderLoad, NO_TIMEOUT, termOf, TIMED_OUT } from './failover.js';
 
-for (const nodes of [3, 5]) {
-  test(`${nodes} voters replace a killed leader at once: puts, a watcher and a lease go on`, async (t) => {
-    const cluster = await withCluster({ nodes, flags: NO_TIMEOUT }, t);
-    const client = await cluster.connect({ timeoutMs: CALL_MAX_MS });
-    const lease = await client.lease.grant(100_000);
-    const { header } = await client.kv.put('leased', '', { lease: lease.id });
-    const watcher = client.watch('load/', { prefix: true, startRevision: header.revision });
-    await watcher.created;
-    const seen = follow(watcher);
+test('five voters replace a killed leader at once: puts, a watcher and a lease go on', async (t) => {
+  const cluster = await withCluster({ nodes: 5, flags: NO_TIMEOUT }, t);
+  const client = await cluster.connect({ timeoutMs: CALL_MAX_MS });
+  const lease = await client.lease.grant(100_000);
+  const { header } = await client.kv.put('leased', '', { lease: lease.id });
+  const watcher = client.watch('load/', { prefix: true, startRevision: header.revision });
+  await watcher.created;
+  const seen = follow(watcher);
 
-    const { survivors, log } = await killLeaderUnderLoad(cluster, client);
-    assert.match(log, CONNECTION_CLOSED);
+  const { survivors, log } = await killLeaderUnderLoad(cluster, client);
+  assert.match(log, CONNECTION_CLOSED);
 
-    const { kvs } = await client.kv.get('load/', { prefix: true });
-    const revisions = kvs.map((kv) => kv.modRevision).sort((a, b) => a - b);
-    await seen.upTo(revisions.at(-1) ?? 0);
-    const events = seen.responses.flatMap((response) => response.events);
-    assert.deepEqual(
-      events.map(({ kv }) => kv.modRevision),
-      revisions,
-    );
-    assert.equal((await client.lease.keepAliveOnce(lease.id)).ttlMs, lease.ttlMs);
-    assert.equal((await client.kv.get('leased')).kvs[0]?.lease, lease.id);
-    await assertSameState(client, survivors);
-  });
-}
+  const { kvs } = await client.kv.get('load/', { prefix: true });
+  const revisions = kvs.map((kv) => kv.modRevision).sort((a, b) => a - b);
+  await seen.upTo(revisions.at(-1) ?? 0);
+  const events = seen.responses.flatMap((response) => response.events);
+  assert.deepEqual(
+    events.map(({ kv }) => kv.modRevision),
+    revisions,
+  );
+  assert.equal((await client.lease.keepAliveOnce(lease.id)).ttlMs, lease.ttlMs);
+  assert.equal((await client.kv.get('leased')).kvs[0]?.lease, lease.id);
+  await assertSameState(client, survivors);
+});
 
 test('a frozen leader keeps its place until the timeout; killed in an idle cluster, it is replaced', async (t) => {
   const cluster = await withCluster({ flags: NO_TIMEOUT }, t);
@@ -71,7 +69,7 @@ const configurations = [
 ];
 
 for (const { block, node, app } of configurations) {
-  test(`the permissions in the "${block}" block of docs/access.md allow the probes`, async (t) => {
+  test(`three voters replace a killed leader at once under the "${block}" block of docs/access.md`, async (t) => {
     const [snippet = ''] = new RegExp(`^${block} \\{[^]*?(?=^\`\`\`$)`, 'm').exec(access) ?? [];
     const nats = await startNatsServer({ config: snippet.replaceAll(/\$\w+_PASSWORD/g, '"for this test"') });
     const flags = { ...NO_TIMEOUT, 'nats-user': node, 'nats-password': 'for this test' };

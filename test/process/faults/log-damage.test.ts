@@ -1,10 +1,11 @@
-/** What a log may have lost at its end, and what it may not have lost before that. */
+/** A member loses the end of its log, then a bit before that, then all of it. Each test continues the last. */
 import assert from 'node:assert/strict';
-import { readFileSync, readdirSync, writeFileSync } from 'node:fs';
+import { readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { before, test } from 'node:test';
+import { before, describe, test } from 'node:test';
 import { FRAME_HEAD, frameAt, sealFrame } from '../../../store/log/log-frames.js';
 import type { Frame } from '../../../store/log/log-frames.js';
+import { assertKept, type Load, startLoad } from '../support/load.js';
 import { withCluster } from '../support/with-cluster.js';
 
 const cluster = await withCluster();
@@ -54,4 +55,39 @@ test('a flipped bit before that ends the node with exit code 4, and the others g
   cluster.launch('n3');
   assert.deepEqual(await cluster.ended('n3'), { code: 4, signal: null }, cluster.output('n3'));
   await client.kv.put('after the damage', 'x');
+});
+
+describe('with its data directory gone, it is another member under the same name', () => {
+  let load: Load;
+  before(async () => {
+    load = startLoad(client, 4);
+    await load.more(100);
+    rmSync(cluster.dataDirectory('n3'), { recursive: true });
+    cluster.launch('n3');
+  });
+
+  test('it says in its log why it does not serve, and the others go on', async () => {
+    await cluster.logged('n3', /n1 is in a cluster already, and this data directory of n3 is new/);
+    // The others say it too, once.
+    await cluster.logged('n1', /a process with an empty data directory asks to be n3/);
+    await load.more(100);
+    assert.equal(cluster.output('n1').match(/asks to be n3/g)?.length, 1);
+    await load.stop();
+    await assertKept(client, load);
+    assert.deepEqual(load.failures, []);
+    // Logged once, not five times a second.
+    const reported = cluster.output('n3').match(/"n1 is in a cluster already/g) ?? [];
+    assert.equal(reported.length, 1);
+  });
+
+  test('it is no part of a quorum: with one other member there is none', async () => {
+    await cluster.kill('n2');
+    await assert.rejects(client.kv.put('lost', 'x', { timeoutMs: 3_000 }), /no leader|timed out/);
+  });
+
+  test('with the members of the cluster there is one, and all that was acknowledged', async () => {
+    await cluster.start('n2');
+    await client.kv.put('found', 'x');
+    await assertKept(client, load);
+  });
 });

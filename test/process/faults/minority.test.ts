@@ -77,12 +77,11 @@ const refusedInTime = (error: unknown): boolean => {
   return true;
 };
 
-test('a minority serves no write', async () => {
-  await assert.rejects(client.kv.put('lost', 'x', { timeoutMs: 3_000 }), refusedInTime);
-});
-
-test('a minority serves no linearizable read', async () => {
-  await assert.rejects(client.kv.get('kept', { timeoutMs: 3_000 }), refusedInTime);
+test('a minority serves no write and no linearizable read', async () => {
+  await Promise.all([
+    assert.rejects(client.kv.put('lost', 'x', { timeoutMs: 3_000 }), refusedInTime),
+    assert.rejects(client.kv.get('kept', { timeoutMs: 3_000 }), refusedInTime),
+  ]);
 });
 
 test('a minority says that there is no leader, long before the time of a call is up', async () => {

@@ -26,9 +26,11 @@ test('SIGTERM of each node, the leader twice, under calls of every kind: none fa
     await more();
     await cluster.start(name);
   };
-  await restart(await leaderOf(client, cluster.names));
-  for (const name of cluster.names) await restart(name);
-  await restart(await leaderOf(client, cluster.names));
+  const first = await leaderOf(client, cluster.names);
+  await restart(first);
+  const second = await leaderOf(client, cluster.names);
+  for (const name of cluster.names) if (name !== first && name !== second) await restart(name);
+  await restart(second);
   await writes.stop();
   assert.deepEqual([...(await load.stop()), ...writes.failures], []);
   await assertKept(client, writes);

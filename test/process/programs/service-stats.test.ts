@@ -13,7 +13,7 @@ import { withCluster } from '../support/with-cluster.js';
 let nats: NatsConnection;
 
 // A leader that is paused for a moment is still the leader.
-const cluster = await withCluster({ flags: { 'election-timeout': '10000', 'log-format': 'json' } });
+const cluster = await withCluster({ steadyLeader: true, flags: { 'log-format': 'json' } });
 const client = await cluster.connect();
 before(async () => {
   nats = await connectNats({ servers: [...cluster.servers] });
