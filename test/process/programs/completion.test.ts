@@ -10,8 +10,8 @@ import { delimiter, join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '../support/ports.js';
-import { openShell, shellNames, whatIsMissing } from '../support/typed-shell.js';
-import type { TypedShell } from '../support/typed-shell.js';
+import { openShell, shellNames, whatIsMissing } from './typed-shell.js';
+import type { TypedShell } from './typed-shell.js';
 import { withCluster } from '../support/with-cluster.js';
 
 const quoratectl = fileURLToPath(new URL('../../../../deploy/bin/quoratectl', import.meta.url));
