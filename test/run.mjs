@@ -175,9 +175,8 @@ function printSummary() {
 }
 
 if (files.length === 0) {
-  refuse(
-    `no ${isQuick ? 'quick ' : ''}test file${wanted.length > 0 ? ` with ${wanted.join(' or ')} in its path` : ''} in dist/test`,
-  );
+  const chosen = wanted.length > 0 ? ` with ${wanted.join(' or ')} in its path` : '';
+  refuse(`no ${isQuick ? 'quick ' : ''}test file${chosen} in dist/test`);
 }
 if (!Number.isInteger(concurrency) || concurrency < 1) {
   refuse(`--test-concurrency is "${given}": give a whole number of files, 1 or more`);
