@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Client, op } from '../../client/index.js';
 import { createChance } from '../../test-kit/testing/simulated/random.js';
-import { freePorts } from '../../server/process/free-ports.js';
+import { freePorts } from '../process/support/ports.js';
 import { startNatsServer } from '../process/support/nats-server.js';
 import { withCluster } from '../process/support/with-cluster.js';
 import { openSession } from '../transport/etcd-api/raw-client.js';

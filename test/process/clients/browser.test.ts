@@ -11,7 +11,7 @@ import { gzipSync } from 'node:zlib';
 import type { Browser, Page } from 'playwright-core';
 import { build, createLogger, type Rolldown } from 'vite';
 import { createMutex, openSession } from '../../../client/index.js';
-import { freePorts } from '../../../server/process/free-ports.js';
+import { freePorts } from '../support/ports.js';
 import { findBrowser, startBrowser } from '../support/browser.js';
 import { plainEnvironment as env, run } from '../support/installing.js';
 import { startNatsServer } from '../support/nats-server.js';

@@ -14,7 +14,7 @@ import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { Client, credentials, status } from '@grpc/grpc-js';
 import { Etcd3 } from 'etcd3';
 import { connect } from '../../../client/index.js';
-import { freePorts } from '../../../server/process/free-ports.js';
+import { freePorts } from '../support/ports.js';
 import { program } from '../../../cli/up/node-process.js';
 import { newAuthority } from '../../access/certificates.js';
 import { messageType } from '../../../transport/etcd-api/schema.js';

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { after, test } from 'node:test';
 import { Etcd3, type IKeyValue } from 'etcd3';
 import { connect } from 'nats';
-import { freePorts } from '../../../server/process/free-ports.js';
+import { freePorts } from '../support/ports.js';
 import { headerNames } from '../../../transport/wire/codec.js';
 import { leaderOf } from '../support/cluster.js';
 import { withCluster } from '../support/with-cluster.js';

@@ -5,7 +5,7 @@ import { cpSync, mkdirSync, renameSync } from 'node:fs';
 import { basename } from 'node:path';
 import { test } from 'node:test';
 import { status } from '@grpc/grpc-js';
-import { freePorts } from '../../../server/process/free-ports.js';
+import { freePorts } from '../support/ports.js';
 import { messageType } from '../../../transport/etcd-api/schema.js';
 import { answerOf, framed, openSession } from '../../transport/etcd-api/raw-client.js';
 import { assertKept, assertSameState, startLoad } from '../support/load.js';

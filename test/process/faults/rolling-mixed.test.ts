@@ -6,7 +6,7 @@ import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { endChild } from '../../../server/process/process-control.js';
 import { startNatsServers } from '../../../cli/up/nats-server.js';
-import { freePorts } from '../../../server/process/free-ports.js';
+import { freePorts } from '../support/ports.js';
 import { assertKept, startLoad } from '../support/load.js';
 import { startMixedLoad } from '../support/mixed-load.js';
 import { makeRealDirectory } from '../support/real-directory.js';

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, test } from 'node:test';
 import { checkListenable, listenAt } from '../../../server/process/listen.js';
-import { freePorts } from '../../../server/process/free-ports.js';
+import { freePorts } from '../support/ports.js';
 import { memberSubject } from '../../../transport/subjects.js';
 import { withCluster } from '../support/with-cluster.js';
 

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { promisify } from 'node:util';
-import { freePorts } from '../../../server/process/free-ports.js';
+import { freePorts } from '../support/ports.js';
 import { program } from '../../../cli/up/node-process.js';
 import { withCluster } from '../support/with-cluster.js';
 

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, before, describe, test } from 'node:test';
-import { freePorts } from '../../../server/process/free-ports.js';
+import { freePorts } from '../support/ports.js';
 import { program } from '../../../cli/up/node-process.js';
 import { startTestCluster } from '../support/cluster.js';
 import type { TestCluster } from '../support/cluster.js';
