@@ -5,7 +5,7 @@ import { after, test } from 'node:test';
 import { connect as connectNats, createInbox, headers } from 'nats';
 import protobuf from 'protobufjs';
 import { connect } from '../../client/index.js';
-import { freePorts } from '../../server/process/free-ports.js';
+import { freePorts } from '../process/support/ports.js';
 import { errors } from '../../common/api/errors.js';
 import { declarations, type Operation } from '../../common/operations/registry.js';
 import { sessionDeclarations } from '../../common/operations/sessions.js';

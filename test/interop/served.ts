@@ -1,5 +1,5 @@
 /** Members that etcd's clients can talk to: of etcd itself, or of Quorate with the etcd API on each node. */
-import { freePorts } from '../../server/process/free-ports.js';
+import { freePorts } from '../process/support/ports.js';
 import { startEtcd } from '../bench/etcd.js';
 import { startTestCluster, type TestCluster, type TestClusterOptions } from '../process/support/cluster.js';
 import { shortLivedFlags } from '../process/support/with-cluster.js';
