@@ -75,8 +75,10 @@ test('three services share a cluster', { skip: whatIsMissing(), timeout: 240_000
       quoratectl doctor || [ $? = 1 ]; quoratectl log /orders/1; quoratectl lock /orders/lock true`);
     const byName = await inShell(`export QUORATECTL_SERVERS=127.0.0.1:${natsPort}
       ${asBilling} doctor || [ $? = 1 ]; ${asBilling} endpoint health; ${asBilling} lock /billing/lock true`);
+    // The doctor quotes the member's log, which has the reads that were rightly refused above.
+    const quoted = /^n1 logged .*/gm;
     for (const { stdout, stderr } of [admin, orders, byName])
-      assert.doesNotMatch(stdout + stderr, /not allow|denied|does not serve/i);
+      assert.doesNotMatch(stdout.replace(quoted, '') + stderr, /not allow|denied|does not serve/i);
   });
 
   await t.test("the admin's inspector hears the member", async () => {
