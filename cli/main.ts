@@ -32,6 +32,15 @@ const commands: readonly (readonly [name: string, description: string, load: () 
     },
   ],
   [
+    'pod',
+    'run one node as a pod of the Helm chart',
+    async () => {
+      const { podOptions } = await import('./pod/options.js');
+      const { runPod } = await import('./pod/pod.js');
+      return { options: podOptions, run: (given) => runPod(given) };
+    },
+  ],
+  [
     'restore',
     "make a node's data directory from a backup, Quorate's or etcd's",
     async () => {

@@ -18,7 +18,7 @@ export const DRAW_ID = Symbol('DrawId');
 export const drawId: DrawId = () => randomBytes(8).readBigUInt64BE() as MemberId;
 
 const OUTDATED = 'OUTDATED';
-const REMOVED = 'REMOVED';
+export const REMOVED = 'REMOVED';
 const ADDRESSES = 'members.json';
 
 export class FileIdentity implements IdentityStore {

@@ -18,6 +18,7 @@ export type HealthKind = 'livez' | 'readyz';
 
 /** Returns null if healthy, else the problem. */
 type Check = () => Promise<string | null>;
+export type Checks = Readonly<Record<string, Check>>;
 
 interface CheckCount {
   readonly type: HealthKind;
@@ -53,9 +54,9 @@ export interface Health {
   overall(excluded: ReadonlySet<string>, serializable: boolean): Promise<Overall>;
 }
 
-export function createHealth(node: CheckedNode, settings: NodeSettings): Health {
+export function createHealth(node: CheckedNode, settings: NodeSettings, readiness: Checks = {}): Health {
   const read = reader(node, settings);
-  const checks: Readonly<Record<HealthKind, Readonly<Record<string, Check>>>> = {
+  const checks: Readonly<Record<HealthKind, Checks>> = {
     livez: {
       // A node serves no read outside its cluster, or while it catches up; answering proves it alive.
       serializable_read: async () => {
@@ -70,6 +71,7 @@ export function createHealth(node: CheckedNode, settings: NodeSettings): Health 
       non_learner: async () => (node.stats()?.status.is_learner === true ? 'this member is a learner' : null),
       nats_connected: async () => withoutNats(node),
       not_draining: async () => (node.stats()?.draining === true ? 'this member is draining' : null),
+      ...readiness,
     },
   };
   const countOf = (type: HealthKind) => (name: string) => ({ type, name, last: 0, success: 0, error: 0 });

@@ -9,7 +9,7 @@ import type { LinkMeters, PeerMeters } from '../../transport/ports/peers.js';
 import type { HttpListener } from '../../transport/etcd-api/json/http-types.js';
 import { createExposition } from './exposition.js';
 import { createHealth } from './health.js';
-import type { HealthCounts } from './health.js';
+import type { Checks, HealthCounts } from './health.js';
 import { answerPage } from './pages.js';
 import type { View } from './metric.js';
 
@@ -21,9 +21,10 @@ export function nodePages(
   ports: NodePorts,
   settings: NodeSettings,
   grpc: View['grpc'] = [],
+  readiness?: Checks,
 ): NodePages {
   const checked = { ...node, connections: () => linksOf(ports) };
-  const health = createHealth(checked, settings);
+  const health = createHealth(checked, settings, readiness);
   const exposition = createExposition(() => look(node, ports, settings, health.counts, grpc));
   return (version) => {
     const pages = { node: checked, health, exposition, version, storageVersion: STORAGE_VERSION };

@@ -1,6 +1,6 @@
 /** `quorate serve`: one node in this process, until it is told to stop or cannot go on. */
 import { setFlagsFromString } from 'node:v8';
-import { startNode } from '../../actors/node.js';
+import { type RunningNode, startNode } from '../../actors/node.js';
 import type { Logger, NodePorts } from '../../actors/ports.js';
 import { withoutSecrets } from '../../transport/nats/server-urls.js';
 import { collectTexts, resolveOptions } from '../config/config.js';
@@ -12,6 +12,7 @@ import { openNodeEtcdApi } from '../etcd-api/node-server.js';
 import { etcdApiListeners, httpSettings, listenUrls, metricsTls } from '../options/listeners.js';
 import { errorText } from '../process/error-text.js';
 import { exitCodeOf, exitCodes } from '../process/exit-codes.js';
+import type { Checks } from '../metrics/health.js';
 import { listen } from '../metrics/listener.js';
 import { isOpenToOthers, natsAccess } from '../options/nats-options.js';
 import { nodeSettings, serveOptions, type ServeValues } from '../options/node-options.js';
@@ -42,8 +43,18 @@ const upOnly = ['nodes', 'nats-port', 'nats-nodes', 'restart'];
 /** How long a stopping node goes on serving while the clients of its etcd API leave. */
 const API_DRAIN_MS = 2_000;
 
+/** Work that another command does beside the node. */
+export interface Companion {
+  /** Further checks of /readyz. */
+  readonly readiness: Checks;
+  begin(node: RunningNode, setup: NodeSetup): void;
+  caughtUp(): void;
+  /** A node that is told to stop serves until this resolves. */
+  beforeStop(node: RunningNode): Promise<void>;
+}
+
 /** Runs until the node has ended, and returns the exit code. */
-export async function serve(given: Given, compose: typeof composeNode = composeNode): Promise<number> {
+export async function serve(given: Given, compose = composeNode, companion?: Companion): Promise<number> {
   surviveHangup();
   // Otherwise V8 discards the code of calls that were idle for a while, and compiles it again.
   setFlagsFromString('--no-flush-bytecode');
@@ -86,7 +97,7 @@ export async function serve(given: Given, compose: typeof composeNode = composeN
     const [access, settings] = [own?.access ?? outside, own?.settings ?? flagged];
     const setup = { directory, rocksdb, access, peerKey, jwt, settings, logger, drill: values.drill };
     const host = { ...hostFacts(directory, values, apiListeners ?? []), warnings: record.warnings };
-    return await runNode({ ...compose(setup), host }, setup, { values, apiListeners, own, stopped });
+    return await runNode({ ...compose(setup), host }, setup, { values, apiListeners, own, stopped, companion });
   } finally {
     // Last, because the node needs it to hand over.
     await own?.stop();
@@ -106,13 +117,15 @@ interface Surroundings {
   readonly own: OwnNats | null;
   /** Resolves when the process is told to stop. */
   readonly stopped: Promise<void>;
+  readonly companion: Companion | undefined;
 }
 
 async function runNode(
   ports: NodePorts,
-  { access, settings, logger }: NodeSetup,
-  { values, apiListeners, own, stopped }: Surroundings,
+  setup: NodeSetup,
+  { values, apiListeners, own, stopped, companion }: Surroundings,
 ): Promise<number> {
+  const { access, settings, logger } = setup;
   const urls = values['listen-metrics-urls'];
   // Loaded only if pages are served: it would slow every start.
   const monitor = urls === undefined && apiListeners === null ? null : await import('../metrics/monitor.js');
@@ -122,18 +135,21 @@ async function runNode(
   const node = startNode(ports, { ...settings, client_urls: values['advertise-client-urls'] ?? api?.urls ?? [] });
   own?.follow(node);
   api?.begin(node);
-  const made = monitor?.nodePages(node, ports, settings, api?.meters);
+  companion?.begin(node, setup);
+  const made = monitor?.nodePages(node, ports, settings, api?.meters, companion?.readiness);
   if (made !== undefined) {
     listener.answer(made(settings.version));
     api?.answer(made(etcdVersion));
   }
   endOnFault(logger);
-  void stopped.then(() => {
+  void stopped.then(async () => {
+    await companion?.beforeStop(node);
     // The etcd API's open calls need the node. After them it hands over, drains and closes.
     if (api === null) void node.stop();
     else void within(API_DRAIN_MS, api.close()).then(() => node.stop());
   });
   void untilCaughtUp(node, ports, settings).then(() => {
+    companion?.caughtUp();
     // Tools that start etcd wait for these words.
     logger.info('ready to serve client requests');
     // A terminal, such as a container's, would mix this line into etcd's log, whose readers expect only JSON.

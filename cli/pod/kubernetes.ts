@@ -1,0 +1,92 @@
+/** The few calls that a pod makes to the API server of Kubernetes, as its service account. */
+import { readFileSync } from 'node:fs';
+import type { IncomingMessage } from 'node:http';
+import { request } from 'node:https';
+import { text } from 'node:stream/consumers';
+import { ConfigError, type Given } from '../../server/config/config.js';
+import { errorText } from '../../server/process/error-text.js';
+
+export type Entries = Readonly<Record<string, string | undefined>>;
+/** Null deletes an entry. */
+export type Changes = Readonly<Record<string, string | null>>;
+
+/** A ConfigMap or a Secret. It must exist: a pod may create nothing. */
+export interface Stored {
+  read(): Promise<Entries>;
+  /** Applies the changes to exactly the entries that `change` has seen, and returns the result. */
+  update(change: (entries: Entries) => Changes): Promise<Entries>;
+}
+
+/** A StatefulSet, and the objects that the chart makes for it. */
+export interface Kubernetes {
+  replicas(): Promise<number>;
+  readonly state: Stored;
+  readonly peerKey: Stored;
+  readonly client: Stored;
+  readonly users: Stored;
+}
+
+interface ApiObject {
+  readonly metadata: { readonly resourceVersion: string };
+  readonly data?: Readonly<Record<string, string>>;
+  readonly spec?: { readonly replicas?: number };
+}
+
+/** Gets or patches `resource` of an API group, in the pod's namespace. */
+export type Send = (group: string, resource: string, patch?: object) => Promise<{ status: number; body: string }>;
+
+const ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
+const TIMEOUT_MS = 5_000;
+const [OK, CONFLICT] = [200, 409];
+
+export function apiServer({
+  KUBERNETES_SERVICE_HOST: host,
+  KUBERNETES_SERVICE_PORT: port,
+}: Given['environment']): Send {
+  if (!host) throw new ConfigError('KUBERNETES_SERVICE_HOST is not set: outside Kubernetes, run `quorate serve`');
+  // Read for each call, because the kubelet renews the token.
+  const file = (name: string): string => readFileSync(`${ACCOUNT}/${name}`, 'utf8').trim();
+  return async (group, resource, patch) => {
+    const path = `/${group}/namespaces/${file('namespace')}/${resource}`;
+    const headers = { authorization: `Bearer ${file('token')}`, 'content-type': 'application/merge-patch+json' };
+    const [method, signal] = [patch ? 'PATCH' : 'GET', AbortSignal.timeout(TIMEOUT_MS)];
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      request({ host, port, path, method, headers, signal, ca: file('ca.crt') }, resolve)
+        .on('error', (error) => reject(new Error(`the API server at ${host}:${port}: ${errorText(error)}`)))
+        .end(patch && JSON.stringify(patch));
+    });
+    return { status: response.statusCode ?? 0, body: await text(response) };
+  };
+}
+
+export const kubernetesOf = (send: Send, set: string): Kubernetes => ({
+  replicas: async () => objectIn(await send('apis/apps/v1', `statefulsets/${set}/scale`)).spec?.replicas ?? 0,
+  state: stored(send, `configmaps/${set}-state`, 'utf8'),
+  peerKey: stored(send, `secrets/${set}-peer-key`, 'base64'),
+  client: stored(send, `secrets/${set}-client`, 'base64'),
+  users: stored(send, `secrets/${set}-users`, 'base64'),
+});
+
+function stored(send: Send, resource: string, encoding: BufferEncoding): Stored {
+  const entriesOf = ({ data = {} }: ApiObject): Entries =>
+    Object.fromEntries(Object.entries(data).map(([key, value]) => [key, Buffer.from(value, encoding).toString()]));
+  const update: Stored['update'] = async (change) => {
+    const found = objectIn(await send('api/v1', resource));
+    const entries = entriesOf(found);
+    const changes = Object.entries(change(entries)).filter(([key, value]) => value !== (entries[key] ?? null));
+    if (changes.length === 0) return entries;
+    const data = Object.fromEntries(
+      changes.map(([key, value]) => [key, value && Buffer.from(value).toString(encoding)]),
+    );
+    // [safety] With the version, the patch fails if another pod was faster.
+    const { resourceVersion } = found.metadata;
+    const answer = await send('api/v1', resource, { metadata: { resourceVersion }, data });
+    return answer.status === CONFLICT ? update(change) : entriesOf(objectIn(answer));
+  };
+  return { update, read: () => update(() => ({})) };
+}
+
+function objectIn({ status, body }: Awaited<ReturnType<Send>>): ApiObject {
+  if (status !== OK) throw new Error(`the API server answers ${status}: ${body.slice(0, 500)}`);
+  return JSON.parse(body) as ApiObject;
+}

@@ -1,0 +1,22 @@
+/** Repeats a step that depends on Kubernetes or on the other pods. */
+import type { Logger } from '../../actors/ports.js';
+import { createLogThrottle } from '../../actors/stats/log-throttle.js';
+import { pause, realClock } from '../../server/process/clock.js';
+import { errorText } from '../../server/process/error-text.js';
+import { exitCodeOf, exitCodes } from '../../server/process/exit-codes.js';
+
+const RETRY_MS = 1_000;
+
+/** `waiting` is logged with each failure's reason. A failure with an exit code of its own, as a full disk, is final. */
+export async function untilDone<T>(logger: Logger, waiting: string, step: () => Promise<T>): Promise<T> {
+  const log = createLogThrottle(realClock, (reason) => logger.warn(waiting, { reason }));
+  for (;;) {
+    try {
+      return await step();
+    } catch (error) {
+      if (exitCodeOf(error) !== exitCodes.failed) throw error;
+      log.note(waiting, errorText(error));
+    }
+    await pause(RETRY_MS);
+  }
+}

@@ -1,0 +1,18 @@
+/** Makes room on the volume of a removed member, which Kubernetes hands to the next pod of that name. */
+import { existsSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { REMOVED } from '../../store/identity.js';
+import type { Pod } from './stateful-set.js';
+
+const asideOf = (directory: string): string => `${directory}.removed`;
+
+/** The data stay until the new member has caught up: they may be the last copy. */
+export function setRemovedAside(pod: Pod): void {
+  const { directory, logger } = pod;
+  if (!existsSync(join(directory, REMOVED))) return;
+  dropRemoved(pod);
+  renameSync(directory, asideOf(directory));
+  logger.info('this volume belonged to a removed member: joining as a new one', { old_data: asideOf(directory) });
+}
+
+export const dropRemoved = ({ directory }: Pod): void => rmSync(asideOf(directory), { recursive: true, force: true });

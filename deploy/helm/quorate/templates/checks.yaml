@@ -1,0 +1,38 @@
+{{- /* Refuses values that contradict each other. The schema checks each one alone. */}}
+{{- $name := include "quorate.name" . }}
+{{- if not (regexMatch "^[a-z][a-z0-9-]{0,51}$" $name) }}
+{{- fail (printf "%q cannot name a StatefulSet and its Service: set fullnameOverride to at most 52 of a-z, 0-9 and -, with a letter first" $name) }}
+{{- end }}
+{{- with .Values }}
+{{- if and .etcdApi.enabled (not .tls.existingSecret) (not .etcdApi.allowPlaintext) }}
+{{- fail "etcdApi.enabled needs tls.existingSecret, or etcdApi.allowPlaintext=true" }}
+{{- end }}
+{{- if and .etcdApi.clientCertAuth (not (and .etcdApi.enabled .tls.existingSecret)) }}
+{{- fail "etcdApi.clientCertAuth needs etcdApi.enabled and tls.existingSecret" }}
+{{- end }}
+{{- if and .tls.existingSecret .externalNats.servers (not .etcdApi.enabled) }}
+{{- fail "tls.existingSecret would protect nothing: set etcdApi.enabled. Certificates for outside NATS servers belong in externalNats.filesSecret" }}
+{{- end }}
+{{- if and (or .externalNats.existingSecret .externalNats.filesSecret) (not .externalNats.servers) }}
+{{- fail "externalNats.existingSecret and externalNats.filesSecret need externalNats.servers" }}
+{{- end }}
+{{- if and (or .auth.users .auth.roles .auth.existingSecret) (not .auth.enabled) }}
+{{- fail "auth.users, auth.roles and auth.existingSecret need auth.enabled=true" }}
+{{- end }}
+{{- if or (hasKey .auth.users "root") (hasKey .auth.roles "root") }}
+{{- fail "the user root and the role root always exist: leave them out of auth.users and auth.roles" }}
+{{- end }}
+{{- range $user, $_ := .auth.users }}
+{{- range without .roles "root" }}
+{{- if not (hasKey $.Values.auth.roles .) }}
+{{- fail (printf "auth.users.%s has the role %q: add it to auth.roles" $user .) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- if and (or .backups.existingClaim (hasPrefix "/backups/" .restore.file)) (not .backups.enabled) }}
+{{- fail "backups.existingClaim, and a restore.file in /backups, need backups.enabled=true" }}
+{{- end }}
+{{- if and .alerts.enabled (not .serviceMonitor.enabled) }}
+{{- fail "alerts.enabled needs serviceMonitor.enabled=true: the rules select the job that it makes" }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,10 @@
+{{- $name := include "quorate.name" . }}
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $name }}
+  labels: {{- include "quorate.labels" $ | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { {{ include "quorate.selector" . }} }

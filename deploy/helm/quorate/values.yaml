@@ -1,0 +1,113 @@
+# README.md explains these, and values.schema.json checks them.
+
+# The number of members. 0 stops them all, and removes none.
+replicas: 3
+
+image:
+  repository: localhost/quorate
+  # Default: the chart's appVersion.
+  tag: ''
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# These three cannot change after the installation.
+fullnameOverride: ''
+clusterName: quorate
+persistence:
+  size: 8Gi
+  storageClass: ''
+
+peerKey:
+  # A Secret with the key peer.key. Default: the pods draw one.
+  existingSecret: ''
+
+externalNats:
+  # Your NATS servers. Default: each member runs its own.
+  servers: []
+  # A Secret of variables, such as QUORATE_NATS_USER and QUORATE_NATS_PASSWORD. It may be missing.
+  existingSecret: ''
+  # A Secret that is mounted at /etc/quorate/nats, for the files that those variables name.
+  filesSecret: ''
+
+etcdApi:
+  enabled: false
+  # Serve it without tls.existingSecret.
+  allowPlaintext: false
+  # Clients need a certificate that ca.crt has signed. Its common name is their user.
+  clientCertAuth: false
+
+tls:
+  # A Secret with tls.crt, tls.key and ca.crt, for the etcd API and for clients of the members' own NATS servers.
+  existingSecret: ''
+
+auth:
+  enabled: false
+  # A Secret with a password for root and for each user, under their names. Default: the pods draw them.
+  existingSecret: ''
+  # shop: [{ prefix: /shop/, access: readwrite }]
+  roles: {}
+  # alice: { roles: [shop] }
+  users: {}
+
+backups:
+  enabled: false
+  interval: 6h
+  keep: 8
+  # A claim that all pods can mount. Default: the chart makes one, with the next three values.
+  existingClaim: ''
+  size: 32Gi
+  storageClass: ''
+  accessMode: ReadWriteMany
+
+restore:
+  # A backup to found the cluster from, as a path in the pods.
+  file: ''
+  bumpRevision: 1000000000
+
+resources:
+  requests: { cpu: 100m, memory: 512Mi }
+  limits: { memory: 2Gi }
+
+# Each is required, preferred or none.
+spread:
+  nodes: required
+  zones: preferred
+
+networkPolicy:
+  enabled: false
+  # Who may reach the clients' ports, and who the metrics. An empty list is nobody.
+  clients: [{ podSelector: {} }]
+  metrics: [{ namespaceSelector: {} }]
+
+serviceMonitor:
+  enabled: false
+  interval: 15s
+  labels: {}
+alerts:
+  enabled: false
+  labels: {}
+dashboard:
+  enabled: false
+  labels: { grafana_dashboard: '1' }
+
+# The pause between two pods of a rolling update. CoreDNS may give out a pod's old address for 30 s.
+minReadySeconds: 30
+
+# Further flags of `quorate serve`, such as --auto-compaction-retention=1h.
+extraArgs: []
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
+podAnnotations: {}
+podLabels: {}
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: { type: RuntimeDefault }
+priorityClassName: ''
+nodeSelector: {}
+tolerations: []
+affinity: {}
