@@ -2,6 +2,7 @@
  * The command lines at which quoratectl answers otherwise than Debian's etcdctl 3.4.23: because etcdctl 3.6 does, or
  * because etcdctl crashes there. Each says why, and what the answer is, given etcdctl's. All other lines are alike.
  */
+import { version as ownVersion } from '../../server/process/version.js';
 import { lastLease } from './command-lines.js';
 import type { CommandLine } from './command-lines.js';
 import type { Masked } from './masks.js';
@@ -79,7 +80,7 @@ const quotedValue = at('3.4 has cut what stood in single quotes', ({ stdout }) =
 const codeOfChild = (code: number) => at('3.6 ends with the exit code of what it ran', () => ({ code }));
 
 const versions = at('another version of another program', () => ({
-  stdout: 'etcdctl version: 0.1.0\nAPI version: 3.6\n',
+  stdout: `etcdctl version: ${ownVersion}\nAPI version: 3.6\n`,
 }));
 
 export const differences: readonly Difference[] = [

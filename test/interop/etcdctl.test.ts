@@ -1,6 +1,7 @@
 /** One conversation, by etcdctl and quoratectl, at etcd and Quorate: all answer alike, but for listed differences. */
 import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
+import { version as ownVersion } from '../../server/process/version.js';
 import { connectCluster } from '../../cli/quoratectl/cluster/connect.js';
 import { runCommandLine } from '../../cli/quoratectl/run.js';
 import type { RunOptions } from '../../cli/quoratectl/run.js';
@@ -74,7 +75,7 @@ test('quoratectl on Quorate answers as etcdctl on etcd', { skip }, async (t) => 
 
 const rows = (row: string): RegExp => new RegExp(`^(${row}\\n){3}$`);
 const size = '\\S+ .?B';
-const columns = ['n[123]', '[0-9a-f]{1,16}', '0\\.1\\.0', '\\d+\\.\\d+\\.\\d+', size, size, '\\d+%', size];
+const columns = ['n[123]', '[0-9a-f]{1,16}', ownVersion, '\\d+\\.\\d+\\.\\d+', size, size, '\\d+%', size];
 const status = [...columns, '(true|false)', 'false', '\\d+', '\\d+', '\\d+', '', '', 'false'].join(', ');
 
 const aboutThisCluster: readonly { readonly words: readonly string[]; readonly stdout: RegExp }[] = [

@@ -5,6 +5,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { version as ownVersion } from '../../../server/process/version.js';
 import { connectCluster, connectOptions } from '../../../cli/quoratectl/cluster/connect.js';
 import type { Globals } from '../../../cli/quoratectl/globals.js';
 import { runCommandLine } from '../../../cli/quoratectl/run.js';
@@ -142,7 +143,7 @@ test('commands of later versions are unknown, and keep their beginnings', async 
   assert.match(alarm.stderr, /^Error: unknown command "alarm" for "quoratectl"; etcdctl has it/);
   assert.equal(alarm.code, 1);
   assert.match((await runCtl(['m'])).stderr, /^Error: unknown command "m" for "quoratectl"; /);
-  assert.equal((await runCtl(['vers'])).stdout, 'quoratectl version: 0.1.0\nAPI version: 3.6\n');
+  assert.equal((await runCtl(['vers'])).stdout, `quoratectl version: ${ownVersion}\nAPI version: 3.6\n`);
 });
 
 test('help of a command, by flag and by name', async () => {
@@ -173,7 +174,7 @@ test('as a process: answers on stdout, errors on stderr, the exit code', () => {
   const run = (words: readonly string[], input = '') =>
     spawnSync(process.execPath, [main, ...words], { input, encoding: 'utf8' });
   const version = run(['version']);
-  assert.equal(version.stdout, 'quoratectl version: 0.1.0\nAPI version: 3.6\n');
+  assert.equal(version.stdout, `quoratectl version: ${ownVersion}\nAPI version: 3.6\n`);
   assert.equal(version.status, 0);
   const unreachable = run(['get', 'a', '--servers=nats://127.0.0.1:1', '--dial-timeout=500ms']);
   assert.equal(unreachable.stdout, '');
