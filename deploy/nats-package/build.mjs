@@ -24,22 +24,30 @@ export function buildNatsServer(output, platform) {
   go(['build', '-mod=readonly', '-buildvcs=false', '-trimpath', '-ldflags=-s -w', '-o', output, server], platform);
 }
 
-/** The licences and notices of the server, of the modules that it links, and of Go's library, as one text. */
-export function licences(platform) {
-  const format = '{{with .Module}}{{.Path}} {{.Version}}\t{{.Dir}}{{end}}';
+/** The server, the modules that it links and Go's library, each with the text of its licences and notices. */
+export function linkedModules(platform) {
+  const format = '{{with .Module}}{{.Path}}\t{{.Version}}\t{{.Dir}}{{end}}';
   const modules = new Set(go(['list', '-mod=readonly', '-deps', '-f', format, server], platform).split('\n'));
   const [version, goRoot] = go(['env', 'GOVERSION', 'GOROOT']).split('\n');
   const parts = [...modules].sort().map((line) => line.split('\t'));
   // Homebrew and Debian keep Go's licence outside its root.
   const goFolders = [goRoot, dirname(goRoot), `/usr/share/doc/golang-${/\d+\.\d+/.exec(version)}-go`];
-  return [...parts, [version, ...goFolders]].map(([name, ...folders]) => licenceOf(name, folders)).join('\n');
+  return [...parts, ['stdlib', version, ...goFolders]].map(([name, version, ...folders]) => ({
+    name,
+    version,
+    notice: licenceOf(name, folders),
+  }));
 }
 
-function licenceOf(name, folders) {
+export const noticesOf = (parts) =>
+  parts.map(({ name, version = '', notice }) => `======== ${name} ${version} ========\n\n${notice}`).join('\n');
+
+/** The licence files of the first folder that has some. */
+export function licenceOf(name, folders) {
   for (const folder of folders.filter(existsSync)) {
     const files = readdirSync(folder).filter((file) => /^(licen[cs]e|copying|copyright|notice|patents)/i.test(file));
     const texts = files.map((file) => readFileSync(join(folder, file), 'utf8'));
-    if (texts.length > 0) return [`======== ${name} ========\n`, ...texts].join('\n');
+    if (texts.length > 0) return texts.join('\n');
   }
   throw new Error(`${name} has no licence file in ${folders.join(', ')}, and cannot be packed without one`);
 }

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { URL } from 'node:url';
 import { parseArgs } from 'node:util';
-import { buildNatsServer, licences, natsVersion, platforms } from './build.mjs';
+import { buildNatsServer, linkedModules, natsVersion, noticesOf, platforms } from './build.mjs';
 
 function main() {
   const { values } = parseArgs({
@@ -32,7 +32,7 @@ function pack(platform, destination) {
     buildNatsServer(join(folder, 'nats-server'), platform);
     // Whatever the umask is: a service runs it as another user than the one who installs it.
     chmodSync(join(folder, 'nats-server'), 0o755);
-    writeFileSync(join(folder, 'LICENSE'), licences(platform));
+    writeFileSync(join(folder, 'LICENSE'), noticesOf(linkedModules(platform)));
     writeFileSync(join(folder, 'package.json'), `${JSON.stringify(manifest(platform), null, 2)}\n`);
     const { status } = spawnSync('npm', ['pack', folder, '--pack-destination', destination], { stdio: 'inherit' });
     if (status !== 0) throw new Error(`npm pack failed for ${platform}`);

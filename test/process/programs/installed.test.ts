@@ -87,7 +87,7 @@ async function untilReady(child: ChildProcessWithoutNullStreams): Promise<readon
 async function tryOwnServer({ cwd, programs, env }: Installation): Promise<void> {
   const server = join(cwd, 'node_modules', 'quorate-nats-linux-x64');
   const licences = readFileSync(join(server, 'LICENSE'), 'utf8');
-  for (const part of ['nats-server/v2 v2.', 'golang.org/x/crypto v', '= go1.', 'Apache License']) {
+  for (const part of ['nats-server/v2 v2.', 'golang.org/x/crypto v', 'stdlib go1.', 'Apache License']) {
     assert.ok(licences.includes(part), part);
   }
   const [client, peer] = await freePorts(2);

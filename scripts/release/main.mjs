@@ -1,0 +1,105 @@
+/** `npm run release`: writes the files of a release to release/, with their checksums. */
+import { spawnSync } from 'node:child_process';
+import { copyFileSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { parse } from 'yaml';
+import { buildArchive } from './archive.mjs';
+import { buildImage } from './image.mjs';
+import { architectures } from './runtime.mjs';
+import { hashOf, inTemporaryFolder, project, releaseFolder, report, root, run } from './tools.mjs';
+
+const { version } = project;
+
+/** In the order of building. `from` is the part that one is made of. */
+const parts = {
+  packages: { programs: ['go'], build: buildPackages },
+  archives: {
+    from: 'packages',
+    programs: ['patchelf', 'apt-get'],
+    build: ({ arches }) => arches.forEach(buildArchive),
+  },
+  image: { from: 'archives', programs: ['buildah'], build: ({ base }) => buildImage({ version, base }) },
+  chart: { programs: ['helm'], build: buildChart },
+};
+const usage = `npm run release -- [${Object.keys(parts).join('] [')}] [--arch ${architectures.join(',')}] [--base IMAGE]`;
+
+function main() {
+  const { values, positionals } = parseArgs({
+    allowPositionals: true,
+    options: {
+      arch: { type: 'string', default: architectures.join(',') },
+      base: { type: 'string' },
+      help: { type: 'boolean' },
+    },
+  });
+  if (values.help) return console.log(usage);
+  const arches = among(architectures, values.arch.split(','));
+  const withSources = (name) => (name === undefined ? [] : [...withSources(parts[name].from), name]);
+  const names = new Set(
+    positionals.length > 0 ? among(Object.keys(parts), positionals).flatMap(withSources) : Object.keys(parts),
+  );
+  if (names.has('image') && !arches.includes(process.arch))
+    throw new Error(`the image is built for this machine, so --arch must include ${process.arch}`);
+  checkPrograms([...names]);
+  mkdirSync(releaseFolder, { recursive: true });
+  rmSync(join(releaseFolder, 'SHA256SUMS'), { force: true });
+  for (const name of names) {
+    report(`building the ${name}`);
+    parts[name].build({ arches, base: values.base });
+  }
+  writeChecksums();
+}
+
+function among(known, given) {
+  const unknown = given.find((word) => !known.includes(word));
+  if (unknown !== undefined) throw new Error(`${JSON.stringify(unknown)} is none of ${known.join(', ')}`);
+  return given;
+}
+
+function checkPrograms(names) {
+  const missing = names.flatMap((name) =>
+    parts[name].programs
+      .filter((program) => spawnSync(program, ['--help']).error)
+      .map((program) => `${program} (for the ${name})`),
+  );
+  if (missing.length > 0)
+    throw new Error(`not on PATH: ${missing.join(', ')}. Install what is missing, or choose parts:\n  ${usage}`);
+}
+
+function buildPackages({ arches }) {
+  process.env.npm_config_loglevel = 'warn';
+  const destination = ['--pack-destination', releaseFolder];
+  const platforms = arches.map((arch) => `linux-${arch}`).join(',');
+  run('npm', ['pack', ...destination]);
+  run(process.execPath, ['deploy/client-package/pack.mjs', ...destination]);
+  run(process.execPath, ['deploy/nats-package/pack.mjs', '--platform', platforms, ...destination]);
+}
+
+function buildChart() {
+  const chart = 'deploy/helm/quorate';
+  const described = parse(run('helm', ['show', 'chart', chart]));
+  const odd = ['version', 'appVersion'].find((field) => described[field] !== version);
+  if (odd) throw new Error(`${chart}/Chart.yaml has the ${odd} ${described[odd]}, but package.json has ${version}`);
+  // Helm's name for the file is that of the npm package.
+  inTemporaryFolder((folder) => {
+    run('helm', ['package', chart, '--destination', folder]);
+    copyFileSync(join(folder, `quorate-${version}.tgz`), join(releaseFolder, `quorate-${version}-chart.tgz`));
+  });
+}
+
+function writeChecksums() {
+  const files = readdirSync(releaseFolder).filter(
+    (file) => file.includes(`-${version}`) && /\.(tgz|gz|tar|json)$/.test(file),
+  );
+  const lines = files.map((file) => `${hashOf(join(releaseFolder, file), 'sha256', 'hex')}  ${file}\n`);
+  writeFileSync(join(releaseFolder, 'SHA256SUMS'), lines.join(''));
+  for (const file of [...files, 'SHA256SUMS']) console.log(`release/${file}`);
+}
+
+try {
+  main();
+} catch (error) {
+  report(error.message);
+  process.exitCode = 1;
+}
