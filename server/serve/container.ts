@@ -132,4 +132,8 @@ const natsSettings = (
 /** Blocks the thread instead of stopping the process, which could not resume itself. */
 const pause = (for_ms: number): void => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, for_ms);
 
-const kill = (): void => void process.kill(process.pid, 'SIGKILL');
+function kill(): void {
+  process.kill(process.pid, 'SIGKILL');
+  // The first process of a container survives that.
+  process.exit(137);
+}
