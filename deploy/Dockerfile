@@ -1,49 +1,38 @@
-# One node of Quorate, with quorate-etcd, quoratectl and the NATS server:  docker build -t quorate -f deploy/Dockerfile .
-FROM golang:1.26-trixie AS go
+# Quorate's image (docs/image.md):  docker build -t quorate -f deploy/Dockerfile .
+ARG BASE=docker.io/library/debian:trixie-slim
+# Where the archive comes from: `source` builds it, and `release` takes the one in release/.
+ARG ARCHIVE=source
 
-FROM node:26-trixie-slim AS nats
-WORKDIR /app
-COPY --from=go /usr/local/go /usr/local/go
-# Go needs these to fetch modules, and the slim image has none.
-COPY --from=go /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
-COPY package.json ./
-COPY deploy/nats-package deploy/nats-package
-RUN PATH="/usr/local/go/bin:$PATH" node deploy/nats-package/pack.mjs && tar -xzf quorate-nats-*.tgz
+FROM docker.io/library/golang:1.26-trixie AS source
+RUN apt-get update && apt-get install -y --no-install-recommends npm patchelf
+COPY . /clone
+RUN cd /clone && npm run release -- archives --arch $(node -p process.arch)
 
-FROM node:26-trixie-slim AS build
-WORKDIR /app
-COPY package.json package-lock.json ./
-RUN npm ci --include=dev --ignore-scripts --no-audit --no-fund
-COPY . .
-# On arm64 RocksDB comes from another package than on x64.
-RUN npm run build \
-  && (node -e "require('rocksdb')" || npm install --save-prod --ignore-scripts --no-audit --no-fund @harperfast/rocksdb-js@2) \
-  && npm prune --omit=dev --ignore-scripts --no-audit --no-fund
+FROM scratch AS release
+COPY release /clone/release
 
-FROM node:26-trixie-slim
-WORKDIR /app
-ENV NODE_ENV=production
+FROM $ARCHIVE AS archive
+
+FROM $BASE
+ARG VERSION=0.2.0
+LABEL org.opencontainers.image.title=Quorate org.opencontainers.image.version=$VERSION
+ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin NODE_ENV=production
+# A new volume takes the mode of /data or /backups, so any uid can use it. The node's own files in them are private.
+RUN --mount=type=bind,from=archive,source=/clone/release,target=/mnt \
+  arch=$(uname -m | sed 's/x86_64/x64/; s/aarch64/arm64/') \
+  && mkdir -p /opt/quorate && cd /opt/quorate \
+  && tar -xzf /mnt/quorate-$VERSION-linux-$arch.tar.gz --strip-components=1 \
+  && ln -sf $PWD/bin/quorate* $PWD/libexec/node $PWD/node_modules/quorate-nats-*/nats-server /usr/local/bin/ \
+  && (getent passwd 1000 || useradd --uid 1000 --create-home node) \
+  && install -d -o 1000 -g 1000 -m 777 /data /backups \
+  && quorate version && nats-server --version
 # A small young generation: less memory and shorter pauses, for fewer puts under the highest load.
 ENV NODE_OPTIONS=--max-semi-space-size=8
-COPY --from=build /app/node_modules node_modules
-COPY --from=build /app/package.json /app/LICENSE ./
-COPY --from=build /app/deploy/bin deploy/bin
-COPY --from=build /app/deploy/bind-locally.mjs scripts/
-COPY --from=build /app/dist dist
-# The etcd API and `quoratectl -w protobuf` read these schemas at run time.
-COPY --from=build /app/transport/etcd-api/proto transport/etcd-api/proto
-COPY --from=nats /app/package/nats-server /usr/local/bin/
-COPY --from=nats /app/package/LICENSE /usr/local/share/doc/nats-server/
-RUN ln -s /app/deploy/bin/quorate /app/deploy/bin/quorate-etcd /app/deploy/bin/quoratectl /usr/local/bin/ \
-  && mkdir /data /backups && chown node:node /data /backups
-USER node
+# A number, because Kubernetes cannot check runAsNonRoot against a name.
+USER 1000:1000
 WORKDIR /data
 VOLUME /data
-# etcd clients, where --listen-client-urls is given; metrics and health.
-EXPOSE 2379 2381
-# Other members, where --listen-peer-urls is given.
-EXPOSE 2380
-# SIGTERM reaches the node itself: it hands leadership over, drains and closes.
-STOPSIGNAL SIGTERM
+# etcd clients, other members, and metrics with health.
+EXPOSE 2379 2380 2381
 ENTRYPOINT ["quorate"]
 CMD ["serve", "--help"]

@@ -41,6 +41,7 @@ function main() {
   );
   if (names.has('image') && !arches.includes(process.arch))
     throw new Error(`the image is built for this machine, so --arch must include ${process.arch}`);
+  if (values.base === undefined) parts.image.programs.push('mmdebstrap');
   checkPrograms([...names]);
   mkdirSync(releaseFolder, { recursive: true });
   rmSync(join(releaseFolder, 'SHA256SUMS'), { force: true });

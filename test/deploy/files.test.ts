@@ -10,6 +10,7 @@ import type { NodeSettings } from '../../actors/ports.js';
 import { resolveOptions } from '../../server/config/config.js';
 import { etcdApiListeners } from '../../server/options/listeners.js';
 import { exitCodes } from '../../server/process/exit-codes.js';
+import { version } from '../../server/process/version.js';
 import { createExposition, allMetrics } from '../../server/metrics/exposition.js';
 import { findNatsServer } from '../../server/nats-server/program.js';
 import { nodeSettings, serveOptions } from '../../server/options/node-options.js';
@@ -245,6 +246,13 @@ describe('systemd and Docker', () => {
     assert.equal(valueOf('KillSignal'), 'SIGTERM');
   });
 
+  test('the example for three machines lists three members with their own NATS servers', () => {
+    const { settings, values } = settingsOf(['serve', '--name=n2'], join(folder, 'systemd', 'three-machines.yaml'));
+    assert.deepEqual(settings.initial_members, ['n1', 'n2', 'n3']);
+    assert.ok(values['listen-peer-urls']);
+    assert.equal(valueOf('ReadWritePaths'), `-${values['backup-dir']}`);
+  });
+
   test('the example serves the etcd API, with TLS, once its marks are taken away', () => {
     const flags = parse(unmarked(read('systemd/example.yaml'))) as Readonly<Record<string, string>>;
     for (const flag of Object.keys(flags)) assert.ok(flag in serveOptions, flag);
@@ -253,24 +261,17 @@ describe('systemd and Docker', () => {
   });
 
   test('the image is made of what there is, without what is secret', () => {
-    const file = read('Dockerfile');
-    assert.match(file, /^EXPOSE 2379 2381$/m);
-    for (const [, from = ''] of file.matchAll(/^COPY (?!--from)(.+) \S+$/gm)) {
-      for (const name of from.split(' ')) assert.ok(existsSync(join(root, name)), name);
-    }
-    for (const [, name = ''] of file.matchAll(/\/app\/(deploy\/bin\/\w+)/g))
-      assert.ok(existsSync(join(root, name)), name);
+    assert.ok(read('Dockerfile').includes(`ARG VERSION=${version}\n`), 'it names the archive of this version');
     const [, ...kept] = read('Dockerfile.dockerignore').trim().split('\n');
-    for (const line of kept.filter((each) => each.startsWith('!')))
+    for (const line of kept.filter((each) => each.startsWith('!') && !each.includes('*')))
       assert.ok(existsSync(join(root, line.slice(1))), line);
     assert.ok(kept.includes('deploy/peer.key'), 'a key beside compose.yaml is not baked in');
   });
 });
 
-test('the schemas of the etcd API ship with the image and with the package', () => {
+test('the schemas of the etcd API ship with the package', () => {
   const proto = 'transport/etcd-api/proto';
   assert.ok(existsSync(join(root, proto, 'rpc.proto')));
-  assert.ok(read('Dockerfile').includes(`COPY --from=build /app/${proto} ${proto}\n`));
   const { files } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { files: readonly string[] };
   assert.ok(files.includes(`${proto}/`));
 });
