@@ -37,7 +37,7 @@ const commands: readonly (readonly [name: string, description: string, load: () 
     async () => {
       const { podOptions } = await import('./pod/options.js');
       const { runPod } = await import('./pod/pod.js');
-      return { options: podOptions, run: (given) => runPod(given) };
+      return { options: podOptions, run: runPod };
     },
   ],
   [

@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { parse, parseAllDocuments } from 'yaml';
+import { parse } from 'yaml';
 import { newCounts } from '../../actors/stats/metric-counters.js';
 import type { NodeSettings } from '../../actors/ports.js';
 import { resolveOptions } from '../../server/config/config.js';
@@ -116,116 +116,6 @@ describe('compose.yaml', () => {
     const environment = { ...process.env, NATS_NAME: 'nats-1' };
     const checked = spawnSync(findNatsServer().path, ['-t', '-c', join(folder, 'nats.conf')], { env: environment });
     assert.equal(checked.status, 0, checked.stderr.toString());
-  });
-});
-
-describe('k8s/quorate.yaml', () => {
-  interface Probe {
-    readonly httpGet: { readonly path: string; readonly port: string };
-  }
-  interface Manifest {
-    readonly kind: string;
-    readonly metadata: { readonly name: string };
-    readonly spec: unknown;
-  }
-  const documentsOf = (text: string): readonly Manifest[] =>
-    parseAllDocuments(text).map((document) => {
-      assert.deepEqual(document.errors, []);
-      return document.toJS() as Manifest;
-    });
-  const documents = documentsOf(read('k8s/quorate.yaml'));
-  const spec = <T>(kind: string, among = documents): T => {
-    const found = among.find((each) => each.kind === kind);
-    assert.ok(found !== undefined, kind);
-    return found.spec as T;
-  };
-  const labels = { 'app.kubernetes.io/name': 'quorate' };
-  interface Set {
-    readonly serviceName: string;
-    readonly replicas: number;
-    readonly podManagementPolicy: string;
-    readonly selector: { readonly matchLabels: unknown };
-    readonly template: {
-      readonly metadata: { readonly labels: unknown; readonly annotations: Readonly<Record<string, string>> };
-      readonly spec: {
-        readonly terminationGracePeriodSeconds: number;
-        readonly containers: readonly {
-          readonly args: readonly string[];
-          readonly ports: readonly { readonly name: string; readonly containerPort: number }[];
-          readonly livenessProbe: Probe;
-          readonly readinessProbe: Probe;
-          readonly volumeMounts: readonly { readonly name: string; readonly mountPath: string }[];
-        }[];
-        readonly volumes: readonly { readonly name: string; readonly secret?: { readonly secretName: string } }[];
-      };
-    };
-    readonly volumeClaimTemplates: readonly { readonly metadata: { readonly name: string } }[];
-  }
-  const set = spec<Set>('StatefulSet');
-  const pod = set.template.spec;
-  const [container] = pod.containers;
-
-  test('a pod is a member under its own name, with a volume and the key', () => {
-    assert.ok(container !== undefined);
-    const names = Array.from({ length: set.replicas }, (_, index) => `quorate-${index}`);
-    for (const name of names) {
-      const { settings, values } = settingsOf(container.args.map((word) => word.replaceAll('$(POD_NAME)', name)));
-      assert.equal(settings.name, name);
-      assert.deepEqual(settings.initial_members, names);
-      const mounted = (path = ''): { readonly name: string } | undefined =>
-        container.volumeMounts.find(({ mountPath }) => path.startsWith(`${mountPath}/`));
-      assert.equal(mounted(values['data-dir'])?.name, set.volumeClaimTemplates[0]?.metadata.name);
-      const key = pod.volumes.find((volume) => volume.name === mounted(values['peer-key-file'])?.name);
-      assert.equal(key?.secret?.secretName, 'quorate-peer-key');
-    }
-    // Started in turn, the first would never be ready: a cluster bootstraps only when all its members run.
-    assert.equal(set.podManagementPolicy, 'Parallel');
-    assert.ok(pod.terminationGracePeriodSeconds >= 30);
-  });
-
-  test('it is probed where it listens', () => {
-    assert.ok(container !== undefined);
-    const { port } = settingsOf(container.args.map((word) => word.replaceAll('$(POD_NAME)', 'quorate-0')));
-    assert.deepEqual(container.ports, [{ name: 'metrics', containerPort: port }]);
-    assert.deepEqual(container.livenessProbe.httpGet, { path: '/livez', port: 'metrics' });
-    assert.deepEqual(container.readinessProbe.httpGet, { path: '/readyz', port: 'metrics' });
-    assert.equal(set.template.metadata.annotations['prometheus.io/port'], String(port));
-  });
-
-  test('with the marks taken away it serves the etcd API, with TLS for those who have a certificate', () => {
-    const open = documentsOf(unmarked(read('k8s/quorate.yaml')));
-    const { containers, volumes } = spec<Set>('StatefulSet', open).template.spec;
-    assert.ok(containers[0] !== undefined);
-    const { args, ports, volumeMounts } = containers[0];
-    const { values } = settingsOf(args.map((word) => word.replaceAll('$(POD_NAME)', 'quorate-0')));
-    assert.deepEqual(values['listen-client-urls'], ['https://0.0.0.0:2379']);
-    assert.deepEqual(values['advertise-client-urls'], ['https://quorate-0.quorate:2379']);
-    const mount = volumeMounts.find(({ name }) => name === 'door')?.mountPath;
-    for (const flag of ['cert-file', 'key-file', 'trusted-ca-file'] as const) {
-      assert.ok(values[flag]?.startsWith(`${mount}/`), flag);
-    }
-    assert.equal(volumes.find(({ name }) => name === 'door')?.secret?.secretName, 'quorate-door');
-    assert.deepEqual(ports[0], { name: 'client', containerPort: 2379 });
-    const service = spec<{ readonly ports: readonly unknown[] }>('Service', open);
-    assert.deepEqual(service.ports[0], { name: 'client', port: 2379, targetPort: 'client' });
-  });
-
-  test('with the backup marks taken away it writes backups to a volume of their own', () => {
-    const enabled = documentsOf(read('k8s/quorate.yaml').replace(/#backup: /g, ''));
-    const { containers, volumes } = spec<Set>('StatefulSet', enabled).template.spec;
-    assert.ok(containers[0] !== undefined);
-    const { values } = settingsOf(containers[0].args.map((word) => word.replaceAll('$(POD_NAME)', 'quorate-0')));
-    const mount = containers[0].volumeMounts.find(({ mountPath }) => mountPath === values['backup-dir']);
-    assert.ok(volumes.some(({ name }) => name === mount?.name));
-  });
-
-  test('the service is headless, and at most one pod is away by choice', () => {
-    const service = spec<{ readonly clusterIP: string; readonly selector: unknown }>('Service');
-    assert.deepEqual([service.clusterIP, service.selector], ['None', labels]);
-    const budget = spec<{ readonly maxUnavailable: number; readonly selector: unknown }>('PodDisruptionBudget');
-    assert.deepEqual(budget, { maxUnavailable: 1, selector: { matchLabels: labels } });
-    assert.deepEqual([set.selector.matchLabels, set.template.metadata.labels], [labels, labels]);
-    assert.equal(set.serviceName, documents.find(({ kind }) => kind === 'Service')?.metadata.name);
   });
 });
 

@@ -1,0 +1,39 @@
+/** The objects of an installed chart, in memory, behind the API server's merge patches and resource versions. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { TestContext } from 'node:test';
+import { kubernetesOf, type Send } from '../../../cli/pod/kubernetes.js';
+import type { Pod } from '../../../cli/pod/stateful-set.js';
+import { openLogger } from '../../../server/process/logger.js';
+
+interface ApiObject {
+  readonly metadata: { readonly resourceVersion?: string };
+  readonly data?: Readonly<Record<string, string | null>>;
+}
+
+export function installed(t: TestContext) {
+  const volumes = mkdtempSync(join(tmpdir(), 'quorate-pods-'));
+  t.after(() => rmSync(volumes, { recursive: true }));
+  const api = { replicas: 3, status: 200, objects: new Map<string, ApiObject>() };
+  const send: Send = (_group, resource, patch) => {
+    const answer = (body: object, status = api.status) => Promise.resolve({ status, body: JSON.stringify(body) });
+    if (resource.endsWith('/scale')) return answer({ spec: { replicas: api.replicas || undefined } });
+    const found = api.objects.get(resource) ?? { metadata: { resourceVersion: '1' } };
+    if (patch === undefined) return answer(found);
+    const [{ metadata, data }, version] = [patch as ApiObject, found.metadata.resourceVersion];
+    if ((metadata.resourceVersion ?? version) !== version) return answer({}, 409);
+    const merged = Object.entries({ ...found.data, ...data }).filter(([, value]) => value !== null);
+    const next = { metadata: { resourceVersion: `${Number(version) + 1}` }, data: Object.fromEntries(merged) };
+    api.objects.set(resource, next);
+    return answer(next);
+  };
+  const kubernetes = kubernetesOf(send, 'q');
+  const logger = openLogger('pods', 'error');
+  /** Each call gives the pod a new, empty volume. */
+  const emptyPod = (name: string): Pod => {
+    const directory = join(mkdtempSync(join(volumes, 'volume-')), name);
+    return { name, set: 'q', directory, kubernetes, logger };
+  };
+  return { api, kubernetes, emptyPod };
+}
