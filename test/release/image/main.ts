@@ -19,6 +19,7 @@ const serve = [
   '--auto-peer-key',
   '--listen-peer-urls=https://127.0.0.1:2380',
 ];
+const clientUrls = ['--listen-client-urls=http://0.0.0.0:2379', '--advertise-client-urls=http://127.0.0.1:2379'];
 const ctl = 'quoratectl --data-dir /data/n1';
 
 async function ready(container: Container): Promise<Container> {
@@ -31,7 +32,7 @@ afterEach(removeContainers);
 for (const [user, entrypoint, words, client] of [
   [config.User, 'quorate', ['up'], 'quoratectl'],
   ['54321:54321', 'quorate', serve, ctl],
-  ['0:0', 'quorate-etcd', ['--data-dir=/data/n1'], ctl],
+  ['0:0', 'quorate-etcd', ['--data-dir=/data/n1', ...clientUrls], ctl],
 ] as const) {
   test(`${entrypoint} ${words[0]} as ${user} keeps a key through SIGKILL, and stops on SIGTERM`, limited, async () => {
     const options = { user, entrypoint, data: newVolume('/data') };

@@ -95,10 +95,14 @@ test('a node is active only once it has a cluster', async () => {
   n1.ctl('put greeting hello');
 });
 
-test('the node may write its backups, but not its configuration', () => {
-  const touch = (folder: string): string => n1.sh(`nsenter --mount --target ${n1.show('MainPID')} touch ${folder}`);
-  touch('/var/backups/quorate');
-  assert.throws(() => touch('/etc/quorate'), /Read-only file system/);
+test('a node takes variables from its file, and writes backups although its root is read-only', async () => {
+  for (const machine of machines) {
+    machine.sh('echo QUORATE_BACKUP_INTERVAL=5s > /etc/quorate/$NAME.env');
+    machine.systemctl('restart');
+  }
+  assert.match(n1.sh(`findmnt --task ${n1.show('MainPID')} --noheadings --output OPTIONS /`), /^ro,/);
+  const hasBackup = (machine: Machine): boolean => machine.sh('ls --ignore=*.part /var/backups/quorate') !== '';
+  await until('there is a backup', () => machines.some(hasBackup));
 });
 
 test('each node stops cleanly, and serves as soon as its start returns', () => {
