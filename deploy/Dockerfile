@@ -1,24 +1,18 @@
 # Quorate's image (docs/image.md):  docker build -t quorate -f deploy/Dockerfile .
 ARG BASE=docker.io/library/debian:trixie-slim
-# Where the archive comes from: `source` builds it, and `release` takes the one in release/.
-ARG ARCHIVE=source
 
-FROM docker.io/library/golang:1.26-trixie AS source
+# Builds the archive. `--build-context archive=.` skips this, and takes the one in release/.
+FROM docker.io/library/golang:1.26-trixie AS archive
 RUN apt-get update && apt-get install -y --no-install-recommends npm patchelf
 COPY . /clone
-RUN cd /clone && npm run release -- archives --arch $(node -p process.arch)
-
-FROM scratch AS release
-COPY release /clone/release
-
-FROM $ARCHIVE AS archive
+RUN cd /clone && npm run release -- archives --arch $(node -p process.arch) && mv release /
 
 FROM $BASE
 ARG VERSION=0.2.0
 LABEL org.opencontainers.image.title=Quorate org.opencontainers.image.version=$VERSION
 ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin NODE_ENV=production
 # A new volume takes the mode of /data or /backups, so any uid can use it. The node's own files in them are private.
-RUN --mount=type=bind,from=archive,source=/clone/release,target=/mnt \
+RUN --mount=type=bind,from=archive,source=release,target=/mnt \
   arch=$(uname -m | sed 's/x86_64/x64/; s/aarch64/arm64/') \
   && mkdir -p /opt/quorate && cd /opt/quorate \
   && tar -xzf /mnt/quorate-$VERSION-linux-$arch.tar.gz --strip-components=1 \

@@ -15,7 +15,7 @@ export function buildImage({ version, base = debianRoot() }) {
       const from = /\.tar(\.\w+)?$/.test(base) ? importRoot(buildah, base) : base;
       buildah(
         ...['build', '--quiet', '--isolation=chroot', '--disable-compression=false', '--file=deploy/Dockerfile'],
-        ...['--build-arg=ARCHIVE=release', `--build-arg=BASE=${from}`, `--build-arg=VERSION=${version}`],
+        ...['--build-context=archive=.', `--build-arg=BASE=${from}`, `--build-arg=VERSION=${version}`],
         `--tag=oci-archive:${image}:localhost/quorate:${version}`,
         '.',
       );
