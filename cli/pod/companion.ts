@@ -43,17 +43,17 @@ export function companionOf(pod: Pod, founders: number, usersFile: string | unde
   return {
     readiness: usersFile === undefined ? {} : { users: () => Promise.resolve(isGuarded ? null : 'not set up yet') },
     begin: (node, setup) => {
-      void askForPlace(pod, founders);
+      void requestPlace(pod, founders);
       void tendWhileLeading(pod, node);
       if (usersFile !== undefined) void setUpUsers(node, setup, usersFile);
     },
-    caughtUp: () => dropRemoved(pod),
+    caughtUp: () => void dropRemoved(pod),
     beforeStop: async (node) => void (await Promise.all([pause(UNLIST_MS), within(LEAVE_MS, leave(pod, node))])),
   };
 }
 
 /** Tells the leader that a member of this pod's name is gone, if there is one. */
-async function askForPlace({ name, directory, kubernetes, logger }: Pod, founders: number): Promise<void> {
+async function requestPlace({ name, directory, kubernetes, logger }: Pod, founders: number): Promise<void> {
   const tell = (id: string | null) =>
     untilDone(logger, 'waiting for Kubernetes', () => kubernetes.state.update(() => ({ [waitingKey(name)]: id })));
   for (;;) {

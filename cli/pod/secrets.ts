@@ -12,7 +12,7 @@ import type { Entries, Stored } from './kubernetes.js';
 const PEER_KEY = 'peer.key';
 const draw = (): string => randomBytes(32).toString('hex');
 
-/** Copies the key to `file` on the volume. That copy serves while the API server is down, and refills an emptied Secret. */
+/** The copy in `file`, on the volume, serves while the API server is down, and refills an emptied Secret. */
 export async function fetchPeerKey(secret: Stored, file: string): Promise<void> {
   const kept = existsSync(file) ? readFileSync(file, 'utf8') : undefined;
   const { [PEER_KEY]: key = '' } = await secret.update((found) => ({ [PEER_KEY]: found[PEER_KEY] || kept || draw() }));

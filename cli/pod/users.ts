@@ -20,7 +20,7 @@ export interface Accounts {
   readonly passwordDirectory?: string;
 }
 
-/** Changes only what differs, so a restart ends no tokens. It may fail beside another pod's run, and is then repeated. */
+/** Changes only what differs, so a restart ends no tokens. Beside another pod's run it may fail: repeat it. */
 export async function applyAccounts(auth: Auth, accounts: Accounts, kubernetes: Kubernetes): Promise<void> {
   const wanted = { ...accounts.users, [ROOT]: { roles: [ROOT] } };
   const [users, roles] = [Object.keys(wanted), Object.keys(accounts.roles)];
