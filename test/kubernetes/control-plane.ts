@@ -1,13 +1,11 @@
 /** A control plane on three members, through the death of their leader and the replacement of the next one. */
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { availableParallelism, loadavg } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { parse } from 'yaml';
-import { Endpoint } from './endpoint.js';
-import { commandOf, folderOf, hosts, runKubeadm } from './kubeadm.js';
+import type { Endpoint } from './endpoint.js';
+import { adminOf, commandOf, folderOf, hosts, runKubeadm } from './kubeadm.js';
 import { leaderOf, Member } from './members.js';
 import { storeRequests, total } from './metrics.js';
 import { Pods, podsPath } from './pods.js';
@@ -19,21 +17,6 @@ import { Writer } from './writer.js';
 const controllers = ['kube-controller-manager', 'kube-scheduler'];
 /** A controller ends itself if it cannot renew its lease within 10 s. */
 const longLeases = { 'leader-elect-lease-duration': '90s', 'leader-elect-renew-deadline': '60s' };
-
-function adminOf(folder: string): Endpoint {
-  const { clusters, users } = parse(readFileSync(join(folder, 'super-admin.conf'), 'utf8')) as {
-    clusters: [{ cluster: Record<string, string> }];
-    users: [{ user: Record<string, string> }];
-  };
-  const fields = { ...clusters[0].cluster, ...users[0].user };
-  const bytes = (name: string) => Buffer.from(fields[`${name}-data`] ?? '', 'base64');
-  const credentials = {
-    ca: bytes('certificate-authority'),
-    cert: bytes('client-certificate'),
-    key: bytes('client-key'),
-  };
-  return new Endpoint(fields['server'] ?? '', credentials);
-}
 
 /** Returns the time from the kill to the first acknowledgement of a write that was sent after it. */
 async function killLeader(members: readonly Member[], writers: readonly Writer[]): Promise<number> {

@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
+import { Endpoint } from './endpoint.js';
 
 export const hosts = [1, 2, 3].map((n) => ({ name: `control-${n}.example.test`, address: `192.0.2.${n}` }));
 export type Host = (typeof hosts)[number];
@@ -67,4 +68,19 @@ export function commandOf(folder: string, pod: string, changes: Readonly<Record<
       .map((word) => word.replace('=/etc/kubernetes/', `=${folder}/`)),
     ...Object.entries(changes).map(([name, value]) => `--${name}=${value}`),
   ];
+}
+
+export function adminOf(folder: string): Endpoint {
+  const { clusters, users } = parse(readFileSync(join(folder, 'super-admin.conf'), 'utf8')) as {
+    clusters: [{ cluster: Record<string, string> }];
+    users: [{ user: Record<string, string> }];
+  };
+  const fields = { ...clusters[0].cluster, ...users[0].user };
+  const bytes = (name: string) => Buffer.from(fields[`${name}-data`] ?? '', 'base64');
+  const credentials = {
+    ca: bytes('certificate-authority'),
+    cert: bytes('client-certificate'),
+    key: bytes('client-key'),
+  };
+  return new Endpoint(fields['server'] ?? '', credentials);
 }

@@ -8,6 +8,11 @@ import { fileURLToPath } from 'node:url';
 export const root = fileURLToPath(new URL('../../../', import.meta.url));
 export const cache = join(root, '.cache');
 const kubernetesVersion = '1.34.3';
+const packages = [
+  `kubernetes-server=${kubernetesVersion}`,
+  `kubernetes-client=${kubernetesVersion}`,
+  'kubernetes-helm=4.2.0',
+];
 export const controlPlanePrograms = ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler'];
 
 export function fail(reason: string): never {
@@ -26,7 +31,7 @@ function kubernetesFolder(programs: readonly string[]): string {
   const folder = given === '' ? join(prefix, 'bin') : resolve(given);
   const missing = () => programs.filter((name) => !existsSync(join(folder, name))).join(', ');
   if (given === '' && missing() !== '') {
-    const source = ['--override-channels', '--channel=conda-forge', `kubernetes-server=${kubernetesVersion}`];
+    const source = ['--override-channels', '--channel=conda-forge', ...packages];
     const advice = `install micromamba, or set KUBERNETES_BIN to a folder with ${missing()}`;
     runOrFail(advice, 'micromamba', ['create', '--yes', '--quiet', `--prefix=${prefix}`, ...source]);
   }
