@@ -50,7 +50,8 @@ test('no global changes, RocksDB is not loaded, and the process ends beside endl
     import { createRequire } from 'node:module';
     const globals = () => [
       Reflect.ownKeys(globalThis), setTimeout, setImmediate, queueMicrotask, process.nextTick, performance.now,
-      ...[Reflect, Math, Date, Promise, Symbol].map(Object.getOwnPropertyDescriptors),
+      ...[Reflect, Math, Date, Promise, Symbol].map((each) =>
+        Reflect.ownKeys(each).map((key) => [key, Object.getOwnPropertyDescriptor(each, key)])),
     ];
     const before = globals();
     const { testCluster } = await import('quorate/testing');
@@ -71,10 +72,7 @@ test('no global changes, RocksDB is not loaded, and the process ends beside endl
 test('the documentation shows the tests of the examples as they are', () => {
   const read = (path: string): string => readFileSync(new URL(path, root), 'utf8');
   for (const name of ['campaigner', 'settings']) {
-    const source = read(`test/examples/${name}.test.ts`).replace(
-      '../../../test-kit/testing/index.js',
-      'quorate/testing',
-    );
+    const source = read(`test/examples/${name}.test.ts`).replace('../../test-kit/testing/index.js', 'quorate/testing');
     assert.ok(read('docs/testing-your-code.md').includes(source), name);
   }
 });
