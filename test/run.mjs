@@ -32,6 +32,7 @@ const computesOnly = /^(simulation|machines|scenarios)\//;
 /** Long files start first, so that the run does not end with one of them alone. */
 const longestFirst = [
   'simulation/',
+  'fuzz/',
   'interop/',
   'process/',
   'server/',
@@ -40,7 +41,6 @@ const longestFirst = [
   'access/',
   'auth/',
   'examples/',
-  'fuzz/',
   'conformance/',
   'docs.',
   'tidy.',

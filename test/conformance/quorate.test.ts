@@ -5,7 +5,6 @@ import { allGroups } from './cases/all.js';
 import { clusterDriver } from './cluster-driver.js';
 import { runConformance } from './suite.js';
 
-const start = async () =>
-  clusterDriver(await startTestCluster({ steadyLeader: true, runtimeFlags: shortLivedFlags, nodes: 3 }));
+const start = async () => clusterDriver(await startTestCluster({ runtimeFlags: shortLivedFlags, nodes: 3 }));
 
 runConformance('conformance of quorate, three nodes', start, allGroups);

@@ -30,7 +30,7 @@ async function assertWholeAt(client: Client, member: string): Promise<void> {
 }
 
 test('a member with damaged data files fetches its state anew, and serves nothing of the damaged one', async (t) => {
-  const cluster = await withCluster({ steadyLeader: true, flags: { 'snapshot-count': '200' } }, t);
+  const cluster = await withCluster({ flags: { 'snapshot-count': '200' } }, t);
   const client = await cluster.connect({ timeoutMs: 30_000 });
   await Promise.all(Array.from({ length: KEYS }, (_, key) => client.kv.put(`key/${key}`, valueOf(key))));
   // What it wrote lies in data files once it has started again.

@@ -24,7 +24,7 @@ type Flags = Readonly<Record<string, string>>;
 export interface TestClusterOptions {
   readonly nodes?: number;
   readonly clusterName?: string;
-  /** For tests that wait for no election timeout: it is so long that a busy machine deposes no leader. */
+  /** An election timeout so long that a busy machine deposes no leader. It raises the shortest lease to 15 s. */
   readonly steadyLeader?: boolean;
   /** Flags for each node beside those that make it a member, by name without dashes. */
   readonly flags?: Flags | ((name: string) => Flags);
