@@ -54,15 +54,15 @@ export function companionOf(pod: Pod, founders: number, usersFile: string | unde
 
 /** Tells the leader that a member of this pod's name is gone, if there is one. */
 async function requestPlace({ name, directory, kubernetes, logger }: Pod, founders: number): Promise<void> {
-  const tell = (id: string | null) =>
+  const report = (id: string | null) =>
     untilDone(logger, 'waiting for Kubernetes', () => kubernetes.state.update(() => ({ [waitingKey(name)]: id })));
   for (;;) {
     await pause(LOOK_EVERY_MS);
     const identity = storedIdentity(directory);
     if (identity === null) continue;
     // A restored directory joins no cluster.
-    if (identity.cluster !== null || identity.restored) return void (await tell(null));
-    await tell(hex16(identity.member_id));
+    if (identity.cluster !== null || identity.restored) return void (await report(null));
+    await report(hex16(identity.member_id));
     if (founders > 0 && founders !== (await kubernetes.replicas().catch(() => founders))) {
       logger.info('the number of replicas has changed before the cluster was founded: starting again');
       return void process.kill(process.pid, 'SIGTERM');

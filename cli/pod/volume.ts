@@ -1,4 +1,4 @@
-/** Makes room on the volume of a removed member, which Kubernetes hands to the next pod of that name. */
+/** Clears the volume of a removed member, which Kubernetes hands to the next pod of that name. */
 import { existsSync, renameSync, rmSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
