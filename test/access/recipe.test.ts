@@ -133,6 +133,8 @@ test('three services share a cluster', { skip: whatIsMissing(), timeout: 240_000
   writeFileSync(key, `\uFEFF${readFileSync(key, 'utf8').trim()}\r\n`);
   const changed = await asAdmin(`printf 'new one\\nnew one\\n' | QUORATECTL_PASSWORD=lost ${wayBack}`);
   assert.match(changed.stdout, /Password updated\n$/);
+  const saved = await asAdmin('quoratectl snapshot save rescued.db --serializable --peer-key-file data/peer.key');
+  assert.match(saved.stdout, /Snapshot saved/);
   await assert.rejects(asAdmin(check), { code: 2, stderr: /authentication failed/ });
   assert.equal((await asAdmin(`QUORATECTL_PASSWORD='new one' ${check}`)).stdout, keys);
 });

@@ -1,7 +1,5 @@
 /** Connects to a cluster by the global flags. Loaded on demand; `version` and `help` do without it. */
 import { accessOf } from '../../../client/convert/connect-options.js';
-import { authOf } from '../../../client/auth.js';
-import type { Auth } from '../../../client/auth-types.js';
 import { clientOn, connectionOver } from '../../../client/client.js';
 import { clusterOf } from '../../../client/cluster.js';
 import { observeLeader } from '../../../client/index.js';
@@ -36,8 +34,6 @@ export interface Connection extends Client {
   /** Whether NATS says that no member of this name is connected. */
   isGone(member: string): Promise<boolean>;
   clusterWithoutLogin(): Cluster;
-  /** The calls for users and roles, with this token in place of a login. */
-  authWith(token: string): Auth;
   /** Resolves when the lock is held. */
   lock(name: string, options: HoldOptions): Promise<Held>;
   /** Resolves when the election is won. */
@@ -72,7 +68,6 @@ export async function connectCluster(globals: Globals): Promise<Connection> {
     runningMembers: () => runningMembers(connection.state.link, globals.clusterName, connection.state.cluster),
     isGone: (member) => isGone(connection.state.link, connection.state.cluster, member),
     clusterWithoutLogin: () => clusterOf(withToken(connection, '')),
-    authWith: (token) => authOf(withToken(connection, token)),
     lock: (name, options) => lock(client, name, options),
     campaign: (name, proposal, options) => campaign(client, name, proposal, options),
     observe: (name, signal) => observeLeader(client, name, signal),

@@ -122,11 +122,12 @@ const list: Run<unknown> = async (context, words) => {
 
 const passwd: Run<PasswdFlags> = async (context, words, { interactive, peerKeyFile }) => {
   const name = nameIn(words, 'passwd');
-  const asRoot = peerKeyFile === '' ? undefined : (await import('./by-peer-key.js')).byPeerKey(context, peerKeyFile);
+  const asRoot =
+    peerKeyFile === '' ? undefined : (await import('../../cluster/by-peer-key.js')).byPeerKey(context, peerKeyFile);
   const password = await readNewPassword(context, name, interactive);
   const response = await (asRoot === undefined
     ? (await context.client()).auth.userChangePassword(name, password)
-    : asRoot((auth) => auth.userChangePassword(name, password)));
+    : asRoot(({ auth }) => auth.userChangePassword(name, password)));
   await context.print(changeOutput('UserChangePassword', 'Password updated'), response);
 };
 

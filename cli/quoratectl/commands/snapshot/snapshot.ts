@@ -4,14 +4,15 @@ import { quoted } from '../../../../server/config/spellings.js';
 import { defineCommand, defineGroup } from '../../command-context.js';
 import type { Run } from '../../command-context.js';
 import { CommandFailure, exitCodes, wrongWords } from '../../command-error.js';
-import { boolFlag, nameFlag } from '../../command-line/flags.js';
+import { boolFlag, fileFlag, nameFlag } from '../../command-line/flags.js';
 
 export const snapshotCommand = (): Command =>
   defineGroup('snapshot', "Saves and checks snapshot files, in etcd's format")
     .addCommand(
       defineCommand('save', 'Stores a snapshot of the cluster in a file', save, ['files'])
         .usage('<filename>')
-        .addOption(boolFlag('--serializable', false, 'save without a quorum; the latest writes may be missing')),
+        .addOption(boolFlag('--serializable', false, 'save without a quorum; the latest writes may be missing'))
+        .addOption(fileFlag('--peer-key-file', "act as root by the members' peer key; a login needs a quorum")),
     )
     .addCommand(
       defineCommand('status', 'Checks a snapshot file and prints its status', status, ['files'])
@@ -22,9 +23,13 @@ export const snapshotCommand = (): Command =>
     )
     .addCommand(restoreCommand());
 
-const save: Run<{ readonly serializable: boolean }> = async (context, words, { serializable }) => {
+const save: Run<{ readonly serializable: boolean; readonly peerKeyFile: string }> = async (context, words, flags) => {
   const path = fileArgument(words, 'snapshot save expects one argument', 'save');
-  await (await import('./save.js')).saveSnapshot(context, path, serializable);
+  const { serializable, peerKeyFile } = flags;
+  const { saveSnapshot } = await import('./save.js');
+  if (peerKeyFile === '') return saveSnapshot(context, path, serializable);
+  const asRoot = (await import('../../cluster/by-peer-key.js')).byPeerKey(context, peerKeyFile);
+  await asRoot((root) => saveSnapshot({ ...context, client: () => Promise.resolve(root) }, path, serializable));
 };
 
 const status: Run<{ readonly skipHashCheck: boolean }> = async (context, words, { skipHashCheck }) => {
