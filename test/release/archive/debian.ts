@@ -33,7 +33,8 @@ export function setUp(): void {
 function emulate(): void {
   const wrap = (path: string, flags = ''): void => {
     // QEMU's default processor signs its pointers, which is slow to emulate.
-    const script = `#!/bin/sh\nexec /usr/bin/qemu-aarch64 -cpu neoverse-n1 -L /usr/aarch64-linux-gnu "$0.arm64" ${flags} "$@"\n`;
+    const qemu = '/usr/bin/qemu-aarch64 -cpu neoverse-n1 -L /usr/aarch64-linux-gnu';
+    const script = `#!/bin/sh\nexec ${qemu} "$0.arm64" ${flags} "$@"\n`;
     renameSync(join(unpacked, path), join(unpacked, `${path}.arm64`));
     writeFileSync(join(unpacked, path), script, { mode: 0o755 });
   };
