@@ -21,7 +21,7 @@ function write(path: string, content: string | object): string {
 async function buildPauseImage(directory: string): Promise<string> {
   const archive = join(directory, 'pause.tar');
   const buildah = (...args: string[]) => run('buildah', '--storage-driver=vfs', ...args);
-  const container = await buildah('from', 'scratch');
+  const container = await buildah('from', '--cni-config-dir=/run/buildah-cni', 'scratch');
   await buildah('copy', container, realpathSync(join(directory, 'bin', 'catatonit')), '/pause');
   await buildah('config', '--entrypoint=["/pause", "-P"]', container);
   await buildah('commit', container, `oci-archive:${archive}:${pauseImage}`);
