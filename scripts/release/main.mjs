@@ -7,7 +7,7 @@ import { parse } from 'yaml';
 import { buildArchive } from './archive.mjs';
 import { buildImage } from './image.mjs';
 import { architectures } from './runtime.mjs';
-import { hashOf, inTemporaryFolder, project, releaseFolder, report, root, run } from './tools.mjs';
+import { hashOf, inTemporaryFolder, project, releaseFolder, report, run } from './tools.mjs';
 
 const { version } = project;
 
