@@ -93,7 +93,7 @@ test('a link to a section names a heading', () => {
   assert.deepEqual(broken, []);
 });
 
-test('docs/requests.md names every operation and each of its fields', () => {
+test('docs/reference/requests.md names every operation and each of its fields', () => {
   for (const [operation, fields] of Object.entries(requestFields)) {
     const row = requests.split('\n').find((line) => line.startsWith(`| \`${operation}\` |`)) ?? '';
     for (const field of fields) assert.match(row, new RegExp(`\\b${field}\\b`), operation);

@@ -69,7 +69,7 @@ export const etcdFlags: ReadonlyMap<string, EtcdFlag> = new Map([
   ),
   ...ignored('writes are always flushed', 'unsafe-no-fsync?'),
   ...ignored('the log is kept in the data directory', 'wal-dir', 'warn'),
-  ...ignored('connections have fixed limits (docs/LIMITS.md)', 'grpc-keepalive-min-time', 'warn'),
+  ...ignored('connections have fixed limits (docs/reference/limits.md)', 'grpc-keepalive-min-time', 'warn'),
   ...ignored(
     "it tunes etcd's storage",
     `max-wals max-snapshots backend-batch-interval backend-batch-limit experimental-txn-mode-write-with-shared-buffer?

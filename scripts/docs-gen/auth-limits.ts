@@ -1,4 +1,4 @@
-/** The rows of docs/LIMITS.md for users and roles. */
+/** The rows of docs/reference/limits.md for users and roles. */
 
 const REFUSED = 'InvalidArgument, with what would be right';
 

@@ -1,4 +1,4 @@
-/** The rows of docs/LIMITS.md for snapshot files. */
+/** The rows of docs/reference/limits.md for snapshot files. */
 
 const FAILS = 'the snapshot fails; the member keeps serving';
 const REFUSED = 'ResourceExhausted: `quorate: this member has … open`';

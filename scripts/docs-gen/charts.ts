@@ -1,4 +1,4 @@
-/** All statecharts of the project, from which docs/diagrams.md is generated. */
+/** All statecharts of the project, from which docs/reference/diagrams.md is generated. */
 import { connectionMachine } from '../../machines/client/connection.machine.js';
 import { contenderMachine } from '../../machines/client/contender.machine.js';
 import { sessionMachine } from '../../machines/client/session.machine.js';

@@ -1,4 +1,4 @@
-/** The tables of docs/LIMITS.md: every limit, what it bounds, and what happens when it is reached. */
+/** The tables of docs/reference/limits.md: every limit, what it bounds, and what happens when it is reached. */
 import { bounds } from '../../client/connection/state.js';
 import { limits } from '../../common/limits.js';
 import { authRows } from './auth-limits.js';

@@ -16,11 +16,11 @@ interface Drawing {
 
 const drawings: readonly Drawing[] = [
   { mark: 'raft chart', documents: ['docs/architecture.md'], draw: () => mermaid(raftChart.root) },
-  { mark: 'machines', documents: ['docs/diagrams.md'], draw: drawCharts },
+  { mark: 'machines', documents: ['docs/reference/diagrams.md'], draw: drawCharts },
   { mark: 'flags', documents: ['docs/running.md'], draw: flagTable },
   { mark: 'metrics', documents: ['docs/metrics.md'], draw: metricTable },
-  { mark: 'limits', documents: ['docs/LIMITS.md'], draw: nodeLimits },
-  { mark: 'client limits', documents: ['docs/LIMITS.md'], draw: clientLimits },
+  { mark: 'limits', documents: ['docs/reference/limits.md'], draw: nodeLimits },
+  { mark: 'client limits', documents: ['docs/reference/limits.md'], draw: clientLimits },
 ];
 
 /** Every document with a generated part, with its current and its expected text. */

@@ -1,4 +1,4 @@
-/** The rows of docs/LIMITS.md for watches and the event feed. */
+/** The rows of docs/reference/limits.md for watches and the event feed. */
 
 export const watchRows = {
   watch_sessions_max: [

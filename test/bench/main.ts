@@ -13,7 +13,7 @@
  *   --age 600 (seconds of steady load on each cluster of `real`, before its cases)   --pods 1000 (of `kubernetes`)
  *   --minutes 60 (of `soak`)   --restarts 3 (of `big` and `start`)
  *   --quick (every goal in less time: --seconds 2 --elections 5 --connections 1; 100 callers except for put and get)
- *   --write (the results into docs/performance.md and docs/benchmark-results.md: of a whole run, or of --only with
+ *   --write (the results into docs/performance.md and docs/reference/benchmark-results.md: of a whole run, or of --only with
  *           real, kubernetes or both)
  *
  * Results are saved after each part. A measurement that fails is named in them, and makes the exit code 1.

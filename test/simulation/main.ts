@@ -2,7 +2,7 @@
  * `npm run simulate -- [--hours H | --minutes M | --seeds N] [--from S] [--level raft|cluster|members] [--seconds F]
  * [--processes P]`: fresh seeds on all cores until H simulated hours, M real minutes or N seeds are done. `--trace`
  * runs one seed and prints every event. `--variants [--write]` hunts the broken variants and writes
- * docs/broken-variants.md.
+ * test/simulation/broken-variants.md.
  */
 import { parseArgs } from 'node:util';
 import { type Figures, runPool } from './engine/worker-pool.js';

@@ -1,4 +1,4 @@
-/** The bounds of the HTTP/2 server. docs/LIMITS.md says what happens at each. */
+/** The bounds of the HTTP/2 server. docs/reference/limits.md says what happens at each. */
 
 const KiB = 1024;
 const MiB = 1024 * KiB;

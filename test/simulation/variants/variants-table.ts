@@ -1,10 +1,10 @@
-/** docs/broken-variants.md: every broken variant, what caught it, and how many seeds that took. */
+/** test/simulation/broken-variants.md: every broken variant, what caught it, and how many seeds that took. */
 import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { allVariants, faultsOf, isListed, type Variant } from './all-variants.js';
 import { type Catch, hunt } from './hunt.js';
 
-export const path = 'docs/broken-variants.md';
+export const path = 'test/simulation/broken-variants.md';
 
 /** Hunts the variants whose name holds `part`, and prints the table, or writes it. Gives the exit code. */
 export async function huntAll(write: boolean, part: string): Promise<number> {
