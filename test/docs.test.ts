@@ -19,27 +19,29 @@ import { requestFields } from '../transport/wire/requests.js';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 const readme = readFileSync(join(root, 'README.md'), 'utf8');
-const requests = readFileSync(join(root, 'docs', 'requests.md'), 'utf8');
+const requests = readFileSync(join(root, 'docs', 'reference', 'requests.md'), 'utf8');
 const etcdApi = readFileSync(join(root, 'docs', 'etcd-api.md'), 'utf8');
 const { include } = JSON.parse(readFileSync(join(root, 'tsconfig.json'), 'utf8')) as { include: string[] };
 const topFolders = [...include, 'deploy'];
 const files = topFolders.flatMap((folder) =>
   readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map((path) => join(folder, path)),
 );
+const pages = readdirSync(join(root, 'docs'), { recursive: true, encoding: 'utf8' }).filter((page) =>
+  page.endsWith('.md'),
+);
+const textOf = (page: string): string => readFileSync(join(root, 'docs', page), 'utf8');
 const documents = [
   ...['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', 'client/recipes/README.md'],
   ...topFolders.map((folder) => `${folder}/README.md`),
   'deploy/client-package/README.md',
-  ...readdirSync(join(root, 'docs'))
-    .filter((page) => page.endsWith('.md'))
-    .map((page) => `docs/${page}`),
+  ...pages.map((page) => `docs/${page}`),
 ];
 
 describe('drawings', () => {
   test('every machine of the project is among the diagrams', () => {
-    const diagrams = readFileSync(join(root, 'docs', 'diagrams.md'), 'utf8');
+    const diagrams = readFileSync(join(root, 'docs', 'reference', 'diagrams.md'), 'utf8');
     for (const path of files.filter((file) => file.endsWith('.machine.ts'))) {
-      assert.ok(diagrams.includes(`(../${path})`), `${path} is not drawn`);
+      assert.ok(diagrams.includes(`(../../${path})`), `${path} is not drawn`);
     }
   });
 
@@ -55,24 +57,33 @@ test('every top-level folder has a README of at most 40 lines', () => {
   }
 });
 
-test('the README has under 150 lines, and lists every page', () => {
+test('the README has under 150 lines', () => {
   assert.ok(readme.split('\n').length <= 150);
-  for (const page of documents.filter((document) => document.startsWith('docs/') && document !== 'docs/etcd-door.md')) {
-    assert.ok(readme.includes(`](${page})`), page);
-  }
+});
+
+test('docs/README.md lists each page once', () => {
+  const listed = [...textOf('README.md').matchAll(/^- \[.+?\]\((\w.*?\.md)\)/gm)].map(([, page]) => page);
+  const current = pages.filter((page) => page !== 'README.md' && !textOf(page).startsWith('This page is now '));
+  assert.deepEqual(listed.sort(), current.sort());
+});
+
+test('the guides have under 40,000 words together', () => {
+  const words = pages.filter((page) => dirname(page) === '.').flatMap((page) => textOf(page).trim().split(/\s+/));
+  assert.ok(words.length < 40_000, `they have ${words.length}: move tables and rare cases to docs/reference/`);
 });
 
 test('links and named files are there', () => {
+  const missing: string[] = [];
   for (const document of documents) {
     const text = readFileSync(join(root, document), 'utf8');
-    for (const [, target = ''] of text.matchAll(/\]\((?!https?:)([^)#]+)/g)) {
-      assert.ok(existsSync(join(root, dirname(document), target)), `${document} links to ${target}`);
+    for (const [, target = ''] of text.matchAll(/\]\((?!https?:)([^)#?]+)/g)) {
+      if (!existsSync(join(root, dirname(document), target))) missing.push(`${document} links to ${target}`);
     }
     for (const [, name = ''] of text.matchAll(/`([\w./-]+\.(?:ts|mjs))`/g)) {
-      const found = files.some((path) => path === name || path.endsWith(`/${name}`));
-      assert.ok(found, `${document} names ${name}`);
+      if (!files.some((path) => path === name || path.endsWith(`/${name}`))) missing.push(`${document} names ${name}`);
     }
   }
+  assert.deepEqual(missing, []);
 });
 
 test('a link to a section names a heading', () => {
@@ -82,7 +93,7 @@ test('a link to a section names a heading', () => {
       .replace(/[^\w -]/g, '')
       .replaceAll(' ', '-');
   const broken = documents.flatMap((document) =>
-    [...readFileSync(join(root, document), 'utf8').matchAll(/\]\(([\w./-]*)#([^)]+)\)/g)].flatMap(
+    [...readFileSync(join(root, document), 'utf8').matchAll(/\]\(([\w./-]*)#(?!L\d)([^)]+)\)/g)].flatMap(
       ([, page, anchor]) => {
         const target = readFileSync(page ? join(root, dirname(document), page) : join(root, document), 'utf8');
         const headings = [...target.matchAll(/^#+ (.*)$/gm)].map(([, heading = '']) => anchorOf(heading));
