@@ -1,6 +1,8 @@
 /** Who gets into a node's own NATS server, as a client or as a peer. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { connect as connectTcp } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect as connectNats } from 'nats';
@@ -18,6 +20,25 @@ test('with a peer key', async (t) => {
   await startAll(n1);
   const { url: servers, user, password: pass, inbox_prefix: inboxPrefix } = n1.access();
   const client = await nodes.connect(n1);
+
+  await t.test('a login gets through a reload of the server', async () => {
+    const greeted = async (port?: string) => {
+      const socket = connectTcp(Number(port), '127.0.0.1').on('error', () => undefined);
+      await once(socket, 'data');
+      return { socket, answer: once(socket, 'data').then(String, String) };
+    };
+    // Under load the server's time for a login may run out first.
+    await until('the login is answered', async () => {
+      const ours = await greeted(new URL(servers).port);
+      const witness = await greeted(/^listen: .*:(\d+)/m.exec(n1.config())?.[1]);
+      process.kill(n1.serverPid(), 'SIGHUP');
+      await witness.answer;
+      ours.socket.write(`CONNECT ${JSON.stringify({ user, pass, verbose: false })}\r\nPING\r\n`);
+      const answer = await ours.answer.finally(() => ours.socket.destroy());
+      assert.doesNotMatch(answer, /Authorization Violation/);
+      return answer.startsWith('PONG');
+    });
+  });
 
   await t.test('secrets are in private files, and in no command line or log', () => {
     const files = readdirSync(n1.files.directory).map((name) => join(n1.files.directory, name));

@@ -1,0 +1,72 @@
+/**
+ * One client's connection from the node to its NATS server. A server that reloads refuses every client that it has
+ * greeted and that has not logged in yet. The node reloads it unasked, so it repeats such a login for the client.
+ */
+import { connect, type Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
+import type { ListenAddress } from '../process/listen.js';
+
+const CRLF = '\r\n';
+const REFUSAL = "-ERR 'Authorization Violation'";
+const LOGIN_BYTES_MAX = 16 * 1024;
+const RETRIES = 2;
+
+interface ClientSide {
+  /** Where answers go. It changes when TLS begins. */
+  client(): Socket;
+  onGreeted(): void;
+  onClosed(): void;
+}
+
+export function linkToServer(address: ListenAddress, requests: Duplex, side: ClientSide) {
+  let [sent, retries, isGreeted] = ['', RETRIES, false];
+  const record = (chunk: Buffer): void => {
+    sent += chunk.toString('latin1');
+    // [safety] A message is never published twice.
+    if (sent.length > LOGIN_BYTES_MAX || /^H?PUB /m.test(sent)) endRetries();
+  };
+  const endRetries = (): void => {
+    [sent, retries] = ['', 0];
+    requests.off('data', record);
+  };
+
+  function dial(): Socket {
+    const socket = connect({ ...address, noDelay: true });
+    let [heard, answers] = ['', ''];
+    const hear = (chunk: Buffer): void => {
+      heard += chunk.toString('latin1');
+      const end = heard.indexOf(CRLF) + CRLF.length;
+      if (end < CRLF.length) return;
+      if (!isGreeted) {
+        isGreeted = true;
+        side.client().write(heard.slice(0, end), 'latin1');
+        side.onGreeted();
+      }
+      answers = heard.slice(end);
+      if (`${REFUSAL}${CRLF}`.startsWith(answers)) return;
+      endRetries();
+      socket.off('data', hear);
+      if (side.client().writable) socket.pipe(side.client()).write(answers, 'latin1');
+      answers = '';
+    };
+    const closed = (): void => {
+      requests.unpipe(socket);
+      if (isGreeted && !requests.writableEnded && retries-- > 0) return void (server = dial());
+      if (side.client().writable) side.client().write(answers, 'latin1');
+      side.onClosed();
+    };
+    socket.write(sent, 'latin1');
+    socket.on('data', hear).on('close', closed);
+    return requests.pipe(socket.on('error', () => socket.destroy()));
+  }
+
+  requests.on('data', record);
+  let server = dial();
+  return {
+    stopAnswers: (): void => void server.unpipe().resume(),
+    destroy(): void {
+      endRetries();
+      server.destroy();
+    },
+  };
+}
