@@ -14,7 +14,7 @@ import { assign, createActor, type EventFromLogic, initialTransition, transition
 import { type Entry, index, type SnapshotMark, term } from '../../common/raft-types.js';
 import { raftChart, raftMachine, roleOf } from '../../machines/released-raft.js';
 import type { RaftContext, RaftInput, RaftSettings } from '../../machines/released-raft.js';
-import { atBootstrap, MemoryLog } from '../model/memory-log.js';
+import { atBootstrap, MemoryLog } from '../../playground/player/memory-log.js';
 import { members, n1, n2, n3 } from './raft/stage.js';
 
 type Event = EventFromLogic<typeof raftMachine>;

@@ -1,7 +1,7 @@
 /** The scenario scripts, which stay in the source tree. A name is a path below test/scenarios/. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { parse } from './scenario.js';
+import { parse } from '../../playground/player/scenario.js';
 
 export const scenarioPath = (name: string): string => join(process.cwd(), 'test', 'scenarios', name);
 

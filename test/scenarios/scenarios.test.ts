@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import test from 'node:test';
 import { readScenario, scenarioNames, scenarioPath } from './files.js';
-import { play, print } from './scenario.js';
+import { play, print } from '../../playground/player/scenario.js';
 
 const files = scenarioNames();
 

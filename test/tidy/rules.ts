@@ -84,6 +84,12 @@ export const layers: readonly Layer[] = [
     ],
     packages: { react: all, 'react-dom': all, elkjs: all },
   },
+  { prefix: 'playground/player/', imports: ['playground/player/', 'machines/', 'common/'], packages: { xstate: all } },
+  {
+    prefix: 'playground/page/',
+    imports: ['playground/', 'inspector/page/', 'machines/', 'common/'],
+    packages: { react: all, 'react-dom': all },
+  },
   {
     prefix: 'server/',
     imports: serverAndBelow,
@@ -174,7 +180,7 @@ export const releasedNames: readonly { readonly files: RegExp; readonly names: r
 export const entrances: readonly RegExp[] = [
   /^(cli|scripts\/docs-gen)\/main\.ts$/,
   /^server\/auth\/bcrypt-worker\.ts$/,
-  /^inspector\/page\/main\.tsx$/,
+  /^(inspector|playground)\/page\/main\.tsx$/,
   /^cli\/quoratectl\/(main|job\/guard)\.ts$/,
   /^(client|test-kit\/testing)\/index\.ts$/,
   /^machines\/released-raft\.ts$/,

@@ -7,7 +7,7 @@ import test from 'node:test';
 import type { RaftEventType } from '../../../common/raft-types.js';
 import { raftChart } from '../../../machines/raft/raft.machine.js';
 import { readScenario, scenarioNames } from '../../scenarios/files.js';
-import { play } from '../../scenarios/scenario.js';
+import { play } from '../../../playground/player/scenario.js';
 import { chart, everyEvent, leaks, leavesOf, list } from './chart.js';
 import type { Arrow, Leaf, State } from './chart.js';
 import { hunt, withoutAction, withoutGuard, withoutOne } from './mutants.js';

@@ -5,7 +5,7 @@ import type { AnyStateNode } from 'xstate';
 import type { Effect } from '../../../common/raft-types.js';
 import { withDirectSteps } from '../../../machines/raft/direct-steps.js';
 import { raftChart } from '../../../machines/raft/raft.machine.js';
-import type { RaftMachine } from './player.js';
+import type { RaftMachine } from '../../../playground/player/raft-actor.js';
 import { stagesOf } from './stage.js';
 import { allStories } from './stories.js';
 

@@ -1,11 +1,11 @@
 /** Mutation testing: charts with one part removed, which some story or scenario must catch. */
 import assert from 'node:assert/strict';
 import { readScenario, scenarioNames } from '../../scenarios/files.js';
-import { play } from '../../scenarios/scenario.js';
+import { play } from '../../../playground/player/scenario.js';
 import { arrowWords, changedAt, chart, everyLocation, leaks, list, describeLocation } from './chart.js';
 import type { Arrow, Location, State } from './chart.js';
 import { stagesOf } from './stage.js';
-import { machineOf, type RaftMachine } from './player.js';
+import { machineOf, type RaftMachine } from '../../../playground/player/raft-actor.js';
 import { allStories } from './stories.js';
 
 interface Judge {

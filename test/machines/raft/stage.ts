@@ -15,8 +15,8 @@ import type {
 import { index, memberId, term } from '../../../common/raft-types.js';
 import type { RaftContext } from '../../../machines/raft/context.js';
 import { roleOf } from '../../../machines/raft/raft.machine.js';
-import { atBootstrap, MemoryLog } from '../../model/memory-log.js';
-import { playRaft, type RaftMachine } from './player.js';
+import { atBootstrap, MemoryLog } from '../../../playground/player/memory-log.js';
+import { playRaft, type RaftMachine } from '../../../playground/player/raft-actor.js';
 
 export const [n1, n2, n3, n4, n5] = [1n, 2n, 3n, 4n, 5n].map(memberId) as [
   MemberId,

@@ -1,6 +1,6 @@
 /** Plays a file of test/scenarios/ against a variant, and fails where the output differs from the expected one. */
 import { readScenario } from '../../scenarios/files.js';
-import { play } from '../../scenarios/scenario.js';
+import { play } from '../../../playground/player/scenario.js';
 import { SimulationFailure } from '../checks/failure.js';
 import type { RaftTwist } from '../engine/raft-cluster.js';
 

@@ -14,8 +14,8 @@ import type {
   ProposalId,
 } from '../../common/raft-types.js';
 import { index, memberId, term } from '../../common/raft-types.js';
-import { playRaft, type RaftMachine } from '../machines/raft/player.js';
-import { MemoryLog } from '../model/memory-log.js';
+import { playRaft, type RaftMachine } from './raft-actor.js';
+import { MemoryLog } from './memory-log.js';
 import { effectWords, mark, messageWords, stateName } from './format.js';
 
 export const settings = {

@@ -5,7 +5,7 @@
 import type { Configuration, Entry, MemberId, ReadId } from '../../common/raft-types.js';
 import { index, memberId, term } from '../../common/raft-types.js';
 import { raftChart } from '../../machines/raft/raft.machine.js';
-import type { RaftMachine } from '../machines/raft/player.js';
+import type { RaftMachine } from './raft-actor.js';
 import { asId, Cluster, settings, type Waiting } from './cluster.js';
 import { logWords, statusWords } from './status.js';
 

@@ -1,8 +1,8 @@
-/** Runs raft charts for tests and passes on their effects. Each chart is provided once, since that is slow. */
+/** Runs raft charts and passes on their effects. Each chart is provided once, since that is slow. */
 import { createActor, StateMachine, type Actor } from 'xstate';
-import type { Effect } from '../../../common/raft-types.js';
-import type { RaftInput } from '../../../machines/raft/context.js';
-import { raftChart } from '../../../machines/raft/raft.machine.js';
+import type { Effect } from '../../common/raft-types.js';
+import type { RaftInput } from '../../machines/raft/context.js';
+import { raftChart } from '../../machines/raft/raft.machine.js';
 
 export type RaftMachine = typeof raftChart;
 

@@ -1,4 +1,4 @@
-/** A raft log in memory that shows only what was written: for tests of the core, which sees logs through a view. */
+/** A raft log in memory that shows only what was written. */
 import type {
   Configuration,
   ConfigurationAt,
