@@ -3,7 +3,7 @@ import { createActor, fromPromise } from 'xstate';
 import { invariant, LostDataError } from '../common/base/invariant.js';
 import { lifecycleMachine, type Ending } from '../machines/node-lifecycle.machine.js';
 import { index, bootCount, type ClusterId } from '../common/raft-types.js';
-import { withDirectSteps } from '../machines/raft/direct-steps.js';
+import { withDirectSteps } from '../machines/direct-steps.js';
 import { DamagedStateError } from '../store/errors.js';
 import type { PendingRequest } from '../transport/ports/client-api.js';
 import type { OwnNode } from '../transport/ports/own-node.js';

@@ -206,7 +206,7 @@ describe('words', () => {
     const statements = source.tree.statements;
     const onlyPassesOn =
       statements.length > 0 && statements.every((each) => ts.isExportDeclaration(each) && each.moduleSpecifier);
-    const isEntryPoint = ['client/index.ts', 'test-kit/testing/index.ts'].includes(source.path);
+    const isEntryPoint = ['client/index.ts', 'machines/index.ts', 'test-kit/testing/index.ts'].includes(source.path);
     if (onlyPassesOn && !isEntryPoint) return [[1, 'only passes on what others export']];
     return /\/(utils?|helpers?|common|misc|index)\.ts$/.test(source.path) && !isEntryPoint
       ? [[1, 'a name that says nothing']]

@@ -1,7 +1,7 @@
 /** One inspection of a running actor system: turns XState's inspection events into frames of bounded size. */
 import type { ActorRefLike, InspectionEvent } from 'xstate';
 import { actionName, guardName } from '../../machines/chart-labels.js';
-import { inReleasedWords } from '../../common/api/feed-names.js';
+import { inReleasedWords } from '../../common/compat/feed-names.js';
 import type {
   Inspected,
   InspectionKind,

@@ -1,6 +1,6 @@
 /** A member's summary for the inspection feed, read from its Raft chart and its store. */
 import { hex16 } from '../../common/base/bytes.js';
-import { releasedProgressStates } from '../../common/api/feed-names.js';
+import { releasedProgressStates } from '../../common/compat/feed-names.js';
 import type { MemberSummaryReport, ReportedMembership } from '../../common/api/inspection.js';
 import { findMember, membersOf } from '../../common/api/members.js';
 import type { ClusterId, MemberId } from '../../common/raft-types.js';

@@ -20,7 +20,7 @@ export const logMatches = (c: RaftContext, event: EventOf<'appendEntries'>): boo
   event.prevLog.index <= c.hardState.commitIndex || termAt(c, event.prevLog.index) === event.prevLog.term;
 
 /** The entries of an append that this log does not hold yet: from the first one that is missing or of another term. */
-export function newEntries(c: RaftContext, event: EventOf<'appendEntries'>): readonly Entry[] {
+function newEntries(c: RaftContext, event: EventOf<'appendEntries'>): readonly Entry[] {
   const { entries } = event;
   const last = lastIndex(c);
   const begin = entries[0]?.index;
@@ -38,24 +38,21 @@ export function newEntries(c: RaftContext, event: EventOf<'appendEntries'>): rea
  * [safety] A late append whose entries are all in the log truncates nothing.
  * [safety] The acknowledgement is sent after the write, unless the entries are durable already.
  */
-export const acceptEntriesBy =
-  (choose: typeof newEntries): Handler<EventOf<'appendEntries'>> =>
-  (c, event) => {
-    const entries = choose(c, event);
-    const matchIndex = index(Math.max(event.prevLog.index + event.entries.length, c.hardState.commitIndex));
-    const first = appendToLog(c, entries, leaderContact(c, event.from));
-    const after = updated(c, first);
-    const ack = {
-      to: event.from,
-      message: { type: 'appendEntriesResponse', from: c.self, term: c.hardState.currentTerm, matchIndex },
-    } as const;
-    const out: Effect[] =
-      entries.length === 0 && matchIndex <= c.persistedIndex
-        ? [{ type: 'send', messages: [ack] }]
-        : [persist(after, entries, [ack])];
-    return followedBy(c, { next: first, out }, (then) => commitFrom(then, event.leaderCommit, matchIndex));
-  };
-export const acceptEntries = acceptEntriesBy(newEntries);
+export const acceptEntries: Handler<EventOf<'appendEntries'>> = (c, event) => {
+  const entries = newEntries(c, event);
+  const matchIndex = index(Math.max(event.prevLog.index + event.entries.length, c.hardState.commitIndex));
+  const first = appendToLog(c, entries, leaderContact(c, event.from));
+  const after = updated(c, first);
+  const ack = {
+    to: event.from,
+    message: { type: 'appendEntriesResponse', from: c.self, term: c.hardState.currentTerm, matchIndex },
+  } as const;
+  const out: Effect[] =
+    entries.length === 0 && matchIndex <= c.persistedIndex
+      ? [{ type: 'send', messages: [ack] }]
+      : [persist(after, entries, [ack])];
+  return followedBy(c, { next: first, out }, (then) => commitFrom(then, event.leaderCommit, matchIndex));
+};
 
 /** [safety] Follows the leader's commit index only as far as this append proved that the logs match. */
 const commitFrom = (c: RaftContext, leaderCommit: Index, matchIndex: Index): Step =>

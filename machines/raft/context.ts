@@ -78,7 +78,7 @@ interface UncommittedPart {
 export interface StallCheck {
   readonly persistedIndex: Index;
   readonly persisted_tick: number;
-  /** Grows as the next commit comes closer (see `towardsCommit` in leadership.ts). */
+  /** Grows as the next commit comes closer (see `towardsCommit` in extensions/stall-check.ts). */
   readonly matchSum: number;
   readonly match_tick: number;
 }
@@ -100,57 +100,39 @@ export interface GoneLeader {
 }
 
 export interface RaftContext {
+  /* ---- the Raft paper -------------------------------------------------------------------------------------------- */
+
   readonly self: MemberId;
   readonly settings: RaftSettings;
-  readonly log: LogView;
-
+  /** `currentTerm`, `votedFor` and `commitIndex`: what is persisted beside the log. */
   readonly hardState: HardState;
-  readonly unstable: Unstable;
-  /** This member's own log is durable up to here. */
-  readonly persistedIndex: Index;
+  readonly log: LogView;
   /** The last index sent to the state machine in an `apply` effect. */
   readonly lastApplied: Index;
-  /** The state machine is on disk up to here. */
-  readonly flushedIndex: Index;
-  /** The index of the last `trimLog` effect. */
-  readonly trimmedIndex: Index;
-  readonly configurations: readonly ConfigurationAt[];
-  readonly needsSnapshot: boolean;
+  /** The `nextIndex` and `matchIndex` of each other member, while this one leads. */
+  readonly progress: ReadonlyMap<MemberId, Progress>;
 
   /** Ticks since this member started. */
   readonly ticks: number;
   /** The tick at which the election timer was last reset: by a leader's message, a vote or a campaign. */
   readonly election_reset_tick: number;
-  /** The tick at which a leader, this member included, was last known to be alive. */
-  readonly leader_contact_tick: number;
   /** The current randomized election timeout, in ticks. */
   readonly timeout_ticks: number;
   readonly randomState: number;
   readonly leader: MemberId | null;
-  /** The connections that are down: `client` carries client requests, `bulk` entries and snapshots. */
-  readonly linksDown: ReadonlySet<'client' | 'bulk'>;
-  /** The last log position of each member that requested a pre-vote since this member last knew a leader. */
-  readonly preCandidates: ReadonlyMap<MemberId, LogPosition>;
-  readonly lastGone: GoneLeader | null;
-
-  /** The number of the last campaign. */
-  readonly campaign: number;
   readonly votes: ReadonlyMap<MemberId, boolean>;
-  /** The coming campaign is a leadership transfer. */
-  readonly isTransferCampaign: boolean;
 
-  /** The replication progress of each other member, while this one leads. */
-  readonly progress: ReadonlyMap<MemberId, Progress>;
   /** The index of the no-op entry that this leader appended at the start of its term. */
   readonly noOpIndex: Index;
-  /** This leader is serving client requests. */
-  readonly isServing: boolean;
-  readonly uncommitted: readonly UncommittedPart[];
-  readonly uncommitted_bytes: number;
-  readonly stallCheck: StallCheck;
+  readonly configurations: readonly ConfigurationAt[];
+  /** The id of the snapshot that is being installed. */
+  readonly incomingSnapshot: string | null;
+
+  /* ---- Ongaro's thesis: transfer (§3.10), reads (§6.4), writing while replicating (§10.2.1) ---------------------- */
+
   readonly leaderTransferee: Transferee | null;
-  /** The most up-to-date active voter at the moment this member stepped down. */
-  readonly successor: MemberId | null;
+  /** The coming campaign is a leadership transfer. */
+  readonly isTransferCampaign: boolean;
 
   /** The number of the last heartbeat round. */
   readonly round: Round;
@@ -158,8 +140,38 @@ export interface RaftContext {
   readonly queuedReads: readonly PendingRead[];
   readonly forwardedReads: readonly ForwardedRead[];
 
-  /** The id of the snapshot that is being installed. */
-  readonly incomingSnapshot: string | null;
+  readonly unstable: Unstable;
+  /** This member's own log is durable up to here. */
+  readonly persistedIndex: Index;
+
+  /* ---- ours: the state of extensions/, limits and reports -------------------------------------------------------- */
+
+  /** The number of the last campaign. */
+  readonly campaign: number;
+  /** The last log position of each member that requested a pre-vote since this member last knew a leader. */
+  readonly preCandidates: ReadonlyMap<MemberId, LogPosition>;
+  readonly lastGone: GoneLeader | null;
+
+  readonly needsSnapshot: boolean;
+  /** The tick at which a leader, this member included, was last known to be alive. */
+  readonly leader_contact_tick: number;
+
+  readonly stallCheck: StallCheck;
+  /** The connections that are down: `client` carries client requests, `bulk` entries and snapshots. */
+  readonly linksDown: ReadonlySet<'client' | 'bulk'>;
+  /** The most up-to-date active voter at the moment this member stepped down. */
+  readonly successor: MemberId | null;
+
+  /** The state machine is on disk up to here. */
+  readonly flushedIndex: Index;
+  /** The index of the last `trimLog` effect. */
+  readonly trimmedIndex: Index;
+
+  readonly uncommitted: readonly UncommittedPart[];
+  readonly uncommitted_bytes: number;
+
+  /** This leader is serving client requests. */
+  readonly isServing: boolean;
   readonly reportedStatus: Status | null;
   /** Why the member has its role. For logs and the inspector only: no decision depends on it. */
   readonly cause: Cause;
@@ -202,39 +214,39 @@ export function initialContext(input: RaftInput): RaftContext {
   return {
     self,
     settings,
-    log,
     hardState: { ...hardState, commitIndex },
-    unstable: { first: index(log.last + 1), entries: [] },
-    persistedIndex: log.last,
+    log,
     lastApplied: needsSnapshot ? commitIndex : flushedIndex,
-    flushedIndex,
-    trimmedIndex: log.start.index,
-    configurations,
-    needsSnapshot,
+    progress: new Map(),
     ticks: 0,
     election_reset_tick: 0,
-    leader_contact_tick: 0,
     ...drawTimeout(input.seed, settings.election_ticks),
     leader: null,
-    linksDown: new Set(),
-    preCandidates: new Map(),
-    lastGone: null,
-    campaign: input.campaign ?? 0,
     votes: new Map(),
-    isTransferCampaign: false,
-    progress: new Map(),
     noOpIndex: index(0),
-    isServing: false,
-    uncommitted: [],
-    uncommitted_bytes: 0,
-    stallCheck: { persistedIndex: index(0), persisted_tick: 0, matchSum: 0, match_tick: 0 },
+    configurations,
+    incomingSnapshot: null,
     leaderTransferee: null,
-    successor: null,
+    isTransferCampaign: false,
     round: 0 as Round,
     readRound: null,
     queuedReads: [],
     forwardedReads: [],
-    incomingSnapshot: null,
+    unstable: { first: index(log.last + 1), entries: [] },
+    persistedIndex: log.last,
+    campaign: input.campaign ?? 0,
+    preCandidates: new Map(),
+    lastGone: null,
+    needsSnapshot,
+    leader_contact_tick: 0,
+    stallCheck: { persistedIndex: index(0), persisted_tick: 0, matchSum: 0, match_tick: 0 },
+    linksDown: new Set(),
+    successor: null,
+    flushedIndex,
+    trimmedIndex: log.start.index,
+    uncommitted: [],
+    uncommitted_bytes: 0,
+    isServing: false,
     reportedStatus: null,
     cause: because('started'),
   };

@@ -2,13 +2,14 @@
 import { limits } from '../../common/limits.js';
 import type { Effect, Entry, EventOf, Envelope, MemberId, Round } from '../../common/raft-types.js';
 import { index } from '../../common/raft-types.js';
-import type { Handler, StallCheck, Step, RaftContext } from './context.js';
+import type { Handler, Step, RaftContext } from './context.js';
 import { because, entryBytes, nothing, send } from './context.js';
 import { electionElapsed } from './election.js';
+import { initialStallCheck, nextStallCheck } from './extensions/stall-check.js';
 import { followedBy, updated } from './update.js';
-import { isVoter, hasOtherVoters, activeConfiguration } from './membership.js';
-import { isRecentlyActive, isQuorum, isQuorumActive } from './quorum.js';
-import { acknowledgedCommit, sendRound, cancelLeaderReads } from './read-index.js';
+import { isVoter } from './membership.js';
+import { isRecentlyActive, isQuorumActive } from './quorum.js';
+import { sendRound, cancelLeaderReads } from './read-index.js';
 import { appendAsLeader, progressOfMembers } from './replication.js';
 import { lastIndex } from './unstable-log.js';
 
@@ -27,18 +28,13 @@ export const becomeLeader = (c: RaftContext): Step => {
     queuedReads: [],
     leaderTransferee: null,
     progress: new Map(),
+    stallCheck: initialStallCheck(c),
     cause: because('electionWon'),
   };
   const after = updated(c, next);
   const progress = progressOfMembers(after);
   const entry: Entry = { index: noOpIndex, term: c.hardState.currentTerm, kind: 'empty' };
-  const stallCheck: StallCheck = {
-    persistedIndex: c.persistedIndex,
-    persisted_tick: c.ticks,
-    matchSum: -1,
-    match_tick: c.ticks,
-  };
-  return followedBy(c, { next: { ...next, progress, stallCheck }, out: [] }, (then) =>
+  return followedBy(c, { next: { ...next, progress }, out: [] }, (then) =>
     appendAsLeader(then, [entry], entryBytes(entry), []),
   );
 };
@@ -86,65 +82,9 @@ export const tickHeartbeat = (c: RaftContext): Step => {
 };
 
 /** Each heartbeat starts a new round, so it also retries a read round whose messages were lost. */
-export const sendHeartbeatsWith =
-  (commitFor: typeof acknowledgedCommit) =>
-  (c: RaftContext): Step =>
-    followedBy(c, tickHeartbeat(c), (then) => sendRound(then, commitFor));
-export const sendHeartbeats = sendHeartbeatsWith(acknowledgedCommit);
-
-/** Updates the ticks at which the disk and replication last made progress. Having nothing to do counts as progress. */
-function nextStallCheck(c: RaftContext): StallCheck {
-  const before = c.stallCheck;
-  const writing = c.unstable.entries.length > 0 && c.persistedIndex === before.persistedIndex;
-  const matchSum = towardsCommit(c);
-  const waiting = lastIndex(c) > c.hardState.commitIndex && matchSum === before.matchSum && quorumCouldMove(c);
-  return {
-    persistedIndex: c.persistedIndex,
-    persisted_tick: writing ? before.persisted_tick : c.ticks,
-    matchSum,
-    match_tick: waiting ? before.match_tick : c.ticks,
-  };
-}
-
-/**
- * A sum that grows as the next commit comes closer. Each voter's match index counts only up to the first entry that can
- * be committed, because a minority that stores later entries brings no commit.
- */
-function towardsCommit(c: RaftContext): number {
-  const next = Math.max(c.hardState.commitIndex + 1, c.noOpIndex);
-  let matchSum = next;
-  for (const { id } of activeConfiguration(c).voters) {
-    const held = id === c.self ? c.persistedIndex : (c.progress.get(id)?.matchIndex ?? 0);
-    matchSum += Math.min(held, next);
-  }
-  return matchSum;
-}
-
-/** Whether a quorum is active and not busy with a snapshot. Inactive members are left to `quorumLost`. */
-const quorumCouldMove = (c: RaftContext): boolean =>
-  isQuorum(
-    activeConfiguration(c),
-    (id) => isRecentlyActive(c, id, c.ticks) && (id === c.self || c.progress.get(id)?.state !== 'snapshot'),
-  );
+export const sendHeartbeats = (c: RaftContext): Step => followedBy(c, tickHeartbeat(c), sendRound);
 
 export const quorumLost = (c: RaftContext): boolean => !isQuorumActive(c, c.ticks + 1);
-
-/**
- * [safety] A leader that can only send heartbeats must step down. That is the case if
- * - a write to its own log takes an election timeout,
- * - entries wait that long to be committed although a quorum is active, or
- * - its client or bulk connection is down.
- */
-export const isStalled = (c: RaftContext): boolean => {
-  if (!hasOtherVoters(c)) return false;
-  const { election_ticks } = c.settings;
-  const now = c.ticks + 1;
-  return (
-    c.linksDown.size > 0 ||
-    now - c.stallCheck.persisted_tick > election_ticks ||
-    now - c.stallCheck.match_tick > election_ticks
-  );
-};
 
 /** After stepping down, asks the best successor to campaign at once. */
 export const transferToSuccessor = (c: RaftContext): Step => {
@@ -206,14 +146,3 @@ export const transferTimedOut = (c: RaftContext): boolean =>
   c.leaderTransferee === null || c.ticks >= c.leaderTransferee.deadline_tick;
 
 export const abortTransfer = (_c: RaftContext): Step => ({ next: { leaderTransferee: null }, out: [] });
-
-/** A member neither campaigns nor goes on leading while a connection that a leader needs is down. */
-export const markLinkDown: Handler<EventOf<'link.down'>> = (c, event) => ({
-  next: { linksDown: new Set(c.linksDown).add(event.link) },
-  out: [],
-});
-export const markLinkUp: Handler<EventOf<'link.up'>> = (c, event) => {
-  const linksDown = new Set(c.linksDown);
-  linksDown.delete(event.link);
-  return { next: { linksDown }, out: [] };
-};

@@ -6,7 +6,6 @@ import { nothing, send } from './context.js';
 import { followedBy, updated } from './update.js';
 import { isQuorum } from './quorum.js';
 import { activeConfiguration } from './membership.js';
-import type { Progress } from './progress.js';
 import { index } from '../../common/raft-types.js';
 
 /* ---- at the leader ----------------------------------------------------------------------------------------------- */
@@ -38,18 +37,18 @@ function startRound(c: RaftContext): Step {
   const round = (c.round + 1) as Round;
   const readRound = { round, index: c.hardState.commitIndex, reads: c.queuedReads };
   const next: Partial<RaftContext> = { readRound, queuedReads: [] };
-  return followedBy(c, { next, out: [] }, (then) => sendRound(then, acknowledgedCommit));
+  return followedBy(c, { next, out: [] }, sendRound);
 }
 
 /**
  * Sends every member a heartbeat with a new round number.
  * [safety] Its commit index is capped at the member's match index, because messages may be reordered.
  */
-export function sendRound(c: RaftContext, commitFor: typeof acknowledgedCommit): Step {
+export function sendRound(c: RaftContext): Step {
   const round = (c.round + 1) as Round;
   const messages: Envelope[] = [];
   for (const [to, progress] of c.progress) {
-    const leaderCommit = commitFor(c, progress);
+    const leaderCommit = index(Math.min(c.hardState.commitIndex, progress.matchIndex));
     messages.push({
       to,
       message: { type: 'heartbeat', from: c.self, term: c.hardState.currentTerm, leaderCommit, round },
@@ -57,9 +56,6 @@ export function sendRound(c: RaftContext, commitFor: typeof acknowledgedCommit):
   }
   return { next: { round }, out: messages.length === 0 ? [] : [{ type: 'send', messages }] };
 }
-
-export const acknowledgedCommit = (c: RaftContext, progress: Progress): Index =>
-  index(Math.min(c.hardState.commitIndex, progress.matchIndex));
 
 /**
  * A quorum of the current voters has answered this round or a later one of this term. Each member counts once, even if

@@ -109,7 +109,7 @@ export function sendAppendEntries(c: RaftContext): Step {
   return { next: { progress: changed }, out };
 }
 
-/** Fills one member's window. `slices` is shared, so entries that go to several members are encoded once. */
+/** Fills one member's window. `slices` is shared, so entries for several members are read from the log once. */
 function fillWindow(
   c: RaftContext,
   id: MemberId,

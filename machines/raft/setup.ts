@@ -6,16 +6,18 @@ import type { Handler, Step, RaftContext, RaftInput } from './context.js';
 import { because, nothing } from './context.js';
 import * as status from './status.js';
 import * as election from './election.js';
-import * as early from './early-election.js';
 import * as appendEntries from './append-entries.js';
 import * as commit from './commit.js';
-import * as lastResort from './last-resort.js';
 import * as membership from './membership.js';
 import * as leadership from './leadership.js';
 import * as quorum from './quorum.js';
 import * as readIndex from './read-index.js';
 import * as replication from './replication.js';
 import * as snapshots from './snapshots.js';
+import * as early from './extensions/early-election.js';
+import * as lastResort from './extensions/last-resort.js';
+import * as logTrimming from './extensions/log-trimming.js';
+import * as stallCheck from './extensions/stall-check.js';
 
 function notProvided(name: string): never {
   throw new Error(`raft's action '${name}' is not provided: hand it in with provide({ actions })`);
@@ -110,10 +112,10 @@ export const raft = base.extend({
     updateTerm: step(election.updateTerm),
     rejectOlderTerm: step<election.PeerRequest['type']>(election.rejectRequest),
     advancePersistedIndex: step<'log.persisted'>(commit.advancePersistedIndex),
-    advanceFlushedIndex: step<'state.flushed'>(commit.advanceFlushedIndex),
+    advanceFlushedIndex: step<'state.flushed'>(logTrimming.advanceFlushedIndex),
     applyCommitted: step(commit.applyCommitted),
-    markLinkDown: step<'link.down'>(leadership.markLinkDown),
-    markLinkUp: step<'link.up'>(leadership.markLinkUp),
+    markLinkDown: step<'link.down'>(stallCheck.markLinkDown),
+    markLinkUp: step<'link.up'>(stallCheck.markLinkUp),
     discardSnapshot: step<'snapshot.prepared'>(snapshots.discardSnapshot),
     leaveCluster: step(leaveCluster),
     recordConfChange: step(recordConfChange),
@@ -219,7 +221,7 @@ export const raft = base.extend({
     noIncomingSnapshot: ({ context }) => snapshots.noIncomingSnapshot(context),
     /* leading */
     quorumLost: ({ context }) => leadership.quorumLost(context),
-    isStalled: ({ context }) => leadership.isStalled(context),
+    isStalled: ({ context }) => stallCheck.isStalled(context),
     intactVoterCaughtUp: ({ context }) => lastResort.intactVoterCaughtUp(context),
     voterNeedsTrimmedEntries: ({ context }) => lastResort.voterNeedsTrimmedEntries(context),
     heartbeatTimeoutElapsed: ({ context }) => leadership.heartbeatTimeoutElapsed(context),

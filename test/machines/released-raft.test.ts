@@ -12,8 +12,8 @@ import { deserialize } from 'node:v8';
 import { brotliDecompressSync } from 'node:zlib';
 import { assign, createActor, type EventFromLogic, initialTransition, transition } from 'xstate';
 import { type Entry, index, type SnapshotMark, term } from '../../common/raft-types.js';
-import { raftChart, raftMachine, roleOf } from '../../machines/released-raft.js';
-import type { RaftContext, RaftInput, RaftSettings } from '../../machines/released-raft.js';
+import { raftChart, raftMachine, roleOf } from '../../machines/index.js';
+import type { RaftContext, RaftInput, RaftSettings } from '../../machines/index.js';
 import { atBootstrap, MemoryLog } from '../../playground/player/memory-log.js';
 import { members, n1, n2, n3 } from './raft/stage.js';
 

@@ -78,7 +78,7 @@ export const layers: readonly Layer[] = [
       'common/base/bytes.ts',
       'common/base/file-text.ts',
       'common/api/inspection.ts',
-      'common/api/feed-names.ts',
+      'common/compat/feed-names.ts',
       'machines/doctor/examination.ts',
       'machines/chart-labels.ts',
     ],
@@ -138,7 +138,7 @@ export const confined: readonly { readonly what: string; readonly allowedIn: Reg
 /** Tables that are read from top to bottom, and better in one piece. */
 export const contractTables: readonly string[] = [
   'common/raft-types.ts',
-  'machines/released-raft.ts',
+  'machines/compat/released-raft.ts',
   'common/api/errors.ts',
   'store/ports.ts',
   'client/types.ts',
@@ -183,7 +183,7 @@ export const entrances: readonly RegExp[] = [
   /^(inspector|playground)\/page\/main\.tsx$/,
   /^cli\/quoratectl\/(main|job\/guard)\.ts$/,
   /^(client|test-kit\/testing)\/index\.ts$/,
-  /^machines\/released-raft\.ts$/,
+  /^machines\/index\.ts$/,
   /^transport\/(nats\/link\/no-dialler|wire\/crc32\.browser)\.ts$/,
   /\.test\.ts$/,
   /^test\/.*\bmain\.ts$/,

@@ -1,5 +1,5 @@
 /** Selects the messages for the sequence view: between the actors of a member, and between members. */
-import { inRaftWords } from '../../../common/api/feed-names.js';
+import { inRaftWords } from '../../../common/compat/feed-names.js';
 import type { EventReport, InspectionFrame, PeerMessageReport } from '../../../common/api/inspection.js';
 
 /** One arrow of the sequence. */

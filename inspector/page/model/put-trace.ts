@@ -1,5 +1,5 @@
 /** Traces one put through the members, finding it in the leader's reports by its log index. */
-import { inRaftWords } from '../../../common/api/feed-names.js';
+import { inRaftWords } from '../../../common/compat/feed-names.js';
 import type { Inspected, InspectionFrame } from '../../../common/api/inspection.js';
 import { isApplied } from './messages.js';
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { AnyStateNode } from 'xstate';
 import type { Effect } from '../../../common/raft-types.js';
-import { withDirectSteps } from '../../../machines/raft/direct-steps.js';
+import { withDirectSteps } from '../../../machines/direct-steps.js';
 import { raftChart } from '../../../machines/raft/raft.machine.js';
 import type { RaftMachine } from '../../../playground/player/raft-actor.js';
 import { stagesOf } from './stage.js';

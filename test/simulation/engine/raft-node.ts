@@ -12,7 +12,7 @@ import type {
   Term,
 } from '../../../common/raft-types.js';
 import type { RaftContext, RaftInput } from '../../../machines/raft/context.js';
-import { withDirectSteps } from '../../../machines/raft/direct-steps.js';
+import { withDirectSteps } from '../../../machines/direct-steps.js';
 import { termAt } from '../../../machines/raft/unstable-log.js';
 import { createIncarnation, type Incarnation } from '../../../test-kit/testing/simulated/incarnation.js';
 import { createLogActor, createStateActor } from './raft-actors.js';

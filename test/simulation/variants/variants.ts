@@ -3,11 +3,13 @@
  * be caught by the simulation; what does not catch these cannot be trusted to catch anything.
  */
 import { index, type EventOf } from '../../../common/raft-types.js';
-import { termAt } from '../../../machines/raft/unstable-log.js';
+import { appended, termAt } from '../../../machines/raft/unstable-log.js';
 import * as election from '../../../machines/raft/election.js';
-import { acceptEntries, acceptEntriesBy } from '../../../machines/raft/append-entries.js';
-import { commitTo, advanceFlushedIndex } from '../../../machines/raft/commit.js';
-import { isStalled, sendHeartbeatsWith, becomeLeader } from '../../../machines/raft/leadership.js';
+import { acceptEntries } from '../../../machines/raft/append-entries.js';
+import { commitTo } from '../../../machines/raft/commit.js';
+import { advanceFlushedIndex } from '../../../machines/raft/extensions/log-trimming.js';
+import { isStalled } from '../../../machines/raft/extensions/stall-check.js';
+import { sendHeartbeats, becomeLeader } from '../../../machines/raft/leadership.js';
 import { raftChart } from '../../../machines/raft/raft.machine.js';
 import { step } from '../../../machines/raft/setup.js';
 import { fetchSnapshot } from '../../../machines/raft/snapshots.js';
@@ -229,9 +231,12 @@ export const raftVariants: readonly RaftVariant[] = [
     twist: {
       machine: raftChart.provide({
         actions: {
-          acceptEntries: step<'appendEntries'>(
-            acceptEntriesBy((c, { entries }) => entries.filter((entry) => entry.index > c.hardState.commitIndex)),
-          ),
+          acceptEntries: step<'appendEntries'>((c, event) => {
+            const carried = event.entries.filter((entry) => entry.index > c.hardState.commitIndex);
+            const { first, entries } = appended(c, carried);
+            const truncated = { first, entries: entries.slice(0, entries.length - carried.length) };
+            return acceptEntries({ ...c, unstable: truncated }, event);
+          }),
         },
       }),
     },
@@ -244,7 +249,13 @@ export const raftVariants: readonly RaftVariant[] = [
     check: /^InvariantError: what this member acknowledged is in its log/,
     twist: {
       machine: raftChart.provide({
-        actions: { sendHeartbeats: step(sendHeartbeatsWith((c) => c.hardState.commitIndex)) },
+        actions: {
+          sendHeartbeats: step((c) => {
+            const matchIndex = c.hardState.commitIndex;
+            const progress = new Map([...c.progress].map(([id, known]) => [id, { ...known, matchIndex }]));
+            return { next: sendHeartbeats(c).next, out: sendHeartbeats({ ...c, progress }).out };
+          }),
+        },
       }),
     },
     seeds: 100,

@@ -6,12 +6,12 @@
  * [safety] The campaign is an ordinary one, with a pre-vote first. A report from NATS is a hint and never a vote, so
  * one mistaken follower changes no term.
  */
-import type { EventOf, LogPosition, MemberId } from '../../common/raft-types.js';
-import { because, type Handler, nothing, type RaftContext, type Step } from './context.js';
-import { electionElapsed, goneLeader, mayCampaign, otherVoters, requestPreVotes } from './election.js';
-import { activeConfiguration } from './membership.js';
-import { isQuorum } from './quorum.js';
-import { isUpToDate, lastPosition } from './unstable-log.js';
+import type { EventOf, LogPosition, MemberId } from '../../../common/raft-types.js';
+import { because, type Handler, nothing, type RaftContext, type Step } from '../context.js';
+import { electionElapsed, goneLeader, mayCampaign, otherVoters, requestPreVotes } from '../election.js';
+import { activeConfiguration } from '../membership.js';
+import { isQuorum } from '../quorum.js';
+import { isUpToDate, lastPosition } from '../unstable-log.js';
 
 /** After this many hints, a member no longer waits for voters that may be down as well. */
 const HINTS_FOR_QUORUM = 4;

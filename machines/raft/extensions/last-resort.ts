@@ -1,10 +1,10 @@
 /** [safety] A member that has lost its state leads if no other can, until an intact member has its log. */
-import { index } from '../../common/raft-types.js';
-import type { RaftContext } from './context.js';
-import { electionTimeoutElapsed, mayCampaign } from './election.js';
-import { isVoter } from './membership.js';
-import { isRecentlyActive } from './quorum.js';
-import { lastIndex, termAt } from './unstable-log.js';
+import { index } from '../../../common/raft-types.js';
+import type { RaftContext } from '../context.js';
+import { electionTimeoutElapsed, mayCampaign } from '../election.js';
+import { isVoter } from '../membership.js';
+import { isRecentlyActive } from '../quorum.js';
+import { lastIndex, termAt } from '../unstable-log.js';
 
 /** After this many election timeouts without a leader, every intact member has had its chance to be elected. */
 const timeouts_before_last_resort = 3;

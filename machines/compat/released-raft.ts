@@ -1,21 +1,18 @@
 /**
- * The package's `./machines` export: `raftChart`, which a node runs, and `raftMachine`, the same chart under the names
- * with which it was first released. In each table, the running chart's name is on the left.
+ * `raftMachine`: the chart that a node runs, under the names with which it was first released. In each table, the
+ * running chart's name is on the left.
  */
 import { createMachine, enqueueActions, type StateMachine } from 'xstate';
-import { releasedMessages, releasedProgressStates } from '../common/api/feed-names.js';
-import type { Effect, RaftEvent } from '../common/raft-types.js';
+import { releasedMessages, releasedProgressStates } from '../../common/compat/feed-names.js';
+import type { Effect, RaftEvent } from '../../common/raft-types.js';
 import {
   nothing,
   type RaftContext as ChartContext,
   type RaftInput as ChartInput,
   initialContext,
-} from './raft/context.js';
-import { raftChart } from './raft/raft.machine.js';
-import { handlerOf } from './raft/setup.js';
-
-export { raftChart, roleOf } from './raft/raft.machine.js';
-export type { RaftSettings } from './raft/context.js';
+} from '../raft/context.js';
+import { raftChart } from '../raft/raft.machine.js';
+import { handlerOf } from '../raft/setup.js';
 
 const chartNames = {
   /* states */
@@ -300,6 +297,7 @@ const releasedContext = ({ input }: { readonly input: unknown }): unknown =>
 
 const { actions, guards } = raftChart.implementations;
 
+/** @deprecated Use `raftChart`, which has the names of the Raft paper and is faster. */
 export const raftMachine = createMachine(
   { ...(releasedConfig(raftChart.config, '') as object), context: releasedContext } as never,
   {

@@ -3,11 +3,11 @@
  * chart's own guards and handlers, without the sets and snapshots that XState builds for each action.
  */
 import type { AnyStateNode, AnyTransitionDefinition, SnapshotFrom } from 'xstate';
-import type { Effect, RaftEvent } from '../../common/raft-types.js';
-import { type Handler, nothing, type RaftContext } from './context.js';
-import type { raftChart } from './raft.machine.js';
-import { handlerOf } from './setup.js';
-import { updated } from './update.js';
+import type { Effect, RaftEvent } from '../common/raft-types.js';
+import { type Handler, nothing, type RaftContext } from './raft/context.js';
+import type { raftChart } from './raft/raft.machine.js';
+import { handlerOf } from './raft/setup.js';
+import { updated } from './raft/update.js';
 
 type Chart = typeof raftChart;
 type Snapshot = SnapshotFrom<Chart>;
