@@ -1,8 +1,9 @@
-/** `npm run draw`: regenerates the charts, flags, limits and metrics between their marks in the documents. */
+/** `npm run draw`: regenerates the charts, flags, limits, metrics and excerpts between their marks in the documents. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { raftChart } from '../../machines/raft/raft.machine.js';
 import { drawCharts, mermaid } from './charts.js';
+import { withExcerpts } from './excerpts.js';
 import { clientLimits, nodeLimits } from './limits-table.js';
 import { metricTable } from './metrics-table.js';
 import { yesOrNo } from '../../server/config/flag-types.js';
@@ -29,11 +30,15 @@ export function drawDocuments(): readonly {
   readonly is: string;
   readonly shouldBe: string;
 }[] {
-  const documents = [...new Set(drawings.flatMap((drawing) => drawing.documents))];
+  const documents = [...new Set(drawings.flatMap((drawing) => drawing.documents)), 'docs/raft-step-by-step.md'];
   return documents.map((document) => {
     const is = readFileSync(pathOf(document), 'utf8');
     const own = drawings.filter((drawing) => drawing.documents.includes(document));
-    return { document, is, shouldBe: own.reduce((text, drawing) => withDrawing(text, drawing, document), is) };
+    return {
+      document,
+      is,
+      shouldBe: own.reduce((text, drawing) => withDrawing(text, drawing, document), withExcerpts(is)),
+    };
   });
 }
 
