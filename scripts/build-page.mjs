@@ -1,13 +1,17 @@
-/** Builds the inspector's page into dist/inspector/page/: plain files, which one server hands out by itself. */
-import { appendFileSync, rmSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+/**
+ * `build-page.mjs [FOLDER OUTPUT]` builds a page into plain files, which any server can hand out. The default is the
+ * inspector's page, into dist/inspector/page/.
+ */
+import { appendFileSync, readdirSync, rmSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import react from '@vitejs/plugin-react';
 import { build } from 'vite';
 
 const here = dirname(fileURLToPath(import.meta.url));
-const page = join(here, '..', 'inspector', 'page');
-const outDir = join(here, '..', 'dist', 'inspector', 'page');
+const page = resolve(process.argv[2] ?? join(here, '..', 'inspector', 'page'));
+const outDir = resolve(process.argv[3] ?? join(here, '..', 'dist', 'inspector', 'page'));
+const documents = readdirSync(page).filter((name) => name.endsWith('.html'));
 
 // Removes only the earlier bundle: tsc writes the modules that tests import into the same folder.
 rmSync(join(outDir, 'assets'), { recursive: true, force: true });
@@ -24,7 +28,7 @@ await build({
     emptyOutDir: false,
     license: { fileName: 'LICENSES.md' },
     target: 'es2022',
-    rolldownOptions: { input: ['index.html', 'stately.html'].map((name) => join(page, name)) },
+    rolldownOptions: { input: documents.map((name) => join(page, name)) },
     // The page's policy allows files of its own origin alone: nothing inline, nothing as data.
     assetsInlineLimit: 0,
     modulePreload: { polyfill: false },

@@ -43,10 +43,21 @@ export interface Node {
   actor: Actor<RaftMachine> | null;
 }
 
+export interface Observer {
+  /** A chart has handled an event. The first line describes the event, and the others describe its effects. */
+  handled(node: Node, event: RaftEvent, lines: readonly string[]): void;
+  /** One delivery, write or report is complete. The cluster stays usable if this throws. */
+  stepped(): void;
+}
+
 export class Cluster {
   readonly nodes = new Map<MemberId, Node>();
   messages: Waiting[] = [];
   readonly cut = new Set<MemberId>();
+  /** One side of a partition. These nodes reach only each other. */
+  side: readonly MemberId[] = [];
+  /** `step` passes over these messages. */
+  readonly delayed = new WeakSet<Waiting>();
   /** Every state that some node was in. */
   readonly visited = new Set<string>();
   private lines: string[] = [];
@@ -58,6 +69,7 @@ export class Cluster {
   constructor(
     readonly machine: RaftMachine,
     readonly trim: { before: number; kept: number } = { before: 1000, kept: 500 },
+    private readonly observer?: Observer,
   ) {}
 
   takeLines(): string {
@@ -115,14 +127,17 @@ export class Cluster {
     node.state = { ...node.state, index: index(0), term: term(0) };
   }
 
-  send(id: MemberId, event: RaftEvent, words: string): void {
+  /** Returns whether the event had effects. */
+  send(id: MemberId, event: RaftEvent, words: string): boolean {
     const { actor } = this.node(id);
-    if (actor === null) return;
+    if (actor === null) return false;
     const at = this.lines.length;
     actor.send(event);
     if (this.broken !== undefined) throw this.broken;
     this.visited.add(stateName(actor.getSnapshot().value));
     this.lines.splice(at, 0, `${id} ${words}`);
+    this.observer?.handled(this.node(id), event, this.lines.slice(at));
+    return this.lines.length > at + 1;
   }
 
   propose(id: MemberId, texts: readonly string[], inTerm?: number): void {
@@ -164,6 +179,7 @@ export class Cluster {
       }
     }
     for (const { message } of own) this.send(id, message, `receives from itself: ${messageWords(message)}`);
+    this.observer?.stepped();
     return true;
   }
 
@@ -183,13 +199,22 @@ export class Cluster {
     else if (report.type === 'snapshot.prepared') this.send(id, report, `has a snapshot for ${report.to}`);
     else if (report.type === 'state.flushed') this.send(id, report, `has flushed ${report.index}`);
     else this.send(id, report, report.type);
+    this.observer?.stepped();
     return true;
   }
 
   /** A message leaves; where a node is cut off or down, it is lost. */
   private post(envelope: Waiting): void {
-    const lost = this.cut.has(envelope.from) || this.cut.has(envelope.to) || !this.nodes.get(envelope.to)?.actor;
-    if (!lost) this.messages.push(envelope);
+    if (this.connects(envelope.from, envelope.to) && this.nodes.get(envelope.to)?.actor) this.messages.push(envelope);
+  }
+
+  connects(from: MemberId, to: MemberId): boolean {
+    return !this.cut.has(from) && !this.cut.has(to) && this.side.includes(from) === this.side.includes(to);
+  }
+
+  partition(side: readonly MemberId[]): void {
+    this.side = side;
+    this.messages = this.messages.filter(({ from, to }) => this.connects(from, to));
   }
 
   isolate(id: MemberId): void {
@@ -204,15 +229,20 @@ export class Cluster {
     if (envelope === undefined) return false;
     this.messages.splice(at, 1);
     this.send(envelope.to, envelope.message, `receives from ${envelope.from}: ${messageWords(envelope.message)}`);
+    this.observer?.stepped();
     return true;
   }
 
+  /** Completes one write or report, or else delivers the oldest message. Returns false if nothing waits. */
+  step(ids: readonly MemberId[]): boolean {
+    return (
+      ids.some((id) => this.nodes.get(id)?.actor !== null && (this.write(id) || this.report(id))) ||
+      this.deliver((each) => ids.includes(each.from) && ids.includes(each.to) && !this.delayed.has(each))
+    );
+  }
+
   stabilize(ids: readonly MemberId[]): void {
-    const among = (id: MemberId): boolean => ids.includes(id);
-    for (let step = 0; step < 1000; step++) {
-      const wrote = ids.some((id) => this.nodes.get(id)?.actor !== null && (this.write(id) || this.report(id)));
-      if (!wrote && !this.deliver(({ from, to }) => among(from) && among(to))) return;
-    }
+    for (let step = 0; step < 1000; step++) if (!this.step(ids)) return;
     throw new Error('1000 steps and the cluster is not stable');
   }
 

@@ -6,7 +6,7 @@ import type { Configuration, Entry, MemberId, ReadId } from '../../common/raft-t
 import { index, memberId, term } from '../../common/raft-types.js';
 import { raftChart } from '../../machines/raft/raft.machine.js';
 import type { RaftMachine } from './raft-actor.js';
-import { asId, Cluster, settings, type Waiting } from './cluster.js';
+import { asId, Cluster, type Observer, settings, type Waiting } from './cluster.js';
 import { logWords, statusWords } from './status.js';
 
 export interface Block {
@@ -65,7 +65,8 @@ export function play(
   return { blocks: output, visited: scene.cluster.visited };
 }
 
-interface Scene {
+export interface Scene {
+  readonly observer?: Observer;
   readonly machine: RaftMachine;
   cluster: Cluster;
 }
@@ -81,7 +82,7 @@ function wordsOf(command: string): Words {
   return { plain: all.filter((word) => !word.includes('=')), named: new Map(named) };
 }
 
-function runCommand(scene: Scene, command: string): void {
+export function runCommand(scene: Scene, command: string): void {
   const verb = command.split(/\s+/)[0] ?? '';
   const run = verbs[verb];
   if (run === undefined) throw new Error(`unknown verb '${verb}'; known: ${Object.keys(verbs).join(', ')}`);
@@ -105,7 +106,8 @@ function addNodes(scene: Scene, { plain, named }: Words): void {
   const learners = (named.get('learners') ?? '').split(',').filter((id) => id !== '');
   const outside = (named.get('outside') ?? '').split(',').filter((id) => id !== '');
   const before = Number(named.get('trim') ?? 1000);
-  scene.cluster = new Cluster(scene.machine, { before, kept: Number(named.get('kept') ?? Math.floor(before / 2)) });
+  const kept = Number(named.get('kept') ?? Math.floor(before / 2));
+  scene.cluster = new Cluster(scene.machine, { before, kept }, scene.observer);
   const ids = Array.from({ length: count }, (_, i) => memberId(BigInt(i + 1)));
   const member = (id: MemberId) => ({ id, name: `n${id}` });
   const configuration: Configuration = {
@@ -121,7 +123,12 @@ function addNodes(scene: Scene, { plain, named }: Words): void {
   scene.cluster.takeLines();
 }
 
-function messageFilter({ plain, named }: Words): (envelope: Waiting) => boolean {
+/** `2 3 [from=1] [type=heartbeat]` selects by receiver, and `position=0` by the place among the waiting messages. */
+function messageFilter(cluster: Cluster, { plain, named }: Words): (envelope: Waiting) => boolean {
+  if (named.has('position')) {
+    const chosen = cluster.messages[Number(named.get('position'))];
+    return (envelope) => envelope === chosen;
+  }
   const [from, type] = [named.get('from'), named.get('type')];
   return (envelope) =>
     plain.includes(`${envelope.to}`) &&
@@ -129,9 +136,22 @@ function messageFilter({ plain, named }: Words): (envelope: Waiting) => boolean 
     (type === undefined || envelope.message.type === type);
 }
 
+/** Time passes at the nodes until one of them acts, or until it is clear that none will. */
+function wait({ cluster }: Scene, { plain }: Words): void {
+  for (let i = 0; i < 3 * settings.election_ticks; i++) {
+    const acted = idsOf(cluster, plain).map((id) => cluster.send(id, { type: 'tick', now_ms: 0 }, 'tick'));
+    if (acted.includes(true)) return;
+  }
+}
+
 const verbs: Readonly<Record<string, (scene: Scene, words: Words) => void>> = {
   /** nodes 3 [learners=4] [outside=5] [log=1,1,2] [log2=…] [term2=…] [trim=… kept=…] */
   nodes: addNodes,
+  wait,
+  /** Does the next thing that waits. If nothing waits, time passes. */
+  step(scene, words) {
+    if (!scene.cluster.step(idsOf(scene.cluster, words.plain))) wait(scene, words);
+  },
   tick({ cluster }, { plain, named }) {
     for (let i = 0; i < Number(named.get('times') ?? 1); i++) {
       for (const id of idsOf(cluster, plain)) cluster.send(id, { type: 'tick', now_ms: 0 }, 'tick');
@@ -182,20 +202,28 @@ const verbs: Readonly<Record<string, (scene: Scene, words: Words) => void>> = {
     for (const id of idsOf(cluster, plain)) while (cluster.report(id));
   },
   deliver({ cluster }, words) {
-    const fits = messageFilter(words);
+    const fits = messageFilter(cluster, words);
     const count = Number(words.named.get('count') ?? cluster.messages.filter(fits).length);
     for (let i = 0; i < count; i++) cluster.deliver(fits);
   },
   /** Delivers without taking it away: the network repeats a message. */
   repeat({ cluster }, words) {
-    const found = cluster.messages.find(messageFilter(words));
+    const found = cluster.messages.find(messageFilter(cluster, words));
     if (found === undefined) throw new Error('no such message waits');
     cluster.messages.push(found);
-    cluster.deliver(messageFilter(words));
+    cluster.deliver(messageFilter(cluster, words));
   },
   drop({ cluster }, words) {
-    const fits = messageFilter(words);
+    const fits = messageFilter(cluster, words);
     cluster.messages = cluster.messages.filter((envelope) => !fits(envelope));
+  },
+  /** The messages wait until `deliver` selects them. */
+  delay({ cluster }, words) {
+    for (const envelope of cluster.messages.filter(messageFilter(cluster, words))) cluster.delayed.add(envelope);
+  },
+  /** The named nodes reach only each other. Without names, the partition ends. */
+  partition({ cluster }, { plain }) {
+    cluster.partition(plain.map(asId));
   },
   isolate({ cluster }, { plain }) {
     for (const id of plain) cluster.isolate(asId(id));

@@ -8,8 +8,10 @@ import { timeText } from '../model/format.js';
 import { Heads, Label, States } from './chart-parts.js';
 
 interface Props {
-  readonly actor: Actor;
+  readonly actor: Pick<Actor, 'definition' | 'value' | 'taken'>;
   readonly at_ms: number;
+  /** Writes a moment; by default as a time of day. */
+  readonly whenText?: typeof timeText;
   /** Arrows can be reached with the keyboard. */
   readonly isLarge?: boolean;
   /** The one outermost state whose inner states are drawn, where all would be too small to read. */
@@ -26,7 +28,7 @@ interface Lit {
   readonly strength: number;
 }
 
-export function ChartView({ actor, at_ms, isLarge = false, unfolded }: Props) {
+export function ChartView({ actor, at_ms, isLarge = false, unfolded, whenText = timeText }: Props) {
   const drawn = useDrawn(actor.definition, unfolded);
   if (drawn === undefined) return <p className="quiet">Drawing …</p>;
   if (drawn === null) return <p className="quiet">This actor is no statechart: it has no states to draw.</p>;
@@ -43,18 +45,18 @@ export function ChartView({ actor, at_ms, isLarge = false, unfolded }: Props) {
             </span>
           );
         })}
-        <LastStep taken={actor.taken.findLast((step) => step.at_ms <= at_ms)} />
+        <LastStep taken={actor.taken.findLast((step) => step.at_ms <= at_ms)} whenText={whenText} />
       </figcaption>
     </figure>
   );
 }
 
 /** The transition that led to the current state. */
-function LastStep({ taken }: { readonly taken: Taken | undefined }) {
+function LastStep({ taken, whenText }: { readonly taken: Taken | undefined; readonly whenText: typeof timeText }) {
   if (taken === undefined) return null;
   const { source, targets, event, guard } = taken;
   return (
-    <span className="last-step" title={`at ${timeText(taken.at_ms)}`}>
+    <span className="last-step" title={`at ${whenText(taken.at_ms)}`}>
       Last step: {lastOf(source)} → {targets.map(lastOf).join(', ')}, by <span className="code">{event}</span>
       {guard === '' ? '' : ` (${guard})`}
     </span>

@@ -10,6 +10,8 @@ interface Props {
   readonly width: number;
   readonly chosen: string | undefined;
   readonly choose: (message: Message) => void;
+  /** Writes a moment; by default as a time of day. */
+  readonly whenText?: typeof timeText;
 }
 
 const row_px = 24;
@@ -21,7 +23,7 @@ const column_px_max = 190;
 const margin_px = 12;
 
 export const SequencePicture = memo(function SequencePicture(props: Props) {
-  const { messages, columns, chosen, choose } = props;
+  const { messages, columns, chosen, choose, whenText = timeText } = props;
   const shared_px = Math.floor((props.width - time_px - margin_px) / columns.length);
   const step = columns.length <= few_columns ? Math.min(column_px_max, Math.max(shared_px, column_px_min)) : column_px;
   const width = time_px + columns.length * step + margin_px;
@@ -63,6 +65,7 @@ export const SequencePicture = memo(function SequencePicture(props: Props) {
           <Row
             key={message.key}
             message={message}
+            when={whenText(message.at_ms)}
             y={i * row_px + row_px / 2 + 2}
             from={positionOf.get(message.from) ?? 0}
             to={positionOf.get(message.to) ?? 0}
@@ -90,6 +93,7 @@ function headOf(column: string) {
 
 interface RowProps {
   readonly message: Message;
+  readonly when: string;
   readonly y: number;
   readonly from: number;
   readonly to: number;
@@ -98,8 +102,8 @@ interface RowProps {
   readonly choose: (message: Message) => void;
 }
 
-function Row({ message, y, from, to, width, isChosen, choose }: RowProps) {
-  const { type, at_ms, fields } = message;
+function Row({ message, when, y, from, to, width, isChosen, choose }: RowProps) {
+  const { type, fields } = message;
   const isSelf = from === to;
   const line = isSelf ? `M${from} ${y - 5}h18v10h-18` : `M${from} ${y}H${to + (to > from ? -1 : 1)}`;
   const text_x = isSelf ? from + 24 : (from + to) / 2;
@@ -112,7 +116,7 @@ function Row({ message, y, from, to, width, isChosen, choose }: RowProps) {
       <title>{`${type} from ${message.from} to ${message.to}: ${shortText(fields, 300)}`}</title>
       <rect x={0} y={y - row_px / 2} width={width} height={row_px} />
       <text className="when" x={4} y={y + 4}>
-        {timeText(at_ms)}
+        {when}
       </text>
       <path d={line} markerEnd="url(#message-head)" />
       <text className="what" x={text_x} y={isSelf ? y + 4 : y - 3} textAnchor={isSelf ? 'start' : 'middle'}>

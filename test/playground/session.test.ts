@@ -1,0 +1,54 @@
+/** The playground's session shows what the scenarios' tests check, and a reader can leave it at any step. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { parse, play } from '../../playground/player/scenario.js';
+import { Session } from '../../playground/player/session.js';
+import { readScenario, scenarioNames } from '../scenarios/files.js';
+
+function act(session: Session, ...commands: string[]) {
+  for (const command of commands) session.act(session.steps.length - 1, command);
+  return session.steps.at(-1) ?? assert.fail('no step');
+}
+
+test('every scenario shows all its comments, and ends with the terms and commits that its test reaches', () => {
+  for (const name of scenarioNames()) {
+    const blocks = readScenario(name);
+    const session = new Session(blocks);
+    for (const line of blocks.flatMap(({ comment }) => comment)) {
+      assert.ok(
+        session.steps.some(({ move }) => move.narration?.includes(line.slice(1).trim())),
+        `${name}: ${line}`,
+      );
+    }
+    const status = play([...blocks, ...parse('status')]).blocks.at(-1)?.output ?? '';
+    for (const { id, role, currentTerm, commitIndex } of act(session).members) {
+      const rest = role === 'stopped' ? 'is down' : `${role}\\S* t${currentTerm} .* commit ${commitIndex} `;
+      assert.match(status, new RegExp(`^${id} ${rest}`, 'm'), name);
+    }
+  }
+});
+
+test('a command continues from the step that is shown, also in the middle of another command', () => {
+  const session = new Session(readScenario('election/campaign.txt'));
+  for (const [at, { members, messages }] of [...session.steps.entries()].reverse()) {
+    session.act(at, 'status');
+    assert.equal(session.steps.length, at + 2);
+    assert.deepEqual([act(session).members, act(session).messages], [members, messages]);
+  }
+});
+
+test('a command that fails halfway leaves no change', () => {
+  const session = new Session(parse('nodes 3'));
+  assert.throws(() => act(session, 'crash 1 9'), /no node 9/);
+  assert.equal(act(session, 'status').members[0]?.role, 'follower');
+});
+
+test('the minority of a partition replicates an entry, cannot commit it, and loses it later', () => {
+  const session = new Session(parse('nodes 5\ncampaign 1\nstabilize'));
+  const steps = Array<string>(300).fill('step');
+  const third = (...commands: string[]) =>
+    act(session, ...commands, ...steps).members.map(({ log }) => `${log[2]?.entry.kind} ${log[2]?.state}`);
+  const [lost, kept] = ['command on disk', 'empty committed'];
+  assert.deepEqual(third('partition 1 2', 'propose 1 x'), [lost, lost, kept, kept, kept]);
+  assert.deepEqual(third('partition'), [kept, kept, kept, kept, kept]);
+});
