@@ -37,6 +37,16 @@ const printed: Readonly<Record<string, readonly string[]>> = {
     'the watcher saw PUT, PUT, DELETE, DELETE',
   ],
   '07-liveness': ['alive: a b', 'a appeared', 'b appeared', 'b died', 'a left'],
+  '11-raft': [
+    'n1 leads in term 2',
+    'n1 applies x=1',
+    'n2 applies x=1',
+    'n3 applies x=1',
+    'n1 stops',
+    'n3 leads in term 3',
+    'n3 applies x=2',
+    'n2 applies x=2',
+  ],
 };
 
 for (const [name, lines] of Object.entries(printed)) {
@@ -151,7 +161,7 @@ test('10-schedule: no tick runs twice when the holder is killed or paused', asyn
 test('every example is run here', () => {
   const folder = fileURLToPath(new URL('../../../examples/', import.meta.url));
   const programs = readdirSync(folder).filter((file) => /^\d\d-.*\.ts$/.test(file));
-  assert.equal(programs.length, 10);
+  assert.equal(programs.length, 11);
   const others = ['04-election', '05-discovery', '06-configuration', '08-tasks', '09-progress', '10-schedule'];
   const known = [...Object.keys(printed), ...others];
   assert.deepEqual(programs.map((file) => file.replace(/\.ts$/, '')).sort(), known.sort());

@@ -114,6 +114,7 @@ export const layers: readonly Layer[] = [
     packages: { 'node:': all, commander: all, yaml: all, 'cli-table3': all },
   },
   { prefix: 'scripts/', imports: ['scripts/', ...serverAndBelow], packages: { 'node:': all } },
+  { prefix: 'examples/11-raft.ts', imports: ['machines/index.ts'], packages: { xstate: all } },
   { prefix: 'examples/', imports: ['client/', 'examples/'], packages: { 'node:': all } },
 ];
 
