@@ -9,7 +9,7 @@ export function Members({ player }: { readonly player: Player }) {
     <section className="panel">
       <h2>Members and their logs</h2>
       <p className="hint legend">
-        Entries show index/term:
+        Entries:
         {['in memory', 'on disk', 'committed'].map((state) => (
           <span key={state} className="entry" data-state={state}>
             {state}
@@ -39,7 +39,10 @@ function Member({ member, player }: { readonly member: MemberView; readonly play
     <article data-member={id} data-role={role} aria-label={`Member ${id}`}>
       <div className="buttons">
         <h3>Member {id}</h3>
-        <span className="badge">{role}</span>
+        <span className="badge">
+          {role}
+          {isIsolated && ', isolated'}
+        </span>
         <span className="hint">
           term {currentTerm} · vote {votedFor ?? '–'} · commit {commitIndex}
         </span>

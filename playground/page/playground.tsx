@@ -43,7 +43,7 @@ function Effects({ player: { step } }: { readonly player: Player }) {
     <section className="panel">
       <h2>Events and effects of this step</h2>
       <p className="hint">
-        <code>3/t2</code> is the entry with index 3 and term 2. <code>-&gt;2</code> sends a message to member 2.
+        <code>3/t2</code> means index 3, term 2. <code>-&gt;2</code> sends a message to member 2.
       </p>
       <pre className="scroll code" tabIndex={0}>
         <b>{step.move.command}</b>

@@ -17,7 +17,7 @@ interface Props {
 const row_px = 24;
 const time_px = 84;
 const column_px = 98;
-const few_columns = 4;
+const few_columns = 5;
 const column_px_min = 60;
 const column_px_max = 190;
 const margin_px = 12;
