@@ -33,7 +33,7 @@ export function linkToServer(address: ListenAddress, requests: Duplex, side: Cli
   function dial(): Socket {
     const socket = connect({ ...address, noDelay: true });
     let [heard, answers] = ['', ''];
-    const hear = (chunk: Buffer): void => {
+    const read = (chunk: Buffer): void => {
       heard += chunk.toString('latin1');
       const end = heard.indexOf(CRLF) + CRLF.length;
       if (end < CRLF.length) return;
@@ -45,7 +45,7 @@ export function linkToServer(address: ListenAddress, requests: Duplex, side: Cli
       answers = heard.slice(end);
       if (`${REFUSAL}${CRLF}`.startsWith(answers)) return;
       endRetries();
-      socket.off('data', hear);
+      socket.off('data', read);
       if (side.client().writable) socket.pipe(side.client()).write(answers, 'latin1');
       answers = '';
     };
@@ -56,7 +56,7 @@ export function linkToServer(address: ListenAddress, requests: Duplex, side: Cli
       side.onClosed();
     };
     socket.write(sent, 'latin1');
-    socket.on('data', hear).on('close', closed);
+    socket.on('data', read).on('close', closed);
     return requests.pipe(socket.on('error', () => socket.destroy()));
   }
 

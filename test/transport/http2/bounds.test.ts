@@ -39,7 +39,9 @@ const LARGE = message(Buffer.alloc(200_000));
 const unfinished = (id: number): Buffer[] => [open(id, 'Echo'), data(id, LARGE.subarray(0, 30_000))];
 
 test('docs/reference/limits.md has each bound with its value', () => {
-  const page = readFileSync(new URL('../../../../docs/reference/limits.md', import.meta.url), 'utf8').split('## The etcd API')[1];
+  const page = readFileSync(new URL('../../../../docs/reference/limits.md', import.meta.url), 'utf8').split(
+    '## The etcd API',
+  )[1];
   const units: Record<string, number> = { KiB: 2 ** 10, MiB: 2 ** 20, s: 1_000, h: 3_600_000 };
   for (const [name, value] of Object.entries(http2Limits)) {
     const [, amount = '', unit = ''] = new RegExp(`\\| \`${name}\` \\| ([\\d,]+) (\\w*)`).exec(page ?? '') ?? [];
