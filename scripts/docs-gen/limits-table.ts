@@ -13,22 +13,22 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   tick_ms: ['a tick, the unit of protocol time', '', '--heartbeat-interval'],
   heartbeat_ticks: ['ticks between heartbeats'],
   election_ticks: [
-    'ticks without a leader; also the time allowed for a NATS probe, and for a write to disk',
-    'an election; the connection is replaced; health checks fail, and a leader steps down',
+    'the election timeout, in ticks. NATS probes and disk writes have the same timeout',
+    'an election starts. A late probe causes a reconnect. A late write fails health checks, and a leader steps down',
     '--election-timeout',
   ],
   transfer_ticks_max: ['ticks for a leadership transfer', 'the transfer is abandoned'],
-  leader_probe_ms: ['silence of a leader from which a message is due', 'a follower asks NATS whether it is gone'],
-  entries_per_append_max: ['entries in one append', 'the rest go in the next'],
+  leader_probe_ms: [
+    'how long a follower waits for an expected message from the leader',
+    'the follower asks NATS whether the leader is still connected',
+  ],
+  entries_per_append_max: ['entries in one append', 'the rest are sent separately'],
   bytes_per_append_max: [
     'entries in one append, or in one batch to apply; one entry always fits',
-    'the rest go in the next',
+    'the rest are sent separately',
   ],
   appends_in_flight_max: ['unacknowledged appends to one member', 'the next one waits'],
-  bytes_in_flight_max: [
-    'their bytes. This plus one append also bounds the member’s unsynced entries, and its NATS connection’s backlog',
-    'the next one waits',
-  ],
+  bytes_in_flight_max: ['the size of the unacknowledged appends to one member', 'the next one waits'],
   commit_notice_ms: [
     'how long a new commit index waits for an append to carry it, unless a read or a watcher needs it',
     'it is sent alone',
@@ -37,7 +37,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   log_entries_kept: ['entries kept when the log is trimmed: at most half of the flag’s value', '', '--snapshot-count'],
   log_entries_before_trim: ['entries in the log', 'the log is trimmed', '--snapshot-count'],
   log_bytes_before_trim: [
-    'the log, in memory and on disk; eight times as much while a reachable member still needs it',
+    'the size of the log. The limit is eight times higher while a reachable member still needs the entries',
     'the log is trimmed; a member that needed it gets a snapshot',
   ],
   log_bytes_max: [
@@ -45,7 +45,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
     'it refuses entries until it has caught up; the leader sends them again',
   ],
   segment_bytes: ['a file of the log', 'a new file begins'],
-  allocation_bytes: ['space preallocated in that file, at most'],
+  allocation_bytes: ['preallocated space in a log file'],
   request_bytes_max: ['a request, without its framing', '`etcdserver: request is too large`', '--max-request-bytes'],
   request_values_max: [
     'fields and list items of one message, at any depth: a transaction of about 110,000 puts',
@@ -58,17 +58,20 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   ],
   txn_depth_max: ['the nesting of transactions', 'InvalidArgument'],
   apply_lag_entries_max: ['entries appended and not yet applied', BUSY],
-  request_timeout_ms: ['the wait of a request that sets no timeout', '`etcdserver: request timed out`'],
+  request_timeout_ms: ['the default timeout of a request', '`etcdserver: request timed out`'],
   requests_waiting_max: ['unanswered requests', BUSY],
-  requests_waiting_bytes_max: ['the messages that hold them', '`etcdserver: too many requests`, for the whole message'],
+  requests_waiting_bytes_max: [
+    'the size of the messages with unanswered requests',
+    '`etcdserver: too many requests`, for the whole message',
+  ],
   batch_requests_max: ['requests in one message', 'InvalidArgument; the TypeScript client sends several messages'],
   request_memory_bytes_max: [
     'memory for the keys that one request reads or deletes; at most half of the heap’s limit',
     'ResourceExhausted, and nothing is changed: see [below](#what-a-write-may-cost)',
     'node --max-old-space-size',
   ],
-  key_memory_bytes: ['the memory counted for each such key, besides its own bytes'],
-  write_keys_max: ['keys scanned by the ranges of one write', 'the same'],
+  key_memory_bytes: ['the memory counted for each key that a request reads or deletes, in addition to the key’s size'],
+  write_keys_max: ['keys scanned by the ranges of one write', 'ResourceExhausted, and nothing is changed'],
   write_read_bytes_max: [
     'keys and values that a write reads for its answer (ranges, `prev_kv`), plus 64 bytes for each pair',
     'the write is applied, and answered with only its header',
@@ -78,7 +81,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
     'ResourceExhausted: `quorate: more than 128 MiB … use limit, a narrower range, keys_only or count_only`',
   ],
   reads_bytes_max: [
-    'the same plus `key_memory_bytes`, for all running reads; twice as much for reads of up to 16 keys',
+    'memory for all running reads. The limit is twice as high for reads of up to 16 keys',
     'the oldest read continues, and the others wait',
   ],
   answer_bytes_max: [
@@ -87,10 +90,10 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   ],
   answers_unsent_bytes_max: [
     'answers that have not yet passed the NATS server',
-    'above 64 KiB, a read gets `etcdserver: too many requests`, and a write only its header',
+    'if its answer exceeds 64 KiB, a read fails with `etcdserver: too many requests`. A write returns only its header',
   ],
   unflushed_bytes_max: [
-    'commands that wait to be applied; as much again for those that wait to be flushed',
+    'commands that wait to be applied. Commands that wait to be flushed have a separate limit of the same size',
     '`etcdserver: too many requests`; applying waits for the flush',
   ],
   unflushed_bytes_before_flush: ['commands that are applied and not flushed', 'they are flushed'],
@@ -101,7 +104,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   ],
   free_bytes_before_reclaim: ['free space in the store', 'it is released, if it is a third of the store'],
   compaction_batch_keys: ['keys that a compaction cleans in one batch', 'it pauses'],
-  compaction_pause_ms: ['that pause'],
+  compaction_pause_ms: ['the pause between two batches of a compaction'],
   value_cache_bytes: ['records kept in memory', 'the oldest are dropped'],
   range_cache_bytes: ['cached records of ranges with up to 1,000 keys and 1 MiB', 'all are dropped'],
   keys_per_turn_max: ['keys scanned in one turn of the event loop', 'the scan continues in a later turn'],
@@ -111,12 +114,15 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
     '`request expired`: this attempt is not applied',
   ],
   outcome_bytes_max: [
-    'one recorded outcome, so at most 400 MiB for all',
+    'the recorded outcome of one request',
     'only its header is recorded, and a retry learns that the write was applied',
   ],
   lease_ttl_ms_max: ['the TTL of a lease', '`etcdserver: too large lease TTL`'],
-  leases_expired_per_tick_max: ['leases that expire in one tick', 'the rest follow in the next'],
-  leases_noted_per_tick_max: ['leases whose remaining time is checkpointed in one tick', 'the rest follow in the next'],
+  leases_expired_per_tick_max: ['leases that expire in one tick', 'the rest follow in the next tick'],
+  leases_noted_per_tick_max: [
+    'leases whose remaining time is checkpointed in one tick',
+    'the rest follow in the next tick',
+  ],
   contenders_max: ['requests that wait for a lock or an election', BUSY],
   observers_max: ['requests that wait for an election’s next leader', BUSY],
   keepalive_leases_max: ['leases in one keepalive', 'the request is refused'],
@@ -124,11 +130,11 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   ...backupRows,
   ...authRows,
   ...watchRows,
-  snapshot_idle_ms: ['the wait for its next request', 'the snapshot is dropped'],
+  snapshot_idle_ms: ['how long the sender of a snapshot waits for the next request', 'the snapshot is dropped'],
   inspections_max: ['inspections of one member at a time', BUSY],
   inspection_for_ms_max: ['the duration of one inspection', 'InvalidArgument'],
-  inspection_frame_ms: ['the time between its frames'],
-  inspection_frame_bytes: ['one frame', 'the rest goes in the next'],
+  inspection_frame_ms: ['the time between two frames of an inspection'],
+  inspection_frame_bytes: ['one frame', 'the rest goes in the next frame'],
   inspection_per_second: [
     'messages, snapshots and steps reported individually in a second, by default',
     'the rest are only counted',
@@ -140,12 +146,14 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   ],
   drill_ms_max: ['the duration of a drill', 'InvalidArgument'],
   client_urls_max: ['client URLs of one member', 'refused at start', '--listen-client-urls, --advertise-client-urls'],
-  client_url_length_max: ['characters of one of them', 'refused at start'],
+  client_url_length_max: ['characters of one client URL', 'refused at start'],
   hash_check_rest_ms: [
     'the least time between two comparisons of the members’ states',
     'the comparison after a compaction is delayed',
   ],
-  client_urls_interval_ms: ['the time between exchanges of client URLs, which also follow a start and a new leader'],
+  client_urls_interval_ms: [
+    'how often members exchange their client URLs. They also do so after a start or an election',
+  ],
   drain_max_ms: ['a clean shutdown', 'the node closes anyway'],
   members_max: ['members', 'refused at start, or when added', '--initial-members'],
   name_length_max: ['characters of a cluster’s name', 'refused at start', '--cluster-name'],
@@ -158,7 +166,7 @@ const clientRows: Record<keyof typeof bounds, LimitDescription> = {
     'ResourceExhausted: `quorate: client: … await some before making more`',
   ],
   in_flight_bytes_max: ['bytes of calls that are sent and not answered', 'the next ones wait'],
-  in_flight_max: ['the number of such calls', 'the next ones wait'],
+  in_flight_max: ['the number of calls that are sent and not answered', 'the next ones wait'],
   headers_bytes: ['space reserved in a message for its headers'],
 };
 

@@ -19,7 +19,7 @@ const drawings: readonly Drawing[] = [
   { mark: 'raft chart', documents: ['docs/architecture.md'], draw: () => mermaid(raftChart.root) },
   { mark: 'machines', documents: ['docs/reference/diagrams.md'], draw: drawCharts },
   { mark: 'flags', documents: ['docs/running.md'], draw: flagTable },
-  { mark: 'metrics', documents: ['docs/metrics.md'], draw: metricTable },
+  { mark: 'metrics', documents: ['docs/reference/metrics.md'], draw: metricTable },
   { mark: 'limits', documents: ['docs/reference/limits.md'], draw: nodeLimits },
   { mark: 'client limits', documents: ['docs/reference/limits.md'], draw: clientLimits },
 ];

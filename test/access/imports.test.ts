@@ -1,16 +1,15 @@
-/** The export of docs/access.md at a real server: a client in another account can do what one beside the nodes can. */
+/** The export of docs/reference/access.md at a real server: a client in another account can do all that others can. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { connect as connectRaw } from 'nats';
 import { startNatsServer } from '../process/support/nats-server.js';
 import { withCluster } from '../process/support/with-cluster.js';
 import { ctl } from './people.js';
 
-const document = readFileSync(fileURLToPath(new URL('../../../docs/access.md', import.meta.url)), 'utf8');
+const document = readFileSync(new URL('../../../docs/reference/access.md', import.meta.url), 'utf8');
 const [, snippet = ''] = /^```\n(accounts \{\n {2}store[^]*?)^```$/m.exec(document) ?? [];
 const permissions =
   'permissions: { publish: ["_quorate.quorate.>", "$SRV.INFO.quorate", "_R_.>", "quorate.events.>", "quorate.beat"] }';

@@ -15,8 +15,8 @@ const timeout = 30_000;
 const denied = { code: 'PermissionDenied', message: 'etcdserver: permission denied' };
 const notAllowed = /the NATS server does not allow this user/;
 
-/** The node's permissions, as docs/access.md has them. */
-const document = readFileSync(new URL('../../../docs/access.md', import.meta.url), 'utf8');
+/** The node's permissions, as docs/reference/access.md has them. */
+const document = readFileSync(new URL('../../../docs/reference/access.md', import.meta.url), 'utf8');
 const [, nodePermissions = ''] = /user: "node".*\n\s*(permissions: \{[^}]*\})/.exec(document) ?? [];
 const ownSubjects = (name: string): string =>
   `permissions: { publish: ["_quorate.quorate.as.${name}.>"], subscribe: ["_INBOX.${name}.>"] }`;

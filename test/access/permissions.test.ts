@@ -1,8 +1,7 @@
-/** The configuration of docs/access.md at a real server: what it allows is enough, all else is refused. */
+/** The configuration of docs/reference/access.md at a real server: what it allows is enough, all else is refused. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { connect as connectRaw } from 'nats';
 import type { NatsConnection } from 'nats';
 import { connect } from '../../client/index.js';
@@ -13,7 +12,7 @@ import { startNatsServer } from '../process/support/nats-server.js';
 import { assertTurnedAway, assertWelcome, ctl } from './people.js';
 import { withCluster } from '../process/support/with-cluster.js';
 
-const document = readFileSync(fileURLToPath(new URL('../../../docs/access.md', import.meta.url)), 'utf8');
+const document = readFileSync(new URL('../../../docs/reference/access.md', import.meta.url), 'utf8');
 const [, snippet = ''] = /^```\n(accounts \{[^]*?)^```$/m.exec(document) ?? [];
 const passwords = ['NODE', 'APP', 'READER'].map((user) => `${user}_PASSWORD: "${user.toLowerCase()} password"`);
 const config = [...passwords, snippet].join('\n');

@@ -42,7 +42,7 @@ test('three services share a cluster', { skip: whatIsMissing(), timeout: 240_000
       child.stdout.on('data', (text: Buffer) => ready.test((output += text.toString())) && resolve());
       child.once('close', () => reject(new Error(output)));
     });
-  const [secrets = '', nats = '', up = '', users = '', stock = '', check = '', inspect = '', , wayBack = ''] =
+  const [secrets = '', nats = '', up = '', users = '', stock = '', check = '', inspect = '', wayBack = ''] =
     blocks('sh');
 
   await shell(secrets);

@@ -62,14 +62,14 @@ test('with a subscriber to ">", NATS reports nobody as gone, and the timeout rep
   assert.doesNotMatch(log, CONNECTION_CLOSED);
 });
 
-const access = readFileSync(new URL('../../../../docs/access.md', import.meta.url), 'utf8');
 const configurations = [
-  { block: 'accounts', node: 'node', app: 'app' },
-  { block: 'authorization', node: 'member', app: 'orders' },
+  { page: 'docs/reference/access.md', block: 'accounts', node: 'node', app: 'app' },
+  { page: 'docs/access.md', block: 'authorization', node: 'member', app: 'orders' },
 ];
 
-for (const { block, node, app } of configurations) {
-  test(`three voters replace a killed leader at once under the "${block}" block of docs/access.md`, async (t) => {
+for (const { page, block, node, app } of configurations) {
+  test(`three voters replace a killed leader at once under the "${block}" block of ${page}`, async (t) => {
+    const access = readFileSync(new URL(`../../../../${page}`, import.meta.url), 'utf8');
     const [snippet = ''] = new RegExp(`^${block} \\{[^]*?(?=^\`\`\`$)`, 'm').exec(access) ?? [];
     const nats = await startNatsServer({ config: snippet.replaceAll(/\$\w+_PASSWORD/g, '"for this test"') });
     const flags = { ...NO_TIMEOUT, 'nats-user': node, 'nats-password': 'for this test' };
