@@ -13,7 +13,16 @@ import {
   readWord,
 } from '../decoding/read-fields.js';
 import { memberId, revision, type Revision } from '../raft-types.js';
-import { type Field, type JsonSchema, message, type Shape, type TypeOf, writeAll, type WriteList } from './message.js';
+import {
+  type Field,
+  type JsonSchema,
+  message,
+  orNull,
+  type Shape,
+  type TypeOf,
+  writeAll,
+  type WriteList,
+} from './message.js';
 
 /** A field that is a single value on the wire, so that it can also be an item of a list. */
 export interface ValueField<T> extends Field<T> {
@@ -72,7 +81,7 @@ function map<S extends Shape>(what: string, shape: S): ValueField<TypeOf<S>> {
 
 const optional = <T>(inner: ValueField<T>): ValueField<T | null> =>
   valueField<T | null>(
-    inner.schema,
+    orNull(inner.schema),
     (scope, fields, name) => {
       const isAbsent = scope.isRequest ? (fields[name] ?? null) === null : !isMap(fields[name]);
       return isAbsent ? null : inner.read(scope, fields, name);

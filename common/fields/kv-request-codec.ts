@@ -15,7 +15,7 @@ import type { Compare, DeleteRequest, PutRequest, RangeRequest, TxnOperation, Tx
 import { badRequest, errorOf, QuorateError } from '../api/errors.js';
 import { field } from './field.js';
 import { readTtl, requestedTtl } from './lease-fields.js';
-import { propertiesOf, type RequestCodec, isZero } from './message.js';
+import { listOf, propertiesOf, type RequestCodec, isZero } from './message.js';
 
 const NESTED_MAX = 64;
 export const SORT_ORDERS = ['none', 'ascend', 'descend'] as const;
@@ -25,7 +25,6 @@ export const COMPARE_TARGETS = ['version', 'create', 'mod', 'value', 'lease'] as
 const TXN_OPERATIONS = 'range, put, delete, txn';
 
 const { bytes, flag, integer } = field;
-const maps = { type: 'array', items: { type: 'object' } };
 
 export const rangeRequest: RequestCodec<RangeRequest> = {
   properties: propertiesOf({
@@ -68,26 +67,28 @@ export const deleteRequest: RequestCodec<DeleteRequest> = {
 };
 
 export const txnRequest: RequestCodec<TxnRequest> = {
-  properties: { compare: maps, success: maps, failure: maps },
+  properties: { compare: listOf('Compare'), success: listOf('TxnOperation'), failure: listOf('TxnOperation') },
   readRequest: (value) => readTxn(value, 0),
   writeRequest: writeTxn,
 };
+
+export const compareProperties = propertiesOf({
+  result: field.oneOf(COMPARE_RESULTS),
+  target: field.oneOf(COMPARE_TARGETS),
+  key: bytes,
+  range_end: bytes,
+  version: integer,
+  create_revision: integer,
+  mod_revision: integer,
+  value: bytes,
+  lease: field.leaseId,
+});
 
 const RANGE_FIELDS = new Set(Object.keys(rangeRequest.properties));
 const PUT_FIELDS = new Set(Object.keys(putRequest.properties));
 const DELETE_FIELDS = new Set(Object.keys(deleteRequest.properties));
 const TXN_FIELDS = new Set(Object.keys(txnRequest.properties));
-const COMPARE_FIELDS = new Set([
-  'result',
-  'target',
-  'key',
-  'range_end',
-  'version',
-  'create_revision',
-  'mod_revision',
-  'value',
-  'lease',
-]);
+const COMPARE_FIELDS = new Set(Object.keys(compareProperties));
 
 function readRange(value: Value | undefined): RangeRequest {
   const body = readFields('range', value, RANGE_FIELDS);

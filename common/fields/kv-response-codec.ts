@@ -4,8 +4,10 @@ import { readBytes, readFlag, readId, readInteger, readList, readMap } from '../
 import type { DeleteResult, KeyValue, OperationResult, PutResult, RangeResult, TxnResult } from '../api/store-types.js';
 import { badRequest } from '../api/errors.js';
 import { revision as asRevision } from '../raft-types.js';
-import { valueField } from './field.js';
-import type { ResponseCodec, WriteList } from './message.js';
+import { field, valueField } from './field.js';
+import { listOf, orNull, presentIf, propertiesOf, type ResponseCodec, type WriteList } from './message.js';
+
+const { bytes, flag, integer, leaseId } = field;
 
 export const writeKeyValue = (kv: KeyValue): Fields => ({
   key: kv.key,
@@ -41,7 +43,20 @@ const isUsualPair = (kv: Fields): kv is Fields & Omit<KeyValue, 'lease'> =>
   Number.isSafeInteger(kv['mod_revision']) &&
   Number.isSafeInteger(kv['version']);
 
-export const keyValue = valueField({ type: 'object' }, (_, fields, name) => readKeyValue(fields[name]), writeKeyValue);
+const pairProperties = propertiesOf({
+  key: bytes,
+  create_revision: integer,
+  mod_revision: integer,
+  version: integer,
+  value: bytes,
+  lease: leaseId,
+});
+
+export const keyValue = valueField(
+  { type: 'object', title: 'KeyValue', properties: pairProperties },
+  (_, fields, name) => readKeyValue(fields[name]),
+  writeKeyValue,
+);
 
 const writeRange = (range: RangeResult, list: WriteList): Fields => ({
   kvs: list(range.kvs, writeKeyValue),
@@ -115,7 +130,23 @@ function readOperation(value: Value): OperationResult {
   }
 }
 
-export const rangeResponse: ResponseCodec<RangeResult> = { readResponse: readRange, writeResponse: writeRange };
-export const putResponse: ResponseCodec<PutResult> = { readResponse: readPut, writeResponse: writePut };
-export const deleteResponse: ResponseCodec<DeleteResult> = { readResponse: readDelete, writeResponse: writeDelete };
-export const txnResponse: ResponseCodec<TxnResult> = { readResponse: readTxn, writeResponse: writeTxn };
+export const rangeResponse: ResponseCodec<RangeResult> = {
+  properties: propertiesOf({ kvs: field.list(keyValue), more: flag, count: integer }),
+  readResponse: readRange,
+  writeResponse: writeRange,
+};
+export const putResponse: ResponseCodec<PutResult> = {
+  properties: { prev_kv: orNull(keyValue.schema), ...presentIf('the put has a TTL', { lease: leaseId }) },
+  readResponse: readPut,
+  writeResponse: writePut,
+};
+export const deleteResponse: ResponseCodec<DeleteResult> = {
+  properties: propertiesOf({ deleted: integer, prev_kvs: field.list(keyValue) }),
+  readResponse: readDelete,
+  writeResponse: writeDelete,
+};
+export const txnResponse: ResponseCodec<TxnResult> = {
+  properties: { succeeded: flag.schema, responses: listOf('TxnResult') },
+  readResponse: readTxn,
+  writeResponse: writeTxn,
+};

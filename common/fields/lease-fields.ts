@@ -5,7 +5,7 @@ import { badRequest } from '../api/errors.js';
 import type { LeaseTimeToLiveResult } from '../api/leases.js';
 import { limits } from '../limits.js';
 import { field, valueField } from './field.js';
-import { type Field, message, propertiesOf, type ResponseCodec, type TypeOf, writeAll } from './message.js';
+import { type Field, message, presentIf, propertiesOf, type ResponseCodec, type TypeOf, writeAll } from './message.js';
 
 const SECOND_MS = 1000;
 
@@ -28,6 +28,7 @@ export const grantedSeconds = (ttl_ms: number): number => Math.ceil(ttl_ms / SEC
 
 export const grantedTtl: Field<number> = {
   ...field.integer,
+  properties: (name) => requestedTtl.properties(name),
   write: (ttl_ms) => ({ ttl: grantedSeconds(ttl_ms), ttl_ms }),
 };
 
@@ -54,7 +55,10 @@ const lease = message('lease', leaseFields);
 
 /** The fields of a single lease are repeated at the top, where etcd has them. */
 export const renewedLeases: Field<readonly TypeOf<typeof leaseFields>[]> = {
-  properties: (name) => ({ [name]: { type: 'array' } }),
+  properties: (name) => ({
+    ...presentIf('one lease was asked for', leaseFields),
+    [name]: field.list(field.map('lease', leaseFields)).schema,
+  }),
   read: ({ what, revision }, fields, name) =>
     readList(what, fields, name).map((each) => lease.readResponse(readMap(what, each), revision)),
   write: (leases, name) => {
@@ -65,12 +69,18 @@ export const renewedLeases: Field<readonly TypeOf<typeof leaseFields>[]> = {
 
 /** An id, written as `{ id }`. */
 export const listedLease = valueField(
-  { type: 'object' },
+  { type: 'object', properties: { id: field.leaseId.schema } },
   ({ what }, fields, name) => readId(what, readMap(what, fields[name]), 'id', 'signed'),
   (id) => ({ id }),
 );
 
 export const timeToLiveResponse: ResponseCodec<LeaseTimeToLiveResult> = {
+  properties: propertiesOf({
+    ...leaseFields,
+    granted_ttl: field.integer,
+    granted_ttl_ms: field.integer,
+    keys: field.list(field.bytes),
+  }),
   readResponse: (fields, revision) => ({
     ...lease.readResponse(fields, revision),
     granted_ttl_ms: readInteger('timetolive', fields, 'granted_ttl_ms'),

@@ -3,6 +3,10 @@ import type { Fields, Value } from '../decoding/msgpack-decode.js';
 import { readFields, readMap } from '../decoding/read-fields.js';
 
 export interface JsonSchema {
+  /** Its name in the AsyncAPI file. Without `properties`, it refers to a schema that is defined there. */
+  readonly title?: string;
+  /** When a response has this field, if not always. */
+  readonly presentIf?: string;
   readonly type?: string | readonly string[];
   readonly items?: JsonSchema;
   readonly properties?: Properties;
@@ -51,6 +55,7 @@ export interface RequestCodec<T> {
 }
 
 export interface ResponseCodec<T> {
+  readonly properties: Properties;
   /** Ignores unknown fields, because a newer node may answer with more than an older client knows. */
   readResponse(fields: Fields, revision: number): T;
   writeResponse(body: T, list: WriteList): Fields;
@@ -62,6 +67,16 @@ export interface MessageCodec<T> extends RequestCodec<T>, ResponseCodec<T> {
 
 export const propertiesOf = (shape: Shape): Properties =>
   Object.fromEntries(Object.entries(shape).flatMap(([name, field]) => Object.entries(field.properties(name))));
+
+export const orNull = (map: JsonSchema): JsonSchema => ({ ...map, type: ['object', 'null'] });
+
+export const presentIf = (condition: string, shape: Shape): Properties =>
+  Object.fromEntries(
+    Object.entries(propertiesOf(shape)).map(([name, schema]) => [name, { ...schema, presentIf: condition }]),
+  );
+
+/** A list of the maps that the AsyncAPI file defines under this title. */
+export const listOf = (title: string): JsonSchema => ({ type: 'array', items: { type: 'object', title } });
 
 export const isZero = (value: unknown): boolean =>
   value instanceof Uint8Array || Array.isArray(value) ? value.length === 0 : !value;

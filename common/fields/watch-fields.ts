@@ -7,9 +7,9 @@ import { badRequest } from '../api/errors.js';
 import { limits } from '../limits.js';
 import type { KeyRange, WatchEvent } from '../api/watch-types.js';
 import { field, valueField } from './field.js';
-import { type Field, propertiesOf } from './message.js';
+import { type Field, orNull, propertiesOf } from './message.js';
 import { withoutDefaults } from './kv-request-codec.js';
-import { readKeyValue, writeKeyValue } from './kv-response-codec.js';
+import { keyValue, readKeyValue, writeKeyValue } from './kv-response-codec.js';
 
 const range = { key: field.bytes, range_end: field.bytes };
 const RANGE_FIELDS = new Set(Object.keys(range));
@@ -63,11 +63,17 @@ export function readEvent(value: Value | undefined): WatchEvent {
   };
 }
 
-export const watchEvent = valueField({ type: 'object' }, (_, fields, name) => readEvent(fields[name]), writeEvent);
+const eventProperties = propertiesOf({ type: field.oneOf(['put', 'delete']), kv: keyValue, cause: field.text });
+
+export const watchEvent = valueField(
+  { type: 'object', title: 'Event', properties: { ...eventProperties, prev_kv: orNull(keyValue.schema) } },
+  (_, fields, name) => readEvent(fields[name]),
+  writeEvent,
+);
 
 /** An event without its previous pair. */
 export const storeEvent = valueField(
-  { type: 'object' },
+  { type: 'object', properties: eventProperties },
   (_, fields, name) => readEvent(fields[name]).event,
   ({ type, kv, cause }) => ({ type, kv: writeKeyValue(kv), cause }),
 );

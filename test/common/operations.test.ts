@@ -33,7 +33,7 @@ test('the schema has the type of each field', () => {
     urls: { type: 'array', items: { type: 'string' } },
     learner: { type: 'boolean' },
     replaces: {
-      type: 'object',
+      type: ['object', 'null'],
       properties: { id: { type: ['string', 'integer'] }, urls: { type: 'array', items: { type: 'string' } } },
     },
   });

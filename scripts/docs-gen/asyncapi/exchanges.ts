@@ -1,0 +1,156 @@
+/** All that is sent over NATS for clients: the declared operations, and the messages that have their own codecs. */
+import type { WatchRequest, WatchResponse } from '../../../common/api/watch-types.js';
+import { field } from '../../../common/fields/field.js';
+import { keyValue } from '../../../common/fields/kv-response-codec.js';
+import { type JsonSchema, orNull, presentIf, propertiesOf } from '../../../common/fields/message.js';
+import { storeEvent, watchEvent } from '../../../common/fields/watch-fields.js';
+import type { Declaration } from '../../../common/operations/operation.js';
+import { declarationOf, declarations } from '../../../common/operations/registry.js';
+import { batchProperties } from '../../../transport/wire/batch.js';
+import { openingProperties } from '../../../transport/wire/watch-requests.js';
+import { answerMap, exactlyOne, named, requestMap } from './schemas.js';
+
+export interface Exchange {
+  readonly name: string;
+  /** The default is `{prefix}.NAME`. Null: the subject is the reply subject of another message. */
+  readonly address?: string | null;
+  readonly description: string;
+  /** Without a request, the cluster publishes the answer by itself. */
+  readonly request?: object;
+  readonly answer?: object;
+  readonly mayBeTruncated?: boolean;
+}
+
+const { flag, integer, text } = field;
+const integers = field.list(integer);
+const header = named('Header');
+
+const servers = {
+  leader: 'The leader answers.',
+  member: 'Any member that knows a leader answers.',
+  named: 'The member in the subject answers.',
+};
+
+const effects = {
+  read: 'The request changes nothing.',
+  idempotent: 'The request is safe to repeat.',
+  write: 'A retry needs the headers Quorate-Request and Quorate-Since, or it may be applied twice.',
+};
+
+const declared = ({ name, servedBy, effect, request, response }: Declaration): Exchange => ({
+  name,
+  ...(servedBy === 'named' && { address: `{cluster}.member.{member}.${name}` }),
+  description: `${servers[servedBy]} ${effects[effect]}`,
+  request: requestMap(request.properties),
+  answer: answerMap({ header, ...response.properties }),
+  mayBeTruncated: effect === 'write',
+});
+
+const watchResponse = {
+  ...propertiesOf({
+    watch_ids: integers,
+    revision: integer,
+    created: flag,
+    canceled: flag,
+    compact_revision: integer,
+    cancel_reason: text,
+    fragment: flag,
+    initial: flag,
+    more: flag,
+    events: field.list(watchEvent),
+  } satisfies Record<Exclude<keyof WatchResponse, 'store_revision' | 'asked_id'>, unknown>),
+  ...presentIf('the watcher is still catching up', { store_revision: integer }),
+  ...presentIf('a watcher with this id was refused', { asked_id: integer }),
+};
+
+const { window_bytes: _ofTheStream, ...createProperties } = openingProperties;
+
+const watchControls: Record<WatchRequest['type'], JsonSchema> = {
+  create: { properties: createProperties },
+  cancel: { properties: { watch_id: integer.schema } },
+  progress: { properties: {} },
+  acknowledge: { properties: { number: integer.schema } },
+  end: { properties: {} },
+};
+
+const watches: readonly Exchange[] = [
+  {
+    name: 'watch.create',
+    description: 'Opens a watch stream. The member sends all messages of the stream to the reply subject.',
+    request: requestMap(openingProperties),
+    answer: answerMap({
+      header,
+      number: integer.schema,
+      responses: { type: 'array', items: { properties: watchResponse } },
+      ...presentIf('the message is a heartbeat', {
+        heartbeat: field.map('heartbeat', { leader: flag, behind: integers }),
+      }),
+      ...presentIf('the stream ends with this message', { ended: text }),
+    }),
+  },
+  {
+    name: 'watch.control',
+    address: null,
+    description: 'Controls a watch stream. Send this to the reply subject of a message of the stream.',
+    request: exactlyOne(requestMap(watchControls)),
+  },
+];
+
+function batch(name: string, allowed: readonly Declaration[]): Exchange {
+  const op = field.oneOf(allowed.map((each) => each.name));
+  const item = { ...propertiesOf({ number: integer, op, since: integer, token: text }), body: { type: 'object' } };
+  const result = {
+    number: integer.schema,
+    ok: { type: 'object', presentIf: 'the request succeeded' },
+    error: { ...named('Error'), presentIf: 'the request failed' },
+  };
+  return {
+    name,
+    description:
+      'Several requests in one message. `body` and `ok` are the request and the answer of the operation `op`. ' +
+      "The header in `ok` has only the fields that differ from the batch's header. The last answer has `done`.",
+    request: requestMap({ ...batchProperties, requests: { type: 'array', items: { properties: item } } }),
+    answer: answerMap({
+      header: orNull(header),
+      answers: { type: 'array', items: { properties: result } },
+      done: flag.schema,
+    }),
+  };
+}
+
+const feed: readonly Exchange[] = [
+  {
+    name: 'events',
+    address: '{cluster}.events.{key}',
+    description: 'With --event-feed, the leader publishes each put and delete. Messages may be lost.',
+    answer: answerMap({
+      ...propertiesOf({ term: integer, revision: integer, sub: integer, numbers: integers }),
+      ...storeEvent.schema.properties,
+      ...presentIf('the event fits in a message', { kv: keyValue, cause: text }),
+      ...presentIf('the event is too large', { truncated: flag }),
+    }),
+  },
+  {
+    name: 'beat',
+    address: '{cluster}.beat',
+    description: 'With --event-feed, the leader publishes a heartbeat each second.',
+    answer: answerMap(propertiesOf({ term: integer, revision: integer, unsent_revision: integer })),
+  },
+];
+
+export const exchanges: readonly Exchange[] = [
+  ...declarations.map(declared),
+  ...watches,
+  batch('batch', declarations),
+  batch(
+    'batch.read',
+    declarations.filter(({ effect }) => effect === 'read'),
+  ),
+  {
+    ...declared(declarationOf('maintenance.status')),
+    name: 'leaderless',
+    address: '{cluster}.leaderless',
+    description: 'A member answers with its status only if it has had no leader for several election timeouts.',
+  },
+  ...feed,
+];

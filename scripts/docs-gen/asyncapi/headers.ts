@@ -1,0 +1,53 @@
+/** The JSON Schemas of the NATS headers. */
+import { limits } from '../../../common/limits.js';
+import { headerNames } from '../../../transport/wire/codec.js';
+
+const text = (description: string, pattern?: string) => ({ type: 'string', description, pattern });
+const count = (description: string) => text(description, '^[0-9]{1,16}$');
+const yes = (description: string) => ({ ...text(description), enum: ['yes'] });
+
+const both = {
+  piece: text('N/TOTAL: the message is one piece of a large message. N starts at 1.', '^[0-9]+/[0-9]+$'),
+  pieceCrc: text('The CRC-32 of the piece.', '^[0-9a-f]{8}$'),
+  nextLeader: yes('With a probe: the member answers when it has a new leader, and repeats this header.'),
+};
+
+const ofAnswers = {
+  error: text('The message of the error.'),
+  errorCode: text("The HTTP status for the error's code.", '^[0-9]{3}$'),
+  session: text("The subject that controls the stream, without the cluster's name."),
+};
+
+/** Members ignore `traceparent`. */
+type RequestHeader = Exclude<keyof typeof headerNames, keyof typeof both | keyof typeof ofAnswers | 'traceparent'>;
+
+/** The type makes the build fail until a new header is described. */
+const ofRequests: Record<RequestHeader, object> = {
+  timeoutMs: count(`How long the request may wait at the member. The default is ${limits.request_timeout_ms}.`),
+  token: text('The token from auth.authenticate.'),
+  clusterId: text('A cluster with another id refuses the request.', '^[0-9]{1,20}$'),
+  request: text('The id of a write. Retries with the same id are applied once.', '^[0-9a-f]{32}-[0-9]{1,16}$'),
+  since: count('The raft_index of an answer from before the first attempt of the write.'),
+  pieces: yes('The client accepts an answer in pieces.'),
+  acknowledges: yes('The client acknowledges each piece that has a reply subject.'),
+  maxPayload: count('The size of the largest message that the client can receive.'),
+  requestBytes: count('The size of a request that follows in pieces.'),
+  answersHeartbeats: yes('The client acknowledges each heartbeat of its watch stream.'),
+  connection: text("A name for the client's connection, for requests through an import."),
+  probe: yes('The member sends an empty answer and does not run the request.'),
+};
+
+const headers = (schemas: Partial<Record<keyof typeof headerNames, object>>) => ({
+  type: 'object',
+  properties: Object.fromEntries(
+    Object.entries(schemas).map(([name, schema]) => [headerNames[name as keyof typeof headerNames], schema]),
+  ),
+});
+
+export const headerSchemas = {
+  RequestHeaders: {
+    ...headers({ ...ofRequests, ...both }),
+    dependencies: { [headerNames.request]: [headerNames.since] },
+  },
+  AnswerHeaders: headers({ ...ofAnswers, ...both }),
+};
