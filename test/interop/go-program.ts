@@ -9,7 +9,9 @@ const run = promisify(execFile);
 const projectRoot = fileURLToPath(new URL('../../../', import.meta.url));
 const goSources = '/usr/share/gocode';
 
-export const hasGoClient = (): boolean => existsSync(join(goSources, 'src', 'go.etcd.io', 'etcd', 'clientv3'));
+export const goEnvironment = { ...process.env, GOPATH: goSources, GO111MODULE: 'off', GOFLAGS: '' };
+export const hasGoPackage = (path: string): boolean => existsSync(join(goSources, 'src', path));
+export const hasGoClient = (): boolean => hasGoPackage('go.etcd.io/etcd/clientv3');
 
 /** Builds what stands in a folder of the project unless that is done, and resolves with the program's path. */
 export async function buildGoProgram(folder: string, name: string): Promise<string> {
@@ -18,10 +20,9 @@ export async function buildGoProgram(folder: string, name: string): Promise<stri
   const newest = Math.max(...readdirSync(source).map((file) => statSync(join(source, file)).mtimeMs));
   if (existsSync(program) && statSync(program).mtimeMs > newest) return program;
   mkdirSync(join(projectRoot, '.cache'), { recursive: true });
-  const env = { ...process.env, GOPATH: goSources, GO111MODULE: 'off', GOFLAGS: '' };
   // Another test file may be running the program, or building it too.
   const unfinished = `${program}-${process.pid}`;
-  await run('go', ['build', '-o', unfinished, '.'], { cwd: source, env });
+  await run('go', ['build', '-o', unfinished, '.'], { cwd: source, env: goEnvironment });
   renameSync(unfinished, program);
   return program;
 }
