@@ -1,4 +1,4 @@
-# /etc/quorate/n1.yaml for a node on NATS servers that you run: flags of quorate serve as keys; docs/running.md has them all.
+# /etc/quorate/n1.yaml for a node on NATS servers that you run: flags of quorate serve as keys; docs/reference/flags.md has them all.
 initial-members: [n1, n2, n3]
 # A node that is not listed above joins the running cluster.
 join: true

@@ -69,7 +69,7 @@ function lastEnd({ start_ages_ms, end, was_killed }: LocalNode): string[] {
   ];
 }
 
-/** By the exit codes of docs/running.md. */
+/** By the exit codes of docs/maintenance.md. */
 function cureOf({ name, end, was_killed }: LocalNode): string {
   if (was_killed) return `start ${name} again; if nobody killed it, look for the kernel's out-of-memory killer`;
   const cures = [
