@@ -18,7 +18,7 @@ interface Drawing {
 const drawings: readonly Drawing[] = [
   { mark: 'raft chart', documents: ['docs/architecture.md'], draw: () => mermaid(raftChart.root) },
   { mark: 'machines', documents: ['docs/reference/diagrams.md'], draw: drawCharts },
-  { mark: 'flags', documents: ['docs/running.md'], draw: flagTable },
+  { mark: 'flags', documents: ['docs/reference/flags.md'], draw: flagTable },
   { mark: 'metrics', documents: ['docs/reference/metrics.md'], draw: metricTable },
   { mark: 'limits', documents: ['docs/reference/limits.md'], draw: nodeLimits },
   { mark: 'client limits', documents: ['docs/reference/limits.md'], draw: clientLimits },
