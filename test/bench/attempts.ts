@@ -6,7 +6,7 @@ export const log = (text: string): void => void process.stderr.write(`bench: ${t
 /** The names of the measurements that have failed, for the report. */
 export const failures = new Set<string>();
 
-export async function attempt<T>(name: string, work: () => Promise<T>): Promise<T | undefined> {
+export async function attempt<T>(name: string, work: () => T | Promise<T>): Promise<T | undefined> {
   try {
     return await work();
   } catch (error) {

@@ -1,8 +1,10 @@
 /** Quorate's goals relative to etcd in the same run. The benchmark reports a missed goal, but does not fail. */
 import type { Operation } from './cases.js';
+import { BUSY_GOAL } from './election/rows.js';
 import type { SystemName } from './system.js';
 
 interface Wanted {
+  /** The title of its row, and the name under which its figure is recorded. */
   readonly work: string;
   /** Whose figure it is; Quorate's by its own client where nothing is said. */
   readonly system?: SystemName;
@@ -17,8 +19,10 @@ interface Wanted {
 
 export type Goal =
   | (Wanted & { readonly of: 'rate' | 'p50'; readonly operation: Operation; readonly callers: number })
+  /** Their `work` is a sample's work and figure. */
+  | (Wanted & { readonly of: 'real' | 'kubernetes' })
   /** `stalled`: beside itself, without the watcher. */
-  | (Wanted & { readonly of: 'events' | 'putsWatched' | 'leases' | 'stalled' })
+  | (Wanted & { readonly of: 'events' | 'putsWatched' | 'leases' | 'leasesInAll' | 'stalled' })
   | (Wanted & { readonly of: 'election' | 'restart' | 'memory' | 'page' | 'delay' | 'idle' | 'bulk' | 'start' });
 
 const etcdApi = "Quorate by etcd's client";
@@ -30,16 +34,38 @@ function rate(operation: keyof typeof titles, callers: number, least: number, sy
   return { work: `${titles[operation]}${by}, ${count}, a second`, of: 'rate', system, operation, callers, least };
 }
 
+/** The part of the benchmark that measures it, as `--only` names it. */
+export function partOf(goal: Goal): string {
+  const shared: Readonly<Record<string, string>> = {
+    events: 'watch',
+    putsWatched: 'watch',
+    leasesInAll: 'leases',
+    restart: 'big',
+    memory: 'big',
+    page: 'big',
+  };
+  return 'operation' in goal ? goal.operation : (shared[goal.of] ?? goal.of);
+}
+
 export const goals: readonly Goal[] = [
+  { work: '50 puts a second: median, ms', of: 'real', most: 1.5 },
+  { work: '50 puts a second: CPU time a request, ms', of: 'real', most: 1.5 },
+  { work: '500 puts a second: median, ms', of: 'real', most: 2.5 },
+  { work: '500 puts a second: p99, ms', of: 'real', most: 2 },
+  { work: '300 puts a second of 10 kB: median, ms', of: 'real', most: 2 },
+  { work: '300 puts a second of 10 kB: p99, ms', of: 'real', most: 2 },
+  { work: '2,000 mixed requests a second: median, ms', of: 'real', most: 3 },
+  { work: '1 caller: puts a second', of: 'real', least: 0.45 },
+  { work: '10 callers: puts a second', of: 'real', least: 0.7 },
+  { work: '100 callers: puts a second', of: 'real', least: 0.9 },
+  { work: 'Kubernetes, 1,000 pods: CPU time of the store, s', of: 'kubernetes', most: 2 },
+  { work: 'Kubernetes, 1,000 pods: mean time of a request, ms', of: 'kubernetes', most: 1.2 },
   rate('put', 100, 2),
   rate('put', 1000, 2),
   rate('get', 100, 6),
   rate('get', 1000, 8),
   rate('range', 100, 1.5),
   { work: 'put, 1 caller, median ms', of: 'p50', operation: 'put', callers: 1, most: 1.5 },
-  rate('put', 1, 0.7, etcdApi),
-  rate('put', 10, 0.8, etcdApi),
-  rate('put', 100, 1, etcdApi),
   rate('get', 1, 0.9, etcdApi),
   rate('get', 10, 1.2, etcdApi),
   rate('get', 100, 1.5, etcdApi),
@@ -48,14 +74,19 @@ export const goals: readonly Goal[] = [
   { work: "a put's answer to its watch event by etcd's client, median ms", of: 'delay', system: etcdApi, most_ms: 1 },
   { work: 'one key, 1,000 watchers: events delivered, a second', of: 'events', least: 3 },
   { work: 'one key, 1,000 watchers: puts meanwhile, a second', of: 'putsWatched', least: 3 },
-  { work: 'put with a watcher that never reads (beside: Quorate without it), a second', of: 'stalled', least: 0.95 },
-  { work: '10,000 leases kept alive: processor time of the busiest node, cores', of: 'leases', most: 1 },
-  { work: 'leader killed, to the first acknowledged write, median ms', of: 'election', most: 0.1 },
+  {
+    work: 'put with a watcher that never reads (against Quorate without the watcher), a second',
+    of: 'stalled',
+    least: 0.95,
+  },
+  { work: '10,000 leases kept alive: busiest node, cores', of: 'leases', most: 1 },
+  { work: '10,000 leases kept alive: all processes, cores', of: 'leasesInAll' },
+  { work: 'leader killed, to the first acknowledged write, median ms', of: 'election', most: BUSY_GOAL },
   { work: 'restart of a node with KEYS keys, median ms', of: 'restart', keys: 1e6, most: 1.2 },
-  { work: 'memory of a node that was loaded with them, MiB', of: 'memory', keys: 1e6, most: 1 },
+  { work: 'memory of a node with KEYS keys, MiB', of: 'memory', keys: 1e6, most: 1 },
   { work: 'first 100 of KEYS keys with their count, median ms', of: 'page', keys: 1e6, most_ms: 5 },
   { work: 'start of one restored node with KEYS keys of 100 B, median ms', of: 'start', keys: 1e7, most: 0.7 },
-  { work: 'three idle nodes, with their NATS server: processor ms a second, median', of: 'idle', most: 2 },
+  { work: 'three idle nodes, with their NATS server: CPU ms a second, median', of: 'idle', most: 2 },
   { work: 'transactions of 100 puts, 12 callers, one node, a second', of: 'bulk' },
-  { work: "transactions of 100 puts by etcd's client, likewise", of: 'bulk', system: etcdApi },
+  { work: "transactions of 100 puts by etcd's client, 12 callers, one node, a second", of: 'bulk', system: etcdApi },
 ];

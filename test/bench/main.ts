@@ -3,7 +3,7 @@
  *
  *   --only put,get,… --skip big    parts: put, get, get-serializable, mixed, txn, range, delay, idle, watch, stalled,
  *                                  leases, election, bulk, big, real; only if --only names them: kubernetes, start,
- *                                  join, backup, auth, hop, soak
+ *                                  join, backup, auth, hop, soak; none measures nothing
  *   --systems quorate,etcd-api,etcd,jetstream   --callers 1,10,100,1000   --rounds 1   --connections N
  *   --seconds 5 (of a case; warm-ups and the other timed parts go by it)
  *   --leases 100000 (with `--only leases`: so many, and what they cost the puts beside them)
@@ -13,27 +13,28 @@
  *   --age 600 (seconds of steady load on each cluster of `real`, before its cases)   --pods 1000 (of `kubernetes`)
  *   --minutes 60 (of `soak`)   --restarts 3 (of `big` and `start`)
  *   --quick (every goal in less time: --seconds 2 --elections 5 --connections 1; 100 callers except for put and get)
- *   --write (the results into docs/performance.md and docs/reference/benchmark-results.md: of a whole run, or of --only with
- *           real, kubernetes or both)
+ *   --write (records the parts that ran, and writes the docs' and the README's figures; other parts keep theirs)
  *
  * Results are saved after each part. A measurement that fails is named in them, and makes the exit code 1.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { version } from '../../server/process/version.js';
 import { attempt, failures, log } from './attempts.js';
 import { benchAuth } from './auth.js';
-import { type Backup, benchBackup } from './backup/backup.js';
+import { benchBackup } from './backup/backup.js';
 import { backupAsMarkdown } from './backup/report.js';
 import { benchBig } from './big.js';
-import { writeIntoDocument } from './document.js';
 import { benchElection, electionMethod } from './election/election.js';
 import { soak } from './election/soak.js';
 import { findEtcd } from './etcd.js';
 import { findEtcdApi } from './etcd-api.js';
+import { readRecorded, writeFigures } from './figures/pages.js';
+import { recordsOf, type Run } from './figures/records.js';
 import { measureIdle } from './idle.js';
 import { findJetStream } from './jetstream.js';
-import { benchJoin, type Join, joinAsMarkdown } from './join.js';
+import { benchJoin, joinAsMarkdown } from './join.js';
 import { describeMachine } from './machine.js';
 import { benchBulk, benchStart } from './one-node.js';
 import { readOptions } from './options.js';
@@ -41,13 +42,12 @@ import type { BenchOptions } from './options.js';
 import { findQuorate } from './quorate.js';
 import { benchCalls, callsMethod } from './real-work/calls.js';
 import { benchControlPlane, controlPlaneMethod } from './real-work/control-plane.js';
-import type { Column } from './real-work/rounds.js';
+import { versionOf } from './real-work/rounds.js';
 import { roundsAsMarkdown } from './real-work/table.js';
 import { asMarkdown } from './report.js';
-import type { Report } from './report.js';
 import { benchSecondHop } from './second-hop.js';
 import type { Cluster, System } from './system.js';
-import { benchWatching, measureDelay } from './watching.js';
+import { benchWatching, measureDelay, watchingMeanings } from './watching.js';
 import { benchThroughput, warmUp } from './throughput.js';
 import { hasMembers, inTurns, signalAll } from './turns.js';
 
@@ -65,15 +65,7 @@ async function findSystems(wanted: BenchOptions['systems']): Promise<readonly Sy
   return found;
 }
 
-type Results = Omit<Report, 'took_minutes' | 'notes'> & {
-  readonly backup: readonly Backup[];
-  readonly real: readonly Column[];
-  readonly kubernetes: readonly Column[];
-  readonly join?: Join;
-  readonly auth?: string;
-  readonly hop?: string;
-  readonly soak?: string;
-};
+type Results = Omit<Run, 'took_minutes' | 'notes'>;
 
 const began_ms = performance.now();
 const options = readOptions();
@@ -115,16 +107,16 @@ function save(...remarks: readonly string[]): string {
   const notes = [
     ...remarks,
     ...(failures.size > 0 ? [`failed, and left out: ${[...failures].join('; ')}`] : []),
+    ...(results.real.length > 0 ? [callsMethod(options)] : []),
+    ...(results.kubernetes.length > 0 ? [controlPlaneMethod] : []),
     ...(results.rows.length > 0 ? [method(options)] : []),
     ...(results.elections.length > 0 ? [electionMethod] : []),
     ...systems.flatMap((system) => system.notes),
   ];
   const report = { ...results, notes, took_minutes: (performance.now() - began_ms) / 60_000 };
-  const real = roundsAsMarkdown(report.real, callsMethod(options), report);
-  const kubernetes = roundsAsMarkdown(report.kubernetes, controlPlaneMethod, report);
   const markdown =
-    real +
-    kubernetes +
+    roundsAsMarkdown(report.real) +
+    roundsAsMarkdown(report.kubernetes) +
     backupAsMarkdown(report.backup) +
     asMarkdown(report) +
     (report.join ? `\n${joinAsMarkdown(report.join)}` : '') +
@@ -134,15 +126,28 @@ function save(...remarks: readonly string[]): string {
   mkdirSync(directory, { recursive: true });
   writeFileSync(`${file}.json`, `${JSON.stringify(report, undefined, 2)}\n`);
   writeFileSync(`${file}.md`, markdown);
-  if (options.write) {
-    if (options.age_seconds > 0) writeIntoDocument('benchmark-results.md', 'real with --age', real);
-    else writeIntoDocument('performance.md', 'real', real);
-    writeIntoDocument('performance.md', 'kubernetes', kubernetes);
-    // Until the first of its parts is over, the block keeps the results of the last whole run.
-    if (options.isWholeRun && report.rows.length > 0)
-      writeIntoDocument('benchmark-results.md', 'whole run', asMarkdown(report));
-  }
   return markdown;
+}
+
+/** `--write`. A run with a failure has gaps, so the recorded figures stay. */
+function record(): void {
+  if (failures.size > 0) throw new Error(`these measurements failed: ${[...failures].join('; ')}`);
+  const methods: Readonly<Record<string, string>> = {
+    ...Object.fromEntries(options.cases.map(({ operation }) => [operation, method(options)])),
+    ...watchingMeanings,
+    real: callsMethod(options),
+    kubernetes: controlPlaneMethod,
+  };
+  const etcd = systems.some(({ name }) => name === 'etcd') ? `, etcd ${versionOf('etcd')}` : '';
+  const nodeOf = (name: string): string =>
+    versionOf((['real', 'kubernetes'].includes(name) && options.nodePrograms[0]) || process.execPath);
+  const { records, incomplete } = recordsOf({ ...results, notes: [], took_minutes: 0 }, (name) => ({
+    versions: `Quorate ${version}, Node.js ${nodeOf(name)}${etcd}`,
+    method: `${methods[name] ?? `\`npm run bench -- ${process.argv.slice(2).join(' ')}\``}; NATS ${versionOf('nats-server')}`,
+  }));
+  writeFigures({ ...readRecorded(), ...records });
+  log(`recorded: ${Object.keys(records).join(', ') || 'nothing'}`);
+  if (incomplete.length > 0) throw new Error(incomplete.join('\n'));
 }
 
 async function part(name: string, work: () => Promise<Partial<Results>>): Promise<void> {
@@ -204,3 +209,4 @@ if (options.auth_cases.length > 0) await part('auth', async () => ({ auth: await
 if (options.hop_cases.length > 0) await part('hop', async () => ({ hop: await benchSecondHop(options) }));
 if (options.soak_minutes > 0) await part('soak', async () => ({ soak: await soak(options.soak_minutes) }));
 process.stdout.write(`${save()}\n${file}.json\n`);
+if (options.write) await attempt('--write', record);

@@ -7,8 +7,8 @@ import { type ElectionRow, electionRows } from './election/rows.js';
 
 /** Beside the operations: the parts of a run that have their own kind of result. */
 const parts = [...watchingParts, 'delay', 'idle', 'election', 'bulk', 'big', 'real'] as const;
-/** `--write` gives each of these a block of its own. All other parts of a whole run share one. */
-const writtenAlone: readonly string[] = ['real', 'kubernetes'];
+/** These flags leave out or change cases that the docs show. */
+const notWithWrite = ['rows', 'leases', 'age', 'quick'] as const;
 
 const wholeRun = { seconds: '5', elections: '20', connections: undefined };
 const quickRun = { seconds: '2', elections: '5', connections: '1' };
@@ -52,8 +52,6 @@ export interface BenchOptions {
   readonly connections: number | undefined;
   readonly systems: readonly string[] | undefined;
   readonly write: boolean;
-  /** Whether all parts run whose results share a block in the docs. */
-  readonly isWholeRun: boolean;
 }
 
 const flags = {
@@ -82,7 +80,10 @@ export function readOptions(): BenchOptions {
   const values = { ...(given.quick ? quickRun : wholeRun), ...given };
   const seconds = whole('seconds', values.seconds);
   const names = [...operations, ...parts];
-  const only = listed('only', values.only, [...names, 'start', 'join', 'backup', 'auth', 'hop', 'soak', 'kubernetes']);
+  const only =
+    values.only === 'none'
+      ? []
+      : listed('only', values.only, [...names, 'start', 'join', 'backup', 'auth', 'hop', 'soak', 'kubernetes']);
   const rowNames = electionRows.map(({ name }) => name);
   const rows = listed('rows', values.rows, rowNames) ?? rowNames;
   const skip = listed('skip', values.skip, names);
@@ -92,10 +93,8 @@ export function readOptions(): BenchOptions {
     return (values.callers ?? preset).split(',').map((text) => ({ operation, callers: whole('callers', text) }));
   };
   const systems = values.systems ?? (values.only === 'backup' || values.only === 'start' ? 'quorate,etcd' : undefined);
-  const isWholeRun =
-    values.rows === undefined && names.every((name) => chosen.includes(name) || writtenAlone.includes(name));
-  if (values.write && !isWholeRun && !only?.every((name) => writtenAlone.includes(name)))
-    refuse('--write takes a whole run (leave out --only, --skip and --rows), or --only with real, kubernetes or both');
+  const unfit = values.write && notWithWrite.find((flag) => given[flag]);
+  if (unfit) refuse(`--write records whole parts, and --${unfit} changes their cases: leave out one of the two`);
   return {
     plan: { warm_seconds: Math.min(2, seconds / 2), seconds, keys: 10_000, value_bytes: 256 },
     cases: operations.filter((operation) => chosen.includes(operation)).flatMap(casesOf),
@@ -121,9 +120,11 @@ export function readOptions(): BenchOptions {
     restarts: whole('restarts', values.restarts),
     connections: values.connections === undefined ? undefined : whole('connections', values.connections),
     // `door` is another name for `etcd-api`.
-    systems: listed('systems', systems?.replace('door', 'etcd-api'), ['quorate', 'etcd-api', 'etcd', 'jetstream']),
+    systems:
+      only?.length === 0
+        ? []
+        : listed('systems', systems?.replace('door', 'etcd-api'), ['quorate', 'etcd-api', 'etcd', 'jetstream']),
     write: values.write,
-    isWholeRun,
   };
 }
 

@@ -5,6 +5,7 @@ import { electionCells, electionHead, type Elections } from './election/rows.js'
 import { goals } from './goals.js';
 import type { Goal } from './goals.js';
 import { type Machine, machineInWords } from './machine.js';
+import type { Column, Sample } from './real-work/rounds.js';
 import type { Figure, SystemName } from './system.js';
 import { watchingMeanings, type Watching } from './watching.js';
 import { median } from './measure.js';
@@ -15,6 +16,8 @@ export interface Report {
   readonly took_minutes: number;
   readonly machine: Machine;
   readonly notes: readonly string[];
+  readonly real: readonly Column[];
+  readonly kubernetes: readonly Column[];
   readonly rows: readonly Row[];
   readonly watching: readonly Watching[];
   readonly elections: readonly Elections[];
@@ -27,7 +30,22 @@ export interface Report {
   readonly start: readonly Figure[];
 }
 
-export const asMarkdown = (report: Report): string => `${goalTable(report)}\n\n${allFigures(report)}`.trimStart();
+/** Quorate's figure for a goal, beside etcd's. */
+export interface Comparison {
+  readonly quorate: number;
+  readonly etcd?: number | undefined;
+  readonly ratio?: number | undefined;
+  /** Why the figure cannot meet its goal. */
+  readonly flaw?: 'too few keys' | 'failed requests' | undefined;
+}
+
+export function asMarkdown(report: Report): string {
+  const rows = goals.flatMap((goal) => {
+    const found = compare(goal, report);
+    return found ? [goalCells(goal, found, report.keys)] : [];
+  });
+  return (rows.length === 0 ? '' : `${table(goalHead, 1, rows)}\n\n`) + allFigures(report);
+}
 
 function allFigures(report: Report): string {
   const { machine } = report;
@@ -48,25 +66,29 @@ function allFigures(report: Report): string {
 
 /* ---- beside the goals ------------------------------------------------------------------------------------------ */
 
-function goalTable(report: Report): string {
-  const rows = goals.flatMap((goal) => {
-    const [own, etcd] = [figureOf(goal, report, goal.system ?? 'Quorate'), besideOf(goal, report)];
-    if (own === undefined) return [];
-    // A ratio to a figure that is shown as 0.00 says nothing.
-    const ratio = etcd === undefined || etcd < 0.005 ? undefined : own / etcd;
-    const [bound = '', met = ''] = verdict(goal, own, ratio);
-    const figures = [inShort(own), etcd === undefined ? '' : inShort(etcd), ratio?.toFixed(2) ?? ''];
-    return [
-      [
-        goal.work.replace('KEYS', inShort(report.keys)),
-        ...figures,
-        bound,
-        report.keys < (goal.keys ?? 0) ? 'too few keys' : met,
-      ],
-    ];
-  });
-  if (rows.length === 0) return '';
-  return table(['work', 'Quorate', 'etcd', 'ratio', 'goal', 'met'], 1, rows);
+export const goalHead = ['work', 'Quorate', 'etcd', '× etcd', 'goal', 'met'];
+
+export function goalCells(goal: Goal, { quorate, etcd, ratio, flaw }: Comparison, keys = goal.keys ?? 0): string[] {
+  const [bound = '', met = ''] = verdict(goal, quorate, ratio);
+  const figures = [inShort(quorate), etcd === undefined ? '' : inShort(etcd), ratio?.toFixed(2) ?? ''];
+  return [goal.work.replace('KEYS', inShort(keys)), ...figures, bound, flaw ?? met];
+}
+
+/** Undefined if the run did not measure it. */
+export function compare(goal: Goal, report: Report): Comparison | undefined {
+  const [quorate, etcd] = [figureOf(goal, report, goal.system ?? 'Quorate'), besideOf(goal, report)];
+  if (quorate === undefined) return undefined;
+  // A ratio to a figure that is shown as 0.00 says nothing.
+  const found = { quorate, etcd, ratio: etcd === undefined || etcd < 0.005 ? undefined : quorate / etcd };
+  if (samplesOf(goal, report, 'Quorate').some((each) => each.hasFailures)) return { ...found, flaw: 'failed requests' };
+  return report.keys < (goal.keys ?? 0) ? { ...found, flaw: 'too few keys' } : found;
+}
+
+/** One from each round. Quorate's are those on the first of `--node-programs`. */
+function samplesOf(goal: Goal, report: Report, system: SystemName): readonly Sample[] {
+  if (goal.of !== 'real' && goal.of !== 'kubernetes') return [];
+  const rounds = report[goal.of].find(({ isEtcd }) => isEtcd === (system === 'etcd'))?.rounds ?? [];
+  return rounds.flatMap(({ samples }) => samples).filter(({ work, figure }) => `${work}: ${figure}` === goal.work);
 }
 
 /** The cells "goal" and "met". */
@@ -88,6 +110,11 @@ function figureOf(goal: Goal, report: Report, system: SystemName): number | unde
   const own = <T extends { readonly system: SystemName }>(all: readonly T[]) =>
     all.filter((each) => each.system === system);
   switch (goal.of) {
+    case 'real':
+    case 'kubernetes': {
+      const values = samplesOf(goal, report, system).map(({ value }) => value);
+      return values.length > 0 ? median(values) : undefined;
+    }
     case 'rate':
     case 'p50': {
       const row = own(rows).find((each) => each.operation === goal.operation && each.callers === goal.callers);
@@ -107,6 +134,8 @@ function figureOf(goal: Goal, report: Report, system: SystemName): number | unde
       const found = own(watching)[0]?.leases;
       return found && Math.max(...nodeCores(found.cores));
     }
+    case 'leasesInAll':
+      return own(watching)[0]?.leases?.cores.reduce((sum, each) => sum + each, 0);
     case 'election': {
       const took_ms = elections.find(({ row }) => row.name === 'one')?.[system === 'etcd' ? 'etcd_ms' : 'quorate_ms'];
       return took_ms?.length ? median(took_ms) : undefined;
@@ -131,7 +160,7 @@ function figureOf(goal: Goal, report: Report, system: SystemName): number | unde
 
 /* ---- all figures ----------------------------------------------------------------------------------------------- */
 
-function throughputTable(rows: readonly Row[]): string {
+export function throughputTable(rows: readonly Row[]): string {
   if (rows.length === 0) return '';
   const head = ['operation', 'callers', 'system', 'per second', '× etcd', 'p50 ms', 'p90 ms', 'p99 ms', 'max ms'];
   const ms = (us: number) => (us / 1_000).toFixed(2);
@@ -177,13 +206,14 @@ function watchingTable(watching: readonly Watching[]): string {
   ]);
   const head = ['watches and leases', 'events a second', 'puts meanwhile', 'puts, no watcher', 'one that never reads'];
   const whole = table([...head, 'leases: cores of each node', 'with the NATS server'], 1, lines);
-  return `${whole}\n\n${watchingMeanings}.`;
+  const legend = Object.entries(watchingMeanings).map(([part, meaning]) => `${part}: ${meaning}`);
+  return `${whole}\n\n${legend.join('; ')}.`;
 }
 
-const electionTable = (elections: readonly Elections[]): string =>
+export const electionTable = (elections: readonly Elections[]): string =>
   elections.length === 0 ? '' : table(electionHead, 1, elections.map(electionCells));
 
-function bigTable(big: readonly Big[]): string {
+export function bigTable(big: readonly Big[]): string {
   if (big.length === 0) return '';
   const lines = big.map((each) => [
     `${each.system}, ${inShort(each.keys)} keys`,

@@ -36,12 +36,14 @@ const MANY_TTL_SECONDS = 60;
 /** With and without take turns. */
 const STALLED_ROUNDS = 4;
 
-export const watchingMeanings =
-  `watch: ${WATCH.puts} puts of ${WATCH.value_bytes} B to one key, ${WATCH.writers} at a time, ` +
-  `to ${WATCH.watchers} watchers on ${WATCH.connections} connections, ${WATCH.rounds} rounds after ` +
-  `a warm-up, the medians of ${WATCH_TURNS} turns; ` +
-  `stalled: ${STALLED.callers} callers put one key that one watcher watches and never reads; ` +
-  `leases: ${LEASES.leases} leases of ${LEASES.ttl_seconds} s kept alive by one client, the nodes' processor time`;
+export const watchingMeanings = {
+  watch:
+    `${WATCH.puts} puts of ${WATCH.value_bytes} B to one key, ${WATCH.writers} at a time, ` +
+    `to ${WATCH.watchers} watchers on ${WATCH.connections} connections, ${WATCH.rounds} rounds after ` +
+    `a warm-up, the medians of ${WATCH_TURNS} turns`,
+  stalled: `${STALLED.callers} callers put one key that one watcher watches and never reads`,
+  leases: `${LEASES.leases} leases of ${LEASES.ttl_seconds} s kept alive by one client`,
+};
 
 export async function benchWatching(running: Running, options: BenchOptions): Promise<readonly Watching[]> {
   const { watching: parts, plan } = options;

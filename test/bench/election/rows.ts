@@ -34,8 +34,11 @@ export interface Elections {
   readonly etcd_ms: readonly number[];
 }
 
+/** The goal for the median of a cluster under load, over etcd's. */
+export const BUSY_GOAL = 0.1;
+
 const usual: Setting = { voters: 3, callers: 1, idle: false, signal: 'SIGKILL' };
-const busy = { setting: usual, system: 'Quorate', natsServers: 1, most: 0.1, worst: "etcd's median" } as const;
+const busy = { setting: usual, system: 'Quorate', natsServers: 1, most: BUSY_GOAL, worst: "etcd's median" } as const;
 const harder = { ...busy, most: 0.25, worst: 'an election timeout' } as const;
 
 export const electionRows: readonly ElectionRow[] = [

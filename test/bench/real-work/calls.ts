@@ -10,31 +10,20 @@ import { type Column, type Contender, onFreshClusters, type Round, type Sample }
 interface SteadyCase {
   readonly work: string;
   readonly task: Pick<SteadyTask, 'rate'> & Partial<SteadyTask>;
-  /** The goals: at most so many times etcd's figure. */
-  readonly most: { readonly median?: number; readonly p99?: number; readonly processor?: number };
 }
 
 const FIRST_SECONDS = 6;
 const AGING = { operation: 'mixed', rate: 500 } as const;
 
-const steadyCases = (isFresh: boolean): readonly SteadyCase[] => [
-  {
-    work: `2,000 mixed calls a second${isFresh ? `, the first ${FIRST_SECONDS} s` : ''}`,
-    task: { operation: 'mixed', rate: 2_000, seconds: FIRST_SECONDS },
-    most: { median: 3 },
-  },
-  { work: '50 puts a second', task: { rate: 50 }, most: { median: 1.3, processor: 1.8 } },
-  { work: '500 puts a second', task: { rate: 500 }, most: { median: 1.5, p99: 2 } },
-  { work: '300 puts a second of 10 kB', task: { rate: 300, value_bytes: 10_000 }, most: { median: 1.5, p99: 2 } },
-  { work: '500 puts a second, watched with `prev_kv`', task: { rate: 500, watched: true }, most: {} },
+const steadyCases: readonly SteadyCase[] = [
+  { work: '2,000 mixed requests a second', task: { operation: 'mixed', rate: 2_000, seconds: FIRST_SECONDS } },
+  { work: '50 puts a second', task: { rate: 50 } },
+  { work: '500 puts a second', task: { rate: 500 } },
+  { work: '300 puts a second of 10 kB', task: { rate: 300, value_bytes: 10_000 } },
+  { work: '500 puts a second, watched with `prev_kv`', task: { rate: 500, watched: true } },
 ];
 
-/** `least`: the goal, as a share of etcd's puts a second. */
-const waitingCases = [
-  { callers: 1, least: 0.45 },
-  { callers: 10, least: 0.7 },
-  { callers: 100, least: 0.9 },
-];
+export const waitingCallers = [1, 10, 100];
 
 export const benchCalls = (systems: readonly System[], options: BenchOptions): Promise<readonly Column[]> =>
   onFreshClusters('real', systems, options, (contender, cluster) => oneRound(contender, cluster, options));
@@ -64,23 +53,19 @@ async function oneRound({ label, system }: Contender, cluster: Cluster, options:
 
   if (age_seconds > 0) await run('aging', steadyTask(plan, { ...AGING, seconds: age_seconds }));
   const samples: Sample[] = [];
-  for (const { work, task, most } of steadyCases(age_seconds === 0)) {
+  for (const { work, task } of steadyCases) {
     const { median, p99, processor, hasFailures } = await run(work, steadyTask(plan, task));
     samples.push(
-      { work, figure: 'median, ms', value: median, most: most.median, hasFailures },
-      { work, figure: 'p99, ms', value: p99, most: most.p99, hasFailures },
-      { work, figure: 'processor ms a call', value: processor, most: most.processor, hasFailures },
+      { work, figure: 'median, ms', value: median, hasFailures },
+      { work, figure: 'p99, ms', value: p99, hasFailures },
+      { work, figure: 'CPU time a request, ms', value: processor, hasFailures },
     );
   }
   const waiting = { ...plan, warm_seconds: 0, seconds: plan.seconds / 2, connections: 1 };
-  for (const { callers, least } of waitingCases) {
-    const { rate, hasFailures } = await run(`puts by ${callers}`, {
-      mode: 'load',
-      operation: 'put',
-      callers,
-      ...waiting,
-    });
-    samples.push({ work: 'callers that wait', figure: `puts a second by ${callers}`, value: rate, least, hasFailures });
+  for (const callers of waitingCallers) {
+    const work = callers === 1 ? '1 caller' : `${callers} callers`;
+    const { rate, hasFailures } = await run(work, { mode: 'load', operation: 'put', callers, ...waiting });
+    samples.push({ work, figure: 'puts a second', value: rate, hasFailures });
   }
   return { samples, failedCalls };
 }

@@ -21,8 +21,8 @@ export const benchControlPlane = (systems: readonly System[], options: BenchOpti
     );
     return {
       samples: [
-        { work, figure: 'processor time of the store, s', value: processor_seconds, most: 2 },
-        { work, figure: 'mean time of a request, ms', value: request_mean_ms, most: 1.2 },
+        { work, figure: 'CPU time of the store, s', value: processor_seconds },
+        { work, figure: 'mean time of a request, ms', value: request_mean_ms },
         { work, figure: 'memory of a member, MiB', value: memory_MiB },
       ],
     };

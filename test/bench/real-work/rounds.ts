@@ -18,9 +18,6 @@ export interface Sample {
   readonly value: number;
   /** Calls of this work failed. The figure leaves them out, so it meets no goal. */
   readonly hasFailures?: boolean;
-  /** The goal for Quorate's figure over etcd's: at least, or at most, this. */
-  readonly least?: number | undefined;
-  readonly most?: number | undefined;
 }
 
 export interface Round {
@@ -36,7 +33,7 @@ export interface Column {
   readonly rounds: readonly Round[];
 }
 
-const versionOf = (program: string): string =>
+export const versionOf = (program: string): string =>
   /\d+\.\d+\.\d+/.exec(execFileSync(program, ['--version'], { encoding: 'utf8' }))?.[0] ?? 'of unknown version';
 
 /** Empty where etcd's Go client cannot be built, or `--systems` leaves out Quorate's etcd API. */

@@ -1,0 +1,53 @@
+/** The published figures are the recorded ones, and a run replaces only those that it has measured. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Column } from '../real-work/rounds.js';
+import { figurePages, readRecorded } from './pages.js';
+import { recordsOf, type Run } from './records.js';
+
+const emptyRun: Run = {
+  ...{ taken: '2030-01-02T00:00:00Z', took_minutes: 1, notes: [], keys: 0, real: [], kubernetes: [], backup: [] },
+  ...{ rows: [], watching: [], elections: [], big: [], delay: [], idle: [], bulk: [], start: [] },
+  machine: { cores: 4, processor: 'test', memory_GiB: 8, kernel: 'Linux', node: '26.0.0', sync_ms: 1 },
+};
+
+const record = (found: Partial<Run>) =>
+  recordsOf({ ...emptyRun, ...found }, () => ({ versions: 'Quorate 9.9.9', method: 'a test' }));
+
+function column(label: string, value: number, hasFailures = false): Column {
+  const figures = ['CPU time of the store, s', 'mean time of a request, ms'];
+  const samples = figures.map((figure) => ({ work: 'Kubernetes, 1,000 pods', figure, value, hasFailures }));
+  return { label, isEtcd: label === 'etcd', rounds: [{ samples }] };
+}
+
+test('the pages show the recorded figures (npm run bench -- --only none --write writes them)', () => {
+  for (const { is, shouldBe } of figurePages(readRecorded())) assert.equal(is, shouldBe);
+});
+
+test('a run of one part changes its own figures on every page, and names their version', () => {
+  const { records } = record({ kubernetes: [column('etcd', 500), column('Quorate', 777)] });
+  assert.deepEqual(Object.keys(records), ['kubernetes']);
+  const pages = figurePages({ ...readRecorded(), ...records });
+  for (const { shouldBe } of pages) assert.match(shouldBe, /\| 777 .*Quorate 9\.9\.9/s);
+  const { is, shouldBe } = pages.find(({ page }) => page === 'docs/performance.md') ?? assert.fail();
+  assert.deepEqual(
+    shouldBe.split('\n').filter((line) => line.startsWith('|') && !is.includes(line)),
+    [
+      '| Kubernetes, 1,000 pods: CPU time of the store, s | 777 | 500 | 1.55 | ≤ 2 | yes |',
+      '| Kubernetes, 1,000 pods: mean time of a request, ms | 777 | 500 | 1.55 | ≤ 1.2 | no |',
+    ],
+  );
+});
+
+test('a figure with failed requests meets no goal', () => {
+  const { records } = record({ kubernetes: [column('etcd', 500), column('Quorate', 100, true)] });
+  const pages = figurePages({ ...readRecorded(), ...records });
+  assert.ok(pages.some(({ shouldBe }) => shouldBe.includes('| 0.20 | ≤ 2 | failed requests |')));
+});
+
+test('a part without etcd, or with another number of keys, is not recorded', () => {
+  const start = (['Quorate', 'etcd'] as const).map((system) => ({ system, value: 1 }));
+  const { records, incomplete } = record({ kubernetes: [column('Quorate', 777)], start, keys: 1_000 });
+  assert.deepEqual(records, {});
+  assert.match(incomplete.join('\n'), /^kubernetes is not recorded.*\nstart is not recorded.*10000000 keys/);
+});

@@ -1,0 +1,101 @@
+/** The figures of the README, docs/performance.md and its appendix, all written from recorded.json and the goals. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { type Goal, goals, partOf } from '../goals.js';
+import { goalCells, goalHead, table } from '../report.js';
+import { type PartRecord, parts, type Records } from './records.js';
+
+const root = new URL('../../../../', import.meta.url);
+const recordedFile = new URL('test/bench/figures/recorded.json', root);
+const END = '<!-- end of bench -->';
+
+export const readRecorded = (): Records => JSON.parse(readFileSync(recordedFile, 'utf8')) as Records;
+
+/** The README's rows: the `work` of a goal, and the client that was measured. */
+const headlines = new Map([
+  ['50 puts a second: median, ms', "etcd's"],
+  ['500 puts a second: median, ms', "etcd's"],
+  ['100 callers: puts a second', "etcd's"],
+  ['Kubernetes, 1,000 pods: CPU time of the store, s', "etcd's"],
+  ['Kubernetes, 1,000 pods: mean time of a request, ms', "etcd's"],
+  ['put, 100 callers, a second', 'its own'],
+  ['linearizable get, 100 callers, a second', 'its own'],
+  ['leader killed, to the first acknowledged write, median ms', 'its own'],
+]);
+
+const isEveryday = ({ of }: Goal): boolean => of === 'real' || of === 'kubernetes';
+const hasBound = ({ least, most, most_ms }: Goal): boolean => (least ?? most ?? most_ms) !== undefined;
+
+function required<T>(value: T | undefined, what: string, part: string): T {
+  if (value === undefined) throw new Error(`${what} is not recorded: run npm run bench -- --only ${part} --write`);
+  return value;
+}
+
+const recordOf = (records: Records, part: string): PartRecord => required(records[part], part, part);
+
+const cellsOf = (records: Records, goal: Goal): string[] =>
+  goalCells(goal, required(records[partOf(goal)]?.figures[goal.work], `"${goal.work}"`, partOf(goal)));
+
+/** Names the parts only where they differ in their versions. */
+function versionsOf(records: Records, shown: readonly Goal[]): string {
+  const titles = new Map<string, string[]>();
+  for (const part of new Set(shown.map(partOf))) {
+    const { versions } = recordOf(records, part);
+    titles.set(versions, [...(titles.get(versions) ?? []), parts[part]?.title ?? part]);
+  }
+  const [usual, ...others] = [...titles].sort(([, a], [, b]) => b.length - a.length);
+  const exceptions = others.map(([versions, names]) => ` ${names.join(', ')}: measured with ${versions}.`);
+  return `Measured with ${usual?.[0]}.${exceptions.join('')}`;
+}
+
+function goalTable(records: Records, shown: readonly Goal[]): string {
+  const rows = shown.map((goal) => cellsOf(records, goal));
+  return `${table(goalHead, 1, rows)}\n\n${versionsOf(records, shown)}`;
+}
+
+function headlineTable(records: Records): string {
+  const shown = goals.filter(({ work }) => headlines.has(work));
+  const rows = shown.map((goal) => [goal.work, headlines.get(goal.work) ?? '', ...cellsOf(records, goal).slice(1, 3)]);
+  return `${table(['work', "Quorate's client", 'Quorate', 'etcd'], 2, rows)}\n\n${versionsOf(records, shown)}`;
+}
+
+function appendix(records: Records): string {
+  const paragraphs = Object.entries(parts).flatMap(([name, { title }]) => {
+    const { versions, method, machine, date, details } = recordOf(records, name);
+    const own = goals.filter((goal) => partOf(goal) === name);
+    const rows = own.filter((goal) => !hasBound(goal)).map((goal) => cellsOf(records, goal).slice(0, 4));
+    return [
+      `## ${title}`,
+      own.some(hasBound) ? '[Performance](../performance.md) compares this part with its goals.' : '',
+      rows.length > 0 ? table(goalHead.slice(0, 4), 1, rows) : '',
+      details.join('\n'),
+      `- Part: \`${name}\`\n- Versions: ${versions}\n- Method: ${method}\n- Machine: ${machine}\n- Date: ${date}`,
+    ];
+  });
+  return paragraphs.filter((text) => text !== '').join('\n\n');
+}
+
+/** Each page as it is, and with the blocks between its marks written from `records`. */
+export function figurePages(records: Records): readonly { page: string; is: string; shouldBe: string }[] {
+  const warm = goals.filter((goal) => !isEveryday(goal) && hasBound(goal));
+  const pages: Record<string, Record<string, string>> = {
+    'README.md': { headlines: headlineTable(records) },
+    'docs/performance.md': { everyday: goalTable(records, goals.filter(isEveryday)), warm: goalTable(records, warm) },
+    'docs/reference/benchmark-results.md': { parts: appendix(records) },
+  };
+  return Object.entries(pages).map(([page, blocks]) => {
+    const is = readFileSync(new URL(page, root), 'utf8');
+    const shouldBe = Object.entries(blocks).reduce((text, [name, block]) => {
+      const begin = `<!-- bench, ${name}: written by npm run bench -- --write -->`;
+      const from = text.indexOf(begin);
+      const to = text.indexOf(END, from);
+      if (from < 0 || to < 0) throw new Error(`${page}: the marks ${begin} and ${END} are missing`);
+      return `${text.slice(0, from)}${begin}\n\n${block}\n\n${text.slice(to)}`;
+    }, is);
+    return { page, is, shouldBe };
+  });
+}
+
+export function writeFigures(records: Records): void {
+  writeFileSync(recordedFile, `${JSON.stringify(records, undefined, 2)}\n`);
+  for (const { page, shouldBe } of figurePages(records)) writeFileSync(new URL(page, root), shouldBe);
+}

@@ -1,0 +1,90 @@
+/** What `--write` keeps of a run: one record for each part, so that a part can be measured again alone. */
+import type { Backup } from '../backup/backup.js';
+import { backupAsMarkdown } from '../backup/report.js';
+import type { Operation } from '../cases.js';
+import { goals, partOf } from '../goals.js';
+import { type Join, joinAsMarkdown } from '../join.js';
+import { machineInWords } from '../machine.js';
+import { waitingCallers } from '../real-work/calls.js';
+import { roundsAsMarkdown } from '../real-work/table.js';
+import { bigTable, compare, type Comparison, electionTable, type Report, throughputTable } from '../report.js';
+import type { Row } from '../throughput.js';
+
+export interface Run extends Report {
+  readonly backup: readonly Backup[];
+  readonly join?: Join;
+  readonly auth?: string;
+  readonly hop?: string;
+  readonly soak?: string;
+}
+
+export interface PartRecord {
+  readonly versions: string;
+  readonly method: string;
+  readonly machine: string;
+  readonly date: string;
+  /** By the `work` of their goals. */
+  readonly figures: Readonly<Record<string, Comparison>>;
+  /** Lines of Markdown for the appendix. */
+  readonly details: readonly string[];
+}
+
+export type Records = Readonly<Record<string, PartRecord>>;
+
+/** The part `real` measures these cases too, and the docs state each figure once. */
+const isInReal = ({ operation, system, callers }: Row): boolean =>
+  operation === 'put' && system === "Quorate by etcd's client" && waitingCallers.includes(callers);
+
+const rowsOf = (operation: Operation) => (run: Run) =>
+  throughputTable(run.rows.filter((row) => row.operation === operation && !isInReal(row)));
+
+/** By their names for `--only`, in the order of the appendix. */
+export const parts: Readonly<Record<string, { title: string; details?: (run: Run) => string | undefined }>> = {
+  real: { title: 'Everyday load', details: (run) => roundsAsMarkdown(run.real) },
+  kubernetes: { title: 'Kubernetes', details: (run) => roundsAsMarkdown(run.kubernetes) },
+  put: { title: 'Puts', details: rowsOf('put') },
+  get: { title: 'Linearizable gets', details: rowsOf('get') },
+  'get-serializable': { title: 'Serializable gets', details: rowsOf('get-serializable') },
+  mixed: { title: 'Gets and puts together', details: rowsOf('mixed') },
+  txn: { title: 'Transactions', details: rowsOf('txn') },
+  range: { title: 'Ranges', details: rowsOf('range') },
+  bulk: { title: 'Large transactions' },
+  delay: { title: 'Watch latency' },
+  watch: { title: 'Many watchers' },
+  stalled: { title: 'A watcher that never reads' },
+  leases: { title: 'Leases' },
+  idle: { title: 'An idle cluster' },
+  election: { title: 'Failover', details: (run) => electionTable(run.elections) },
+  big: { title: 'A large store', details: (run) => bigTable(run.big) },
+  start: { title: 'Start after a restore' },
+  join: { title: 'While a member joins', details: (run) => run.join && joinAsMarkdown(run.join) },
+  backup: { title: 'Backup and restore', details: (run) => backupAsMarkdown(run.backup) },
+  auth: { title: 'With authentication', details: (run) => run.auth },
+  hop: { title: 'With their own NATS servers', details: (run) => run.hop },
+};
+
+/** A part that ran without a figure that the docs show gets no record, but a line in `incomplete`. */
+export function recordsOf(
+  run: Run,
+  describe: (part: string) => Pick<PartRecord, 'versions' | 'method'>,
+): { records: Records; incomplete: readonly string[] } {
+  const records: Record<string, PartRecord> = {};
+  const incomplete: string[] = [];
+  const setting = { machine: machineInWords(run.machine), date: run.taken.slice(0, 10) };
+  for (const [name, part] of Object.entries(parts)) {
+    const wanted = goals.filter((goal) => partOf(goal) === name);
+    const figures: Record<string, Comparison> = {};
+    for (const goal of wanted) {
+      const found = compare(goal, run);
+      if (found) figures[goal.work] = found;
+    }
+    const details = part.details?.(run)?.trim();
+    if (!details && Object.keys(figures).length === 0) continue;
+    const gap = wanted.find(({ work, keys = run.keys }) => figures[work]?.etcd === undefined || keys !== run.keys);
+    if (gap) {
+      const work = gap.work.replace('KEYS', String(gap.keys));
+      incomplete.push(`${name} is not recorded: it needs Quorate's and etcd's figure for "${work}"`);
+    } else records[name] = { ...describe(name), ...setting, figures, details: details?.split('\n') ?? [] };
+  }
+  return { records, incomplete };
+}
