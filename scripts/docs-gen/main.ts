@@ -1,7 +1,8 @@
-/** `npm run draw`: regenerates the charts, flags, limits, metrics and excerpts between their marks in the documents. */
+/** `npm run draw`: regenerates the charts, flags, limits, metrics and excerpts in the documents, and asyncapi.json. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { raftChart } from '../../machines/raft/raft.machine.js';
+import { asyncApi } from './asyncapi/document.js';
 import { drawCharts, mermaid } from './charts.js';
 import { withExcerpts } from './excerpts.js';
 import { clientLimits, nodeLimits } from './limits-table.js';
@@ -10,7 +11,8 @@ import { yesOrNo } from '../../server/config/flag-types.js';
 import { serveOptions } from '../../server/options/node-options.js';
 
 interface Drawing {
-  readonly mark: string;
+  /** Without a mark, the drawing is the whole file. */
+  readonly mark?: string;
   readonly documents: readonly string[];
   readonly draw: () => string;
 }
@@ -22,6 +24,7 @@ const drawings: readonly Drawing[] = [
   { mark: 'metrics', documents: ['docs/reference/metrics.md'], draw: metricTable },
   { mark: 'limits', documents: ['docs/reference/limits.md'], draw: nodeLimits },
   { mark: 'client limits', documents: ['docs/reference/limits.md'], draw: clientLimits },
+  { documents: ['docs/reference/asyncapi.json'], draw: asyncApi },
 ];
 
 /** Every document with a generated part, with its current and its expected text. */
@@ -43,6 +46,7 @@ export function drawDocuments(): readonly {
 }
 
 function withDrawing(text: string, { mark, draw }: Drawing, document: string): string {
+  if (mark === undefined) return draw();
   const begin = `<!-- ${mark}: drawn by npm run draw -->`;
   const end = `<!-- end of ${mark} -->`;
   const [from, to] = [text.indexOf(begin), text.indexOf(end)];
