@@ -1,0 +1,72 @@
+/** `npm run docs`: builds the manual as a site in site/, and fails on a dead link. */
+import { spawnSync } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Command } from 'commander';
+import { preview } from 'vite';
+import { deadLinks } from './dead-links.mjs';
+import { readSidebar, writePages } from './pages.mjs';
+
+const here = import.meta.dirname;
+const root = join(here, '..', '..');
+const site = join(root, 'site');
+
+const { base, serve } = new Command('npm run docs --')
+  .description('Builds the manual as a site in site/.')
+  .option('--serve', 'then serve the site on 127.0.0.1')
+  .option('--base <path>', 'the path under which a web server will serve the site', (path) => join('/', path, '/'), '/')
+  .parse()
+  .opts();
+
+const tools = installTools();
+// Below the tools, so that the pages and the theme find their packages.
+const work = mkdtempSync(join(tools, 'build-'));
+process.on('exit', () => rmSync(work, { recursive: true, force: true }));
+const assets = join(work, 'public');
+
+run("building the client's reference", 'npm', ['run', '--silent', 'reference', '--', '--out', join(assets, 'api')]);
+if (existsSync(join(root, 'scripts/build-playground.mjs')))
+  run('building the playground', process.execPath, ['scripts/build-playground.mjs', join(assets, 'play')]);
+// Mermaid's ready-made file: bundling its sources would take longer than the rest of the build.
+cpSync(join(tools, 'node_modules/@mermaid-js/tiny/dist/mermaid.tiny.js'), join(assets, 'mermaid.js'));
+cpSync(join(root, 'inspector/page/public/icon.svg'), join(assets, 'icon.svg'));
+cpSync(join(here, 'vitepress'), join(work, '.vitepress'), { recursive: true });
+const settings = { base, outDir: site, sidebar: readSidebar(root) };
+writeFileSync(join(work, '.vitepress/settings.json'), JSON.stringify(settings));
+writePages(root, work);
+run('building the pages', process.execPath, [join(tools, 'node_modules/vitepress/bin/vitepress.js'), 'build', work]);
+rmSync(work, { recursive: true });
+
+const dead = deadLinks(site, base);
+if (dead.length > 0) fail(`the site has dead links:\n  ${dead.join('\n  ')}`);
+if (serve) {
+  const options = { configFile: false, appType: 'mpa', base, build: { outDir: site }, preview: { host: '127.0.0.1' } };
+  console.log(`quorate: the manual is at ${(await preview(options)).resolvedUrls.local[0]}`);
+} else {
+  console.log('quorate: the site is in site/. Serve it with any web server, or with: npm run docs -- --serve');
+}
+
+/** Installs this folder's packages in .cache/, where no compiler, linter or test meets them. Returns that folder. */
+function installTools() {
+  const folder = join(root, '.cache', 'docs-site');
+  const lock = readFileSync(join(here, 'package-lock.json'), 'utf8');
+  const stamp = join(folder, 'node_modules', '.installed-lock');
+  if (!existsSync(stamp) || readFileSync(stamp, 'utf8') !== lock) {
+    mkdirSync(folder, { recursive: true });
+    for (const file of ['package.json', 'package-lock.json']) cpSync(join(here, file), join(folder, file));
+    run("installing the site's packages", 'npm', ['ci', '--ignore-scripts', '--no-audit', '--no-fund'], folder);
+    writeFileSync(stamp, lock);
+  }
+  return realpathSync(folder);
+}
+
+function run(what, program, args, cwd = root) {
+  console.error(`quorate: ${what}`);
+  const { status, error } = spawnSync(program, args, { cwd, stdio: 'inherit' });
+  if (status !== 0) fail(`${what} failed${error ? `: ${error.message}` : '.'}`);
+}
+
+function fail(what) {
+  console.error(`quorate: ${what}`);
+  process.exit(1);
+}

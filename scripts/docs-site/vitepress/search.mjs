@@ -1,0 +1,26 @@
+/** How the search splits and ranks text. VitePress sends each function to the browser as text, so each stands alone. */
+export const miniSearch = {
+  options: {
+    // A flag, variable or metric is found by its whole name, and by each word in it.
+    tokenize: (text) =>
+      (text.replace(/&#?\w+;/g, ' ').match(/[\p{L}\d]+(?:[-_][\p{L}\d]+)*/gu) ?? []).flatMap((name) =>
+        /[-_]/.test(name) ? [name, ...name.split(/[-_]/)] : [name],
+      ),
+    // "Restore", "restores" and "restoring" are one term. The small words of a question are none.
+    processTerm: (term) => {
+      const word = term.toLowerCase();
+      if (/^(a|an|and|are|can|do|does|for|how|i|in|is|it|my|of|on|s|the|to|what|why|with)$/.test(word)) return null;
+      return word.replace(/(?<=^[a-z]{3,})(ing|ed|es|e|(?<!s)s)$/, '');
+    },
+  },
+  searchOptions: {
+    tokenize: (query) => query.match(/[\p{L}\d]+(?:[-_][\p{L}\d]+)*/gu) ?? [],
+    prefix: (_term, at, terms) => at === terms.length - 1,
+    fuzzy: (term) => (term.length > 4 ? 1 : false),
+    weights: { prefix: 0.3, fuzzy: 0.1 },
+    boost: { title: 3, text: 2, titles: 1 },
+    // A long table of flags or errors must not lose against a short section that has only one of the words.
+    bm25: { k: 1, b: 0.3, d: 1 },
+    boostDocument: (id) => (/\/source\/|benchmark|design-decisions|diagrams/.test(id) ? 0.5 : 1),
+  },
+};

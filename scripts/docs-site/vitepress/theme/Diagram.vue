@@ -1,0 +1,63 @@
+<!-- A Mermaid diagram in the page's colours. It fits the page's width, and a click shows it at full size. -->
+<script>
+import { useData, withBase } from 'vitepress';
+import { onMounted, ref, watch } from 'vue';
+
+let loading;
+let drawn = 0;
+
+/** Only pages with a diagram load Mermaid. */
+function loadMermaid() {
+  return (loading ??= new Promise((resolve, reject) => {
+    const script = document.createElement('script');
+    script.src = withBase('/mermaid.js');
+    script.onload = () => resolve(window.mermaid);
+    script.onerror = () => {
+      loading = undefined;
+      reject(new Error(`${script.src} did not load`));
+    };
+    document.head.append(script);
+  }));
+}
+</script>
+
+<script setup>
+const props = defineProps({ source: String });
+const text = decodeURIComponent(props.source);
+const { isDark } = useData();
+const svg = ref('');
+const failure = ref('');
+const width = ref('');
+const dialog = ref();
+const isOpen = ref(false);
+
+async function draw() {
+  try {
+    const mermaid = await loadMermaid();
+    mermaid.initialize({ startOnLoad: false, suppressErrorRendering: true, theme: isDark.value ? 'dark' : 'neutral' });
+    svg.value = (await mermaid.render(`diagram-${++drawn}`, text)).svg;
+    width.value = /max-width: ([\d.]+px)/.exec(svg.value)?.[1];
+    failure.value = '';
+  } catch (error) {
+    failure.value = `This diagram could not be drawn: ${error.message}\n\n${text}`;
+  }
+}
+
+function open() {
+  isOpen.value = true;
+  dialog.value.showModal();
+}
+
+onMounted(draw);
+watch(isDark, draw);
+</script>
+
+<template>
+  <div class="diagram">
+    <pre v-if="failure">{{ failure }}</pre>
+    <button v-else title="Show the diagram at full size" @click="open" v-html="svg" />
+    <dialog ref="dialog" @click="dialog.close()" @close="isOpen = false">
+      <div v-if="isOpen" :style="{ width }" v-html="svg" />
+    </dialog>
+  </div>
+</template>

@@ -1,0 +1,40 @@
+<!-- The playground, in a frame because it has the inspector's styles. It gets the page's query and colours. -->
+<script setup>
+import { useData, withBase } from 'vitepress';
+import { onMounted, onUnmounted, ref, watchEffect } from 'vue';
+
+const { isDark } = useData();
+const address = ref();
+const inner = ref();
+const height = ref('80vh');
+
+// VitePress announces no change of the query, so it is read again after each click and each step in the history.
+const events = ['click', 'popstate'];
+const readQuery = () => setTimeout(() => (address.value = withBase('/play/index.html') + location.search));
+onMounted(() => {
+  readQuery();
+  for (const event of events) addEventListener(event, readQuery);
+});
+onUnmounted(() => events.forEach((event) => removeEventListener(event, readQuery)));
+
+watchEffect((onCleanup) => {
+  if (!inner.value) return;
+  const { documentElement, body } = inner.value;
+  documentElement.dataset.theme = isDark.value ? 'dark' : 'light';
+  const observer = new ResizeObserver(() => (height.value = `${body.scrollHeight}px`));
+  observer.observe(body);
+  onCleanup(() => observer.disconnect());
+});
+</script>
+
+<template>
+  <iframe
+    v-if="address"
+    :key="address"
+    class="playground"
+    title="Raft playground"
+    :src="address"
+    :style="{ height, colorScheme: isDark ? 'dark' : 'light' }"
+    @load="inner = $event.target.contentDocument"
+  />
+</template>

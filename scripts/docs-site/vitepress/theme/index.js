@@ -1,0 +1,12 @@
+/** VitePress's theme, with the diagrams and the playground. */
+import DefaultTheme from 'vitepress/theme';
+import Diagram from './Diagram.vue';
+import Playground from './Playground.vue';
+import './style.css';
+
+export default {
+  extends: DefaultTheme,
+  enhanceApp({ app }) {
+    app.component('Diagram', Diagram).component('Playground', Playground);
+  },
+};
