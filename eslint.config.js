@@ -2,7 +2,7 @@ import js from '@eslint/js';
 import tseslint from 'typescript-eslint';
 
 export default tseslint.config(
-  { ignores: ['.cache/**', 'dist/**', 'reference/**', 'node_modules/**', 'data/**', 'test-artefacts/**'] },
+  { ignores: ['.cache/**', 'dist/**', 'reference/**', 'site/**', 'node_modules/**', 'data/**', 'test-artefacts/**'] },
   js.configs.recommended,
   {
     files: ['**/*.ts', '**/*.tsx'],

@@ -25,8 +25,7 @@ process.on('exit', () => rmSync(work, { recursive: true, force: true }));
 const assets = join(work, 'public');
 
 run("building the client's reference", 'npm', ['run', '--silent', 'reference', '--', '--out', join(assets, 'api')]);
-if (existsSync(join(root, 'scripts/build-playground.mjs')))
-  run('building the playground', process.execPath, ['scripts/build-playground.mjs', join(assets, 'play')]);
+run('building the playground', process.execPath, ['scripts/build-page.mjs', 'playground/page', join(assets, 'play')]);
 // Mermaid's ready-made file: bundling its sources would take longer than the rest of the build.
 cpSync(join(tools, 'node_modules/@mermaid-js/tiny/dist/mermaid.tiny.js'), join(assets, 'mermaid.js'));
 cpSync(join(root, 'inspector/page/public/icon.svg'), join(assets, 'icon.svg'));
@@ -54,7 +53,12 @@ function installTools() {
   if (!existsSync(stamp) || readFileSync(stamp, 'utf8') !== lock) {
     mkdirSync(folder, { recursive: true });
     for (const file of ['package.json', 'package-lock.json']) cpSync(join(here, file), join(folder, file));
-    run("installing the site's packages", 'npm', ['ci', '--ignore-scripts', '--no-audit', '--no-fund'], folder);
+    run(
+      "installing the site's packages",
+      'npm',
+      ['ci', '--ignore-scripts', '--no-audit', '--no-fund', '--prefer-offline'],
+      folder,
+    );
     writeFileSync(stamp, lock);
   }
   return realpathSync(folder);

@@ -34,7 +34,7 @@ export function writePages(root, out) {
     return addressOf(path);
   };
   for (const path of paths) {
-    if (isImage(path)) {
+    if (isAsset(path)) {
       cpSync(join(root, path), join(out, 'public', addressOf(path)));
       continue;
     }
@@ -48,14 +48,15 @@ export function writePages(root, out) {
   }
 }
 
-const isImage = (path) => /\.(png|gif|svg|jpg)$/.test(path);
+/** Pictures, and the descriptions that programs read, are served as they are. */
+const isAsset = (path) => /\.(png|gif|svg|jpg)$|^docs\/.*\.json$/.test(path);
 
 function addressOf(path) {
   if (path === 'README.md') return '/index.html';
   if (path === index) return '/contents.html';
   // VitePress and many web servers skip names that begin with a dot.
   const address = path.startsWith('docs/') ? path.slice('docs'.length) : `/source/${path}`.replaceAll('/.', '/dot-');
-  return isImage(path) ? address : `${address.replace(/\.md$/, '')}.html`;
+  return isAsset(path) ? address : `${address.replace(/\.md$/, '')}.html`;
 }
 
 function markdownOf(root, path) {

@@ -6,7 +6,6 @@ import { onMounted, onUnmounted, ref, watchEffect } from 'vue';
 const { isDark } = useData();
 const address = ref();
 const inner = ref();
-const height = ref('80vh');
 
 // VitePress announces no change of the query, so it is read again after each click and each step in the history.
 const events = ['click', 'popstate'];
@@ -17,13 +16,8 @@ onMounted(() => {
 });
 onUnmounted(() => events.forEach((event) => removeEventListener(event, readQuery)));
 
-watchEffect((onCleanup) => {
-  if (!inner.value) return;
-  const { documentElement, body } = inner.value;
-  documentElement.dataset.theme = isDark.value ? 'dark' : 'light';
-  const observer = new ResizeObserver(() => (height.value = `${body.scrollHeight}px`));
-  observer.observe(body);
-  onCleanup(() => observer.disconnect());
+watchEffect(() => {
+  if (inner.value) inner.value.documentElement.dataset.theme = isDark.value ? 'dark' : 'light';
 });
 </script>
 
@@ -34,7 +28,7 @@ watchEffect((onCleanup) => {
     class="playground"
     title="Raft playground"
     :src="address"
-    :style="{ height, colorScheme: isDark ? 'dark' : 'light' }"
+    :style="{ colorScheme: isDark ? 'dark' : 'light' }"
     @load="inner = $event.target.contentDocument"
   />
 </template>
