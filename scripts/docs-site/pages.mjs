@@ -15,7 +15,7 @@ export function readSidebar(root) {
   const [, ...sections] = readFileSync(join(root, index), 'utf8').split(/^## /m);
   return sections.map((section) => ({
     text: section.split('\n')[0],
-    collapsed: false,
+    collapsed: section.startsWith('Reference'),
     items: [...section.matchAll(/^- \[(.+?)\]\((.+?)\)/gm)].map(([, text, target]) => ({
       text: text.replaceAll('`', ''),
       link: addressOf(join('docs', target)),
