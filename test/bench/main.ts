@@ -139,11 +139,12 @@ function record(): void {
     kubernetes: controlPlaneMethod,
   };
   const etcd = systems.some(({ name }) => name === 'etcd') ? `, etcd ${versionOf('etcd')}` : '';
+  const command = `\`npm run bench -- ${process.argv.slice(2).join(' ')}\``;
   const nodeOf = (name: string): string =>
     versionOf((['real', 'kubernetes'].includes(name) && options.nodePrograms[0]) || process.execPath);
   const { records, incomplete } = recordsOf({ ...results, notes: [], took_minutes: 0 }, (name) => ({
     versions: `Quorate ${version}, Node.js ${nodeOf(name)}${etcd}`,
-    method: `${methods[name] ?? `\`npm run bench -- ${process.argv.slice(2).join(' ')}\``}; NATS ${versionOf('nats-server')}`,
+    method: `${methods[name] ?? command}; NATS ${versionOf('nats-server')}`,
   }));
   writeFigures({ ...readRecorded(), ...records });
   log(`recorded: ${Object.keys(records).join(', ') || 'nothing'}`);
