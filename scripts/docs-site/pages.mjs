@@ -6,7 +6,7 @@ import { cpSync, existsSync, mkdirSync, readFileSync, readdirSync, statSync, wri
 import { basename, dirname, extname, join, relative } from 'node:path';
 
 const index = 'docs/README.md';
-const languages = new Set(['ts', 'tsx', 'js', 'mjs', 'json', 'yml', 'yaml', 'sh', 'go', 'py', 'proto', 'css']);
+const languages = new Set(['ts', 'tsx', 'js', 'json', 'yml', 'yaml', 'sh', 'go', 'py', 'proto', 'css']);
 /** Code is matched first, so that a link inside code stays as it is. */
 const codeOrLink = /^ *(`{3,}).*\n[^]*?^ *\1|`[^`\n]+`|\]\((?![a-z]+:)([^)\s#?]+)/gm;
 
@@ -68,7 +68,7 @@ function markdownOf(root, path) {
   const text = readFileSync(file, 'utf8');
   if (path.endsWith('.md')) return text;
   if (text.includes('\0')) return `# ${path}\n\nThis is a binary file. You find it in the repository.\n`;
-  const ending = extname(path).slice(1);
+  const ending = extname(path).slice(1).replace('mjs', 'js');
   const fence = '`'.repeat(8);
   const code = `${fence}${languages.has(ending) ? ending : 'text'}\n${text.trimEnd()}\n${fence}`;
   return `---\npageClass: source-file\naside: false\nprev: false\nnext: false\n---\n# ${path}\n\n${code}\n`;

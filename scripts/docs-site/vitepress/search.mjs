@@ -14,13 +14,21 @@ export const miniSearch = {
     },
   },
   searchOptions: {
-    tokenize: (query) => query.match(/[\p{L}\d]+(?:[-_][\p{L}\d]+)*/gu) ?? [],
+    // A variable such as QUORATE_DATA_DIR is described at its flag.
+    tokenize: (query) =>
+      (query.match(/[\p{L}\d]+(?:[-_][\p{L}\d]+)*/gu) ?? []).flatMap((name) =>
+        /^(QUORATE|ETCD)(CTL)?_/.test(name) ? [name, name.split('_').slice(1).join('-')] : [name],
+      ),
     prefix: (_term, at, terms) => at === terms.length - 1,
-    fuzzy: (term) => (term.length > 4 ? 1 : false),
+    fuzzy: (term) => (term.length > 5 ? 0.2 : false),
     weights: { prefix: 0.3, fuzzy: 0.1 },
     boost: { title: 3, text: 2, titles: 1 },
     // A long table of flags or errors must not lose against a short section that has only one of the words.
     bm25: { k: 1, b: 0.3, d: 1 },
-    boostDocument: (id) => (/\/source\/|benchmark|design-decisions|diagrams/.test(id) ? 0.5 : 1),
+    // Guides and flags come first, then the reference, then the pages about the code.
+    boostDocument: (id) => {
+      if (/CHANGELOG|CONTRIBUTING|benchmark|design-decisions|diagrams|raft/.test(id)) return 0.5;
+      return /\/reference\/(?!flags)/.test(id) ? 0.75 : 1;
+    },
   },
 };
