@@ -23,12 +23,14 @@ const tools = installTools();
 const work = mkdtempSync(join(tools, 'build-'));
 process.on('exit', () => rmSync(work, { recursive: true, force: true }));
 const assets = join(work, 'public');
+const icon = join(root, 'inspector/page/public/icon.svg');
 
-run("building the client's reference", 'npm', ['run', '--silent', 'reference', '--', '--out', join(assets, 'api')]);
+const typedocFlags = ['--out', join(assets, 'api'), '--favicon', icon, '--titleLink', base, '--logLevel', 'Warn'];
+run("building the client's reference", 'npm', ['run', '--silent', 'reference', '--', ...typedocFlags]);
 run('building the playground', process.execPath, ['scripts/build-page.mjs', 'playground/page', join(assets, 'play')]);
 // Mermaid's ready-made file: bundling its sources would take longer than the rest of the build.
 cpSync(join(tools, 'node_modules/@mermaid-js/tiny/dist/mermaid.tiny.js'), join(assets, 'mermaid.js'));
-cpSync(join(root, 'inspector/page/public/icon.svg'), join(assets, 'icon.svg'));
+cpSync(icon, join(assets, 'icon.svg'));
 cpSync(join(here, 'vitepress'), join(work, '.vitepress'), { recursive: true });
 const settings = { base, outDir: site, sidebar: readSidebar(root) };
 writeFileSync(join(work, '.vitepress/settings.json'), JSON.stringify(settings));

@@ -22,7 +22,7 @@ export default {
     anchor: { slugify: (heading) => slug(heading) },
     attrs: { disable: true },
     languageAlias: { conf: 'ini', promql: 'ini' },
-    config: (markdown) => markdown.use(renderCode).use(renderFileLinks),
+    config: renderCode,
   },
   transformPageData({ relativePath, frontmatter }) {
     if (relativePath === 'playground.md')
@@ -48,13 +48,6 @@ export default {
     },
   },
 };
-
-/** VitePress puts the base before the address of a page, but not before that of another file. */
-function renderFileLinks(markdown) {
-  const { rules } = markdown.renderer;
-  const link = rules.link_open;
-  rules.link_open = (...args) => link(...args).replace(/href="\/(?![^"]*\.html)/, `href="${base}`);
-}
 
 function renderCode(markdown) {
   const { rules } = markdown.renderer;

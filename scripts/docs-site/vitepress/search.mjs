@@ -28,7 +28,7 @@ export const miniSearch = {
     // Guides and flags come first, then the reference, then the pages about the code.
     boostDocument: (id) => {
       if (/CHANGELOG|CONTRIBUTING|benchmark|design-decisions|diagrams|raft/.test(id)) return 0.5;
-      return /\/reference\/(?!flags)/.test(id) ? 0.75 : 1;
+      return /\/(reference|source)\/(?!flags)/.test(id) ? 0.75 : 1;
     },
   },
 };

@@ -1,7 +1,7 @@
-<!-- A Mermaid diagram in the page's colours. It fits the page's width, and a click shows it at full size. -->
+<!-- A Mermaid diagram in the page's colours. It fits the page's width, and a click enlarges it. -->
 <script>
 import { useData, withBase } from 'vitepress';
-import { onMounted, ref, watch } from 'vue';
+import { nextTick, onMounted, ref, watch } from 'vue';
 
 let loading;
 let drawn = 0;
@@ -43,9 +43,11 @@ async function draw() {
   }
 }
 
-function open() {
+async function open() {
   isOpen.value = true;
   dialog.value.showModal();
+  await nextTick();
+  dialog.value.firstElementChild.scrollIntoView({ block: 'center', inline: 'center' });
 }
 
 onMounted(draw);
@@ -55,9 +57,9 @@ watch(isDark, draw);
 <template>
   <div class="diagram">
     <pre v-if="failure">{{ failure }}</pre>
-    <button v-else title="Show the diagram at full size" @click="open" v-html="svg" />
+    <button v-else title="Enlarge the diagram" @click="open" v-html="svg" />
     <dialog ref="dialog" @click="dialog.close()" @close="isOpen = false">
-      <div v-if="isOpen" :style="{ width }" v-html="svg" />
+      <div v-if="isOpen" :style="{ width: `calc(${width} * 0.75)` }" v-html="svg" />
     </dialog>
   </div>
 </template>
