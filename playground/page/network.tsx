@@ -13,7 +13,7 @@ export function Network({ player: { step, act } }: { readonly player: Player }) 
       <h2>Messages in flight: {messages.length}</h2>
       <Ring step={step} />
       <div className="buttons" role="group" aria-label="Partition">
-        <span className="hint">Partition off:</span>
+        <span className="hint">Partition:</span>
         {members.map(({ id }) => (
           <button
             key={id}
