@@ -67,7 +67,9 @@ export const drawCharts = (): string =>
   charts
     .map(({ source, purpose, root }) => {
       const states = statesIn(root).map(([name, description]) => `- **${name}**: ${description}`);
-      return [`## ${root.key}`, `${purpose} [${source}](../${source})`, mermaid(root), states.join('\n')].join('\n\n');
+      return [`## ${root.key}`, `${purpose} [${source}](../../${source})`, mermaid(root), states.join('\n')].join(
+        '\n\n',
+      );
     })
     .join('\n\n');
 
