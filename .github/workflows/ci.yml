@@ -20,6 +20,7 @@ jobs:
       matrix:
         include:
           - { part: lint, node: 20 }
+          - { part: docs, node: 20 }
           - { part: suite, node: 20 }
           - { part: suite, node: 26 }
           - { part: install, node: 20 }
@@ -40,7 +41,7 @@ jobs:
       - run: git config --global --add safe.directory '*'
       # Debian's Go is too old for the NATS server. This also keeps Go's build cache between runs.
       - uses: actions/setup-go@v5
-        if: matrix.part != 'lint'
+        if: matrix.part == 'suite' || matrix.part == 'install'
         with:
           go-version-file: deploy/nats-package/go.mod
           cache-dependency-path: deploy/nats-package/go.sum
