@@ -23,7 +23,7 @@ interface Arrow {
 export function drawStates(chart: Chart): string {
   const lines = ['stateDiagram-v2', ...drawInside(chart, '  ')];
   for (const [edge, labels] of gatherArrows(chart)) {
-    lines.push(`  ${edge} : ${[...labels].map(([guard, events]) => labelOf(guard, events)).join('\\n')}`);
+    lines.push(`  ${edge} : ${[...labels].map(([guard, events]) => labelOf(guard, events)).join('<br>')}`);
   }
   return `${lines.join('\n')}\n`;
 }
