@@ -8,6 +8,7 @@ import type { BackupDirectory, CopyFiles, IdentityStore, KvStore, LogStore, Snap
 import type { ClientApi } from '../transport/ports/client-api.js';
 import type { PeerTransport } from '../transport/ports/peers.js';
 import type { Sign } from '../common/auth/tokens.js';
+import type { LimitsSource } from '../common/api/limit-rules.js';
 import type { ClusterId } from '../common/raft-types.js';
 
 export interface NodePorts {
@@ -29,6 +30,8 @@ export interface NodePorts {
   readonly backupDirectory?: BackupDirectory | undefined;
   /** Absent for a node in memory. */
   readonly host?: HostFacts | undefined;
+  /** Absent without `--limits-file`. */
+  readonly limits?: LimitsSource | undefined;
 }
 
 /** What the member's report says about its machine. Neither promise rejects. */

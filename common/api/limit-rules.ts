@@ -1,0 +1,126 @@
+/** The rules of `--limits-file`, and how the rules of a key or a user are found. */
+import { fromText } from '../base/bytes.js';
+
+export const LIMIT_NAMES = [
+  'bytes',
+  'keys',
+  'writes-per-second',
+  'reads-per-second',
+  'read-bytes-per-second',
+  'write-bytes-per-second',
+  'watchers',
+] as const;
+
+export type LimitName = (typeof LIMIT_NAMES)[number];
+
+/** What is absent is not limited. 0 allows nothing. */
+export type LimitValues = { readonly [Name in LimitName]?: number };
+
+export interface LimitRule {
+  readonly kind: 'prefix' | 'user';
+  /** As in the file, such as `/app/`, `alice` or `*`. In a prefix, `*` stands for the name between two slashes. */
+  readonly pattern: string;
+  readonly values: LimitValues;
+}
+
+export interface PrefixMatch {
+  readonly rule: LimitRule;
+  /** So many bytes of the key are the prefix. A rule with `*` limits each such prefix on its own. */
+  readonly length: number;
+}
+
+/** The rules that are in force. A changed file makes `rules` another object. */
+export interface LimitsSource {
+  readonly rules: LimitRules;
+  /** Why the file, as it is now, is not in force. Empty if it is. */
+  readonly error: string;
+}
+
+/** A rule with `*` counts so many prefixes or users one by one. All further ones share one count. */
+export const SCOPES_PER_RULE_MAX = 10_000;
+
+interface TrieNode {
+  readonly next: Map<number, TrieNode>;
+  star: TrieNode | null;
+  rule: LimitRule | null;
+}
+
+const [STAR, SLASH] = [0x2a, 0x2f];
+const newNode = (): TrieNode => ({ next: new Map(), star: null, rule: null });
+
+export const hasStar = ({ kind, pattern }: LimitRule): boolean =>
+  kind === 'user' ? pattern === '*' : pattern.includes('*');
+
+/** A rule that names a prefix or a user replaces the rule with `*` for it, and inherits the values that it lacks. */
+export class LimitRules {
+  readonly prefixes: readonly LimitRule[];
+  readonly users: ReadonlyMap<string, LimitRule>;
+  readonly #root = newNode();
+
+  /** In `given`, Infinity lifts an inherited limit. The digest is empty without a file. */
+  constructor(
+    given: readonly LimitRule[],
+    readonly digest = '',
+  ) {
+    const users = given.filter(({ kind }) => kind === 'user');
+    const everyUser = users.filter(hasStar);
+    this.users = new Map(users.map((rule) => [rule.pattern, inherit(rule, everyUser)]));
+    const prefixes = given.filter(({ kind }) => kind === 'prefix');
+    const general = prefixes.filter(hasStar).map((rule) => this.#add(inherit(rule, [])));
+    const named = prefixes.filter((rule) => !hasStar(rule));
+    this.prefixes = [...general, ...named.map((rule) => this.#add(inherit(rule, this.#replacedBy(rule))))];
+  }
+
+  /** Every rule that limits the key. The cost depends on the key's length, not on the number of rules. */
+  ofKey(key: Uint8Array): readonly PrefixMatch[] {
+    const found: PrefixMatch[] = [];
+    collect(this.#root, key, 0, found);
+    if (found.length < 2) return found;
+    const isNamed = (length: number): boolean => found.some((each) => each.length === length && !hasStar(each.rule));
+    return found.filter(({ rule, length }) => !hasStar(rule) || !isNamed(length));
+  }
+
+  /** The caller exempts root. */
+  ofUser(name: string): LimitRule | undefined {
+    return this.users.get(name) ?? this.users.get('*');
+  }
+
+  #replacedBy({ pattern }: LimitRule): LimitRule[] {
+    const prefix = fromText(pattern);
+    return this.ofKey(prefix).flatMap(({ rule, length }) => (length === prefix.length ? [rule] : []));
+  }
+
+  #add(rule: LimitRule): LimitRule {
+    let node = this.#root;
+    for (const byte of fromText(rule.pattern)) {
+      if (byte !== STAR && !node.next.has(byte)) node.next.set(byte, newNode());
+      node = node.next.get(byte) ?? (node.star ??= newNode());
+    }
+    return (node.rule = rule);
+  }
+}
+
+function collect(from: TrieNode, key: Uint8Array, start: number, found: PrefixMatch[]): void {
+  let at = start;
+  for (let node: TrieNode | undefined = from; node !== undefined; node = node.next.get(key[at++] as number)) {
+    if (node.rule !== null) found.push({ rule: node.rule, length: at });
+    if (at === key.length) return;
+    if (node.star === null) continue;
+    const slash = key.indexOf(SLASH, at);
+    if (slash >= 0) collect(node.star, key, slash, found);
+  }
+}
+
+function inherit(rule: LimitRule, general: readonly LimitRule[]): LimitRule {
+  const values: { [Name in LimitName]?: number } = {};
+  for (const name of LIMIT_NAMES) {
+    const value = rule.values[name] ?? Math.min(...general.map((each) => each.values[name] ?? Infinity));
+    if (value !== Infinity) values[name] = value;
+  }
+  return { ...rule, values };
+}
+
+const NO_RULES = new LimitRules([]);
+
+export const rulesOf = (ports: { readonly limits?: LimitsSource | undefined }): LimitRules =>
+  ports.limits?.rules ?? NO_RULES;
