@@ -35,6 +35,7 @@ import type {
 } from '../common/raft-types.js';
 import type { AuthHash } from '../common/operations/status.js';
 import type { Accounts } from '../common/auth/accounts.js';
+import type { SeenQueue } from '../common/api/lock-keys.js';
 
 /* ---- backup files ------------------------------------------------------------------------------------------------- */
 
@@ -224,6 +225,7 @@ export interface LeaseView {
   all(): Iterable<Lease>;
   /** The first attached key from `from` on, with a character for each byte. */
   keyFrom(id: bigint, from: string): string | undefined;
+  readonly locks: { below(prefix: string): Iterable<readonly [name: string, queue: SeenQueue]> };
   readonly size: number;
 }
 

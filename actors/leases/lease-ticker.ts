@@ -11,6 +11,7 @@ import {
   dropLease,
   holdsBack,
   type LeaseTimers,
+  remainingOf,
   startTimers,
   reviveLease,
   turnWheel,
@@ -28,6 +29,7 @@ export const leaseTickerActor = fromCallback<LeaseTickerMessage, LeaseTickerInpu
     system: actor.system,
     serving: null,
     timers: null,
+    since_ms: 0,
     awaited: new Map(),
     unsettled: [],
     waiting: new Map(),
@@ -54,6 +56,11 @@ function handle(state: LeaseTickerState, message: LeaseTickerMessage): void {
       return renewAll(state, message.ids, message);
     case 'timeToLive':
       return timeToLive(state, message.id, message);
+    case 'times': {
+      const { timers, since_ms, ports } = state;
+      if (timers === null) return message.reject(errorOf('LeaderChanged'));
+      return message.resolve({ since_ms, remaining_ms: (id) => remainingOf(timers, id, ports.clock.now_ms()) });
+    }
     case 'tick':
       return tick(state, message.now_ms);
     default:
@@ -76,6 +83,7 @@ function applied(state: LeaseTickerState, term: Term, leases: readonly LeaseChan
   if (state.serving === null) return;
   const now_ms = ports.clock.now_ms();
   if (timers === null) {
+    state.since_ms = now_ms;
     if (term >= state.serving) state.timers = startTimers(ports.kv.leases.all(), now_ms);
     return;
   }

@@ -17,7 +17,15 @@ export type LeaseTickerMessage =
   /** These two come once a quorum round that began after their arrival has confirmed that this member leads. */
   | ({ readonly type: 'renew'; readonly ids: readonly bigint[] } & Reply<'lease.keepalive'>)
   | ({ readonly type: 'timeToLive'; readonly id: bigint } & Reply<'lease.timetolive'>)
+  | { readonly type: 'times'; readonly resolve: (times: LeaseTimes) => void; readonly reject: (error: Error) => void }
   | Tick;
+
+/** A leader's view of its timers, for display. */
+export interface LeaseTimes {
+  /** When it began to time the leases. */
+  readonly since_ms: number;
+  readonly remaining_ms: (id: bigint) => number | undefined;
+}
 
 /** Only the first call of either counts. */
 export interface Reply<Op extends Operation> {

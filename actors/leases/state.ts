@@ -20,6 +20,8 @@ export interface LeaseTickerState extends LeaseTickerInput {
   /** The term being served. Leases are timed once an entry of it is applied. */
   serving: Term | null;
   timers: LeaseTimers | null;
+  /** When `timers` were started. */
+  since_ms: number;
   /** Renewals and revocations that have arrived and are not settled. */
   readonly awaited: Map<bigint, number>;
   /** Revocations whose outcome is still unknown. The next tick tries again. */

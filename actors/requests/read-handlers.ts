@@ -18,6 +18,7 @@ import { statusOf } from '../status/status.js';
 import type { Principal } from '../../common/api/principal.js';
 import { authenticate, permissionsOf, renew, rolesOf } from '../auth/auth-reads.js';
 import type { Tokens } from '../auth/tokens.js';
+import { listLocks } from '../locks/list-locks.js';
 
 export interface ReadContext extends RequestsInput {
   readonly system: System;
@@ -56,6 +57,7 @@ const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>
     return lease.ttl_ms < 0 ? lease : { ...lease, keys };
   },
   'lease.list': (_, { ports }) => ({ leases: Array.from(ports.kv.leases.all(), ({ id }) => id) }),
+  'lock.list': ({ prefix }, node, _applied, principal) => listLocks(node, prefix, principal),
   'cluster.list': memberList,
   'maintenance.status': (_, node, applied) => statusOf({ ...node, applied }),
   'maintenance.report': (_, node) => reportOf(node),

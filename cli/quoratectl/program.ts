@@ -21,6 +21,7 @@ import { globalFlags } from './globals.js';
 import { quoteText } from './go-format/quote.js';
 import { leaseCommand } from './commands/lease.js';
 import { lockCommand } from './commands/lock.js';
+import { locksCommand } from './commands/locks.js';
 import { makeMirrorCommand } from './commands/mirror/make-mirror.js';
 import { memberCommand } from './commands/member/member.js';
 import { moveLeaderCommand } from './commands/move-leader.js';
@@ -48,6 +49,7 @@ export function buildProgram(): Command {
     watchCommand(),
     leaseCommand(),
     lockCommand(),
+    locksCommand(),
     electCommand(),
     makeMirrorCommand(),
     checkCommand(),

@@ -21,6 +21,8 @@ export function toName(bytes: Uint8Array): string {
   return parts.join('');
 }
 
+export const fromName = (name: string): Uint8Array => new Uint8Array(name.length).map((_, at) => name.charCodeAt(at));
+
 export function spanOf({ key, range_end }: KeyRange): Span {
   const from = toName(key);
   if (range_end.length === 0) return { from, to: `${from}\0` };

@@ -3,7 +3,7 @@ import type { Operation, Request, RequestBody, Result, ResultBody } from './regi
 
 type Coordination = Extract<Operation, `${'lock' | 'election'}.${string}`>;
 
-export type CoordinationRequest = Request<Coordination>;
+export type CoordinationRequest = Exclude<Request<Coordination>, { op: 'lock.list' }>;
 export type CoordinationResult = Result<Coordination>;
 export type CampaignRequest = RequestBody<'election.campaign'>;
 export type ObserveRequest = RequestBody<'election.observe'>;

@@ -9,6 +9,7 @@ import { operation } from './operation.js';
 import { message, propertiesOf } from '../fields/message.js';
 import type { Rights } from '../auth/rights.js';
 import { concatBytes, fromText, prefixEnd } from '../base/bytes.js';
+import { lockList } from '../fields/lock-fields.js';
 
 const key = always(
   checked(field.bytes, (bytes) => {
@@ -65,6 +66,16 @@ export const lockOperations = [
     validate: validateTtl,
   }),
   operation('lock.unlock', { request: { key }, response: { revision }, ...writes }),
+  operation('lock.list', {
+    request: { prefix: field.bytes },
+    response: lockList,
+    servedBy: 'leader',
+    route: 'leaderRead',
+    effect: 'read',
+    // The handler leaves out the locks that the caller may not read.
+    needs: 'user',
+    batched: true,
+  }),
   operation('election.campaign', {
     request: message('campaign', { name: key, lease, ttl_ms: requestedTtl, value }, campaignProperties),
     response: { revision, leader },

@@ -40,7 +40,7 @@ export async function recoverState(
   const base = baseRow === undefined ? EMPTY_BASE : readBase(baseRow);
   const index = await loadPages(engine, base);
   const { flushed, journal_bytes } = await replayJournal(engine, base, index);
-  const named = newTables();
+  const named = newTables(() => clock.now_ms());
   const tables: readonly ReplicatedTable[] = Object.values(named);
   for (const table of tables) await table.load(engine, flushed.index);
   const configuration = configurationRow === undefined ? NOT_CONFIGURED : decodeStoredConfiguration(configurationRow);

@@ -43,9 +43,9 @@ export const EMPTY_BASE: Base = {
 };
 
 /** The replicated tables. [safety] The state's hash takes them in this order, so a new one goes last. */
-export function newTables() {
+export function newTables(now_ms?: () => number) {
   const auth = new AuthTable();
-  const tables = { requests: new RequestTable(), leases: new LeaseTable(), auth, notes: auth.notes } as const;
+  const tables = { requests: new RequestTable(), leases: new LeaseTable(now_ms), auth, notes: auth.notes } as const;
   return tables satisfies Record<string, ReplicatedTable>;
 }
 

@@ -12,6 +12,7 @@ import { attachmentPrefix, leaseKey, leasePrefix, prefixRange } from '../rows/ke
 import type { LeaseChange } from '../ports.js';
 import type { Engine, EnginePair, EngineWrite } from '../engine/ports.js';
 import { PAGE_BYTES, type Pages, type ReplicatedTable, ROW_BYTES, type TableFlush } from './replicated-table.js';
+import { LockIndex } from './lock-index.js';
 
 /** A key that went from one lease to another; 0 is none. */
 export interface Move {
@@ -47,6 +48,11 @@ export class LeaseTable implements ReplicatedTable {
   /** Kept sorted: sorting a large lease's keys on demand would block the event loop. */
   readonly #byLease = new Map<bigint, Tree<string, undefined>>();
   #key_bytes = 0;
+  readonly locks: LockIndex;
+
+  constructor(now_ms = () => 0) {
+    this.locks = new LockIndex(now_ms);
+  }
 
   readonly get = (id: bigint): Lease | undefined => this.#leases.get(id);
   readonly all = (): Iterable<Lease> => this.#leases.values();
@@ -76,17 +82,19 @@ export class LeaseTable implements ReplicatedTable {
   }
 
   /** The attachment is flushed with the key's change (`moveWrites`), because one command may move very many. */
-  move(key: string, to: bigint): void {
+  move(key: string, to: bigint, is_loaded = false): void {
     const from = this.#byKey.get(key);
     if (from !== undefined) {
       this.#key_bytes -= key.length;
       const keys = this.#byLease.get(from);
       keys?.delete(key);
       if (keys?.size === 0) this.#byLease.delete(from);
+      if (to === 0n) this.locks.detach(key, from);
     }
     if (to === 0n) return void this.#byKey.delete(key);
     this.#key_bytes += key.length;
     this.#byKey.set(key, to);
+    this.locks.attach(key, to, this.get(to)?.ttl_ms, is_loaded);
     const keys = this.#byLease.get(to);
     if (keys === undefined) this.#byLease.set(to, new BTree([[key, undefined]], order));
     else keys.set(key, undefined);
@@ -98,7 +106,7 @@ export class LeaseTable implements ReplicatedTable {
     }
     this.flushed_size = this.size;
     for await (const rows of engine.iterate(...prefixRange(attachmentPrefix), PAGE_BYTES)) {
-      for (const [key] of rows) this.move(readLatin1(key, 9, key.length), asBuffer(key).readBigInt64BE(1));
+      for (const [key] of rows) this.move(readLatin1(key, 9, key.length), asBuffer(key).readBigInt64BE(1), true);
     }
   }
 

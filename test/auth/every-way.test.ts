@@ -117,7 +117,15 @@ const callers = [
 const elected = { name: 'secret', key, rev: 1, lease: LEASE };
 const OPEN = null;
 /** Any user may do these. */
-const FOR_USERS = new Set(['lease.grant', 'cluster.list', 'auth.renew', 'LeaseGrant', 'MemberList', 'Status']);
+const FOR_USERS = new Set([
+  'lease.grant',
+  'lock.list',
+  'cluster.list',
+  'auth.renew',
+  'LeaseGrant',
+  'MemberList',
+  'Status',
+]);
 
 const bodies: Record<Operation, readonly Json[] | typeof OPEN> = {
   'kv.range': [
@@ -144,6 +152,7 @@ const bodies: Record<Operation, readonly Json[] | typeof OPEN> = {
   'lease.timetolive': [{ id: LEASE, keys: true }],
   'lease.list': [{}],
   'lock.lock': [{ name: 'secret' }, { name: 'other/lock', lease: LEASE }],
+  'lock.list': [{}],
   'lock.unlock': [{ key }],
   'election.campaign': [{ name: 'secret' }],
   'election.proclaim': [{ leader: elected }],

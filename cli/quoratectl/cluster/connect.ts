@@ -2,6 +2,8 @@
 import { accessOf } from '../../../client/convert/connect-options.js';
 import { clientOn, connectionOver } from '../../../client/client.js';
 import { clusterOf } from '../../../client/cluster.js';
+import { listLocks } from '../../../client/list-locks.js';
+import type { LockList } from '../../../common/fields/lock-fields.js';
 import { observeLeader } from '../../../client/index.js';
 import type { Client, Cluster, ConnectOptions, KeyValue } from '../../../client/types.js';
 import { principalOf } from '../../../common/api/principal.js';
@@ -36,6 +38,7 @@ export interface Connection extends Client {
   clusterWithoutLogin(): Cluster;
   /** Resolves when the lock is held. */
   lock(name: string, options: HoldOptions): Promise<Held>;
+  listLocks(prefix: Uint8Array): Promise<LockList>;
   /** Resolves when the election is won. */
   campaign(name: string, proposal: string, options: HoldOptions): Promise<Held>;
   /** Yields the leader's key for each value that it proclaims, then the next leader's, until the signal aborts. */
@@ -69,6 +72,7 @@ export async function connectCluster(globals: Globals): Promise<Connection> {
     isGone: (member) => isGone(connection.state.link, connection.state.cluster, member),
     clusterWithoutLogin: () => clusterOf(withToken(connection, '')),
     lock: (name, options) => lock(client, name, options),
+    listLocks: (prefix) => listLocks(connection, prefix),
     campaign: (name, proposal, options) => campaign(client, name, proposal, options),
     observe: (name, signal) => observeLeader(client, name, signal),
     close: () => Promise.all([absence.stop(), client.close()]).then(() => undefined),

@@ -70,6 +70,7 @@ test('leases, locks and elections', async () => {
   await call('lease.keepalive', { ids: [id, 7] });
   await call('lease.timetolive', { id, keys: true });
   await call('lease.list');
+  await call('lock.list', { prefix: 'lock' });
   await call('lock.unlock', { key: lock['key'] });
   const { leader } = await call('election.campaign', { name: 'boss', value: 'a', lease: id });
   await call('election.proclaim', { leader, value: 'b' });

@@ -1,0 +1,50 @@
+/** `locks`: who holds each lock, and how many wait. */
+import type { Command } from 'commander';
+import { fromText, toText } from '../../../common/base/bytes.js';
+import type { LockList } from '../../../common/fields/lock-fields.js';
+import { freeingCommand, lockTable, shownBytes } from '../../../machines/doctor/lock-table.js';
+import { defineCommand, type Run } from '../command-context.js';
+import { wrongWords } from '../command-error.js';
+import { leaseHex } from '../output/format-lease.js';
+import type { Output } from '../output/printer.js';
+
+const description = `Lists each lock and election whose name begins with the prefix, also those of etcd's clients.
+It shows the holder, the time left on its lease, how many wait, and the command that frees the lock.
+It changes nothing. While authentication is enabled, you see only the locks whose keys you may read.`;
+
+export const locksCommand = (): Command =>
+  defineCommand('locks', 'Lists locks and elections with their holders', locks, ['keys'])
+    .usage('[prefix]')
+    .summary(description);
+
+const locks: Run<unknown> = async (context, [prefix = '', ...rest]) => {
+  if (rest.length > 0) throw wrongWords('locks has an argument too many', 'at most a prefix', 'locks jobs/');
+  const client = await context.client();
+  const list = await client.listLocks(fromText(prefix));
+  await context.print(locksOutput, list);
+  if (context.format() === 'table') context.terminal.out(`${lockTable(list).notes.join('\n')}\n`);
+};
+
+const locksOutput: Output<LockList> = {
+  simple: (list) => {
+    const { columns, rows, notes } = lockTable(list);
+    if (rows.length === 0) return notes;
+    const all = [columns, ...rows];
+    const widths = columns.map((_, n) => Math.max(...all.map((row) => row[n]?.length ?? 0)));
+    const lines = all.map((row) => row.map((cell, n) => cell.padEnd(widths[n] ?? 0)).join('  '));
+    return [...lines.map((line) => line.trimEnd()), '', ...notes];
+  },
+  table: (list) => {
+    const { columns, rows } = lockTable(list);
+    return { titles: columns, rows };
+  },
+  json: ({ locks, more }) => ({
+    locks: locks.map((lock) => ({
+      ...lock,
+      name: toText(lock.name) ?? shownBytes(lock.name),
+      lease: leaseHex(lock.lease),
+      free_command: freeingCommand(lock),
+    })),
+    more,
+  }),
+};

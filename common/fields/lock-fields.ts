@@ -1,0 +1,35 @@
+/** A lock or an election as `lock.list` and a member's report describe it. */
+import { field } from './field.js';
+import type { TypeOf } from './message.js';
+
+const lock = {
+  name: field.bytes,
+  /** `read`, `write`: how a read-write mutex is held. `blocked`: the oldest key below the name is no contender's. */
+  kind: field.oneOf(['lock', 'election', 'read', 'write', 'blocked']),
+  /** The holder's key. Of several readers, the first one's. */
+  key: field.bytes,
+  /** The fencing token. */
+  rev: field.integer,
+  /** The beginning of a leader's value. */
+  value: field.bytes,
+  /** What the holder says of itself. Empty and 0 if it says nothing. */
+  host: field.text,
+  pid: field.integer,
+  holders: field.integer,
+  held_ms: field.integer,
+  /** It may have been held for longer than `held_ms`. */
+  is_lower_bound: field.flag,
+  lease: field.leaseId,
+  /** The time left; -1 without a lease. */
+  ttl_ms: field.integer,
+  waiters: field.integer,
+  /** A waiter has waited at least this long. Standbys do not count. */
+  waited_ms: field.integer,
+  /** Not all keys below the name were read, so the holder may be another. */
+  is_partial: field.flag,
+};
+
+export const lockList = { locks: field.list(field.map('lock', lock)), more: field.flag };
+
+export type ListedLock = TypeOf<typeof lock>;
+export type LockList = TypeOf<typeof lockList>;

@@ -1,0 +1,57 @@
+/** Locks in words, for `quoratectl locks`, the inspector and the doctor. */
+import { toName } from '../../common/api/ranges.js';
+import { toText } from '../../common/base/bytes.js';
+import type { ListedLock, LockList } from '../../common/fields/lock-fields.js';
+import { counted, duration, printable } from './words.js';
+
+const SHOWN_CHARACTERS = 120;
+
+export function shownBytes(bytes: Uint8Array): string {
+  const text =
+    toText(bytes) ?? toName(bytes).replace(/[\x80-\xff]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16)}`);
+  return printable(text.length > SHOWN_CHARACTERS ? `${text.slice(0, SHOWN_CHARACTERS)}…` : text);
+}
+
+export function holderOf({ kind, key, value, host, pid, holders }: ListedLock): string {
+  if (kind === 'blocked') return `the key ${shownBytes(key)}`;
+  if (kind === 'election') return shownBytes(value);
+  const first = host === '' ? 'an unnamed client' : `${printable(host)} (pid ${pid})`;
+  return holders > 1 ? `${first} and ${counted(holders - 1, 'other reader')}` : first;
+}
+
+export const heldFor = ({ held_ms, is_lower_bound }: ListedLock): string =>
+  `${is_lower_bound ? 'at least ' : ''}${duration(held_ms)}`;
+
+/** [safety] It has no text that a client chose, so it is safe to paste. Empty if the lock's holder is not known. */
+export const freeingCommand = ({ kind, lease, is_partial }: ListedLock): string =>
+  kind === 'blocked' || is_partial ? '' : `quoratectl lease revoke ${lease < 0n ? '-- ' : ''}${lease.toString(16)}`;
+
+/** What to know before freeing this lock. */
+export function cautionsOf({ kind, name, is_partial }: ListedLock): readonly string[] {
+  if (is_partial)
+    return [`${shownBytes(name)} has too many keys to read, so its holder and its waiters are estimates.`];
+  if (kind === 'blocked')
+    return ['A blocked lock waits for an older key below its name. Move that key, or give the lock another name.'];
+  return [
+    'Stop the holder first if you can. A holder that still runs may go on working beside the next holder.',
+    'Revoking a lease deletes all its keys, also those of other locks. "lease timetolive ID --keys" lists them.',
+  ];
+}
+
+export const lockTable = ({ locks, more }: LockList) => ({
+  columns: ['NAME', 'KIND', 'HOLDER', 'HELD FOR', 'LEASE LEFT', 'WAITING', 'TO FREE IT'],
+  rows: locks.map((lock) => [
+    shownBytes(lock.name),
+    lock.kind,
+    holderOf(lock),
+    heldFor(lock),
+    lock.ttl_ms < 0 ? 'no lease' : duration(lock.ttl_ms),
+    `${lock.waiters}${lock.waited_ms > 0 ? ` (${duration(lock.waited_ms)})` : ''}`,
+    freeingCommand(lock),
+  ]),
+  notes: [
+    ...(locks.length === 0 ? ['No lock or election was found among the keys that you may read.'] : []),
+    ...(more ? ['The list is not complete. Give a longer prefix.'] : []),
+    ...new Set(locks.flatMap(cautionsOf)),
+  ],
+});
