@@ -1,5 +1,7 @@
 /** Examines the cluster again and again while a page is open, and sends each diagnosis to the feed. */
 import type { Clock } from '../common/base/clock.js';
+import { fromText } from '../common/base/bytes.js';
+import type { ListedLock } from '../common/fields/lock-fields.js';
 import { diagnose } from '../machines/doctor/diagnose.js';
 import type { Examination, Finding, LoggedWarning } from '../machines/doctor/examination.js';
 import { errorText } from '../server/process/error-text.js';
@@ -57,7 +59,12 @@ export class Examiner {
 function outcomeOf(examination: Examination): Outcome {
   const answers = examination.answers.map((answer) => ({
     ...answer,
-    report: answer.report && { ...answer.report, prefixes: [], warnings: withoutDetails(answer.report.warnings) },
+    report: answer.report && {
+      ...answer.report,
+      prefixes: [],
+      awaited_locks: answer.report.awaited_locks.map(withoutNames),
+      warnings: withoutDetails(answer.report.warnings),
+    },
   }));
   const local = examination.local && {
     ...examination.local,
@@ -71,6 +78,9 @@ function outcomeOf(examination: Examination): Outcome {
 }
 
 const withoutDetails = (warnings: readonly LoggedWarning[]) => warnings.map((each) => ({ ...each, details: '' }));
+
+const HIDDEN = fromText('(hidden)');
+const withoutNames = (lock: ListedLock): ListedLock => ({ ...lock, name: HIDDEN, key: HIDDEN, host: '', lease: 0n });
 
 const failureOf = (error: unknown): Outcome => ({
   diagnosis: null,

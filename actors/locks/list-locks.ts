@@ -21,6 +21,7 @@ const LOCK_BYTES_MAX = 256 * 1024;
 const READ_BYTES_MAX = 8 * 1024 * 1024;
 const LONG_WAIT_MS = 60_000;
 const REPORTED_MAX = 5;
+const REPORTED_BYTES = 512;
 
 interface Node {
   readonly ports: Pick<NodePorts, 'kv' | 'clock'>;
@@ -43,7 +44,8 @@ export async function awaitedLocks(node: Node): Promise<readonly ListedLock[]> {
   return (found?.locks ?? [])
     .filter(({ waited_ms }) => waited_ms >= LONG_WAIT_MS)
     .sort((a, b) => b.waited_ms - a.waited_ms)
-    .slice(0, REPORTED_MAX);
+    .slice(0, REPORTED_MAX)
+    .map((lock) => ({ ...lock, name: lock.name.slice(0, REPORTED_BYTES), key: lock.key.slice(0, REPORTED_BYTES) }));
 }
 
 async function list(

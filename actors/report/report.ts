@@ -5,6 +5,8 @@ import type { Tokens } from '../auth/tokens.js';
 import type { NodeSettings, NodePorts } from '../ports.js';
 import { type MemberState, quotaUsed } from '../status/member-state.js';
 import type { InboundHandlers } from '../inbound.js';
+import type { System } from '../dispatch.js';
+import { awaitedLocks } from '../locks/list-locks.js';
 
 /** A member whose disk stands still must report too, so what needs the disk is left out after this long. */
 const DISK_WAIT_MS = 700;
@@ -15,15 +17,17 @@ export async function reportOf(node: {
   readonly inbound: InboundHandlers;
   readonly memberState: MemberState;
   readonly tokens: Tokens;
+  readonly system: System;
 }): Promise<MemberReport> {
   const { ports, settings, inbound, memberState } = node;
   const { clock, kv, host } = ports;
   // Below a quarter of the quota, neither history nor any prefix is worth a finding.
   const isLarge = settings.quota_bytes > 0 && quotaUsed(ports) >= settings.quota_bytes / 4;
-  const [usage, space, certificates] = await Promise.all([
+  const [usage, space, certificates, awaited_locks = []] = await Promise.all([
     inTime(clock, isLarge ? kv.estimateUsage() : undefined),
     inTime(clock, host?.diskSpace()),
     inTime(clock, host?.certificates()),
+    inTime(clock, awaitedLocks(node)),
   ]);
   const now_ms = clock.now_ms();
   const backup_age_ms = Math.min(memberState.backup?.age_ms ?? Infinity, now_ms - memberState.snapshot_saved_ms);
@@ -38,6 +42,7 @@ export async function reportOf(node: {
     compact_revision: Math.max(0, kv.status.compact_revision),
     auto_compaction: settings.auto_compaction.mode !== 'off',
     ...(usage ?? { history_bytes: 0, prefixes: [] }),
+    awaited_locks,
     disk_free_bytes: space?.free_bytes ?? 0,
     disk_total_bytes: space?.total_bytes ?? 0,
     backup_interval_ms: settings.backup_schedule?.interval_ms ?? 0,

@@ -1,6 +1,7 @@
 /** What a member knows of itself and of the others, for `quoratectl doctor`. Times are ages, so clocks may differ. */
 import { field } from './field.js';
 import { message } from './message.js';
+import { lockList } from './lock-fields.js';
 
 /** Why a leader went, as far as the reporting member can tell. A leader knows most about itself. */
 export const DEPARTURES = [
@@ -54,6 +55,8 @@ export const report = message('report', {
   open_listeners: field.texts,
   compact_revision: field.integer,
   auto_compaction: field.flag,
+  /** At the leader: the locks that others have long waited for. */
+  awaited_locks: lockList.locks,
   /** Estimates, given once a quarter of the quota is used: the bytes of old revisions, and the largest key prefixes. */
   history_bytes: field.integer,
   prefixes: field.list(field.map('prefix', { prefix: field.bytes, bytes: field.integer })),

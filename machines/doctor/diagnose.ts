@@ -4,12 +4,13 @@ import { type ClusterView, viewOf } from './cluster-view.js';
 import type { Diagnosis, Examination, Finding } from './examination.js';
 import { differenceRules } from './difference-rules.js';
 import { leaderChanges } from './leader-changes.js';
+import { longLockWaits } from './lock-rules.js';
 import { hasOneServer, memberRules } from './member-rules.js';
 import { loggedLines } from './node-rules.js';
 import { resourceRules } from './resource-rules.js';
 import { bytes, counted, duration, listed, printable } from './words.js';
 
-const rules = [...memberRules, ...resourceRules, leaderChanges, ...differenceRules, ...accessRules];
+const rules = [...memberRules, ...resourceRules, leaderChanges, longLockWaits, ...differenceRules, ...accessRules];
 
 export function diagnose(examination: Examination): Diagnosis {
   const view = viewOf(examination);

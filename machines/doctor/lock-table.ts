@@ -24,7 +24,9 @@ export const heldFor = ({ held_ms, is_lower_bound }: ListedLock): string =>
 
 /** [safety] It has no text that a client chose, so it is safe to paste. Empty if the lock's holder is not known. */
 export const freeingCommand = ({ kind, lease, is_partial }: ListedLock): string =>
-  kind === 'blocked' || is_partial ? '' : `quoratectl lease revoke ${lease < 0n ? '-- ' : ''}${lease.toString(16)}`;
+  kind === 'blocked' || is_partial || lease === 0n
+    ? ''
+    : `quoratectl lease revoke ${lease < 0n ? '-- ' : ''}${lease.toString(16)}`;
 
 /** What to know before freeing this lock. */
 export function cautionsOf({ kind, name, is_partial }: ListedLock): readonly string[] {

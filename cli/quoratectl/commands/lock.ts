@@ -1,6 +1,7 @@
 /** `lock`: holds a named lock until it is interrupted, or for as long as a program runs. */
 import type { Command } from 'commander';
-import { fromText } from '../../../common/base/bytes.js';
+import type { KeyValue } from '../../../client/types.js';
+import { EMPTY, fromText } from '../../../common/base/bytes.js';
 import type { Held } from '../cluster/lock-session.js';
 import { defineCommand } from '../command-context.js';
 import type { Run, CommandContext } from '../command-context.js';
@@ -69,16 +70,22 @@ export async function whileHeld(held: Held, work: () => Promise<void>): Promise<
 }
 
 async function show(context: CommandContext, held: Held, signal: AbortSignal): Promise<void> {
-  await showHeld(context, held, 'lock lost on init');
+  // etcdctl prints an empty value, and scripts rely on that.
+  await showHeld(context, held, 'lock lost on init', { value: EMPTY });
   if (!(await isInterrupted(held, signal))) throw new CommandFailure(exitCodes.error, 'session expired');
 }
 
-/** Prints the key as it is stored, unless it is lost before the answer comes. */
-export async function showHeld(context: CommandContext, held: Held, lost: string): Promise<void> {
+/** Prints the key as it is stored, but for the fields of `shown`, unless it is lost before the answer comes. */
+export async function showHeld(
+  context: CommandContext,
+  held: Held,
+  lost: string,
+  shown: Partial<KeyValue> = {},
+): Promise<void> {
   const client = await context.client();
   const response = await Promise.race([client.kv.get(fromText(held.key)), held.lost]);
   if (response instanceof Error || response.kvs.length === 0) throw new CommandFailure(exitCodes.error, lost);
-  await context.print(getOutput, response);
+  await context.print(getOutput, { ...response, kvs: response.kvs.map((kv) => ({ ...kv, ...shown })) });
   context.terminal.flush();
 }
 

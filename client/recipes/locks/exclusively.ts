@@ -10,7 +10,7 @@ import { openTimedSession, type TimedSession } from '../session.js';
 import { pause, retryAcrossRestores, type WaitOptions, withTimeout } from '../../connection/wait.js';
 import { LockHeldError } from './lock-held.js';
 import { LockLostError } from './lock-lost.js';
-import { createMutex, type HeldLock } from './mutex.js';
+import { type HeldLock, mutexOf } from './mutex.js';
 
 /** What the work of `exclusively` is given. */
 export interface Exclusive {
@@ -106,20 +106,21 @@ const safeFor_ms = ({ session, remaining_ms }: TimedSession): number => remainin
 /** Queues again on a new lease whenever one is lost, or is in doubt when its turn comes. */
 function awaitHold(client: Client, name: string, options: ExclusivelyOptions): Promise<Hold> {
   const clock = clockOf(client);
-  const { ttlMs = DEFAULT_TTL_MS, timeoutMs } = options;
+  const { timeoutMs } = options;
   const limit = timeoutMs === 0 ? { signal: options.signal } : options;
   return withTimeout(clock, `the lock ${name} was not to be had`, limit, (signal) =>
     timeoutMs === 0
-      ? queueOnce(client, name, ttlMs, { timeoutMs, signal })
-      : retryAcrossRestores(clock, signal, () => queueOnce(client, name, ttlMs, { signal })),
+      ? queueOnce(client, name, options, { timeoutMs, signal })
+      : retryAcrossRestores(clock, signal, () => queueOnce(client, name, options, { signal })),
   );
 }
 
-async function queueOnce(client: Client, name: string, ttlMs: number, wait: WaitOptions): Promise<Hold> {
+async function queueOnce(client: Client, name: string, options: ExclusivelyOptions, wait: WaitOptions): Promise<Hold> {
+  const { ttlMs = DEFAULT_TTL_MS, repeat } = options;
   const timed = await openTimedSession(client, { ttlMs, signal: wait.signal });
   const { session } = timed;
   try {
-    const held = await createMutex(session, name).acquire(wait);
+    const held = await mutexOf(session, name, repeat === true).acquire(wait);
     if (safeFor_ms(timed) > 0) return { ...timed, held };
   } catch (error) {
     if (!isError(error, 'SessionExpired') && !isError(error, 'LeaseNotFound')) {

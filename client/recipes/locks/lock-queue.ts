@@ -37,6 +37,8 @@ export interface Contestant {
   readonly client: Client;
   readonly lease: bigint;
   readonly counts?: Counts;
+  /** The value of a new key, if the claim has none. */
+  readonly record?: string;
 }
 
 export interface Claimed<Key extends Bytes> {
@@ -68,7 +70,7 @@ export async function claim<Key extends Bytes>(
 }
 
 function putOrFind<Key extends Bytes>(
-  { client, lease, counts }: Contestant,
+  { client, lease, counts, record = '' }: Contestant,
   queue: Bytes,
   key: Key,
   value: ClaimValue,
@@ -79,7 +81,7 @@ function putOrFind<Key extends Bytes>(
   const untilOutcome: RequestOptions = { ...options, [UNTIL_OUTCOME]: true };
   return retryUntilDone(clockOf(client), signal, async () => {
     const owner = op.get(queue, { ...firstCreated, keysOnly: true });
-    const put = op.put(key, value ?? '', { lease });
+    const put = op.put(key, value ?? record, { lease });
     const { succeeded, responses, header } = await client.kv
       .txn()
       .if(compare.createRevision(key).equals(0))

@@ -14,6 +14,7 @@ import { LockLostError } from './lock-lost.js';
 import { awaitGone, claim, isStill, keyUnder } from './lock-queue.js';
 import type { Inspect, Session } from '../session.js';
 import { canceledError, type WaitOptions } from '../../connection/wait.js';
+import { ownerRecord } from './lock-owner.js';
 
 /** Options of locks and elections. */
 export interface RecipeOptions {
@@ -72,7 +73,12 @@ export interface Lock extends Closing {
  */
 export function createMutex(session: Session, prefix: string, options: RecipeOptions = {}): Lock {
   checkSession('createMutex', session, prefix);
-  options = optionsOf('createMutex', options, RECIPE_OPTIONS);
+  return mutexOf(session, prefix, false, optionsOf('createMutex', options, RECIPE_OPTIONS));
+}
+
+/** The doctor does not warn of a standby's long wait. */
+export function mutexOf(session: Session, prefix: string, isStandby: boolean, options: RecipeOptions = {}): Lock {
+  const contestant = { client: session.client, lease: session.lease, record: ownerRecord(isStandby) };
   const key = keyUnder(prefix, session);
   return lockBy(session, () =>
     createContender({
@@ -80,7 +86,7 @@ export function createMutex(session: Session, prefix: string, options: RecipeOpt
       id: `mutex ${prefix}`,
       inspect: options.inspect,
       sharedKey: key,
-      claim: async (signal) => (await claim(session, `${prefix}/`, key, null, signal)).position,
+      claim: async (signal) => (await claim(contestant, `${prefix}/`, key, null, signal)).position,
       value: () => null,
       rivals: () => `${prefix}/`,
       timeoutText: `the lock ${prefix} was not to be had`,

@@ -7,6 +7,7 @@ import { isThere, lastBefore } from './lock-queue.js';
 import { type Lock, lockBy, RECIPE_OPTIONS, type RecipeOptions } from './mutex.js';
 import type { Session } from '../session.js';
 import { putUniqueOf, type UniqueKey } from '../unique-key.js';
+import { ownerRecord } from './lock-owner.js';
 
 /**
  * The two locks are separate: a reader that wants to write unlocks first. Readers that share one `RwMutex` each call
@@ -36,7 +37,7 @@ function side(session: Session, prefix: string, mode: string, rivals: string, op
       inspect: options.inspect,
       claim: async (signal) => {
         const held = own !== undefined && (await isThere(session.client, own, signal)) ? own : undefined;
-        own = held ?? (await putUniqueOf(session, `${prefix}/${mode}`, '', signal));
+        own = held ?? (await putUniqueOf(session, `${prefix}/${mode}`, ownerRecord(false), signal));
         const { kv: last } = await lastBefore(session.client, rivals, own.revision, signal);
         return { ...own, first: last === undefined };
       },

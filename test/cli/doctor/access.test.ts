@@ -65,6 +65,25 @@ test('with users on, only root sees what the reports say', async () => {
   await as('admin', '--user', 'root:wrong').finds('login-failed', /authentication failed/);
 });
 
+test('a user sees only the locks that it may read, and the listed command frees one', async () => {
+  const run = async (command: string, caller = root): Promise<string> => {
+    const { code, stdout, stderr } = await caller.ctl(...command.split(' '), '--command-timeout=20s');
+    assert.equal(code, 0, stderr);
+    return stdout;
+  };
+  const id = /lease 0*(\w+)/.exec(await run('lease grant 600'))?.[1] ?? '';
+  for (const name of ['ann/job', 'secret/job']) await run(`put ${name}/${id} me --lease=${id}`);
+  for (const command of ['role add ann', 'role grant-permission ann read ann/ --prefix', 'user grant-role ann ann'])
+    await run(command);
+  const json = await run('locks -w json', as('admin', '--user', 'ann:ann'));
+  assert.deepEqual(
+    (JSON.parse(json) as { locks: { name: string }[] }).locks.map(({ name }) => name),
+    ['ann/job'],
+  );
+  await run(/^secret\/job +election +me .*quoratectl (.*)/m.exec(await run('locks'))?.[1] ?? '');
+  assert.match(await run('locks'), /^No lock/);
+});
+
 test('without a quorum nobody can log in, and those that run are still named', async () => {
   await cluster.kill('n2');
   await root.finds('no-quorum', /only n1 answers/);

@@ -36,6 +36,7 @@ export function examined(changes: Changes): Examination {
   });
   const report = (name: string) => ({
     ...{ uptime_ms: 3_600_000, members, departures: [], wrong_key_from: [], nats_refusals: [], open_listeners: [] },
+    awaited_locks: [],
     ...{ auth_enabled: false, compact_revision: -1, auto_compaction: false, history_bytes: 0, prefixes: [] },
     ...{ disk_free_bytes: 50 * GiB, disk_total_bytes: 100 * GiB, backup_interval_ms: 0, backup_age_ms: -1 },
     ...{ certificates: [], settings: [{ flag: 'max-txn-ops', value: '128' }], election_timeout_ms: 1_000 },

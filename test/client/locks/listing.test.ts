@@ -1,0 +1,130 @@
+/** What the leader lists of locks and elections, and which of them it reports to the doctor. */
+import assert from 'node:assert/strict';
+import { hostname } from 'node:os';
+import { test, type TestContext } from 'node:test';
+import { clientOn, connectionOver } from '../../../client/client.js';
+import { createElection, createMutex, createRwMutex, exclusively, op, openSession } from '../../../client/index.js';
+import { listLocks } from '../../../client/list-locks.js';
+import { reading, send } from '../../../client/operation-call.js';
+import { MEMBER } from '../../../common/api/principal.js';
+import { fromText } from '../../../common/base/bytes.js';
+import { diagnose } from '../../../machines/doctor/diagnose.js';
+import { lockTable } from '../../../machines/doctor/lock-table.js';
+import { startMemoryCluster } from '../../../test-kit/testing/memory-cluster.js';
+import { examined } from '../../machines/doctor/examined.js';
+
+const ME = `${hostname()} (pid ${process.pid})`;
+
+async function start(t: TestContext) {
+  const cluster = await startMemoryCluster({ members: 1, seed: 1 });
+  const { link, clock, random } = cluster.connect('app');
+  const connection = await connectionOver({ clock, random }, () => Promise.resolve(link));
+  const client = clientOn(connection);
+  t.after(() => cluster.close());
+  const done = async <T>(work: Promise<T>): Promise<T> => {
+    let isSettled = false;
+    void Promise.allSettled([work]).then(() => (isSettled = true));
+    assert.ok(await cluster.until(() => isSettled, 20_000));
+    return work;
+  };
+  const begin = (work: Promise<unknown>) => (work.catch(() => undefined), cluster.advance(50));
+  const list = (prefix = '') => done(listLocks(connection, fromText(prefix)));
+  const rows = async (prefix = '') =>
+    lockTable(await list(prefix)).rows.map((row) => [0, 1, 2, 3, 5].map((n) => row[n]).join('|'));
+  /** As etcd's clients queue. */
+  const queue = async (name: string, id: bigint, value = '') => {
+    await done(client.lease.grant(600_000, { id }));
+    await done(client.kv.put(`${name}/${id.toString(16)}`, value, { lease: id }));
+  };
+  return { cluster, connection, client, done, begin, list, rows, queue, session: () => done(openSession(client)) };
+}
+
+test('each kind of lock is listed, and only a wait that is no standby is a finding', async (t) => {
+  const { cluster, connection, client, done, begin, rows, queue, session } = await start(t);
+  for (const each of [await session(), await session()]) {
+    await begin(createMutex(each, 'mutex').lock());
+    await begin(createElection(each, 'election').campaign('10.0.0.1'));
+    await begin(createRwMutex(each, 'rw').read.lock());
+    await begin(exclusively(client, 'standby', () => new Promise(() => undefined), { repeat: true }));
+  }
+  await begin(createRwMutex(await session(), 'rw').write.lock());
+  await queue('registry', 1n, '{"Op":0,"Addr":"10.0.0.2","Metadata":null}');
+  await done(client.kv.put('sessions/abc', '', { ttlMs: 600_000 }));
+  const findings = async () => {
+    const read = reading('maintenance.report', (_, { awaited_locks }) => ({ awaited_locks }));
+    const n1 = await done(send(connection, { op: 'maintenance.report', body: {} }, { member: 'n1' }, read));
+    return diagnose(examined({ reports: { n1 } })).findings.map(({ what }) => what);
+  };
+  assert.deepEqual(await findings(), []);
+  await cluster.advance(125_000);
+  assert.deepEqual(await rows(), [
+    'election|election|10.0.0.1|2 min|1',
+    `mutex|lock|${ME}|2 min|1 (2 min)`,
+    `rw|read|${ME} and 1 other reader|at least 2 min|1 (2 min)`,
+    `standby|lock|${ME}|2 min|1`,
+  ]);
+  assert.equal((await rows('mu')).length, 1);
+  assert.deepEqual(
+    await findings(),
+    ['mutex', 'rw'].map((name) => `a client has waited 2 min for the lock ${name}`),
+  );
+});
+
+test('a hold counts from the release before it, and is only a bound after a restart', async (t) => {
+  const { cluster, client, done, list, rows, queue } = await start(t);
+  for (const id of [9n, 8n, 7n, 6n]) await queue('a', id);
+  await cluster.advance(10_000);
+  await done(client.lease.revoke(9n));
+  await cluster.advance(5_000);
+  await done(client.lease.revoke(7n));
+  assert.deepEqual(await rows(), ['a|lock|an unnamed client|5 s|1 (15 s)']);
+  cluster.member('n1').kill();
+  cluster.member('n1').restart();
+  await cluster.advance(5_000);
+  assert.deepEqual(
+    (await list()).locks.map((lock) => [lock.lease, lock.is_lower_bound, lock.waiters]),
+    [[8n, true, 1]],
+  );
+});
+
+test('waiters in the lock service count', async (t) => {
+  const { cluster, rows } = await start(t);
+  const request = { op: 'lock.lock', body: { name: fromText('a'), lease: 0n, ttl_ms: 0 } } as const;
+  const pending = { request, principal: MEMBER, id: null, term: null, timeout_ms: 60_000, answer: () => undefined };
+  for (let n = 0; n < 3; n++) cluster.member('n1').node?.request([{ ...pending }]);
+  await cluster.advance(20_000);
+  assert.deepEqual(await rows(), ['a|lock|an unnamed client|20 s|2 (20 s)']);
+});
+
+test('names stay text, and no command frees a lock whose holder is in doubt', async (t) => {
+  const { client, done, list, queue } = await start(t);
+  await queue("a'; $(b)\n\x1b", -26n, '{"lock_owner":null}');
+  await done(client.kv.put('b/README', ''));
+  await queue('b', 1n);
+  await queue('c', 2n);
+  await done(client.kv.put('c/0-large', 'x'.repeat(300_000)));
+  assert.deepEqual(
+    lockTable(await list()).rows.map((row) => [row[0], row[2], row[6]]),
+    [
+      ["a'; $(b)\\u000a\\u001b", '{"lock_owner":null}', 'quoratectl lease revoke -- -1a'],
+      ['b', 'the key b/README', ''],
+      ['c', 'an unnamed client', ''],
+    ],
+  );
+});
+
+test('a long list is cut, and says so', async (t) => {
+  const { client, done, list, queue } = await start(t);
+  await queue('a', 1n);
+  for (let part = 0; part < 10; part++) {
+    const puts = Array.from({ length: 100 }, (_, n) => op.put(`many/${part}-${n}/1`, '', { lease: 1n }));
+    await done(
+      client.kv
+        .txn()
+        .then(...puts)
+        .commit(),
+    );
+  }
+  const [all, many] = [await list(), await list('many/')];
+  assert.deepEqual([all.locks.length, all.more, many.locks.length, many.more], [1_000, true, 1_000, false]);
+});
