@@ -8,6 +8,7 @@ import type { PeerHandlers } from '../transport/ports/peers.js';
 import { serviceStatsOf, type NodeStats } from './stats/node-stats.js';
 import { post, type System } from './dispatch.js';
 import type { NodePorts } from './ports.js';
+import { Rates } from './rates/rates.js';
 import { NatsTrouble } from './report/nats-trouble.js';
 import type { Observed } from './report/observer.js';
 import { createLogThrottle, type LogThrottle } from './stats/log-throttle.js';
@@ -42,6 +43,7 @@ export interface InboundHandlers {
   /** What the peers actor has seen of the other members. */
   observed: (() => Observed) | null;
   readonly nats: NatsTrouble;
+  readonly rates: Rates;
   /** Requests that were dropped for their reply subject. */
   readonly misdirected: LogThrottle<Misdirected>;
   /** Unforeseen errors in decoding or answering a request. */
@@ -55,7 +57,10 @@ interface Misdirected {
   readonly reply: string;
 }
 
-export const newInboundHandlers = ({ clock, logger, drill }: NodePorts, leaderKnown: () => void): InboundHandlers => ({
+export const newInboundHandlers = (
+  { clock, logger, drill, ...ports }: NodePorts,
+  leaderKnown: () => void,
+): InboundHandlers => ({
   peers: null,
   clientApi: null,
   watching: null,
@@ -74,6 +79,7 @@ export const newInboundHandlers = ({ clock, logger, drill }: NodePorts, leaderKn
   leaderKnown,
   started_ms: clock.now_ms(),
   observed: null,
+  rates: new Rates({ clock, logger, ...ports }),
   nats: new NatsTrouble(clock, logger),
   misdirected: createLogThrottle<Misdirected>(
     clock,

@@ -103,6 +103,7 @@ export class MvccStore implements KvStore {
     return applyBatch(state, entries, pending, isAwaited);
   }
 
+  readonly hasApplied: KvStore['hasApplied'] = (id) => this.#open().requests.has(id);
   readonly errorInCost: KvStore['errorInCost'] = (operation) => errorInCost(this.#open(), operation);
 
   async flush(): Promise<FlushResult> {

@@ -7,6 +7,7 @@ import type {
   KeyValue,
   RangeRequest,
   RangeResult,
+  RequestId,
   StoreEvent,
   TxnRequest,
   TxnResult,
@@ -300,6 +301,8 @@ export interface KvStore {
   apply(entries: readonly Entry[], isAwaited?: (index: Index) => boolean): Promise<readonly AppliedEntry[]>;
   /** The error for an operation that would cost too much to apply to the present state, or null. */
   errorInCost(operation: CommandBody): QuorateError | null;
+  /** Whether the outcome of a write with this id is recorded. */
+  hasApplied(id: RequestId): boolean;
   /** Writes everything applied so far in one synced batch with its applied index. One call at a time. */
   flush(): Promise<FlushResult>;
   /** What the next flushes will return, but only the revisions after `after`. The log has these changes already. */

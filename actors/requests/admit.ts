@@ -24,9 +24,12 @@ import { setsPassword } from '../auth/new-passwords.js';
 import { admitWhenApplied, admitWithHash, errorOnArrival, leaseDenial, needsCurrentRights } from './admit-rights.js';
 
 /** The requests of one client message, in order. */
-export function admitAll(state: RequestsState, requests: readonly PendingRequest[]): void {
+export function admitAll(
+  state: RequestsState,
+  requests: readonly PendingRequest[],
+  group: Group = { last: null },
+): void {
   const now_ms = state.ports.clock.now_ms();
-  const group: Group = { last: null };
   const admission = admissionStateOf(state, requestsWaiting(state));
   for (const given of requests) {
     const pending = leaseDenial(state, given) === null ? holdLeases(state.system, given) : given;

@@ -7,6 +7,9 @@ import type { PendingRequest } from '../../transport/ports/client-api.js';
 import type { OwnProposal } from '../proposals.js';
 
 export type RequestsMessage =
+  /** From clients. These count against the rates, unlike the requests that other actors send as `received`. */
+  | { readonly type: 'arrived'; readonly requests: readonly PendingRequest[] }
+  | { readonly type: 'checkRates' }
   | { readonly type: 'received'; readonly requests: readonly PendingRequest[] }
   | { readonly type: 'propose'; readonly proposals: readonly OwnProposal[] }
   | { readonly type: 'flush' }

@@ -2,7 +2,7 @@
 import type { Header } from '../../common/api/store-types.js';
 import { errorOf, type QuorateError } from '../../common/api/errors.js';
 import { index, type Index, type ReadId, bootCount } from '../../common/raft-types.js';
-import type { PendingRequest, Request, Result } from '../../transport/ports/client-api.js';
+import type { PendingRequest, Result } from '../../transport/ports/client-api.js';
 import type { Failures } from './failures.js';
 import { headerOf } from '../status/header.js';
 import { countRead } from '../stats/metric-counters.js';
@@ -12,7 +12,7 @@ import { TransientMap } from '../../common/base/transient-map.js';
 import { denial } from '../../machines/guard.js';
 import { postIfOpen } from '../dispatch.js';
 import { indexOf } from '../../common/api/principal.js';
-import { isNul } from '../../common/base/bytes.js';
+import { isHeaderProbe } from '../../common/api/default-requests.js';
 
 interface PendingRead {
   readonly pending: PendingRequest;
@@ -187,7 +187,7 @@ function tryToServe(reads: Reads, read: PendingRead): boolean {
   try {
     if (!isAdmitted(reads) && !withoutState.has(request.op)) return false;
     const denied = denial(reads.of.ports.kv, principal, request);
-    if (denied !== null && !isHeaderProbe(request)) throw denied;
+    if (denied !== null && !(request.op === 'kv.range' && isHeaderProbe(request.body))) throw denied;
     const cached =
       denied !== null
         ? headerOnly(reads)
@@ -204,14 +204,6 @@ function tryToServe(reads: Reads, read: PendingRead): boolean {
   }
   return true;
 }
-
-/** Every client reads the key `\0` before it writes, for the header alone. That needs no right. */
-const isHeaderProbe = (request: Request): boolean =>
-  request.op === 'kv.range' &&
-  request.body.keys_only &&
-  request.body.limit === 1 &&
-  isNul(request.body.key) &&
-  request.body.range_end.length === 0;
 
 const headerOnly = ({ applied, of }: Reads) => ({
   index: applied,

@@ -40,6 +40,8 @@ import {
 } from './writes.js';
 import { RoundDelay } from './round-delay.js';
 import { trackFailures } from './failures.js';
+import { RateGate } from '../rates/rate-gate.js';
+import { admitWithinRates } from './admit-rates.js';
 import { admitAll } from './admit.js';
 import { authorOf, errorInFormat, formatNeeded } from './log-format.js';
 import { Tokens } from '../auth/tokens.js';
@@ -83,12 +85,15 @@ export const requestsActor = fromCallback<RequestsMessage, ActorInput>((actor) =
     leaderChoices: { min_lease_ttl_ms: input.settings.min_lease_ttl_ms, random: input.ports.random },
     writes,
     roundDelay: new RoundDelay(input.ports.clock, () => flushSoon(state)),
+    rateGate: new RateGate(input.ports, input.inbound.rates, () =>
+      postIfOpen(system, 'requests', { type: 'checkRates' }),
+    ),
     repeats: new Set(),
     reads,
     transfers,
   };
   input.inbound.clientApi = {
-    received: (requests) => post(system, 'requests', { type: 'received', requests }),
+    received: (requests) => post(system, 'requests', { type: 'arrived', requests }),
     link: (change) => linkChanged(system, 'door', change),
     status: () => statusOf(state),
   };
@@ -106,6 +111,7 @@ export const requestsActor = fromCallback<RequestsMessage, ActorInput>((actor) =
     });
   const detach = (): void => {
     state.roundDelay.cancel();
+    state.rateGate.close();
     input.inbound.clientApi = null;
     input.inbound.stats = null;
     input.inbound.steppedDown?.();
@@ -125,6 +131,12 @@ export const requestsActor = fromCallback<RequestsMessage, ActorInput>((actor) =
 function handle(state: RequestsState, message: RequestsMessage): void {
   const { memberState, writes, reads, roundDelay } = state;
   switch (message.type) {
+    case 'arrived':
+      admitWithinRates(state, message.requests);
+      return flushSoon(state);
+    case 'checkRates':
+      state.rateGate.check(false);
+      return flushSoon(state);
     case 'received':
       admitAll(state, message.requests);
       return flushSoon(state);
@@ -170,6 +182,7 @@ function handle(state: RequestsState, message: RequestsMessage): void {
       return tick(state, message.now_ms);
     case 'drain':
       memberState.draining = true;
+      state.rateGate.check(true);
       return state.ports.clientApi.noteLeader(false);
     case 'stateUpdated':
       Object.assign(memberState, message.update);
@@ -236,6 +249,7 @@ function tick(state: RequestsState, now_ms: number): void {
   expireTransfers(state.transfers, now_ms);
   state.inbound.failed.tick();
   state.authLog.tick();
+  state.inbound.rates.tick(now_ms);
   if (state.memberState.draining && !state.drained) drain(state);
 }
 

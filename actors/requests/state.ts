@@ -1,4 +1,5 @@
 /** The state of the requests actor: every request that it has admitted and not yet answered. */
+import type { RateGate } from '../rates/rate-gate.js';
 import type { NodeStatus } from '../../transport/ports/own-node.js';
 import { isFetchingState, raftNow } from '../raft/raft.js';
 import type { System } from '../dispatch.js';
@@ -18,6 +19,7 @@ export interface RequestsState extends RequestsInput {
   readonly authLog: AuthLog;
   readonly writes: Writes;
   readonly roundDelay: RoundDelay;
+  readonly rateGate: RateGate;
   readonly repeats: Repeats;
   readonly reads: Reads;
   readonly transfers: Transfers;

@@ -7,6 +7,7 @@ import type { WatchStream } from '../../transport/ports/client-api.js';
 import { headerOf } from '../status/header.js';
 import type { System } from '../dispatch.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
+import type { Rates } from '../rates/rates.js';
 import type { Backlog } from './backlog.js';
 import type { Bundle, Group, WatcherRecord, Session, Transfer } from './session.js';
 
@@ -33,6 +34,7 @@ export interface Hub {
   readonly ports: NodePorts;
   readonly settings: NodeSettings;
   readonly system: System;
+  readonly rates: Rates;
   readonly cluster: ClusterId;
   readonly member: MemberId;
   readonly sessions: Map<WatchStream, Session>;

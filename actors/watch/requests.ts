@@ -89,7 +89,9 @@ function createWatcher(hub: Hub, session: Session, create: WatchCreate, principa
   const { status } = hub.ports.kv;
   const refused =
     denial(hub.ports.kv, principal, { op: 'watch.create', body: create })?.message ??
-    reasonAgainst(hub, session, create);
+    reasonAgainst(hub, session, create) ??
+    hub.rates.refusalOfWatcher(principal, normalize(create.ranges))?.message ??
+    null;
   if (refused !== null) {
     const rest = { created: true, canceled: true, cancel_reason: refused, asked_id: create.watch_id };
     return enqueue(session, watchResponse([NO_WATCH_ID], status.revision, rest));
@@ -127,6 +129,7 @@ function addWatcher(
     span: null,
     responded_ms: hub.ports.clock.now_ms(),
   };
+  hub.rates.addWatcher(watcher);
   bundle.watchers.add(watcher);
   session.watchers.set(id, watcher);
   if (create.progress_notify) session.notified.add(watcher);

@@ -109,6 +109,7 @@ function removeWatcher(hub: Hub, watcher: WatcherRecord): void {
   session.lagging.delete(watcher);
   session.notified.delete(watcher);
   hub.behind.delete(watcher);
+  hub.rates.removeWatcher(watcher);
   bundle.watchers.delete(watcher);
   if (bundle.watchers.size > 0) return;
   session.bundles.delete(bundle.name);

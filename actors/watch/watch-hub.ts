@@ -48,6 +48,7 @@ export const watchHubActor = fromCallback<WatchHubMessage, WatchHubInput>((actor
     };
   };
   input.inbound.watches = () => watchStats(hub);
+  hub.rates.watchers = () => [...hub.sessions.values()].flatMap(({ watchers }) => [...watchers.values()]);
   receive((message) => handle(hub, message));
   return () => {
     endPace(hub);
@@ -56,13 +57,14 @@ export const watchHubActor = fromCallback<WatchHubMessage, WatchHubInput>((actor
   };
 });
 
-function newHub({ ports, settings, self, cluster, raft }: WatchHubInput, system: System): Hub {
+function newHub({ ports, settings, self, cluster, raft, inbound }: WatchHubInput, system: System): Hub {
   const { flushedIndex: applied, hardState } = raft;
   const { revision } = ports.kv.status;
   return {
     ports,
     settings,
     system,
+    rates: inbound.rates,
     cluster,
     member: self.member.id,
     sessions: new Map(),

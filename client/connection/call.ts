@@ -37,6 +37,8 @@ export interface Call {
   since: number;
   /** The newest attempt, while it is under way. */
   attempt: Attempt | null;
+  /** The member holds that attempt back for a rate limit. It is not late, and does not count as in flight. */
+  isHeld?: boolean;
   /** Each doubles the time that the next may be silent. A lost connection resets the count. */
   attempts: number;
   /** [safety] Attempts that may have reached a node: published, and not answered with NATS's "no responders". */

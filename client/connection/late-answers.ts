@@ -43,7 +43,7 @@ export function lateAnswerCheck(state: ConnectionState): (now_ms: number) => voi
   return (now_ms) => {
     for (const attempt of state.attempts.values()) {
       const waited_ms = now_ms - attempt.sent_ms;
-      if (waited_ms < LATE_MS) continue;
+      if (waited_ms < LATE_MS || isHeld(attempt)) continue;
       const subject = probeSubjectOf(state, attempt);
       if (subject !== undefined) {
         const probes = bySubject.get(subject) ?? { open: [], last_ms: -Infinity };
@@ -57,6 +57,9 @@ export function lateAnswerCheck(state: ConnectionState): (now_ms: number) => voi
     }
   };
 }
+
+const isHeld = (attempt: Attempt): boolean =>
+  attempt.answered && attempt.calls.every((call) => call.settled || (call.attempt === attempt && call.isHeld));
 
 const isOpen = ({ calls }: Attempt): boolean => calls.some((call) => !call.settled);
 

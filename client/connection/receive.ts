@@ -13,11 +13,22 @@ import { logIn, mayLogInAgain } from './login.js';
 import { markSilent, nextMember } from './members.js';
 import { deniedError, isForeign, isOutcome, outcomeError, refusedUnsent } from './retry-policy.js';
 import { backOff, noteAnswered, resetBackoff, stopAwaiting } from './send-queue.js';
-import { type ConnectionState, fail, noteAnswer, pinCluster, sendQueueTo, sendAgain, succeed } from './state.js';
+import {
+  type ConnectionState,
+  fail,
+  markHeld,
+  noteAnswer,
+  pinCluster,
+  sendQueueTo,
+  sendAgain,
+  succeed,
+} from './state.js';
 import { errorFor } from './tokens.js';
 
 /** The longest pause allowed between the parts of a large answer or request. */
 const NEXT_PART_MS = 1_000;
+/** A member holds a request back for less than half of this time. */
+const HELD_MS = 2_000;
 
 /** One message of answers. Several may come to one attempt, and late ones still count. */
 export function receive(state: ConnectionState, attempt: Attempt, message: LinkMessage): 'more' | 'done' {
@@ -33,12 +44,19 @@ export function receive(state: ConnectionState, attempt: Attempt, message: LinkM
     if (attempt.queue.destination.type === 'single') return receiveSingle(state, attempt, message.body);
     const decoded = decodeBatchAnswers(message.body, (number) => state.calls.get(number)?.request.op);
     for (const { number, answer } of decoded.answers) handleAnswer(state, attempt, state.calls.get(number), answer);
+    decoded.held?.forEach((number) => noteHeld(state, attempt, state.calls.get(number)));
     return decoded.done || attempt.calls.every((call) => call.settled) ? 'done' : 'more';
   } catch (error) {
     // An undecodable answer settles nothing: the calls are resent, and report this error if they time out.
     for (const call of attempt.calls) call.lastError = asQuorateError(error, 'Internal');
     return 'done';
   }
+}
+
+function noteHeld(state: ConnectionState, attempt: Attempt, call: Call | undefined): void {
+  if (call?.attempt !== attempt) return;
+  markHeld(state, call);
+  call.overdue_ms = Math.max(call.overdue_ms, state.clock.now_ms() + HELD_MS);
 }
 
 /** Postpones resending while the parts of a large answer arrive: a second request would only delay them. */

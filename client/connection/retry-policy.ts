@@ -1,5 +1,13 @@
 /** Decides whether an error settles a call or is retried, and builds the errors that callers get. */
-import { errorOf, errors, isError, needsLogin, QuorateError, silentMember } from '../../common/api/errors.js';
+import {
+  errorOf,
+  errors,
+  isError,
+  isOverRate,
+  needsLogin,
+  QuorateError,
+  silentMember,
+} from '../../common/api/errors.js';
 import type { LinkError } from '../../transport/ports/link.js';
 import type { Call } from './call.js';
 
@@ -50,6 +58,11 @@ export const isContested = (error: Error): error is QuorateError => isError(erro
 /** The error that the caller gets for an outcome. */
 export function outcomeError(call: Call, error: QuorateError): QuorateError {
   if (isRefusedChange(error)) return withDoubt(call, error, call.possibleDeliveries > 1);
+  if (isOverRate(error)) {
+    // [safety] `too many requests` promises that nothing was applied, but another attempt may still be.
+    const isOpen = call.write && call.possibleDeliveries > 1;
+    return isOpen ? withDoubt(call, errorOf('Timeout'), true, error) : withDoubt(call, error, false);
+  }
   const unsure = error.maybe_applied || !decided.has(error.code) || memberSpecific.has(error.message);
   // An earlier attempt may have come while its token was valid, or while auth was disabled.
   const earlier = (memberLimits.has(error.message) || needsLogin(error)) && call.possibleDeliveries > 1;

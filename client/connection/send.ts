@@ -221,6 +221,7 @@ function headers(state: ConnectionState, token: string, timeout_ms: number): Rea
     [headerNames.acknowledges, 'yes'],
   ]);
   if (state.clusterHeader !== '') fields.set(headerNames.clusterId, state.clusterHeader);
+  if (state.unordered) fields.set(headerNames.unordered, 'yes');
   if (token !== '') fields.set(headerNames.token, token);
   return fields;
 }

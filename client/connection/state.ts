@@ -67,6 +67,8 @@ export interface ConnectionState {
   own?: OwnMember;
   /** Set by `connect`: the cluster's name, and the clusters that service discovery has shown while it was silent. */
   search?: { readonly name: string; found: ReadonlySet<string> };
+  /** Set for an etcd API, whose calls come from many clients and need no order. */
+  unordered?: boolean;
   publishing: boolean;
   closed: boolean;
   /** Why it is closed, if not by `close`: the link has ended. */
@@ -207,13 +209,21 @@ export function admit(state: ConnectionState, call: Call): void {
 /** The call is part of an attempt now. */
 export function markInFlight(state: ConnectionState, call: Call, attempt: Attempt): void {
   call.attempt = attempt;
+  call.isHeld = false;
   state.inFlight++;
   state.in_flight_bytes += call.bytes;
 }
 
 function clearInFlight(state: ConnectionState, call: Call): void {
   if (call.attempt === null) return;
+  markHeld(state, call);
   call.attempt = null;
+}
+
+/** Frees the call's share of the in-flight limit. */
+export function markHeld(state: ConnectionState, call: Call): void {
+  if (call.isHeld) return;
+  call.isHeld = true;
   state.inFlight--;
   state.in_flight_bytes -= call.bytes;
 }

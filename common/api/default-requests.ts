@@ -1,5 +1,5 @@
 /** Requests in which every field but the key has its default. */
-import { EMPTY } from '../base/bytes.js';
+import { EMPTY, isNul } from '../base/bytes.js';
 import type { Compare, PutRequest, RangeRequest } from './store-types.js';
 import type { KeyRange, WatchCreate } from './watch-types.js';
 
@@ -18,6 +18,10 @@ export const defaultRange = (key: Uint8Array): RangeRequest => ({
   min_create_revision: 0,
   max_create_revision: 0,
 });
+
+/** Every client reads the key `\0` before it writes, for the header alone. That needs no right, and has no limit. */
+export const isHeaderProbe = ({ key, range_end, keys_only, limit }: RangeRequest): boolean =>
+  keys_only && limit === 1 && isNul(key) && range_end.length === 0;
 
 export const defaultPut = (key: Uint8Array): PutRequest => ({
   key,

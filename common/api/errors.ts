@@ -169,6 +169,10 @@ export const detailedError = (name: ErrorName, detail: string): QuorateError =>
 export const isError = (error: unknown, name: ErrorName): boolean =>
   error instanceof QuorateError && error.message === errors[name].message;
 
+/** A rule of the limits file has refused the request. Unlike the plain error, clients do not retry it. */
+export const isOverRate = (error: unknown): boolean =>
+  error instanceof QuorateError && error.message.startsWith(`${errors.RequestTooManyRequests.message}; `);
+
 const REFUSALS = ['PermissionDenied', 'UserEmpty', 'InvalidAuthToken'] as const;
 
 /** Which of the errors that refuse a caller has this text. */

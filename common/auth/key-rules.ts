@@ -28,7 +28,7 @@ export const mayTransact = ({ compare, success, failure }: TxnRequest, rights: R
   compare.every((range) => mayRead(range, rights)) &&
   [success, failure].every((branch) => branch.every((operation) => mayPerform(operation, rights)));
 
-function mayPerform(operation: TxnOperation, rights: Rights): boolean {
+export function mayPerform(operation: TxnOperation, rights: Rights): boolean {
   if ('range' in operation) return mayRead(operation.range, rights);
   if ('put' in operation) return mayPut(operation.put, rights);
   return 'delete' in operation ? mayDelete(operation.delete, rights) : mayTransact(operation.txn, rights);

@@ -80,6 +80,7 @@ interface ClusterClientOptions {
 export function clusterClientOn(connection: Connection, client: Client, options: ClusterClientOptions): ClusterClient {
   const { streams = streamPool(connection), observe, observeWatcher = (watcher) => watcher } = options;
   const { state } = connection;
+  state.unordered = true;
   const takeStream = (create: WatchCreate) => streams.take(create, false);
   const clientOf = (principal: Principal): Client => {
     const request: Connection['request'] = (given, write, destination, how, read) =>

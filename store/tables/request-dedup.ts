@@ -70,6 +70,10 @@ export class RequestTable implements ReplicatedTable {
     return request.since < oldest ? { type: 'error', error: 'RequestExpired', revision } : null;
   }
 
+  has({ client, number }: RequestId): boolean {
+    return this.#clients.get(clientName(client))?.get(number) !== undefined;
+  }
+
   add(record: RequestRecord): void {
     let numbers = this.#clients.get(record.client);
     if (numbers === undefined) this.#clients.set(record.client, (numbers = new ClientRequests()));

@@ -73,6 +73,7 @@ interface MemberParts {
   readonly settings: NodeSettings;
   readonly logger: Logger;
   readonly ticks: Ticks;
+  readonly limits?: NodePorts['limits'];
 }
 
 export class Member extends Host {
@@ -203,6 +204,7 @@ export class Member extends Host {
       vitals: { ...stillVitals, counts: newCounts() },
       secrets: { ...instantSecrets, signerFor: (cluster) => (this.sign = instantSecrets.signerFor(cluster)) },
       drill: null,
+      limits: this.parts.limits,
     };
   }
 }

@@ -1,5 +1,5 @@
 /** Members, their network and their time in one process: the core of `testCluster` and of `quorate test-server`. */
-import type { Logger, NodeSettings } from '../../actors/ports.js';
+import type { Logger, NodePorts, NodeSettings } from '../../actors/ports.js';
 import { limits } from '../../common/limits.js';
 import { MemoryLink } from '../../transport/memory/link.js';
 import { type MemoryMessage, MemoryNetwork } from '../../transport/memory/network.js';
@@ -28,6 +28,7 @@ const rejectUnhandled = (error: unknown): void =>
 export interface MemoryClusterOptions {
   readonly members: number;
   readonly seed: number;
+  readonly limits?: NodePorts['limits'];
   readonly settings?: Partial<NodeSettings> | undefined;
   readonly logger?: ((member: string) => Logger) | undefined;
   /** A member crashed or a callback threw, outside `advance` and `until`. Default: an unhandled rejection. */
@@ -70,6 +71,7 @@ export class MemoryCluster {
         network,
         settings,
         ticks,
+        limits: options.limits,
         logger: options.logger?.(name) ?? silent,
       });
     });

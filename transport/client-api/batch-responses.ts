@@ -8,7 +8,7 @@ import { encodeIfPossible, type Outbound, SMALL_BYTES, whyHeldBack, withoutResul
 import type { RequestMessage } from './types.js';
 import { answerTooLarge, type LargeAnswer, takesPieces, wholeBytes } from './large-responses.js';
 import type { Operation } from '../ports/client-api.js';
-import { type BatchAnswer, encodeBatchAnswers, lateBatchAnswer } from '../wire/batch.js';
+import { type BatchAnswer, encodeBatchAnswers, encodeHeld, lateBatchAnswer } from '../wire/batch.js';
 import { type Encoding, shortened } from '../wire/codec.js';
 
 const NO_HEADERS: ReadonlyMap<string, string> = new Map();
@@ -28,6 +28,7 @@ export class BatchAnswers {
   /** Large answers that are not completely sent yet. */
   private in_flight = 0;
   private sentDone = false;
+  private readonly held: number[] = [];
 
   constructor(
     private readonly message: RequestMessage,
@@ -49,6 +50,14 @@ export class BatchAnswers {
       this.ready_bytes += bytes;
     }
     this.sendSoon();
+  }
+
+  /** Announces that a request waits for a rate limit, so that the client neither waits for it nor sends it again. */
+  hold(number: number): void {
+    if (this.held.push(number) > 1) return;
+    this.outbound.clock.soon(() => {
+      if (this.left > 0) this.message.reply(encodeHeld(this.held.splice(0), this.encoding), NO_HEADERS);
+    });
   }
 
   /** There is nothing to answer. */

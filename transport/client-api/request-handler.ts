@@ -182,6 +182,10 @@ function receiveBatch(state: HandlerState, message: RequestMessage): void {
   const decoded = items.map((item) => ('error' in item ? null : item.request));
   const release = state.memory.hold(message.body.length, decoded);
   const arrived_ms = clock.now_ms();
+  const batch = {
+    orderedBy: message.header(headerNames.unordered) === '' ? client : null,
+    held: (request: Request) => answers.hold(items[decoded.indexOf(request)]?.number ?? 0),
+  };
   for (const [at, item] of items.entries()) {
     const kind = 'error' in item ? null : kindOf(item.request);
     const answer = answerOnce(state, message, kind, arrived_ms, release, (given) =>
@@ -198,6 +202,7 @@ function receiveBatch(state: HandlerState, message: RequestMessage): void {
       request: item.request,
       principal: principals[at] ?? shared,
       id,
+      batch,
       timeout_ms,
       term: message.term,
       answer,

@@ -34,6 +34,13 @@ export interface PendingRequest<Op extends Operation = Operation> {
   readonly term: Term | null;
   /** The client has seen the state at this log index, so it must not be answered from an older state. */
   readonly after_index?: number;
+  /** The batch that it came in. */
+  readonly batch?: {
+    /** The id of a client that expects its requests to run in order. */
+    readonly orderedBy: Uint8Array | null;
+    /** Tells the client that the request waits for a rate limit. */
+    held(request: Request): void;
+  };
   answer(answer: Answer): void;
 }
 

@@ -146,6 +146,9 @@ export function encodeBatchAnswers(
   ];
 }
 
+export const encodeHeld = (held: readonly number[], encoding: Encoding): Uint8Array =>
+  print({ header: null, answers: [], held, done: false }, encoding);
+
 /** A message with one large answer, to be encoded in slices. `done` is evaluated last. */
 export function lateBatchAnswer(answer: BatchAnswer, done: () => boolean): LateFields {
   const header = firstHeader([answer]);
@@ -167,7 +170,7 @@ function writeItem({ number, answer }: BatchAnswer, header: Header | null, list?
 export function decodeBatchAnswers(
   body: Uint8Array,
   opOf: (number: number) => Operation | undefined,
-): { readonly answers: readonly BatchAnswer[]; readonly done: boolean } {
+): { readonly answers: readonly BatchAnswer[]; readonly done: boolean; readonly held?: readonly number[] } {
   const value = parseAnswer('batch: answer', body);
   if (!isMap(value)) throw badRequest('batch: the answer is not a map');
   // A node that refuses the whole batch answers with one error.
@@ -180,5 +183,6 @@ export function decodeBatchAnswers(
     const op = opOf(number);
     if (op !== undefined) answers.push({ number, answer: readAnswer(op, item['ok'] ?? item, header) });
   }
-  return { answers, done: readFlag('batch', value, 'done') };
+  const done = readFlag('batch', value, 'done');
+  return 'held' in value ? { answers, done, held: readList('batch', value, 'held').map(Number) } : { answers, done };
 }

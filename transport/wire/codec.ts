@@ -39,6 +39,8 @@ export const headerNames = {
   probe: 'Quorate-Probe',
   /** `yes`, with a probe: the answer comes when the member has a new leader, and then has this header too. */
   nextLeader: 'Quorate-Next-Leader',
+  /** `yes`: the requests of the batch come from independent callers, so one may pass another that waits. */
+  unordered: 'Quorate-Unordered',
   /** Announces a request of this size, which follows in pieces. */
   requestBytes: 'Quorate-Request-Bytes',
   /** `<n>/<total>`, from 1. */

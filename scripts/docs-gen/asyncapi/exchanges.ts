@@ -113,6 +113,7 @@ function batch(name: string, allowed: readonly Declaration[]): Exchange {
     answer: answerMap({
       header: orNull(header),
       answers: { type: 'array', items: { properties: result } },
+      held: { type: 'array', items: { type: 'integer' } },
       done: flag.schema,
     }),
   };

@@ -34,6 +34,7 @@ const ofRequests: Record<RequestHeader, object> = {
   requestBytes: count('The size of a request that follows in pieces.'),
   answersHeartbeats: yes('The client acknowledges each heartbeat of its watch stream.'),
   connection: text("A name for the client's connection, for requests through an import."),
+  unordered: yes('A request of this batch may pass earlier requests that wait for a rate limit.'),
   probe: yes('The member sends an empty answer and does not run the request.'),
 };
 

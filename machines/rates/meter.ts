@@ -1,0 +1,85 @@
+/** One limit of one prefix or user: its use and, for a rate, a token bucket that holds one second. */
+import { detailedError, type QuorateError } from '../../common/api/errors.js';
+import { hasStar, type LimitName, type LimitRule } from '../../common/api/limit-rules.js';
+import { toText } from '../../common/base/bytes.js';
+import type { LimitUse } from '../../common/fields/usage.js';
+
+export type MeterName = Exclude<LimitName, 'bytes' | 'keys'>;
+
+/** A rate is reported as the average of the last one to two periods. */
+const PERIOD_MS = 2_000;
+const SHOWN_BYTES_MAX = 128;
+
+export class Meter {
+  readonly limit: number;
+  /** Open watchers, or reads that are not answered yet. */
+  open = 0;
+  refused = 0;
+  /** The size of the requests that wait for it. */
+  waiting_bytes = 0;
+  last_answer_bytes: number;
+  #tokens: number;
+  #filled_ms: number;
+  #period_ms: number;
+  #current = 0;
+  #previous = 0;
+
+  constructor(
+    readonly rule: LimitRule,
+    readonly scope: Uint8Array,
+    readonly name: MeterName,
+    now_ms: number,
+  ) {
+    this.limit = this.#tokens = this.last_answer_bytes = rule.values[name] ?? Infinity;
+    this.#filled_ms = this.#period_ms = now_ms;
+  }
+
+  /** One token admits a request of any size, so that a large request cannot starve. The bucket then has a debt. */
+  hasTokens(now_ms: number): boolean {
+    this.take(0, now_ms);
+    return this.#tokens > 0 && this.#tokens >= Math.min(1, this.limit);
+  }
+
+  /** A negative amount returns tokens. */
+  take(amount: number, now_ms: number): void {
+    const { limit } = this;
+    if (limit === Infinity) return;
+    const filled = Math.min(limit, this.#tokens + (limit * (now_ms - this.#filled_ms)) / 1_000);
+    this.#tokens = Math.min(limit, filled - amount);
+    this.#filled_ms = now_ms;
+  }
+
+  record(amount: number, now_ms: number): void {
+    const periods = Math.floor((now_ms - this.#period_ms) / PERIOD_MS);
+    if (periods > 0) {
+      this.#previous = periods === 1 ? this.#current : 0;
+      this.#current = 0;
+      this.#period_ms += periods * PERIOD_MS;
+    }
+    this.#current += amount;
+  }
+
+  use(now_ms: number): LimitUse {
+    const { name, limit, refused } = this;
+    this.record(0, now_ms);
+    const rate = ((this.#previous + this.#current) * 1_000) / (PERIOD_MS + now_ms - this.#period_ms);
+    // A bucket with a debt is at its limit, even if the large request is no longer in the average.
+    const used = name === 'watchers' ? this.open : this.hasTokens(now_ms) || rate > 0 ? rate : limit;
+    return { name, used: Math.ceil(used * 10) / 10, limit: limit === Infinity ? -1 : limit, refused };
+  }
+
+  isIdle(now_ms: number): boolean {
+    return this.open + this.waiting_bytes + this.use(now_ms).used === 0;
+  }
+
+  /** Counts a refusal, and returns its error. */
+  refuse(): QuorateError {
+    const { rule, name, limit } = this;
+    this.refused++;
+    const scope = toText(this.scope.subarray(0, SHOWN_BYTES_MAX)) ?? '';
+    const whom =
+      scope !== '' && (hasStar(rule) || !rule.pattern.startsWith(scope)) ? ` for ${JSON.stringify(scope)}` : '';
+    const which = `the rule of the ${rule.kind} ${JSON.stringify(rule.pattern)}`;
+    return detailedError('RequestTooManyRequests', `${which} allows ${limit} ${name}${whom}`);
+  }
+}
