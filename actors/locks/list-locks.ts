@@ -40,10 +40,9 @@ export async function awaitedLocks(node: Node): Promise<readonly ListedLock[]> {
     return second !== undefined && second.queued_ms <= before_ms;
   };
   // The rest of a report is needed most when this fails.
-  const found = await list(node, '', hasOldWaiter).catch(() => undefined);
+  const found = await list(node, '', hasOldWaiter, LONG_WAIT_MS).catch(() => undefined);
   return (found?.locks ?? [])
-    .filter(({ waited_ms }) => waited_ms >= LONG_WAIT_MS)
-    .sort((a, b) => b.waited_ms - a.waited_ms)
+    .toSorted((a, b) => b.waited_ms - a.waited_ms)
     .slice(0, REPORTED_MAX)
     .map((lock) => ({ ...lock, name: lock.name.slice(0, REPORTED_BYTES), key: lock.key.slice(0, REPORTED_BYTES) }));
 }
@@ -52,6 +51,7 @@ async function list(
   { ports: { kv, clock }, system }: Node,
   prefix: string,
   isWanted: (name: string, seen: SeenQueue) => boolean,
+  waited_min_ms = 0,
 ): Promise<LockList> {
   const times = await new Promise<LeaseTimes>((resolve, reject) =>
     post(system, 'leaseTicker', { type: 'times', resolve, reject }),
@@ -66,7 +66,7 @@ async function list(
     if (locks.length >= LOCKS_MAX || read_bytes >= READ_BYTES_MAX) return { locks, more: true };
     const page = await readQueue(kv, name, seen);
     const lock = describeLock(name, seen, page, times, clock.now_ms());
-    if (lock !== undefined) locks.push(lock);
+    if (lock !== undefined && lock.waited_ms >= waited_min_ms) locks.push(lock);
     for (const { key, value } of page.kvs) read_bytes += key.length + value.length;
     await pace(page.kvs.length * RECORD_WORK);
   }

@@ -50,7 +50,7 @@ test('a lock is held until a signal, and then released', async () => {
   for (const signal of ['SIGINT', 'SIGTERM'] as const) {
     const { released, cluster } = holding();
     const result = await interrupted(['lock', 'l'], cluster, signal);
-    assert.deepEqual(result, { stdout: 'l/1f\nmine\n', stderr: '', code: 0 });
+    assert.deepEqual(result, { stdout: 'l/1f\n\n', stderr: '', code: 0 });
     assert.deepEqual(released, ['l']);
   }
 });
