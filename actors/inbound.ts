@@ -13,6 +13,8 @@ import { NatsTrouble } from './report/nats-trouble.js';
 import type { Observed } from './report/observer.js';
 import { createLogThrottle, type LogThrottle } from './stats/log-throttle.js';
 import type { WatchStats } from './watch/hub-state.js';
+import { countRequest } from './traffic/count-request.js';
+import { TrafficCounter } from './traffic/traffic-counter.js';
 
 /** Shared by the actors. Each sets its own handlers when it starts and resets them to null when it stops. */
 export interface InboundHandlers {
@@ -43,6 +45,7 @@ export interface InboundHandlers {
   /** What the peers actor has seen of the other members. */
   observed: (() => Observed) | null;
   readonly nats: NatsTrouble;
+  readonly traffic: TrafficCounter;
   readonly rates: Rates;
   /** Requests that were dropped for their reply subject. */
   readonly misdirected: LogThrottle<Misdirected>;
@@ -81,6 +84,7 @@ export const newInboundHandlers = (
   observed: null,
   rates: new Rates({ clock, logger, ...ports }),
   nats: new NatsTrouble(clock, logger),
+  traffic: new TrafficCounter(clock),
   misdirected: createLogThrottle<Misdirected>(
     clock,
     (request, times) =>
@@ -116,10 +120,18 @@ export const peerHandlers = (inbound: InboundHandlers): PeerHandlers => ({
   refused: inbound.nats.refused,
 });
 
-const identified = ({ identify }: InboundHandlers, pending: PendingRequest): PendingRequest =>
-  pending.principal.type === 'token'
-    ? { ...pending, principal: identify(pending.principal, pending.request.op) }
-    : pending;
+/** The request with its user, for whom it is counted when it is answered. */
+function identified({ identify, traffic }: InboundHandlers, given: PendingRequest): PendingRequest {
+  const pending: PendingRequest = {
+    ...given,
+    principal: identify(given.principal, given.request.op),
+    answer: (answer) => {
+      countRequest(traffic, pending, answer);
+      given.answer(answer);
+    },
+  };
+  return pending;
+}
 
 export const clientApiHandlers = (inbound: InboundHandlers): ClientApiHandlers => ({
   received: (requests) => {

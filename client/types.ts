@@ -38,7 +38,7 @@ export interface ConnectOptions {
    * it pauses, and resumes where it was once half of the buffer is read.
    */
   readonly watchBufferBytes?: number | undefined;
-  /** How the NATS server's monitoring shows this connection. */
+  /** How the NATS server's monitoring and `quoratectl top` show this connection. */
   readonly name?: string | undefined;
   /** The Quorate user to log in as, with `userPassword`. Tokens are fetched and renewed as needed. */
   readonly username?: string | undefined;

@@ -10,6 +10,7 @@ import type { Watcher, WatchOptions } from './watch-types.js';
 import { openWatchStream } from './watch/stream.js';
 import type { WatchStream } from './watch/subscription.js';
 import { makeWatcher } from './watch/watcher.js';
+import type { Origin } from '../common/api/origin.js';
 
 export interface WatchApi {
   /** With `namespace`, keys in the request and in events are relative to it. */
@@ -52,6 +53,7 @@ export function watchesOf(
   connection: Connection,
   streams = streamPool(connection),
   principal = connection.state.principal,
+  origin?: Origin,
 ): WatchApi {
   return {
     watch: (key, given, namespace) => {
@@ -59,7 +61,14 @@ export function watchesOf(
       const create = toCreate(key, options);
       const within = namespace === undefined ? create : { ...create, ranges: create.ranges.map(namespace.range) };
       const takeStream = () => streams.take(within, options.requireLeader === true);
-      return makeWatcher(within, takeStream, connection.state, principal, options.signal, namespace?.response);
+      return makeWatcher(
+        { ...within, origin },
+        takeStream,
+        connection.state,
+        principal,
+        options.signal,
+        namespace?.response,
+      );
     },
     close: () => streams.close(),
   };

@@ -115,6 +115,14 @@ export const limits = {
   backup_reads_max: 64,
   backup_read_bytes_max: 512 * KiB,
 
+  /* traffic, for `quoratectl top` */
+  /** Combinations of client, user and prefix that a member counts in 5 s. Beyond that it keeps a sample. */
+  traffic_flows_max: 2_048,
+  /** The combinations in a member's answer. */
+  traffic_flows_reported_max: 512,
+  /** The part of a key in which its prefix is looked for. */
+  traffic_prefix_bytes_max: 128,
+
   /* watches */
   /** Clients' streams at one member. */
   watch_sessions_max: 4_096,

@@ -19,6 +19,7 @@ import type { Principal } from '../../common/api/principal.js';
 import { authenticate, permissionsOf, renew, rolesOf } from '../auth/auth-reads.js';
 import type { Tokens } from '../auth/tokens.js';
 import { listLocks } from '../locks/list-locks.js';
+import { deny } from '../../common/auth/rights.js';
 
 export interface ReadContext extends RequestsInput {
   readonly system: System;
@@ -61,6 +62,10 @@ const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>
   'cluster.list': memberList,
   'maintenance.status': (_, node, applied) => statusOf({ ...node, applied }),
   'maintenance.report': (_, node) => reportOf(node),
+  'maintenance.traffic': (_, { inbound, ports }, _applied, principal) =>
+    inbound.traffic.report(
+      principal.type === 'user' && deny(ports.kv, principal, 'root', null) ? principal.name : null,
+    ),
   'maintenance.hashkv': (body, { ports }) => ports.kv.hashKv(body.revision),
   'maintenance.defragment': (_, { ports }) => ports.kv.reclaim().then(() => ({})),
   'snapshot.begin': async (_, { system, settings, memberState }) => ({

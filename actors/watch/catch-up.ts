@@ -11,6 +11,7 @@ import type { Hub } from './hub-state.js';
 import { cancelCompacted, holdBack, queueWatcher, sendEvents } from './sending.js';
 import { enqueue, type Group, hasCapacity, isHalfFree, type Session, type WatcherRecord } from './session.js';
 import { continueTransfers, queueTransfer } from './transfers.js';
+import { countEvents } from './watch-traffic.js';
 
 /** Starts reads for queued watchers, up to the limit on concurrent reads. */
 export function startReads(hub: Hub): void {
@@ -54,17 +55,18 @@ export function receiveHistory(hub: Hub, group: Group, reading: Reading): void {
     if (reading.type === 'history') sendHistory(hub, group, reading.history);
     for (const watcher of openOf(group)) {
       if (reading.type === 'compacted') cancelCompacted(hub, watcher);
-      else if (reading.type === 'page') sendPage(watcher, reading.page);
+      else if (reading.type === 'page') sendPage(hub, watcher, reading.page);
     }
     endReading(hub, group);
   }
   startReads(hub);
 }
 
-function sendPage(watcher: WatcherRecord, { kvs, more }: Page): void {
+function sendPage(hub: Hub, watcher: WatcherRecord, { kvs, more }: Page): void {
   if (watcher.initial === null) return;
   const { revision } = watcher.initial;
   const events = kvs.map(initialEvent);
+  countEvents(hub, watcher.bundle.session, { watch_ids: [watcher.id], events });
   enqueue(watcher.bundle.session, watchResponse([watcher.id], revision, { initial: true, more, events }));
   watcher.initial = more ? { revision, after: kvs.at(-1)?.key ?? watcher.initial.after } : null;
 }

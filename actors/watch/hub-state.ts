@@ -10,6 +10,7 @@ import type { NodePorts, NodeSettings } from '../ports.js';
 import type { Rates } from '../rates/rates.js';
 import type { Backlog } from './backlog.js';
 import type { Bundle, Group, WatcherRecord, Session, Transfer } from './session.js';
+import type { TrafficCounter } from '../traffic/traffic-counter.js';
 
 /** Watchers that are served in step: either those without `prev_kv` or those with it. */
 export interface Channel {
@@ -32,6 +33,7 @@ export interface WatchPace {
 
 export interface Hub {
   readonly ports: NodePorts;
+  readonly traffic: TrafficCounter;
   readonly settings: NodeSettings;
   readonly system: System;
   readonly rates: Rates;

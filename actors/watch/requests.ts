@@ -20,6 +20,7 @@ import { startReads, releaseLagging } from './catch-up.js';
 import { cancelWatcher, endSession, flushOrEnd, queueWatcher } from './sending.js';
 import { channelOf, type Hub } from './hub-state.js';
 import { acknowledge, type Bundle, type WatcherRecord, type Session, enqueue } from './session.js';
+import { countCreate } from './watch-traffic.js';
 
 /** Requests are handled in order, except `acknowledge` and `end`, which need no store and never wait. */
 export function receiveRequest(hub: Hub, session: Session, request: WatchRequest, principal: Principal): void {
@@ -92,6 +93,7 @@ function createWatcher(hub: Hub, session: Session, create: WatchCreate, principa
     reasonAgainst(hub, session, create) ??
     hub.rates.refusalOfWatcher(principal, normalize(create.ranges))?.message ??
     null;
+  countCreate(hub, create, principal, refused !== null);
   if (refused !== null) {
     const rest = { created: true, canceled: true, cancel_reason: refused, asked_id: create.watch_id };
     return enqueue(session, watchResponse([NO_WATCH_ID], status.revision, rest));
@@ -122,6 +124,7 @@ function addWatcher(
   const watcher: WatcherRecord = {
     id,
     principal,
+    origin: create.origin,
     bundle,
     state: create.initial_state ? { phase: 'catchingUp', next: first } : initialState,
     initial: create.initial_state ? { revision: first - 1, after: create.initial_after } : null,

@@ -15,10 +15,12 @@ import {
   type WatcherRecord,
 } from './session.js';
 import { denialOfOpen } from '../../machines/guard.js';
+import { countEvents } from './watch-traffic.js';
 
 export function sendEvents(hub: Hub, session: Session, create: Bundle['create'], response: WatchResponse): void {
   const { length } = response.watch_ids;
   hub.pace.receivers += length;
+  countEvents(hub, session, response);
   hub.events += length * response.events.length;
   for (const part of fragmented(create, response)) enqueue(session, part);
 }

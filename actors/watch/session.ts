@@ -6,6 +6,7 @@ import type { Watcher } from '../../machines/watchers.js';
 import { eventsBytes, grouped } from '../../common/api/sizes.js';
 import type { Principal } from '../../common/api/principal.js';
 import type { LongResponse, WatchStream } from '../../transport/ports/client-api.js';
+import type { Origin } from '../../common/api/origin.js';
 
 /** Watchers of one session with the same ranges and options. They share responses. */
 export interface Bundle {
@@ -27,6 +28,7 @@ export interface Span {
 export interface WatcherRecord {
   readonly id: number;
   readonly principal: Principal;
+  readonly origin: Origin | undefined;
   readonly bundle: Bundle;
   state: Watcher;
   /** The part of the initial state that is still to be sent. */

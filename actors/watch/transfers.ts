@@ -13,6 +13,7 @@ import { endReading, markRead, openOf, readHistory, reportTo, responseOf } from 
 import { headerNow, type Hub } from './hub-state.js';
 import { cancelCompacted, cancelWatcher, endSession, flushOrEnd, sendEvents } from './sending.js';
 import { type Group, isHalfFree, nextMessage, noteSent, type Transfer } from './session.js';
+import { countEvents } from './watch-traffic.js';
 
 /** Space for the rest of a message beside its events, with the ids of all watchers that a stream can have. */
 const HEAD_BYTES = 256 * 1024;
@@ -103,6 +104,7 @@ function join(hub: Hub, transfer: Transfer, whole: LongResponse, response: Watch
     for (const watcher of openOf(transfer)) cancelWatcher(hub, watcher, { cancel_reason: refusal.message });
     return;
   }
+  countEvents(hub, session, response);
   hub.events += response.watch_ids.length * response.events.length;
   if (response.fragment) return;
   transfer.phase = 'sending';

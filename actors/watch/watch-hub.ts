@@ -26,6 +26,7 @@ import { assumeRead, newSession, type WatcherRecord, sendControl, type Session, 
 import { channelOf, headerNow, type Hub, indexNow, isWatched, newChannel, watchStats } from './hub-state.js';
 import { isJoining } from '../../common/api/members.js';
 import type { Principal } from '../../common/api/principal.js';
+import { sampleWatchers } from './watch-traffic.js';
 
 export interface WatchHubInput {
   readonly ports: NodePorts;
@@ -48,12 +49,14 @@ export const watchHubActor = fromCallback<WatchHubMessage, WatchHubInput>((actor
     };
   };
   input.inbound.watches = () => watchStats(hub);
+  hub.traffic.watchers = () => sampleWatchers(hub);
   hub.rates.watchers = () => [...hub.sessions.values()].flatMap(({ watchers }) => [...watchers.values()]);
   receive((message) => handle(hub, message));
   return () => {
     endPace(hub);
     input.inbound.watching = null;
     input.inbound.watches = null;
+    hub.traffic.watchers = null;
   };
 });
 
@@ -62,6 +65,7 @@ function newHub({ ports, settings, self, cluster, raft, inbound }: WatchHubInput
   const { revision } = ports.kv.status;
   return {
     ports,
+    traffic: inbound.traffic,
     settings,
     system,
     rates: inbound.rates,

@@ -33,6 +33,7 @@ import { txnCommand } from './commands/txn.js';
 import { usageOf } from './output/usage.js';
 import { versionCommand } from './commands/version.js';
 import { watchCommand } from './commands/watch.js';
+import { topCommand } from './commands/top.js';
 
 export function buildProgram(): Command {
   const program = defineCommand('quoratectl', "A command line client for Quorate, with etcdctl's commands.", showUsage);
@@ -54,6 +55,7 @@ export function buildProgram(): Command {
     makeMirrorCommand(),
     checkCommand(),
     doctorCommand(),
+    topCommand(),
     endpointCommand(),
     defragCommand(),
     moveLeaderCommand(),

@@ -4,6 +4,7 @@ import type { Principal } from '../../common/api/principal.js';
 import type { Answer, Request } from '../../transport/ports/client-api.js';
 import type { CallOptions } from '../base-types.js';
 import type { Destination } from './destination.js';
+import type { Origin } from '../../common/api/origin.js';
 
 /** A symbol, so that recipes of either package can pass it with the public options. */
 export const UNTIL_OUTCOME = Symbol.for('quorate.untilOutcome');
@@ -13,6 +14,8 @@ export interface RequestOptions extends CallOptions {
   readonly [UNTIL_OUTCOME]?: boolean | undefined;
   /** Whose token goes with the call, read anew for each attempt. The default is the connection's own. */
   readonly principal?: Principal | undefined;
+  /** The client of an etcd API server for which the call is made. */
+  readonly origin?: Origin | undefined;
 }
 
 export type Succeeded = Extract<Answer, { readonly ok: true }>;
@@ -23,6 +26,7 @@ export interface Call {
   readonly request: Request;
   readonly write: boolean;
   readonly principal: Principal;
+  readonly origin?: Origin | undefined;
   /** `Login.completed` when it was first refused for its token. -1: it was not. */
   loginsBefore: number;
   queue: SendQueue;

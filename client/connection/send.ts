@@ -18,6 +18,7 @@ import { awaitProbe, backOff, enqueue, isSendingPieces, maySend, noteSent } from
 import { bounds, type ConnectionState, fail, markInFlight } from './state.js';
 import { submit } from './submit.js';
 import { tokenToSend } from './tokens.js';
+import { writeOrigins } from '../../transport/wire/origins.js';
 
 const ATTEMPT_MS = 1_000;
 /** Added for each full message of a large request, which takes long to replicate and much to send again. */
@@ -169,7 +170,8 @@ function transmit(
   const onAnswer = (message: LinkMessage) => receive(state, attempt, message);
   const send = (last: Outgoing): Promise<void> =>
     link.requestMany(last.subject, last.body, last.headers, timeout_ms, onAnswer, () => receivePart(state, attempt));
-  const request = { subject, body, headers: headers(state, token, timeout_ms) };
+  const origins = writeOrigins(attempt.calls, wholeBytes(link) - body.length);
+  const request = { subject, body, headers: headers(state, token, origins, timeout_ms) };
   if (body.length <= wholeBytes(link)) return send(request);
   queue.inPieces = attempt;
   return sendLarge(link, request, timeout_ms, {
@@ -214,7 +216,12 @@ function splitBatch(state: ConnectionState, queue: SendQueue, calls: readonly Ca
   sendBatch(state, queue, calls.slice(half), now_ms);
 }
 
-function headers(state: ConnectionState, token: string, timeout_ms: number): ReadonlyMap<string, string> {
+function headers(
+  state: ConnectionState,
+  token: string,
+  origins: string,
+  timeout_ms: number,
+): ReadonlyMap<string, string> {
   const fields = new Map<string, string>([
     [headerNames.timeoutMs, String(timeout_ms)],
     [headerNames.pieces, 'yes'],
@@ -223,6 +230,7 @@ function headers(state: ConnectionState, token: string, timeout_ms: number): Rea
   if (state.clusterHeader !== '') fields.set(headerNames.clusterId, state.clusterHeader);
   if (state.unordered) fields.set(headerNames.unordered, 'yes');
   if (token !== '') fields.set(headerNames.token, token);
+  if (origins !== '') fields.set(headerNames.origins, origins);
   return fields;
 }
 

@@ -37,6 +37,7 @@ export function submit(state: ConnectionState, submission: Submission): Call {
     request: submission.request,
     write: submission.write,
     principal: submission.options?.principal ?? state.principal,
+    origin: submission.options?.origin,
     loginsBefore: -1,
     queue: sendQueueTo(state, submission.destination),
     bytes: bytesOf(submission.request),

@@ -14,6 +14,8 @@ import { tokenToSend } from '../connection/tokens.js';
 import { handleCancel } from './refusals.js';
 import type { StreamState } from './stream-state.js';
 import { type Subscription, SharedResponse } from './subscription.js';
+import { writeOrigins } from '../../transport/wire/origins.js';
+import { headerNames } from '../../transport/wire/codec.js';
 
 /** How long a watcher that requires a leader waits for one. */
 const LEADERLESS_MS = 5_000;
@@ -81,8 +83,11 @@ export function receiveEncoded(stream: StreamState, { reply, body }: LinkMessage
 const sessionAt = ({ connection }: StreamState, subject: string): WatchSession => ({
   subject,
   member: memberOfWatch(subject),
-  send: (request, principal) =>
-    connection.link.publish(subject, encodeWatchRequest(request, 'msgpack', tokenToSend(principal))),
+  send: (request, principal) => {
+    const origins = request.type === 'create' ? writeOrigins([request.create]) : '';
+    const headers = origins === '' ? undefined : new Map([[headerNames.origins, origins]]);
+    return connection.link.publish(subject, encodeWatchRequest(request, 'msgpack', tokenToSend(principal)), headers);
+  },
 });
 
 export function receive(stream: StreamState, message: WatchMessage, bytes: number, session: WatchSession | null): void {

@@ -24,6 +24,7 @@ import { checkMember } from './member-check.js';
 import { receive, receiveEncoded, refused, sendCreate, endAll, detach, loseMember, sendRequest } from './protocol.js';
 import { newStream, type StreamState } from './stream-state.js';
 import type { WatchStream } from './subscription.js';
+import { writeOrigins } from '../../transport/wire/origins.js';
 
 const WINDOW_BYTES = 8 * 1024 * 1024;
 const OPENING_MS = 1_500;
@@ -135,6 +136,7 @@ function openOverNats(stream: StreamState, opening: WatchOpening, principal: Pri
     [headerNames.answersHeartbeats, 'yes'],
   ]);
   if (connection.clusterHeader !== '') headers.set(headerNames.clusterId, connection.clusterHeader);
+  if (opening.create.origin !== undefined) headers.set(headerNames.origins, writeOrigins([opening.create]));
   const body = encodeOpening(opening, 'msgpack', tokenToSend(principal));
   const link: LinkStream = openStream(connection.link, { subject, body, headers }, OPENING_MS, {
     message: (message) => void (stream.link === link && receiveEncoded(stream, message)),

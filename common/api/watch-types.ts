@@ -1,5 +1,6 @@
 /** The requests and responses of a watch stream, with etcd's field names. */
 import type { Header, KeyValue, StoreEvent } from './store-types.js';
+import type { Origin } from './origin.js';
 
 /** etcd's range notation: an empty end means the one key, and `\0` all keys from it on. */
 export interface KeyRange {
@@ -27,6 +28,8 @@ export interface WatchCreate {
   readonly initial_after: Uint8Array;
   /** The log index that the client has seen. The watcher's "now" is not before it. */
   readonly after_index: number;
+  /** Over NATS it travels in a header. */
+  readonly origin?: Origin | undefined;
 }
 
 export type WatchRequest =

@@ -3,6 +3,7 @@ import { field } from '../fields/field.js';
 import { message } from '../fields/message.js';
 import { operation } from './operation.js';
 import { report } from '../fields/report.js';
+import { traffic } from '../fields/traffic.js';
 
 const vitals = field.optionalMap('vitals', {
   /** How late the event loop ran its timers. */
@@ -67,6 +68,14 @@ export const maintenanceOperations = [
     route: 'local',
     effect: 'read',
     needs: 'root',
+  }),
+  operation('maintenance.traffic', {
+    request: {},
+    response: traffic,
+    servedBy: 'named',
+    route: 'local',
+    effect: 'read',
+    needs: 'user',
   }),
   operation('maintenance.hashkv', {
     request: {

@@ -1,8 +1,7 @@
 /** Implements the etcd API's `ClusterPort`: with the client, and on a node with the direct way into that node. */
-import type { Principal } from '../../common/api/principal.js';
 import type { WatchCreate } from '../../common/api/watch-types.js';
 import type { Clock } from '../../common/base/clock.js';
-import type { ClusterPort } from '../../transport/etcd-api/cluster-port.js';
+import type { ClusterPort, Contender } from '../../transport/etcd-api/cluster-port.js';
 import type { ClientLink } from '../../transport/ports/link.js';
 import type { OwnNode } from '../../transport/ports/own-node.js';
 import { clientOn, connectionOver } from '../../client/client.js';
@@ -50,22 +49,23 @@ export async function openClusterClient(
   const overNats = certifiedCallers(own.node, state.clock);
   const request = ownCalls({ ...own, connection, checkPermission, overNats });
   /** The steps of a lock are calls and watches of its caller. */
-  const clientOf = (principal: Principal): Client => {
+  const clientOf = ({ principal, origin }: Contender): Client => {
     const direct: Connection['request'] = (given, _write, _destination, options, read) =>
       request(given, {
         principal,
+        origin,
         timeout_ms: state.timeout_ms,
         signal: options?.signal,
         untilOutcome: options?.[UNTIL_OUTCOME],
       }).then(read);
-    const { watch } = watchesOf(connection, streams, overNats(principal));
+    const { watch } = watchesOf(connection, streams, overNats(principal), origin);
     return { ...client, kv: kvOf({ ...connection, request: direct }), watch };
   };
   return {
     ...remote,
     request,
     watch: (create, principal, listener) => remote.watch(create, overNats(principal), listener),
-    contend: (name, lease, value, { principal, signal }) => contend(clientOf(principal), name, lease, value, signal),
+    contend: (name, lease, value, by) => contend(clientOf(by), name, lease, value, by.signal),
   };
 }
 
@@ -82,16 +82,16 @@ export function clusterClientOn(connection: Connection, client: Client, options:
   const { state } = connection;
   state.unordered = true;
   const takeStream = (create: WatchCreate) => streams.take(create, false);
-  const clientOf = (principal: Principal): Client => {
+  const clientOf = ({ principal, origin }: Contender): Client => {
     const request: Connection['request'] = (given, write, destination, how, read) =>
-      connection.request(given, write, destination, { ...how, principal }, read);
-    const { watch } = watchesOf(connection, streams, principal);
+      connection.request(given, write, destination, { ...how, principal, origin }, read);
+    const { watch } = watchesOf(connection, streams, principal, origin);
     return { ...client, kv: kvOf({ ...connection, request }), watch: (key, how) => observeWatcher(watch(key, how)) };
   };
   return {
     request: async (request, how) => {
       const { write, destination } = routeFrom(how.member, request);
-      const call = { timeoutMs: how.timeout_ms, signal: how.signal, principal: how.principal };
+      const call = { timeoutMs: how.timeout_ms, signal: how.signal, principal: how.principal, origin: how.origin };
       return connection.request(request, write, destination, call, (answer) => answer);
     },
     hasLostLeader: () =>
@@ -100,7 +100,7 @@ export function clusterClientOn(connection: Connection, client: Client, options:
         () => false,
       ),
     watch: (create, principal, listener) => new WatchAdapter(create, takeStream, state, principal, listener, observe),
-    contend: (name, lease, value, { principal, signal }) => contend(clientOf(principal), name, lease, value, signal),
+    contend: (name, lease, value, by) => contend(clientOf(by), name, lease, value, by.signal),
     onReplaced: (listener) => void state.onCutOff.add(() => state.closed || listener()),
     close: () => {
       streams.close();

@@ -78,6 +78,7 @@ async function call(calls: Calls, request: Request, options: OwnOptions): Promis
     timeoutMs: Math.max(1, timeoutMs),
     signal: options.signal,
     principal: calls.overNats(options.principal),
+    origin: options.origin,
     [UNTIL_OUTCOME]: options.untilOutcome,
   };
   const note = (answer: Answered): Answered => {
@@ -90,14 +91,14 @@ async function call(calls: Calls, request: Request, options: OwnOptions): Promis
 
 async function atMember(calls: Calls, request: Request, options: RequestOptions): Promise<Attempt> {
   const { node, name, connection } = calls;
-  const { principal, member = name } = options;
+  const { principal, origin, member = name } = options;
   if (member !== name || node.status() === null) return null;
   const route = routeOf(request);
   const limit_ms = route === 'transfer' ? options.timeout_ms : Math.min(options.timeout_ms, READ_TIMEOUT_MS);
   const read: ReadAfter = (after_index, within_ms = limit_ms) =>
     new Promise((answer) => {
       const timeout_ms = Math.min(within_ms, limit_ms);
-      node.request({ request, principal, id: null, timeout_ms, term: null, after_index, answer });
+      node.request({ request, principal, origin, id: null, timeout_ms, term: null, after_index, answer });
     });
   return { answer: await (route === 'local' ? readLocally(calls, read) : read(connection.state.highestIndex)) };
 }
@@ -132,11 +133,12 @@ async function atLeader(calls: Calls, request: Request, options: RequestOptions)
   pinCluster(state, status.cluster);
   // [safety] A retry over NATS has the same id and the same `since`, so it is applied once.
   const first: RequestId = { client: state.client, number: ++state.lastNumber, since: status.commit };
-  const { principal, timeout_ms } = options;
+  const { principal, origin, timeout_ms } = options;
   const answer = await new Promise<Answer>((resolve) => {
     const pending: PendingRequest = {
       request,
       principal,
+      origin,
       id: write ? first : null,
       timeout_ms,
       term: null,

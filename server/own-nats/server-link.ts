@@ -18,6 +18,10 @@ interface ClientSide {
   onClosed(): void;
 }
 
+/** The server tells each client its address, but sees only that of the node. */
+const withClientIp = (greeting: string, { remoteAddress = '' }: Socket): string =>
+  greeting.replace(/"client_ip":"[^"]*"/, `"client_ip":"${remoteAddress.replace(/^::ffff:(?=\d+\.)|%.*/, '')}"`);
+
 export function linkToServer(address: ListenAddress, requests: Duplex, side: ClientSide) {
   let [sent, retries, isGreeted] = ['', RETRIES, false];
   const record = (chunk: Buffer): void => {
@@ -39,7 +43,7 @@ export function linkToServer(address: ListenAddress, requests: Duplex, side: Cli
       if (end < CRLF.length) return;
       if (!isGreeted) {
         isGreeted = true;
-        side.client().write(heard.slice(0, end), 'latin1');
+        side.client().write(withClientIp(heard.slice(0, end), side.client()), 'latin1');
         side.onGreeted();
       }
       answers = heard.slice(end);

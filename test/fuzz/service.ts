@@ -24,8 +24,9 @@ export async function fuzzService(raw: RawNats, cluster: string, seed: number, r
   const send = async (words: Words, attempt = 1): Promise<void> => {
     tally.background += backgroundOf(words);
     const { endpoint } = words;
-    const subject =
-      endpoint === 'maintenance.report' ? memberSubject(cluster, 'n1', endpoint) : clusterSubject(cluster, endpoint);
+    const subject = ['maintenance.report', 'maintenance.traffic'].includes(endpoint)
+      ? memberSubject(cluster, 'n1', endpoint)
+      : clusterSubject(cluster, endpoint);
     const answer = await raw.ask(subject, words.body, words.headers ?? null, deadline_ms);
     const what = `${words.endpoint} ${Buffer.from(words.body).toString('base64').slice(0, 200)} ${words.headers ?? ''}`;
     assert.ok(answer !== undefined, `no answer within ${deadline_ms} ms to ${what}`);

@@ -3,7 +3,7 @@
  * last message is marked `done`.
  */
 import type { QuorateError } from '../../common/api/errors.js';
-import { isLarge, rowsOf, weightOf } from '../wire/message-size.js';
+import { isLarge, rowsOf, weightOf } from '../ports/message-size.js';
 import { encodeIfPossible, type Outbound, SMALL_BYTES, whyHeldBack, withoutResult } from './responses.js';
 import type { RequestMessage } from './types.js';
 import { answerTooLarge, type LargeAnswer, takesPieces, wholeBytes } from './large-responses.js';

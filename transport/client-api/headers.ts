@@ -4,8 +4,10 @@ import { badRequest, errorOf } from '../../common/api/errors.js';
 import { type Principal, principalOf } from '../../common/api/principal.js';
 import { limits } from '../../common/limits.js';
 import type { ClusterId } from '../../common/raft-types.js';
-import type { RequestMessage } from './types.js';
+import type { RequestMessage, SessionMessage } from './types.js';
 import { formatClusterId, headerNames, parseCount, parseRequestId } from '../wire/codec.js';
+import { type Origin, originOf } from '../../common/api/origin.js';
+import { readOrigins } from '../wire/origins.js';
 
 const TIMEOUT_MAX_MS = 3_600_000;
 
@@ -32,6 +34,10 @@ export function principalIn(message: RequestMessage, token = ''): Principal {
   if (given === '') return message.sender;
   throw badRequest("a token is given on a NATS user's subject; it must be one or the other");
 }
+
+/** The client of the request at each position in `message`. A stream's sender is known from its `opening`. */
+export const originsIn = (message: SessionMessage, opening = message): ((position: number) => Origin) =>
+  readOrigins(message.header(headerNames.origins), originOf(opening.header(headerNames.client), opening.inbox));
 
 const VALIDATED_HEADERS = [headerNames.clusterId, headerNames.pieces, headerNames.acknowledges, headerNames.maxPayload];
 

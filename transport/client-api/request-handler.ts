@@ -9,7 +9,7 @@ import type { ClusterId } from '../../common/raft-types.js';
 import { BatchAnswers } from './batch-responses.js';
 import { createRequestMemory, type RequestMemory } from './request-memory.js';
 import { type Outbound, replyError, replyOne } from './responses.js';
-import { checkCluster, principalIn, requestId, timeout } from './headers.js';
+import { checkCluster, originsIn, principalIn, requestId, timeout } from './headers.js';
 import { createClientApiCounter } from './metrics.js';
 import { OpenRequests } from './open-requests.js';
 import {
@@ -32,7 +32,7 @@ import { openWatch } from './watch.js';
 import { drillOf, type Endpoint, isDrillEndpoint } from '../subjects.js';
 import { decodeBatch } from '../wire/batch.js';
 import { decodeRequest, encodingOf, headerNames } from '../wire/codec.js';
-import { tooLarge } from '../wire/message-size.js';
+import { tooLarge } from '../ports/message-size.js';
 import { declarationOf } from '../../common/operations/registry.js';
 import { changesNothing } from '../../common/api/transactions.js';
 
@@ -141,7 +141,7 @@ function receiveAtSession(state: HandlerState, name: string, message: SessionMes
     const session = state.sessions.get(name);
     // An empty message means that the listener is gone. It comes from NATS, or from a client that closed its side.
     if (message.body.length === 0) return session?.gone();
-    if (session !== undefined) return session.receive(message.body);
+    if (session !== undefined) return session.receive(message.body, message);
     const whole = state.largeRequests.add(name, message);
     if (whole !== undefined) receive(state, whole, true);
   } catch (error) {
@@ -161,18 +161,20 @@ function receiveOne(state: HandlerState, message: RequestMessage, op: Operation)
   if (refusal !== null) throw refusal;
   const id = requestId(message);
   const principal = principalIn(message);
+  const origin = originsIn(message)(0);
   const timeout_ms = timeout(message);
   const release = state.memory.hold(message.body.length, [request]);
   const answer = answerOnce(state, message, kindOf(request), options.clock.now_ms(), release, (given) =>
     replyOne(message, op, given, encoding, state.outbound),
   );
-  options.handlers.received([{ request, principal, id, timeout_ms, term: message.term, answer }]);
+  options.handlers.received([{ request, principal, origin, id, timeout_ms, term: message.term, answer }]);
 }
 
 function receiveBatch(state: HandlerState, message: RequestMessage): void {
   const { handlers, request_bytes_max, clock } = state.options;
   const { client, items, encoding } = decodeBatch(message.body);
   const timeout_ms = timeout(message);
+  const originAt = originsIn(message);
   const shared = principalIn(message);
   const principals = items.map((item) => ('token' in item ? principalIn(message, item.token) : shared));
   const operations = new Map<number, Operation>();
@@ -201,6 +203,7 @@ function receiveBatch(state: HandlerState, message: RequestMessage): void {
     requests.push({
       request: item.request,
       principal: principals[at] ?? shared,
+      origin: originAt(at),
       id,
       batch,
       timeout_ms,

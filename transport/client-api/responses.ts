@@ -3,7 +3,7 @@ import { errorOf, type QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
 import type { Clock } from '../../common/base/clock.js';
 import type { RequestMessage, SessionMessage } from './types.js';
-import { isLarge, rowsOf, weightOf } from '../wire/message-size.js';
+import { isLarge, rowsOf, weightOf } from '../ports/message-size.js';
 import { answerTooLarge, type LargeAnswers, pieceBytes, takesPieces, wholeBytes } from './large-responses.js';
 import { writeLater } from '../wire/long-lists.js';
 import { partsOf, pieceHeaders } from '../wire/piece-headers.js';

@@ -1,9 +1,9 @@
 /** Sessions: requests that keep sending answers, and receive further messages on an unguessable subject. */
-import type { RequestHandlerOptions, RequestMessage } from './types.js';
+import type { RequestHandlerOptions, RequestMessage, SessionMessage } from './types.js';
 
 export interface Session {
   /** A message to its subject. */
-  receive(body: Uint8Array): void;
+  receive(body: Uint8Array, message?: SessionMessage): void;
   /** The client no longer listens. */
   gone(): void;
 }

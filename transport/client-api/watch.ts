@@ -2,7 +2,7 @@
 import { concatBytes } from '../../common/base/bytes.js';
 import { errorOf, QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
-import { principalIn } from './headers.js';
+import { originsIn, principalIn } from './headers.js';
 import { pieceBytes, wholeBytes } from './large-responses.js';
 import { partsOf, pieceHeaders } from '../wire/piece-headers.js';
 import { replyError, sendBody } from './responses.js';
@@ -20,16 +20,18 @@ const NO_HEADERS: ReadonlyMap<string, string> = new Map();
 export function openWatch(options: RequestHandlerOptions, sessions: Sessions, message: RequestMessage): void {
   const { opening, token, encoding } = decodeOpening(message.body);
   const principal = principalIn(message, token);
+  const create = { ...opening.create, origin: originsIn(message)(0) };
   const session = openSession(options, sessions, message);
   const liveness = new Liveness(message, encoding);
   const stream = streamTo(options, message, session, encoding, liveness);
-  const listener = options.handlers.watching(stream, opening, principal);
+  const listener = options.handlers.watching(stream, { ...opening, create }, principal);
   session.begin({
-    receive: (body) => {
+    receive: (body, later = message) => {
       try {
         if (body.length > options.request_bytes_max) throw errorOf('RequestTooLarge');
         const { token: own, ...request } = decodeWatchRequest(body);
         liveness.received(request);
+        if (request.type === 'create') request.create = { ...request.create, origin: originsIn(later, message)(0) };
         // [safety] The first watcher's token is its own: one stream carries the watchers of many users.
         listener.received(request, principalIn(message, own));
       } catch (error) {

@@ -4,11 +4,13 @@ import type { QuorateError } from '../../common/api/errors.js';
 import type { Principal } from '../../common/api/principal.js';
 import type { WatchCreate, WatchEvent } from '../../common/api/watch-types.js';
 import type { Answer, Request } from '../ports/client-api.js';
+import type { Origin } from '../../common/api/origin.js';
 
 export type Answered = Extract<Answer, { readonly ok: true }>;
 
 export interface RequestOptions {
   readonly principal: Principal;
+  readonly origin?: Origin | undefined;
   /** The time budget over all attempts. */
   readonly timeout_ms: number;
   readonly signal?: AbortSignal | undefined;
@@ -60,6 +62,7 @@ export interface QueuedKey {
 
 export interface Contender {
   readonly principal: Principal;
+  readonly origin?: Origin | undefined;
   readonly signal: AbortSignal;
 }
 

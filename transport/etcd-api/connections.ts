@@ -1,21 +1,39 @@
-/** What the server knows of a client's connection: the newest state that it has seen, and its certificate's user. */
+/** What the server knows of a client's connection: the newest state that it has seen, and who is at its end. */
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { ANONYMOUS, type Principal, userBy } from '../../common/api/principal.js';
 import type { Header } from '../../common/api/store-types.js';
+import { clientLabel, type Origin, originOf } from '../../common/api/origin.js';
 
 export interface Connection {
   /** The highest index of the log that an answer had. Its serializable reads are never older. */
   seen_index: number;
   /** The caller of its gRPC calls that have no token. */
   readonly principal: Principal;
+  readonly address: string;
+  /** Set by its first call. */
+  origin: Origin | undefined;
 }
 
 export function noteSeen(connection: Connection, { raft_index }: Header): void {
   connection.seen_index = Math.max(connection.seen_index, raft_index);
 }
 
-export const newConnection = (principal = ANONYMOUS): Connection => ({ seen_index: 0, principal });
+export const newConnection = (socket?: Socket, principal = ANONYMOUS): Connection => ({
+  seen_index: 0,
+  principal,
+  address: socket === undefined ? '' : addressOf(socket),
+  origin: undefined,
+});
+
+/** Empty for a Unix socket. */
+function addressOf({ remoteAddress = '', remotePort }: Socket): string {
+  const host = remoteAddress.replace(/^::ffff:(?=\d+\.)/, '');
+  return host && `${host.includes(':') ? `[${host}]` : host}:${remotePort}`;
+}
+
+/** etcd's clients have no name but their user agent. */
+export const originAt = ({ address }: Connection, agent = ''): Origin => originOf(clientLabel(agent, address));
 
 /** The caller with a verified certificate that has no common name. To the cluster it is anonymous. */
 export const NAMELESS: Principal = { type: 'anonymous' };

@@ -5,7 +5,7 @@ import { invariant } from '../../common/base/invariant.js';
 import type { Principal } from '../../common/api/principal.js';
 import type { CallListener, GrpcCall, GrpcMethod } from '../grpc/types.js';
 import type { Logins } from './auth/logins.js';
-import type { Connection } from './connections.js';
+import { type Connection, originAt } from './connections.js';
 import { isLong, writeLong, writeParts } from './long-responses.js';
 import type { Pacer } from './pacer.js';
 import { decodeMessage } from './protobuf-reader.js';
@@ -97,6 +97,7 @@ class GrpcCaller implements Caller {
     const token = call.metadata('token') ?? call.metadata('authorization') ?? '';
     this.principal = token === '' ? call.peer.principal : logins.principalOf(token);
     this.connection = call.peer;
+    call.peer.origin ??= originAt(call.peer, call.metadata('user-agent'));
     this.requireLeader = call.metadata('hasleader') === 'true';
   }
 

@@ -16,7 +16,7 @@ export function createLockWaiters(cluster: Pick<ClusterPort, 'contend'>, clock: 
   const waiting = new Map<AbortController, (error: Error) => void>();
   let isEnded = false;
   return {
-    contend: (name, lease, value, { principal, signal }) =>
+    contend: (name, lease, value, { principal, origin, signal }) =>
       new Promise((resolve, reject) => {
         if (isEnded) return reject(errorOf('Stopped'));
         const controller = new AbortController();
@@ -24,7 +24,7 @@ export function createLockWaiters(cluster: Pick<ClusterPort, 'contend'>, clock: 
         signal.addEventListener('abort', () => controller.abort(), { once: true });
         waiting.set(controller, reject);
         cluster
-          .contend(name, lease, value, { principal, signal: controller.signal })
+          .contend(name, lease, value, { principal, origin, signal: controller.signal })
           .finally(() => waiting.delete(controller))
           .then(resolve, (error: Error) => reject(isEnded ? errorOf('Stopped') : error));
       }),

@@ -110,7 +110,7 @@ export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
     http2: (socket) => {
       const isForHttp = forHttp.has(socket);
       const connection =
-        options.hasCertifiedUsers && !isForHttp ? newConnection(certifiedUser(socket)) : newConnection();
+        options.hasCertifiedUsers && !isForHttp ? newConnection(socket, certifiedUser(socket)) : newConnection(socket);
       const admitsGrpc = ({ authority }: RequestHead): boolean =>
         !isForHttp || (http.servesJson && passesWhitelist(http, socket, authority));
       http2.serve(socket, (stream) =>

@@ -65,7 +65,12 @@ export function createServiceContext(options: ServiceContextOptions): ServiceCon
     const principal = caller?.principal ?? MEMBER;
     let answered: Answered;
     try {
-      answered = await cluster.request(request, { principal, timeout_ms, member: name });
+      answered = await cluster.request(request, {
+        principal,
+        origin: caller?.connection.origin,
+        timeout_ms,
+        member: name,
+      });
     } catch (error) {
       throw refusalOfRequest(request, principal, error);
     }

@@ -4,18 +4,14 @@ import type { Clock } from '../../common/base/clock.js';
 import type { ClientLink } from '../ports/link.js';
 import { connectNats } from './connection.js';
 import type { ConnectionOptions } from './credentials.js';
-import { NatsLink } from './link/nats-link.js';
+import { DEFAULT_NAME, NatsLink } from './link/nats-link.js';
 import { ServerCheck } from './server-check.js';
 
 /**
  * Connects, or rejects with a LinkError that names the servers, also if the inbox subscription is refused. Every wait
  * goes through `clock`.
  */
-export async function connectLink(
-  options: ConnectionOptions,
-  clock: Clock,
-  name = 'quorate client',
-): Promise<ClientLink> {
+export async function connectLink(options: ConnectionOptions, clock: Clock, name = DEFAULT_NAME): Promise<ClientLink> {
   const nats = await connectNats(options, name);
   const check = new ServerCheck(nats, clock);
   const dialled = { suspect: () => check.start(), close: () => nats.close() };

@@ -48,10 +48,16 @@ export function toLinkMessage(message: Msg, requested: string): LinkMessage {
   return { body, headers: map, subject, reply: session === undefined ? reply : `${cluster}.${session}` };
 }
 
-/** Adds what a member must know of a connection to send it pieces. */
-export function requestHeaders(given: ReadonlyMap<string, string>, connection: string, max_payload: number): MsgHdrs {
+/** Adds what a member must know of a connection to send it pieces, and to name it. */
+export function requestHeaders(
+  given: ReadonlyMap<string, string>,
+  connection: string,
+  label: string,
+  max_payload: number,
+): MsgHdrs {
   const headers = toNatsHeaders(given);
   if (given.has(headerNames.acknowledges)) headers.set(headerNames.connection, connection);
+  headers.set(headerNames.client, label);
   if (max_payload < MESSAGE_BYTES_MAX) headers.set(headerNames.maxPayload, String(max_payload));
   return headers;
 }

@@ -9,6 +9,7 @@ import type { ClusterId, Revision, Term } from '../../common/raft-types.js';
 import { isReadOnly } from '../../common/api/transactions.js';
 import type { Principal } from '../../common/api/principal.js';
 import type { LinkMeters, Refused, Self } from './peers.js';
+import type { Origin } from '../../common/api/origin.js';
 
 export type { Operation, Request, Result };
 export { isWrite } from '../../common/operations/registry.js';
@@ -27,6 +28,7 @@ export type Answer =
 export interface PendingRequest<Op extends Operation = Operation> {
   readonly request: Request<Op>;
   readonly principal: Principal;
+  readonly origin?: Origin | undefined;
   readonly id: RequestId | null;
   /** How long the client waits, counted from arrival. */
   readonly timeout_ms: number;

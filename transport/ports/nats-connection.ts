@@ -7,6 +7,7 @@ export interface NatsConnectionLike {
         readonly max_payload: number;
         readonly auth_required?: boolean | undefined;
         readonly tls_verify?: boolean | undefined;
+        readonly client_ip?: string | undefined;
         readonly cluster?: string | undefined;
         readonly connect_urls?: readonly string[] | undefined;
       }

@@ -33,6 +33,10 @@ export const headerNames = {
   maxPayload: 'Quorate-Max-Payload',
   /** Names the client's connection, which the reply subject does not show through an import. */
   connection: 'Quorate-Connection',
+  /** `<name>` or `<name>|<address>`: how `quoratectl top` shows the client. */
+  client: 'Quorate-Client',
+  /** The clients of an etcd API server whose requests the message carries. */
+  origins: 'Quorate-For',
   /** The subject of a session without the cluster's name, where a reply subject cannot carry it. */
   session: 'Quorate-Session',
   /** `yes`: the sender only tests whether NATS lets it publish here. The answer is empty. */

@@ -105,7 +105,7 @@ function readFilter(value: Value): WatchFilter {
 
 /* ---- writing --------------------------------------------------------------------------------------------------- */
 
-const writeCreate = ({ ranges, ...rest }: WatchCreate, token: string): Fields => ({
+const writeCreate = ({ ranges, origin: _origin, ...rest }: WatchCreate, token: string): Fields => ({
   ...writeRanges(ranges),
   ...withoutDefaults(rest),
   ...(token !== '' && { token }),

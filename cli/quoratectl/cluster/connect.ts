@@ -20,6 +20,8 @@ import { badArguments, CommandFailure, exitCodes } from '../command-error.js';
 import { loginOf, namesIn, shownServers } from '../../../server/config/client-settings.js';
 import type { Globals } from '../globals.js';
 import { type Absence, searchCluster } from './cluster-discovery.js';
+import { fetchTop } from '../../../client/top.js';
+import type { Top } from '../../../common/traffic/top.js';
 
 /** Extra time, so that the client's own error, which names the reason, wins over the plain timeout. */
 const REASON_MS = 500;
@@ -36,6 +38,7 @@ export interface Connection extends Client {
   /** Whether NATS says that no member of this name is connected. */
   isGone(member: string): Promise<boolean>;
   clusterWithoutLogin(): Cluster;
+  top(members: readonly string[], timeout_ms: number): Promise<Top>;
   /** Resolves when the lock is held. */
   lock(name: string, options: HoldOptions): Promise<Held>;
   listLocks(prefix: Uint8Array): Promise<LockList>;
@@ -70,6 +73,7 @@ export async function connectCluster(globals: Globals): Promise<Connection> {
     isOpenToAll: link?.isOpenToAll === true || !hasCredentials(accessOf(options)),
     runningMembers: () => runningMembers(connection.state.link, globals.clusterName, connection.state.cluster),
     isGone: (member) => isGone(connection.state.link, connection.state.cluster, member),
+    top: (members, timeout_ms) => fetchTop(connection, members, timeout_ms),
     clusterWithoutLogin: () => clusterOf(withToken(connection, '')),
     lock: (name, options) => lock(client, name, options),
     listLocks: (prefix) => listLocks(connection, prefix),

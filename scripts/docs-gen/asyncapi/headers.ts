@@ -32,6 +32,8 @@ const ofRequests: Record<RequestHeader, object> = {
   acknowledges: yes('The client acknowledges each piece that has a reply subject.'),
   maxPayload: count('The size of the largest message that the client can receive.'),
   requestBytes: count('The size of a request that follows in pieces.'),
+  client: text('How `quoratectl top` shows the client: `NAME` or `NAME|ADDRESS`.'),
+  origins: text('Set by gateways: the clients whose requests the message carries.'),
   answersHeartbeats: yes('The client acknowledges each heartbeat of its watch stream.'),
   connection: text("A name for the client's connection, for requests through an import."),
   unordered: yes('A request of this batch may pass earlier requests that wait for a rate limit.'),

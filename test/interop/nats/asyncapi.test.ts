@@ -151,6 +151,7 @@ test('members', async () => {
   const { member } = await change('cluster.replace', { name: 'n2' });
   await change('cluster.remove', { id: (member as Body)['id'] });
   await call('maintenance.report');
+  await call('maintenance.traffic');
 });
 
 test('every message was checked, except those of a cluster without a leader, which are a status', () => {

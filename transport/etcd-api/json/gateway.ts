@@ -6,7 +6,7 @@ import { Status } from '../../grpc/status.js';
 import type { HttpListener, HttpRequest, HttpResponse, HttpRoutes } from './http-types.js';
 import type { Caller, Service, Streaming, UnaryMethod } from '../service-types.js';
 import type { Logins } from '../auth/logins.js';
-import type { Connection } from '../connections.js';
+import { type Connection, originAt } from '../connections.js';
 import { isGatewayPath, type Route, routes } from './gateway-routes.js';
 import { addCorsHeaders, admitHost, type HttpAccess, isForeignOrigin, refuse } from './http-access.js';
 import { fromJson, toJson } from './json-codec.js';
@@ -212,6 +212,7 @@ const errorLine = ({ code, message }: QuorateError) => ({
 function callerOf({ logins }: Gateway, connection: Connection, request: HttpRequest, response: HttpResponse): Caller {
   const controller = new AbortController();
   response.on('close', () => controller.abort());
+  connection.origin ??= originAt(connection, headerOf(request, 'user-agent'));
   return {
     principal: logins.principalOf(headerOf(request, 'grpc-metadata-token') || headerOf(request, 'authorization')),
     remaining_ms: readTimeout(headerOf(request, 'grpc-timeout')),

@@ -29,7 +29,7 @@ export function createHttp1Server(routes: HttpRoutes): Http1Server {
   server.emit('listening');
   return {
     serve: (socket) => {
-      connections.set(socket, newConnection());
+      connections.set(socket, newConnection(socket));
       server.emit('connection', socket);
     },
     close: () => {

@@ -58,7 +58,11 @@ export function observe(context: ServiceContext, streaming: Streaming): StreamLi
   const follow = async (name: Uint8Array): Promise<void> => {
     const revision = await look(name);
     if (over) return;
-    const create = { ...defaultWatch(contenders(name)), start_revision: revision + 1 };
+    const create = {
+      ...defaultWatch(contenders(name)),
+      start_revision: revision + 1,
+      origin: streaming.connection.origin,
+    };
     const watch = context.cluster.watch(create, streaming.principal, {
       created: () => undefined,
       fragment: () => undefined,

@@ -9,7 +9,7 @@ import type {
 } from '../../../common/api/store-types.js';
 import type { Fields } from '../../../common/decoding/msgpack-decode.js';
 import { type MessageSize, FEW_PAIRS } from '../../wire/held-messages.js';
-import { areMany, ROWS_AT_ONCE, weightOfAll } from '../../wire/message-size.js';
+import { areMany, ROWS_AT_ONCE, weightOfAll } from '../../ports/message-size.js';
 import { LongList } from '../../wire/long-lists.js';
 import { fromId } from '../int64.js';
 import { isLargePair } from '../long-responses.js';

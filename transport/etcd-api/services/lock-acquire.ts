@@ -34,7 +34,8 @@ export async function contend(
 ): Promise<QueuedKey & { readonly lease: bigint }> {
   const given = toId(message.lease);
   const lease = given === 0n ? await grant(context, caller) : given;
-  const queued = await context.cluster.contend(toBytes(message.name), lease, value, caller).catch((error: unknown) => {
+  const by = { principal: caller.principal, origin: caller.connection.origin, signal: caller.signal };
+  const queued = await context.cluster.contend(toBytes(message.name), lease, value, by).catch((error: unknown) => {
     throw refusalFor(caller.principal, error);
   });
   noteSeen(caller.connection, queued.header);

@@ -99,7 +99,12 @@ function create(stream: Stream, message: CreateMessage): void {
     cancelled: null,
   };
   watchers.set(id, watcher);
-  watcher.watch = context.cluster.watch(request, stream.streaming.principal, new Listener(stream, watcher));
+  const { principal, connection } = stream.streaming;
+  watcher.watch = context.cluster.watch(
+    { ...request, origin: connection.origin },
+    principal,
+    new Listener(stream, watcher),
+  );
   // [safety] A progress response covers all watchers, so it must wait for this one too.
   if (stream.progress !== null && watchers.get(id) === watcher) awaitProgress(stream, stream.progress, watcher);
 }

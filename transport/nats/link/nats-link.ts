@@ -10,6 +10,7 @@ import { notAllowed, type Refusal, refusalIn } from '../errors.js';
 import { toNatsHeaders } from '../headers.js';
 import { guarded, isNoResponders, requestHeaders, toLinkMessage, unsent } from '../messages.js';
 import { flushed } from '../waiting.js';
+import { clientLabel } from '../../../common/api/origin.js';
 
 /** What a link may do only with a connection that was dialled for it. */
 interface Dialled {
@@ -25,9 +26,20 @@ export const uniqueToken = (): string => toHex(crypto.getRandomValues(new Uint8A
 /** A member limits what is under way to one connection, so the links that share one give the same name. */
 const names = new WeakMap<NatsConnectionLike, string>();
 
+export const DEFAULT_NAME = 'quorate client';
+
+/** The connection's name, or else the program's file, with the process id and the address that NATS sees. */
+function labelOf(nats: NatsConnectionLike): string {
+  const { name = DEFAULT_NAME } = (nats as { readonly options?: { readonly name?: string } }).options ?? {};
+  const { pid, argv } = (globalThis as { readonly process?: { pid?: number; argv?: string[] } }).process ?? {};
+  const program = (name === DEFAULT_NAME && argv?.[1]?.split(/[\\/]/).at(-1)) || String(name);
+  return clientLabel(pid ? `${program.slice(0, 31)}[${pid}]` : program, nats.info?.client_ip ?? '');
+}
+
 export class NatsLink extends BaseLink {
   private readonly name: string;
   private readonly statuses: Statuses;
+  private label: string;
   private online = true;
   private isClosed = false;
   private answers: ReturnType<NatsConnectionLike['subscribe']> | null = null;
@@ -47,6 +59,7 @@ export class NatsLink extends BaseLink {
     super(clock);
     this.name = names.get(nats) ?? uniqueToken();
     names.set(nats, this.name);
+    this.label = labelOf(nats);
     this.listen();
     this.statuses = nats.status();
     void this.followStatus();
@@ -121,7 +134,11 @@ export class NatsLink extends BaseLink {
       if (this.answers === null) this.listen();
       const reply = `${this.inbox}.${token}`;
       if (headers.size === 0) this.nats.publish(subject, body, { reply });
-      else this.nats.publish(subject, body, { reply, headers: requestHeaders(headers, this.name, this.max_payload) });
+      else
+        this.nats.publish(subject, body, {
+          reply,
+          headers: requestHeaders(headers, this.name, this.label, this.max_payload),
+        });
       return undefined;
     } catch (error) {
       return unsent(subject, body, this.max_payload, error);
@@ -180,6 +197,7 @@ export class NatsLink extends BaseLink {
       }
       if (status.type === 'reconnect') {
         this.online = true;
+        this.label = labelOf(this.nats);
         this.trouble = undefined;
       }
       this.handleRefusal(refusalIn(status, this.nats));

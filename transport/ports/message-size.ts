@@ -2,13 +2,13 @@
 import type { KeyValue, OperationResult, TxnResult } from '../../common/api/store-types.js';
 import { errorOf, type QuorateError } from '../../common/api/errors.js';
 import { eventsBytes, pairBytes, rangeBytes, txnBytes } from '../../common/api/sizes.js';
-import type { Answer, Request } from '../ports/client-api.js';
+import type { Answer, Request } from './client-api.js';
 
 /** The error for a request whose keys and values, without their framing, exceed `bytes_max`. */
 export const tooLarge = (request: Request, bytes_max: number): QuorateError | null =>
   requestBytes(request) > bytes_max ? errorOf('RequestTooLarge') : null;
 
-function requestBytes({ op, body }: Request): number {
+export function requestBytes({ op, body }: Request): number {
   if (op === 'kv.put') return pairBytes(body);
   if (op === 'kv.txn') return txnBytes(body);
   if (op === 'kv.history') return body.key.length;

@@ -1,0 +1,113 @@
+/** `top`: the clients, prefixes and users that ask most of the cluster right now. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Command } from 'commander';
+import { costOf, FIGURES, type Load } from '../../../common/traffic/load.js';
+import { topNotes, topTables } from '../../../common/traffic/tables.js';
+import type { Top, TopRow } from '../../../common/traffic/top.js';
+import { defineCommand, type Run } from '../command-context.js';
+import { badArguments, exitCodes, SilentFailure, wrongWords } from '../command-error.js';
+import { boolFlag, choiceFlag, countFlag, durationFlag } from '../command-line/flags.js';
+import { type Output, unsupportedFormat } from '../output/printer.js';
+import { endpoints } from './endpoint/each-member.js';
+
+interface Flags {
+  readonly once: boolean;
+  readonly interval: number;
+  readonly sort: string;
+  readonly limit: number;
+}
+
+const description = `Adds up what all members have served in the last 5 to 10 seconds. It needs no set-up.
+In a terminal it refreshes until Ctrl-C. In a pipe, and with -w json, it prints once.
+While authentication is enabled, only the role root sees the requests of other users.`;
+
+const ORDERS = new Map<string, (load: Load) => number>([
+  ['load', costOf],
+  ['reads', ({ reads }) => reads],
+  ['writes', ({ writes }) => writes],
+  ['bytes', ({ bytes_in, bytes_out }) => bytes_in + bytes_out],
+  ['watchers', ({ watchers }) => watchers],
+  ['refusals', ({ refusals }) => refusals],
+]);
+const INTERVAL_MIN_MS = 100;
+const INTERVAL_MAX_MS = 3_600_000;
+/** A silent member must not hold up the others' figures for long. */
+const TIMEOUT_PART = 0.4;
+const CLEAR_SCREEN = '\x1b[H\x1b[J';
+
+export const topCommand = (): Command =>
+  defineCommand('top', 'Shows the clients, prefixes and users that ask most', top)
+    .summary(description)
+    .addOption(boolFlag('--once', false, 'print once, also in a terminal'))
+    .addOption(durationFlag('--interval', '2s', 'time between refreshes'))
+    .addOption(choiceFlag('--sort', 'load', `order of the rows: ${[...ORDERS.keys()].join(', ')}`, [...ORDERS.keys()]))
+    .addOption(countFlag('--limit', 'most rows of each table; 0 for all').default(8));
+
+const top: Run<Flags> = async (context, words, flags) => {
+  if (words.length > 0) throw wrongWords('top has an argument too many', 'none', 'top --sort writes');
+  const { terminal, globals } = context;
+  const format = context.format();
+  if (format !== 'simple' && format !== 'json') throw unsupportedFormat(format);
+  const arrange = arrangement(flags);
+  const client = await context.client();
+  const print = await context.printer(topOutput);
+  let members = await endpoints(context, 'status');
+  const fetch = async (): Promise<Top> => arrange(await client.top(members, globals.commandTimeout * TIMEOUT_PART));
+  if (flags.once || format === 'json' || terminal.columns === undefined) {
+    const found = await fetch();
+    print(found);
+    if (found.members.length === 0) throw new SilentFailure(exitCodes.error);
+    return;
+  }
+  const signal = terminal.interruption();
+  while (!signal.aborted) {
+    const found = await fetch();
+    terminal.out(CLEAR_SCREEN);
+    print(found);
+    terminal.flush();
+    await sleep(flags.interval, undefined, { signal }).catch(() => undefined);
+    if (!signal.aborted) members = await endpoints(context, 'status').catch(() => members);
+  }
+};
+
+/** Checks the flags, and returns what sorts and cuts the rankings. */
+function arrangement({ sort, limit, interval }: Flags): (found: Top) => Top {
+  const order = ORDERS.get(sort.trim().toLowerCase());
+  if (order === undefined)
+    throw badArguments(`--sort is ${JSON.stringify(sort)}; it takes ${[...ORDERS.keys()].join(', ')}`);
+  if (limit < 0) throw badArguments(`--limit is ${limit}; it must be 0 or more`);
+  if (interval < INTERVAL_MIN_MS || interval > INTERVAL_MAX_MS)
+    throw badArguments(`--interval is ${interval} ms; it must be from 100ms to 1h`);
+  const first = (rows: readonly TopRow[]) => [...rows].sort((a, b) => order(b) - order(a)).slice(0, limit || Infinity);
+  return (found) => ({
+    ...found,
+    users: first(found.users),
+    clients: first(found.clients),
+    prefixes: first(found.prefixes),
+  });
+}
+
+const rounded = (load: Load) => ({
+  ...load,
+  ...Object.fromEntries(FIGURES.map((figure) => [figure, Number(load[figure].toFixed(1))])),
+});
+
+const topOutput: Output<Top> = {
+  simple: (found) => [
+    ...topNotes(found),
+    ...topTables(found, Infinity).flatMap(({ columns, rows }) => ['', ...aligned([columns, ...rows])]),
+  ],
+  json: ({ total, users, clients, prefixes, ...rest }) => ({
+    ...rest,
+    total: rounded(total),
+    users: users.map(rounded),
+    clients: clients.map(rounded),
+    prefixes: prefixes.map(rounded),
+  }),
+};
+
+/** The first and the last column have names, and the others figures. */
+function aligned(rows: readonly (readonly string[])[]): string[] {
+  const widths = (rows[0] ?? []).map((_, at) => Math.max(...rows.map((row) => row[at]?.length ?? 0))).slice(0, -1);
+  return rows.map((row) => row.map((cell, at) => cell[at === 0 ? 'padEnd' : 'padStart'](widths[at] ?? 0)).join('  '));
+}

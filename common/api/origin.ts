@@ -1,0 +1,25 @@
+/** Which client a request comes from. [safety] Clients say this themselves, so it serves statistics and gives no right. */
+
+/** `connection|name|address`; each part may be empty. It is one string, because every request carries it. */
+export type Origin = string;
+
+const NAME_MAX = 40;
+/** An IPv6 address in brackets, and a port. */
+const ADDRESS_MAX = 47;
+const CONNECTION_MAX = 6;
+export const ORIGIN_MAX = CONNECTION_MAX + NAME_MAX + ADDRESS_MAX + 2;
+
+const inHeader = (text: string, length: number): string => text.slice(0, length).replace(/[^ -~]|[|,]/g, '_');
+
+/** The value of the header `Quorate-Client`. */
+export const clientLabel = (name: string, address: string): string =>
+  `${inHeader(name, NAME_MAX)}|${inHeader(address, ADDRESS_MAX)}`;
+
+/** [safety] Only the end of an inbox is kept: whoever knows all of it may be able to read the client's answers. */
+export const originOf = (label: string, inbox = ''): Origin =>
+  `${inbox.slice(-CONNECTION_MAX)}|${label.slice(0, NAME_MAX + ADDRESS_MAX + 1)}`;
+
+export function readOrigin(origin: Origin): { connection: string; name: string; address: string } {
+  const [connection = '', name = '', address = ''] = origin.split('|');
+  return { connection, name, address };
+}

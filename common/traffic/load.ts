@@ -1,0 +1,42 @@
+/** The figures by which clients' traffic is measured, and their sums. */
+
+export const FIGURES = ['reads', 'writes', 'bytes_in', 'bytes_out', 'watchers', 'refusals'] as const;
+export type Figure = (typeof FIGURES)[number];
+export type Load = Record<Figure, number>;
+
+export const noLoad = (): Load => ({ reads: 0, writes: 0, bytes_in: 0, bytes_out: 0, watchers: 0, refusals: 0 });
+
+export function addLoad(sum: Load, load: Load, factor = 1): Load {
+  sum.reads += factor * load.reads;
+  sum.writes += factor * load.writes;
+  sum.bytes_in += factor * load.bytes_in;
+  sum.bytes_out += factor * load.bytes_out;
+  sum.watchers += factor * load.watchers;
+  sum.refusals += factor * load.refusals;
+  return sum;
+}
+
+export const totalOf = (loads: readonly Load[]): Load => loads.reduce((sum, load) => addLoad(sum, load), noLoad());
+
+/** The largest part, from 0 to 1, that a load has of any figure of the total. */
+export const shareOf = (load: Load, total: Load): number =>
+  FIGURES.reduce((most, figure) => Math.max(most, load[figure] / (total[figure] || 1)), 0);
+
+/** One number by which unlike loads are ranked: a read counts 1, a write 2, and so do 8 kB or 20 watchers. */
+export const costOf = (load: Load): number =>
+  load.reads + 2 * load.writes + (load.bytes_in + load.bytes_out) / 4_000 + load.watchers / 10;
+
+export function groupBy<Item>(items: readonly Item[], nameOf: (item: Item) => string): Map<string, Item[]> {
+  const groups = new Map<string, Item[]>();
+  for (const item of items) {
+    const name = nameOf(item);
+    if (groups.get(name)?.push(item) === undefined) groups.set(name, [item]);
+  }
+  return groups;
+}
+
+/** The name whose loads cost most together. */
+export function busiest<Item extends Load>(items: readonly Item[], nameOf: (item: Item) => string): string {
+  const costs = [...groupBy(items, nameOf)].map(([name, group]) => ({ name, cost: costOf(totalOf(group)) }));
+  return costs.sort((a, b) => b.cost - a.cost)[0]?.name ?? '';
+}
