@@ -53,6 +53,7 @@ export interface InboundHandlers {
   readonly failed: LogThrottle<unknown>;
   /** A large write is refused before the quota counts as full. */
   readonly overQuota: LogThrottle<Record<string, number>>;
+  readonly prefixFull: LogThrottle<string>;
 }
 
 interface Misdirected {
@@ -92,6 +93,11 @@ export const newInboundHandlers = (
     { quiet_ms: 60_000, kinds_max: 1 },
   ),
   failed: createLogThrottle<unknown>(clock, (error, times) => logger.error('a request failed', { error, times })),
+  prefixFull: createLogThrottle<string>(
+    clock,
+    (error, times) => logger.warn('a write is refused: its prefix is full', { error, times }),
+    { quiet_ms: 60_000, kinds_max: 8 },
+  ),
   overQuota: createLogThrottle<Record<string, number>>(
     clock,
     (figures, times) => logger.warn('a write is refused: the quota has no space for it', { ...figures, times }),

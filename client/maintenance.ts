@@ -29,6 +29,7 @@ export const maintenanceOf = (connection: Connection): Maintenance => ({
       return send(connection, { op: 'maintenance.hashkv', body: { revision } }, at(member, options), readHash);
     }),
   defragment: (member, options) => call(connection, 'maintenance.defragment', {}, at(member, options)),
+  usage: (member, options) => call(connection, 'maintenance.usage', {}, at(member, options)),
   snapshot: (options) => openSnapshot(connection, options),
   moveLeader: (member, options) =>
     typeof member === 'bigint' ? moveToId(connection, member, options) : moveToName(connection, member, options),

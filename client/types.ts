@@ -8,6 +8,7 @@ import type { KvHistory } from './history-types.js';
 import type { Closing } from './disposable.js';
 import type { DeleteOptions, DeleteResponse, GetOptions, GetResponse, PutOptions, PutResponse } from './kv-types.js';
 import type { Leases } from './lease-types.js';
+import type { MemberUsage } from './usage-types.js';
 import type { Snapshot, SnapshotOptions } from './snapshot-types.js';
 import type { Schema } from './values/schema.js';
 import type { Values } from './values/types.js';
@@ -283,6 +284,8 @@ export interface Maintenance {
   status(member?: string, options?: CallOptions): Promise<StatusResponse>;
   /** The hash of a member's revisions up to `revision`; 0 or none is the latest. */
   hashKv(member?: string, revision?: number, options?: CallOptions): Promise<HashKvResponse>;
+  /** The rules of a member's `--limits-file`, with their use. */
+  usage(member?: string, options?: CallOptions): Promise<MemberUsage>;
   /** Releases the free space in a member's files, and resolves when that is done. The member serves meanwhile. */
   defragment(member?: string, options?: CallOptions): Promise<{ readonly header: ResponseHeader }>;
   /**

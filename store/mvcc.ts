@@ -29,6 +29,8 @@ import { streamOf } from './snapshot/snapshot-stream.js';
 import { initialBackgroundWork, isBackgroundWorkDue, runBackgroundWork, sizesOf } from './state/background-work.js';
 import { verifyState } from './state/verify.js';
 import { makeWaiters } from './state/compaction.js';
+import { SizesOfState } from './state/prefix-scan.js';
+import { EMPTY_MARK } from './state/index-journal.js';
 
 export class MvccStore implements KvStore {
   #state: StoreState | null = null;
@@ -195,6 +197,15 @@ export class MvccStore implements KvStore {
     this.#backgroundWork.is_at_quota = isAtQuota;
     this.#work();
   }
+
+  readonly prefixSizes: KvStore['prefixSizes'] = (rules) => {
+    const state = this.#open();
+    if (state.sizes.wanted !== rules) {
+      state.sizes.want(rules, state.flushed.records === 0 && state.overlay.revision === EMPTY_MARK.revision);
+      this.#work();
+    }
+    return new SizesOfState(state);
+  };
 
   async reclaim(): Promise<void> {
     const done = this.#waiters.reclaimed.wait(this.#open().flushed.compact_revision);

@@ -37,6 +37,7 @@ import type {
 import type { AuthHash } from '../common/operations/status.js';
 import type { Accounts } from '../common/auth/accounts.js';
 import type { SeenQueue } from '../common/api/lock-keys.js';
+import type { LimitRules, PrefixSizeView } from '../common/api/limit-rules.js';
 
 /* ---- backup files ------------------------------------------------------------------------------------------------- */
 
@@ -349,6 +350,8 @@ export interface KvStore {
   reclaim(): Promise<void>;
   /** Samples the flushed state; its cost does not grow with the state. */
   estimateUsage(): Promise<UsageEstimate>;
+  /** Rules with other prefixes than before start a count in the background. Do not keep the view. */
+  prefixSizes(rules: LimitRules): PrefixSizeView;
   /** Reads everything. Throws DamagedStateError unless the flushed state is whole. */
   verify(): Promise<void>;
   /** A consistent stream of the flushed state. */

@@ -12,9 +12,10 @@ import { logStorageTroubles } from '../report/storage-troubles.js';
 import type { ProposalResult } from '../proposals.js';
 import type { CompactorMessage } from './messages.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
+import { rulesOf } from '../../common/api/limit-rules.js';
 
 export interface CompactorInput {
-  readonly ports: Pick<NodePorts, 'kv' | 'clock' | 'logger' | 'vitals'>;
+  readonly ports: Pick<NodePorts, 'kv' | 'clock' | 'logger' | 'vitals' | 'limits'>;
   readonly settings: NodeSettings;
 }
 
@@ -48,6 +49,8 @@ export const compactorActor = fromCallback<CompactorMessage, CompactorInput>(({ 
       return;
     }
     kv.noteAtQuota(fillsQuota(kv.status.db_size, quota_bytes));
+    // Followers count too, so that a new leader knows the sizes at once.
+    kv.prefixSizes(rulesOf(input.ports));
     logTroubles(message.now_ms);
     if (leading === null || retention === null) return;
     const [next, revision] = retain(mode, retention, message.now_ms, kv.status.revision);

@@ -43,7 +43,7 @@ export class Rates {
   }
 
   refuse(meter: Meter): QuorateError {
-    const error = meter.refuse();
+    const error = meter.refuse(this.ports.clock.now_ms());
     this.#log.note(error.message, error.message);
     return error;
   }

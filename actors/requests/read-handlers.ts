@@ -20,6 +20,7 @@ import { authenticate, permissionsOf, renew, rolesOf } from '../auth/auth-reads.
 import type { Tokens } from '../auth/tokens.js';
 import { listLocks } from '../locks/list-locks.js';
 import { deny } from '../../common/auth/rights.js';
+import { usageOf } from '../status/usage.js';
 
 export interface ReadContext extends RequestsInput {
   readonly system: System;
@@ -66,6 +67,7 @@ const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>
     inbound.traffic.report(
       principal.type === 'user' && deny(ports.kv, principal, 'root', null) ? principal.name : null,
     ),
+  'maintenance.usage': (_, node, _applied, principal) => usageOf(node, principal),
   'maintenance.hashkv': (body, { ports }) => ports.kv.hashKv(body.revision),
   'maintenance.defragment': (_, { ports }) => ports.kv.reclaim().then(() => ({})),
   'snapshot.begin': async (_, { system, settings, memberState }) => ({

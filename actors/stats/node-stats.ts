@@ -7,6 +7,8 @@ import type { NodePorts, NodeSettings } from '../ports.js';
 import { isFetchingState, raftNow } from '../raft/raft.js';
 import type { MemberState } from '../status/member-state.js';
 import type { WatchStats } from '../watch/hub-state.js';
+import type { UsageRow } from '../../common/fields/usage.js';
+import { usageRows, type UsageSources } from '../status/usage.js';
 
 export interface NodeStats extends WatchStats {
   readonly status: StatusResult;
@@ -24,6 +26,8 @@ export interface NodeStats extends WatchStats {
   /** The members it expects messages from: all others while it leads, otherwise its leader. */
   readonly partners: readonly MemberId[];
   readonly backup: MemberState['backup'];
+  /** Absent without `--limits-file`. */
+  readonly limits?: { readonly error: string; rows(): readonly UsageRow[] } | undefined;
 }
 
 const noWatchers: WatchStats = {
@@ -38,7 +42,7 @@ export function nodeStatsOf(of: {
   readonly ports: NodePorts;
   readonly settings: NodeSettings;
   readonly self: { readonly member: { readonly id: MemberId } };
-  readonly inbound: { readonly watches: (() => WatchStats) | null };
+  readonly inbound: UsageSources['inbound'] & { readonly watches: (() => WatchStats) | null };
   readonly system: System;
   readonly memberState: MemberState;
   readonly applied: Index;
@@ -49,6 +53,7 @@ export function nodeStatsOf(of: {
   const { kv } = of.ports;
   const { id } = of.self.member;
   const status = statusOf(of);
+  let rows: readonly UsageRow[] | undefined;
   return {
     status,
     member: id,
@@ -61,6 +66,7 @@ export function nodeStatsOf(of: {
     rebuilding: of.applied < of.committed || isFetchingState(of.system),
     partners: partnersOf(of.memberState, id),
     backup: of.memberState.backup,
+    limits: of.ports.limits && { error: of.ports.limits.error, rows: () => (rows ??= usageRows(of)) },
     ...(of.inbound.watches?.() ?? noWatchers),
   };
 }

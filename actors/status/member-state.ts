@@ -3,6 +3,7 @@ import type { AdmissionState } from '../../machines/admission.js';
 import type { EffectOf, MemberId, Role, Term } from '../../common/raft-types.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import type { CatchUp, ClientAddresses } from '../../common/api/members.js';
+import { SizeLimits } from '../limits/size-limits.js';
 
 export interface BackupState {
   /** Why this member's last scheduled backup failed; empty if it did not. */
@@ -36,6 +37,7 @@ export interface MemberState {
   backup: BackupState | null;
   /** When a client last read a snapshot of this member to its end. */
   snapshot_saved_ms: number;
+  readonly sizeLimits: SizeLimits;
 }
 
 export const initialState = (): MemberState => ({
@@ -53,6 +55,7 @@ export const initialState = (): MemberState => ({
   catch_up: new Map(),
   backup: null,
   snapshot_saved_ms: -Infinity,
+  sizeLimits: new SizeLimits(),
 });
 
 export const admissionStateOf = (

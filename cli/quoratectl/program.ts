@@ -31,6 +31,7 @@ import type { Run } from './command-context.js';
 import { snapshotCommand } from './commands/snapshot/snapshot.js';
 import { txnCommand } from './commands/txn.js';
 import { usageOf } from './output/usage.js';
+import { usageCommand } from './commands/usage.js';
 import { versionCommand } from './commands/version.js';
 import { watchCommand } from './commands/watch.js';
 import { topCommand } from './commands/top.js';
@@ -57,6 +58,7 @@ export function buildProgram(): Command {
     doctorCommand(),
     topCommand(),
     endpointCommand(),
+    usageCommand(),
     defragCommand(),
     moveLeaderCommand(),
     snapshotCommand(),

@@ -24,6 +24,7 @@ import { nodeEvents, reportPlan, untilReady } from './nodes.js';
 import { ownShell, whatRuns, whatToTry } from './output.js';
 import type { Running } from './output.js';
 import { clientUrl, listenUrl, listOf, oneOf, path, wholeNumber, yesOrNo } from '../../server/config/flag-types.js';
+import { readLimitsFile } from '../../server/options/limits-file.js';
 
 export const upOptions = {
   nodes: {
@@ -69,6 +70,8 @@ type UpValues = Values<typeof upOptions>;
 /** Runs until everything has ended, and returns the exit code. */
 export async function up(given: Given): Promise<number> {
   const values = resolveOptions(upOptions, given);
+  // An invalid file is refused once, and not by every node.
+  if (values['limits-file']) readLimitsFile(values['limits-file']);
   checkAccess(values);
   const directory = resolve(values['data-dir']);
   const earlier = readNodes(directory).map(({ name }) => name);

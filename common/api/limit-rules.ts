@@ -29,6 +29,28 @@ export interface PrefixMatch {
   readonly length: number;
 }
 
+/** What is stored below a prefix. The bytes include old revisions. */
+export interface PrefixSize {
+  readonly rule: LimitRule;
+  /** A character for each byte. Empty for the prefixes that share one count. */
+  readonly prefix: string;
+  readonly bytes: number;
+  readonly keys: number;
+}
+
+/** The sizes of a store's applied state, flushed or not. */
+export interface PrefixSizeView {
+  /** Until a count ends, the sizes are those of the earlier rules, or there are none. */
+  readonly counting: boolean;
+  /** What a put takes beyond its key and value. */
+  readonly put_overhead_bytes: number;
+  of(key: Uint8Array): readonly PrefixSize[];
+  all(): readonly PrefixSize[];
+  /** The key with a character for each byte. */
+  nameOf(key: Uint8Array): string;
+  exists(name: string): boolean;
+}
+
 /** The rules that are in force. A changed file makes `rules` another object. */
 export interface LimitsSource {
   readonly rules: LimitRules;

@@ -10,6 +10,8 @@ const use = field.map('use', {
   limit: field.number,
   /** The requests that this member has refused for this limit. */
   refused: field.integer,
+  /** The time since the last of them. -1: there was none. */
+  refused_age_ms: field.number,
 });
 
 const row = field.map('row', {

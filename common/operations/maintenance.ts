@@ -4,6 +4,7 @@ import { message } from '../fields/message.js';
 import { operation } from './operation.js';
 import { report } from '../fields/report.js';
 import { traffic } from '../fields/traffic.js';
+import { usage } from '../fields/usage.js';
 
 const vitals = field.optionalMap('vitals', {
   /** How late the event loop ran its timers. */
@@ -94,6 +95,14 @@ export const maintenanceOperations = [
     effect: 'read',
     needs: 'root',
     grpc: { service: 'Maintenance', method: 'HashKV' },
+  }),
+  operation('maintenance.usage', {
+    request: {},
+    response: usage,
+    servedBy: 'member',
+    route: 'local',
+    effect: 'read',
+    needs: 'user',
   }),
   operation('maintenance.defragment', {
     request: {},

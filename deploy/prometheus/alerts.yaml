@@ -74,6 +74,22 @@ groups:
           runbook: docs/troubleshooting.md#quota
           summary: 'the state of {{ $labels.instance }} fills {{ $value | humanizePercentage }} of its quota'
           description: Puts are refused from the quota on. Compact, delete, or raise --quota-backend-bytes.
+      - alert: QuorateLimitNearlyReached
+        expr: max by (job, kind, rule, limit) (quorate_limit_used_ratio{job="quorate"}) > 0.8
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/troubleshooting.md#limit-reached
+          summary: '{{ $value | humanizePercentage }} of the limit {{ $labels.limit }} of {{ $labels.rule }} is used'
+          description: Requests above the limit are refused. `quoratectl usage` names the prefix or the user.
+      - alert: QuorateLimitsFileInvalid
+        expr: quorate_limits_file_invalid{job="quorate"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/troubleshooting.md#limits-file
+          summary: 'the limits file of {{ $labels.instance }} is invalid'
+          description: The member keeps its old rules, and would fail to start again. `quoratectl usage` shows the error.
       - alert: QuorateProposalsFail
         expr: increase(etcd_server_proposals_failed_total{job="quorate"}[5m]) > 10
         for: 5m

@@ -18,6 +18,7 @@ export class Meter {
   /** The size of the requests that wait for it. */
   waiting_bytes = 0;
   last_answer_bytes: number;
+  #refused_ms = 0;
   #tokens: number;
   #filled_ms: number;
   #period_ms: number;
@@ -65,7 +66,8 @@ export class Meter {
     const rate = ((this.#previous + this.#current) * 1_000) / (PERIOD_MS + now_ms - this.#period_ms);
     // A bucket with a debt is at its limit, even if the large request is no longer in the average.
     const used = name === 'watchers' ? this.open : this.hasTokens(now_ms) || rate > 0 ? rate : limit;
-    return { name, used: Math.ceil(used * 10) / 10, limit: limit === Infinity ? -1 : limit, refused };
+    const refused_age_ms = refused === 0 ? -1 : now_ms - this.#refused_ms;
+    return { name, used: Math.ceil(used * 10) / 10, limit: limit === Infinity ? -1 : limit, refused, refused_age_ms };
   }
 
   isIdle(now_ms: number): boolean {
@@ -73,9 +75,10 @@ export class Meter {
   }
 
   /** Counts a refusal, and returns its error. */
-  refuse(): QuorateError {
+  refuse(now_ms: number): QuorateError {
     const { rule, name, limit } = this;
     this.refused++;
+    this.#refused_ms = now_ms;
     const scope = toText(this.scope.subarray(0, SHOWN_BYTES_MAX)) ?? '';
     const whom =
       scope !== '' && (hasStar(rule) || !rule.pattern.startsWith(scope)) ? ` for ${JSON.stringify(scope)}` : '';

@@ -6,6 +6,7 @@ import type { Metric, View } from './metric.js';
 import { serverMetrics } from './server-metrics.js';
 import { backupMetrics } from './backup-metrics.js';
 import { storeMetrics } from './store-metrics.js';
+import { limitMetrics } from './limit-metrics.js';
 
 export const allMetrics: readonly Metric[] = [
   ...serverMetrics,
@@ -13,6 +14,7 @@ export const allMetrics: readonly Metric[] = [
   ...grpcMetrics,
   ...networkMetrics,
   ...backupMetrics,
+  ...limitMetrics,
 ];
 
 export interface Exposition {

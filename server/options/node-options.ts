@@ -69,6 +69,10 @@ export const clusterOptions = {
     kind: size(-1, Number.MAX_SAFE_INTEGER),
     preset: 0,
   },
+  'limits-file': {
+    help: 'YAML file with limits by prefix and user; changes need no restart (docs/reference/limits-file.md)',
+    kind: path,
+  },
   'max-request-bytes': {
     help: 'maximum size of a request',
     kind: size(1024, 32 * MiB),

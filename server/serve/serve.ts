@@ -36,6 +36,7 @@ import {
 } from '../options/startup-warnings.js';
 import { RemovedError } from '../../store/errors.js';
 import { openJwt } from '../auth/jwt.js';
+import { LimitsFile } from '../options/limits-file.js';
 
 /** Settings that only `quorate up` takes, but whose variables its nodes inherit. */
 const upOnly = ['nodes', 'nats-port', 'nats-nodes', 'restart'];
@@ -67,6 +68,7 @@ export async function serve(given: Given, compose = composeNode, companion?: Com
   const plan = planOwnNats(values, flagged.peer_urls, collectTexts(serveOptions, given).has('servers'));
   const outside = natsAccess(values, values.servers);
   const jwt = openJwt(values['auth-token'], logger);
+  const limits = values['limits-file'] ? new LimitsFile(values['limits-file'], logger).follow() : undefined;
   const keyFile = values['peer-key-file'];
   const givenKey = plan !== null && keyFile === undefined ? null : readPeerKey(keyFile, flagged, logger);
   const directory = prepareDirectory(values['data-dir'] ?? defaultDirectory(flagged.name), (text) => logger.warn(text));
@@ -97,7 +99,7 @@ export async function serve(given: Given, compose = composeNode, companion?: Com
     const [access, settings] = [own?.access ?? outside, own?.settings ?? flagged];
     const setup = { directory, rocksdb, access, peerKey, jwt, settings, logger, drill: values.drill };
     const host = { ...hostFacts(directory, values, apiListeners ?? []), warnings: record.warnings };
-    return await runNode({ ...compose(setup), host }, setup, { values, apiListeners, own, stopped, companion });
+    return await runNode({ ...compose(setup), host, limits }, setup, { values, apiListeners, own, stopped, companion });
   } finally {
     // Last, because the node needs it to hand over.
     await own?.stop();

@@ -56,6 +56,7 @@ export async function applyBatch(
 /** [safety] In one step, the entry's revision becomes the applied one and a part of the next flush. */
 function commit(state: StoreState, entry: Entry, { result, record, executed }: Step, pending: Pending): AppliedEntry {
   const changes = state.overlay.commit();
+  state.sizes.applied(changes);
   const leases = state.leases.changes;
   if (record !== null) state.requests.add(record);
   for (const table of state.tables) table.commit(entry.index);

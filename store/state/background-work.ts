@@ -7,6 +7,7 @@ import { checkpointIndex, isCheckpointDue } from './index-checkpoint.js';
 import type { KvStatus } from '../ports.js';
 import type { StoreState } from './store-state.js';
 import { bytesInUse, recountRecords } from './usage.js';
+import { countPrefixes } from './prefix-scan.js';
 
 /** The engine is asked for its size again after this much was written, or this time: it also compacts by itself. */
 const BYTES_BETWEEN_SIZES = 1024 * 1024;
@@ -66,6 +67,7 @@ const isSweepDue = (state: StoreState): boolean => state.finished_compaction < s
 
 export const isBackgroundWorkDue = (state: StoreState, work: BackgroundWork, context: BackgroundContext): boolean =>
   isSweepDue(state) ||
+  state.sizes.isCountDue ||
   isCheckpointDue(state, context.journal_bytes_before_fold) ||
   isReclaimDue(state, work, context) ||
   work.grown_bytes > BYTES_BETWEEN_SIZES ||
@@ -79,6 +81,7 @@ export async function runBackgroundWork(
 ): Promise<void> {
   const { clock, waiters } = context;
   if (!state.is_counted) await recountRecords(state);
+  if (!state.closed && state.sizes.isCountDue) await countPrefixes(state, clock);
   if (!state.closed && isSweepDue(state)) {
     await sweep(state, clock);
     work.stuck_bytes = 0;

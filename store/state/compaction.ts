@@ -53,7 +53,7 @@ async function sweepSome(state: StoreState, revision: number, from: string): Pro
   // One key may have any number of changes.
   for (let at = 0; at < taken.length && !state.closed; at += limits.compaction_batch_keys) {
     const rows = taken.slice(at, at + limits.compaction_batch_keys).map(({ main, sub }) => revisionKey(main, sub));
-    const gone = await measureRecords(state.engine, rows);
+    const gone = await measureRecords(state.engine, rows, (record) => state.sizes.current.addRecord(record, -1));
     const deletes = rows.map((key): EngineWrite => ({ type: 'delete', key }));
     await state.inTurn(() => writeUncounting(state, gone, deletes));
   }

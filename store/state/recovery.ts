@@ -30,6 +30,7 @@ import { makeReadBudget } from './read-budget.js';
 import { makeValueCache } from './value-cache.js';
 import { RangeCache } from './range-cache.js';
 import { readCompactionRow } from './usage.js';
+import { PrefixSizes } from './prefix-sizes.js';
 
 export async function recoverState(
   engine: Engine,
@@ -69,6 +70,7 @@ export async function recoverState(
     configuration,
     base,
     journal_bytes,
+    sizes: new PrefixSizes(),
     sweepHolds: new Set(),
     inTurn: makeQueue(),
     closed: false,

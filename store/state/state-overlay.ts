@@ -56,6 +56,11 @@ export class StateOverlay {
     return known !== undefined && known.main <= revision ? known : undefined;
   }
 
+  /** The unflushed changes, without those of the current command. */
+  committed(): readonly Change[] {
+    return [...this.#byKey.values()].flat().filter(({ main }) => main <= this.revision);
+  }
+
   /** All keys with unflushed changes, and perhaps some that were flushed lately. */
   async sortedKeys(pace: Pace): Promise<SortedKeys> {
     while (this.#unsorted.length > 0) {

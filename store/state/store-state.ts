@@ -16,6 +16,7 @@ import type { ValueCache } from './value-cache.js';
 import type { RangeCache } from './range-cache.js';
 import type { ReplicatedTable } from '../tables/replicated-table.js';
 import { AuthTable } from '../tables/auth-table.js';
+import type { PrefixSizes } from './prefix-sizes.js';
 
 /**
  * [safety] The format of a state from its first auth command on. An earlier build would overlook the users and roles,
@@ -57,6 +58,7 @@ export interface StoreState extends Tables {
   readonly engine: Engine;
   readonly index: KeyIndex;
   readonly overlay: StateOverlay;
+  readonly sizes: PrefixSizes;
   /** Of applying and flushing. Reads have their own, so that they cannot hold up writes. */
   readonly pace: Pace;
   /** This member's `limits.request_memory_bytes_max`. */

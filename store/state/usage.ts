@@ -19,12 +19,17 @@ export function bytesInUse({ flushed, base, journal_bytes, tables }: StoreState)
 }
 
 /** Counts those of the records that exist: a sweep that is repeated after a restart names deleted ones too. */
-export async function measureRecords(engine: Engine, keys: readonly Uint8Array[]): Promise<RecordCounts> {
+export async function measureRecords(
+  engine: Engine,
+  keys: readonly Uint8Array[],
+  visit: (record: Uint8Array) => void,
+): Promise<RecordCounts> {
   const counts = { records: 0, record_bytes: 0 };
   for (let at = 0, portion = FIRST_READ_ROWS; at < keys.length;) {
     let largest = 1;
     for (const record of await engine.getMany(keys.slice(at, (at += portion)))) {
       if (record === undefined) continue;
+      visit(record);
       counts.records++;
       counts.record_bytes += record.length;
       largest = Math.max(largest, record.length);

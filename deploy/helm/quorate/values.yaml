@@ -93,6 +93,9 @@ dashboard:
 # The pause between two pods of a rolling update. CoreDNS may give out a pod's old address for 30 s.
 minReadySeconds: 30
 
+# The content of --limits-file, such as { prefixes: { /tenants/*/: { bytes: 100MiB } } }.
+limits: {}
+
 # Further flags of `quorate serve`, such as --auto-compaction-retention=1h.
 extraArgs: []
 extraEnv: []

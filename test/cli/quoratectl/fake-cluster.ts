@@ -61,6 +61,7 @@ export function fakeCluster(answers: Partial<Answers> = {}): Connection {
     runningMembers: async () => [],
     status: async () => status,
     hashKv: async () => ({ header, hash: 2064120424, compactRevision: -1, hashRevision: 13 }),
+    usage: () => Promise.reject(new Error('no usage is scripted')),
     defragment: async () => ({ header }),
     lease: only({}),
     close: async () => undefined,

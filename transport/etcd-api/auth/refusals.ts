@@ -1,10 +1,19 @@
 /** Puts the cluster's refusals of a caller into the form by which etcd's clients decide to log in again. */
-import { errorOf, isOverRate, isRefusal, needsLogin, type QuorateError } from '../../../common/api/errors.js';
+import {
+  errorOf,
+  isOverRate,
+  isRefusal,
+  needsLogin,
+  QuorateError,
+  isError,
+  withoutDetail,
+} from '../../../common/api/errors.js';
 import type { Principal } from '../../../common/api/principal.js';
 import type { Request } from '../../ports/client-api.js';
 
 export function refusalFor(principal: Principal, error: unknown): unknown {
   if (isOverRate(error)) return errorOf('RequestTooManyRequests');
+  if (error instanceof QuorateError && isError(withoutDetail(error), 'NoSpace')) return withoutDetail(error);
   if (!needsLogin(error)) return error;
   // [safety] etcd's clients would log in and send the write again under a new id, so it could be applied twice.
   if ((error as QuorateError).maybe_applied) return errorOf('Timeout', true);

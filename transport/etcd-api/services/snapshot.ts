@@ -70,7 +70,7 @@ const senderOf =
     if (!isOptional(op)) signal.throwIfAborted();
     const timeout_ms = isOptional(op) ? OPTIONAL_MS : limits.request_timeout_ms;
     const answered = await cluster.request({ op, body } as Request, { principal, member, timeout_ms });
-    return resultOf(answered, op) as ResultBody<typeof op>;
+    return resultOf<Request['op']>(answered, op) as ResultBody<typeof op>;
   };
 
 /** As in etcd, `remaining_bytes` does not count the SHA-256, which is the last message. */

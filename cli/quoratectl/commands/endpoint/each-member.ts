@@ -13,7 +13,7 @@ export interface MemberResponse<T> {
 /** Responses are in member order. Each failure goes to stderr; `failed` is the last one. */
 export async function requestEach<T>(
   context: CommandContext,
-  what: 'status' | 'hash',
+  what: 'status' | 'hash' | 'usage',
   request: (endpoint: string) => Promise<T>,
 ): Promise<{ readonly answers: readonly MemberResponse<T>[]; readonly failed: Error | undefined }> {
   const names = await endpoints(context, what);
@@ -53,7 +53,7 @@ export const textOf = (error: unknown): string => (error instanceof Error ? erro
  */
 export async function endpoints(
   context: CommandContext,
-  what: 'status' | 'hash' | 'health' | 'defrag',
+  what: 'status' | 'hash' | 'health' | 'defrag' | 'usage',
   wantsAll = (context.globals as { readonly cluster?: boolean }).cluster === true,
 ): Promise<readonly string[]> {
   const chosen = namesIn(context.globals.members);

@@ -86,6 +86,9 @@ spec:
             - --backup-interval={{ .backups.interval }}
             - --backup-keep={{ .backups.keep }}
             {{- end }}
+            {{- if .limits }}
+            - --limits-file=/etc/quorate/limits/limits.yaml
+            {{- end }}
             {{- if .restore.file }}
             - {{ printf "--restore-file=%s" .restore.file | quote }}
             - --bump-revision={{ int64 .restore.bumpRevision }}
@@ -137,7 +140,7 @@ spec:
             {{- if .backups.enabled }}
             - { name: backups, mountPath: /backups }
             {{- end }}
-            {{- range $volume, $isUsed := merge (dict "users" .auth.enabled) $secrets }}
+            {{- range $volume, $isUsed := merge (dict "users" .auth.enabled "limits" (not (empty .limits))) $secrets }}
             {{- if $isUsed }}
             - { name: {{ $volume }}, mountPath: /etc/quorate/{{ $volume }}, readOnly: true }
             {{- end }}
@@ -153,6 +156,9 @@ spec:
         {{- end }}
         {{- if .auth.enabled }}
         - { name: users, configMap: { name: {{ $name }}-users } }
+        {{- end }}
+        {{- if .limits }}
+        - { name: limits, configMap: { name: {{ $name }}-limits } }
         {{- end }}
         {{- range $volume, $secret := $secrets }}
         {{- if $secret }}

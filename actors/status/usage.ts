@@ -1,0 +1,106 @@
+/** This member's rules with their use, for `maintenance.usage` and the metrics. */
+import { hasStar, LIMIT_NAMES, type LimitRule, rulesOf } from '../../common/api/limit-rules.js';
+import type { Principal } from '../../common/api/principal.js';
+import { deny, type Rights } from '../../common/auth/rights.js';
+import { EMPTY, fromText, NUL, prefixEnd, toText } from '../../common/base/bytes.js';
+import type { Usage, UsageRow } from '../../common/fields/usage.js';
+import { fullestFirst, joinRows } from '../../machines/usage-table.js';
+import type { NodePorts, NodeSettings } from '../ports.js';
+import type { MemberState } from './member-state.js';
+import { bytesOfName, idOf } from '../limits/size-limits.js';
+import type { Meters } from '../../machines/rates/meters.js';
+
+export interface UsageSources {
+  readonly ports: NodePorts;
+  readonly settings: NodeSettings;
+  readonly memberState: MemberState;
+  readonly inbound: { readonly rates: { readonly meters: Meters } };
+}
+
+const ROWS_MAX = 2_000;
+const NEVER_REFUSED = { refused: 0, refused_age_ms: -1 };
+
+export function usageOf(member: UsageSources, principal: Principal): Usage {
+  const { ports, settings, memberState } = member;
+  const rules = rulesOf(ports);
+  const rows = usageRows(member).filter((row) => deny(ports.kv, principal, maySee, row) === null);
+  const error = ports.limits?.error ?? '';
+  return {
+    member: settings.name,
+    is_leader: memberState.role === 'leader',
+    digest: rules.digest,
+    // The text may name the prefixes of others.
+    file_error: error !== '' && deny(ports.kv, principal, 'root', null) ? 'only root may see the reason' : error,
+    counting: ports.kv.prefixSizes(rules).counting,
+    rows: fullestFirst(rows).slice(0, ROWS_MAX),
+    more: Math.max(0, rows.length - ROWS_MAX),
+  };
+}
+
+function maySee({ kind, scope }: UsageRow, { user, has }: Rights): boolean {
+  if (kind === 'user') return toText(scope) === user.name;
+  return has('read', { key: scope.length === 0 ? NUL : scope, range_end: prefixEnd(scope) });
+}
+
+/** Every rule has at least one row, and every row has all the limits of its rule. */
+export function usageRows(member: UsageSources): UsageRow[] {
+  const { prefixes, users } = rulesOf(member.ports);
+  const rules = new Map([...prefixes, ...users.values()].map((rule) => [rule.kind + rule.pattern, rule]));
+  const unused = new Set(rules.values());
+  const rows = joinRows([
+    ...sizeRows(member),
+    ...member.inbound.rates.meters.usage(member.ports.clock.now_ms()),
+  ]).flatMap((row) => {
+    const rule = rules.get(row.kind + row.rule);
+    if (rule === undefined) return [];
+    unused.delete(rule);
+    return [rowOf(rule, row.scope, row.uses)];
+  });
+  return rows.concat(Array.from(unused, (rule) => rowOf(rule, hasStar(rule) ? EMPTY : fromText(rule.pattern), [])));
+}
+
+function rowOf({ kind, pattern, values }: LimitRule, scope: Uint8Array, known: UsageRow['uses']): UsageRow {
+  const uses = LIMIT_NAMES.flatMap((name) => {
+    const limit = values[name];
+    return (
+      known.find((use) => use.name === name) ?? (limit === undefined ? [] : { name, used: 0, limit, ...NEVER_REFUSED })
+    );
+  });
+  return { kind, rule: pattern, scope, uses };
+}
+
+function sizeRows({ ports, memberState: { sizeLimits } }: UsageSources): UsageRow[] {
+  const rules = rulesOf(ports);
+  const byPattern = new Map(rules.prefixes.map((rule) => [rule.pattern, rule]));
+  const sizes = new Map(
+    ports.kv
+      .prefixSizes(rules)
+      .all()
+      .map((size) => [idOf(size.rule, size.prefix), size]),
+  );
+  for (const [
+    id,
+    {
+      rule: { pattern },
+      prefix,
+    },
+  ] of sizeLimits.refused) {
+    // A prefix may be refused its first key. Its rule may also have changed since.
+    const rule = byPattern.get(pattern);
+    const applies = prefix === '' || rules.ofKey(bytesOfName(prefix)).some((match) => match.rule === rule);
+    if (rule !== undefined && applies && !sizes.has(id)) sizes.set(id, { rule, prefix, bytes: 0, keys: 0 });
+  }
+  const refusals = (known?: { count: number; last_ms: number }) =>
+    known ? { refused: known.count, refused_age_ms: ports.clock.now_ms() - known.last_ms } : NEVER_REFUSED;
+  return Array.from(sizes, ([id, size]) => ({
+    kind: 'prefix',
+    rule: size.rule.pattern,
+    scope: bytesOfName(size.prefix),
+    uses: (['bytes', 'keys'] as const).map((name) => ({
+      name,
+      used: size[name],
+      limit: size.rule.values[name] ?? -1,
+      ...refusals(sizeLimits.refused.get(id)?.[name]),
+    })),
+  }));
+}

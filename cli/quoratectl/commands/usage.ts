@@ -1,0 +1,61 @@
+/** `usage`: each rule of the members' `--limits-file`, with its use. */
+import type { Command } from 'commander';
+import { toText } from '../../../common/base/bytes.js';
+import type { Usage } from '../../../common/fields/usage.js';
+import { clusterRows, scopeText, usageTable } from '../../../machines/usage-table.js';
+import { defineCommand, type Run } from '../command-context.js';
+import type { Output } from '../output/printer.js';
+import { requestEach } from './endpoint/each-member.js';
+import type { MemberUsage } from '../../../client/usage-types.js';
+
+export const usageCommand = (): Command =>
+  defineCommand('usage', 'Shows the limits of prefixes and users, and how much of each is used', usage);
+
+const usage: Run<unknown> = async (context) => {
+  const client = await context.client();
+  const { answers, failed } = await requestEach(context, 'usage', (member) => client.maintenance.usage(member));
+  const members = answers.map(({ response }) => asOnWire(response));
+  await context.print(output, members);
+  for (const note of usageTable(members).notes) context.terminal.complain(`${note}\n`);
+  if (failed !== undefined) throw failed;
+};
+
+const asOnWire = ({ isLeader, fileError, rows, ...rest }: MemberUsage): Usage => ({
+  ...rest,
+  is_leader: isLeader,
+  file_error: fileError,
+  rows: rows.map((row) => ({
+    ...row,
+    uses: row.uses.map(({ refusedAgeMs, ...use }) => ({ ...use, refused_age_ms: refusedAgeMs })),
+  })),
+});
+
+const output: Output<readonly Usage[]> = {
+  simple: (members) => {
+    const { columns, rows } = usageTable(members);
+    const widths = columns.map((title, at) =>
+      rows.reduce((most, row) => Math.max(most, row[at]?.length ?? 0), title.length),
+    );
+    const line = (row: readonly string[]): string =>
+      row
+        .map((cell, at) => cell.padEnd(widths[at] ?? 0))
+        .join('  ')
+        .trimEnd();
+    return rows.length === 0 ? [] : [columns, ...rows].map(line);
+  },
+  table: (members) => {
+    const { columns, rows } = usageTable(members);
+    return { titles: columns, rows };
+  },
+  json: (members) => ({
+    members: members.map(({ member, is_leader, digest, file_error, counting, more }) => ({
+      member,
+      is_leader,
+      digest,
+      file_error,
+      counting,
+      more,
+    })),
+    rows: clusterRows(members).map((row) => ({ ...row, scope: toText(row.scope) ?? scopeText(row) })),
+  }),
+};

@@ -1,0 +1,141 @@
+/** Reads `--limits-file`, and reads it again when it changes. */
+import { createHash } from 'node:crypto';
+import { stat } from 'node:fs/promises';
+import type { Logger } from '../../actors/ports.js';
+import {
+  LIMIT_NAMES,
+  type LimitName,
+  type LimitRule,
+  LimitRules,
+  type LimitsSource,
+} from '../../common/api/limit-rules.js';
+import { takes } from '../../common/base/suggestions.js';
+import { flagOf, parseConfigFile } from '../config/config-file.js';
+import { ConfigError } from '../config/config.js';
+import { readSize_bytes, readWhole } from '../config/spellings.js';
+
+const CHECK_INTERVAL_MS = 1_000;
+
+const KINDS = new Map<string, LimitRule['kind']>([
+  ['prefixes', 'prefix'],
+  ['users', 'user'],
+]);
+
+const quoted = (value: unknown): string => JSON.stringify(value);
+
+/** Throws ConfigError. */
+export function readLimitsFile(file: string): LimitRules {
+  const refusal = (text: string) =>
+    new ConfigError(/alias|UNEXPECTED_TOKEN/i.test(text) ? `${text}; if a name begins with *, put it in quotes` : text);
+  const { content } = parseConfigFile('--limits-file', file, refusal);
+  const where = `--limits-file: ${file}`;
+  const rules = settingsIn(where, content, [...KINDS.keys()]).flatMap(([section, given]) =>
+    entriesOf(`${where}: ${section}`, given).map(([pattern, values]) =>
+      readRule(`${where}: ${section}: ${quoted(pattern)}`, KINDS.get(section) as LimitRule['kind'], pattern, values),
+    ),
+  );
+  // [safety] A file that is being written, or whose disk is full, must not lift all limits.
+  if (Object.values(content).every((section) => section === null)) {
+    throw new ConfigError(`${where}: the file is empty; to set no limits, write "prefixes: {}"`);
+  }
+  const lines = rules.map(({ kind, pattern, values }) =>
+    quoted([kind, pattern, LIMIT_NAMES.map((name) => String(values[name]))]),
+  );
+  return new LimitRules(rules, createHash('sha256').update(lines.sort().join()).digest('hex').slice(0, 12));
+}
+
+function entriesOf(where: string, value: unknown): [string, unknown][] {
+  if (typeof value === 'object' && !Array.isArray(value)) return Object.entries(value ?? {});
+  throw new ConfigError(`${where}: ${quoted(value)} is not what it takes: entries of the form "name: value"`);
+}
+
+function settingsIn<Name extends string>(where: string, value: unknown, names: readonly Name[]): [Name, unknown][] {
+  const found = new Map<Name, unknown>();
+  for (const [key, given] of entriesOf(where, value)) {
+    const name = names.find((each) => each === flagOf(key));
+    if (name === undefined) throw new ConfigError(`${where}: unknown key ${quoted(key)}${takes(key, names)}`);
+    if (found.has(name)) throw new ConfigError(`${where}: ${name} is given twice: leave one out`);
+    found.set(name, given);
+  }
+  return [...found];
+}
+
+function readRule(where: string, kind: LimitRule['kind'], pattern: string, given: unknown): LimitRule {
+  const fault = faultInPattern(kind, pattern);
+  if (fault !== null) throw new ConfigError(`${where}: ${fault}`);
+  const values: { [Name in LimitName]?: number } = {};
+  for (const [name, value] of settingsIn(where, given, LIMIT_NAMES)) {
+    if (kind === 'user' && (name === 'bytes' || name === 'keys')) {
+      throw new ConfigError(`${where}: ${name} cannot limit a user, because keys have no owner; set it for a prefix`);
+    }
+    values[name] = readValue(`${where}: ${name}`, name.includes('bytes'), value);
+  }
+  return { kind, pattern, values };
+}
+
+/** Such a rule would match nothing, or not what was meant. */
+function faultInPattern(kind: LimitRule['kind'], pattern: string): string | null {
+  if (pattern.includes('\uFFFD')) return 'it has characters that are not UTF-8; save the file as UTF-8';
+  if (/^[\s‘’“”„]|\s$|[\u200B\uFEFF]/.test(pattern))
+    return 'it has a curly quote or an invisible character; remove that';
+  if (kind === 'prefix')
+    return /\*(?!\/)/.test(pattern) ? 'a slash must follow *, as in /tenants/*/; a prefix needs no * at its end' : null;
+  if (pattern === 'root') return 'the rules of users do not apply to root; limit a prefix instead';
+  return pattern === '' || (pattern !== '*' && pattern.includes('*'))
+    ? "it takes a user's whole name, or '*' for every user"
+    : null;
+}
+
+function readValue(where: string, isSize: boolean, value: unknown): number {
+  const text = typeof value === 'string' ? value : '';
+  if (text.toLowerCase() === 'unlimited') return Infinity;
+  const number = isSize ? readSize_bytes(text) : readWhole(text);
+  if (number !== undefined && number >= 0) return number;
+  const amount = isSize ? 'a size such as 100MiB' : 'a whole number such as 500';
+  throw new ConfigError(`${where}: ${quoted(value ?? '')} is not what it takes: ${amount}, or unlimited`);
+}
+
+/** Polls, because file events miss a replaced link, which is how Kubernetes updates a ConfigMap. */
+export class LimitsFile implements LimitsSource {
+  rules: LimitRules;
+  error = '';
+  #seen = '';
+  #read = '';
+
+  constructor(
+    private readonly file: string,
+    private readonly logger: Logger,
+  ) {
+    this.rules = readLimitsFile(file);
+    this.#logRules();
+  }
+
+  /** For as long as the process runs. */
+  follow(): this {
+    setTimeout(() => void this.check().then(() => this.follow()), CHECK_INTERVAL_MS).unref();
+    return this;
+  }
+
+  /** Reads a changed file once it has stayed the same between two checks: half a file may be valid too. */
+  async check(): Promise<void> {
+    const before = this.#seen;
+    this.#seen = await stat(this.file).then(({ ino, size, ctimeMs }) => `${ino} ${size} ${ctimeMs}`, String);
+    if (this.#seen !== before || (this.#seen === this.#read && this.error === '')) return;
+    this.#read = this.#seen;
+    try {
+      const rules = readLimitsFile(this.file);
+      if (rules.digest !== this.rules.digest) this.rules = rules;
+      if (this.rules === rules || this.error !== '') this.#logRules();
+      this.error = '';
+    } catch (thrown) {
+      const error = (thrown as Error).message;
+      if (error !== this.error) this.logger.warn('the limits file is invalid, so the old rules stay', { error });
+      this.error = error;
+    }
+  }
+
+  #logRules(): void {
+    const { prefixes, users, digest } = this.rules;
+    this.logger.info('read the limits file', { file: this.file, rules: prefixes.length + users.size, digest });
+  }
+}

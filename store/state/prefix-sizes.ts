@@ -1,0 +1,105 @@
+/** Counts the bytes and keys below each prefix that has a rule. The counts are in memory, and no command reads them. */
+import { LimitRules, type PrefixSize, SCOPES_PER_RULE_MAX } from '../../common/api/limit-rules.js';
+import { pairBytes } from '../../common/api/sizes.js';
+import { readLatin1 } from '../rows/bytes.js';
+import { ROW_BYTES } from '../tables/replicated-table.js';
+import { type Change, decodeRecord, recordLayout } from './revision-record.js';
+
+/** In place of a prefix: all that came after a rule's counters were used up. */
+const OTHERS = '';
+/** Longer prefixes are told apart only by their start. */
+const NAME_BYTES_MAX = 1024;
+
+type Counters = Map<string, { bytes: number; keys: number }>;
+
+export const PUT_RECORD_BYTES = ROW_BYTES + recordLayout.put_head;
+
+export class PrefixCounts {
+  readonly #byPattern: ReadonlyMap<string, Counters>;
+  /** Prefixes share a counter although many counters are free again. Only a new count can separate them. */
+  isCrowded = false;
+
+  constructor(public rules: LimitRules) {
+    this.#byPattern = new Map(rules.prefixes.map(({ pattern }): [string, Counters] => [pattern, new Map()]));
+  }
+
+  fits({ prefixes }: LimitRules): boolean {
+    return prefixes.length === this.#byPattern.size && prefixes.every(({ pattern }) => this.#byPattern.has(pattern));
+  }
+
+  add(key: Uint8Array, bytes: number, keys: number): void {
+    for (const { rule, length } of this.rules.ofKey(key)) {
+      const counters = this.#byPattern.get(rule.pattern) as Counters;
+      const prefix = counterName(counters, key, length);
+      let counter = counters.get(prefix);
+      if (counter === undefined) counters.set(prefix, (counter = { bytes: 0, keys: 0 }));
+      counter.bytes += bytes;
+      counter.keys += keys;
+      if (bytes >= 0 || counter.bytes > 0) continue;
+      counters.delete(prefix);
+      this.isCrowded ||= counters.has(OTHERS) && counters.size < 0.9 * SCOPES_PER_RULE_MAX;
+    }
+  }
+
+  addChanges(changes: readonly Change[]): void {
+    if (this.#byPattern.size === 0) return;
+    for (const { kv, tombstone } of changes) {
+      if (tombstone) this.add(kv.key, ROW_BYTES + recordLayout.tombstone_head + kv.key.length, -1);
+      else this.add(kv.key, PUT_RECORD_BYTES + pairBytes(kv), kv.version === 1 ? 1 : 0);
+    }
+  }
+
+  addRecord(record: Uint8Array, sign: 1 | -1): void {
+    if (this.#byPattern.size > 0) this.add(decodeRecord(record, 0).key, sign * (ROW_BYTES + record.length), 0);
+  }
+
+  of(key: Uint8Array): PrefixSize[] {
+    return this.rules.ofKey(key).map(({ rule, length }) => {
+      const counters = this.#byPattern.get(rule.pattern) as Counters;
+      const prefix = counterName(counters, key, length);
+      const counter = counters.get(prefix);
+      return { rule, prefix, bytes: counter?.bytes ?? 0, keys: counter?.keys ?? 0 };
+    });
+  }
+
+  all(): PrefixSize[] {
+    return this.rules.prefixes.flatMap((rule) =>
+      Array.from(this.#byPattern.get(rule.pattern) ?? [], ([prefix, { bytes, keys }]) => ({
+        rule,
+        prefix,
+        bytes,
+        keys,
+      })),
+    );
+  }
+}
+
+/** While the shared counter exists, no prefix gets its own: its older records may be in the shared one. */
+function counterName(counters: Counters, key: Uint8Array, length: number): string {
+  const prefix = readLatin1(key, 0, Math.min(length, NAME_BYTES_MAX));
+  return (counters.size < SCOPES_PER_RULE_MAX && !counters.has(OTHERS)) || counters.has(prefix) ? prefix : OTHERS;
+}
+
+/** The counts of the applied state. Those of the old rules serve until the new prefixes are counted. */
+export class PrefixSizes {
+  wanted = new LimitRules([]);
+  current = new PrefixCounts(this.wanted);
+  /** The count that is under way. */
+  next: PrefixCounts | null = null;
+
+  get isCountDue(): boolean {
+    return this.current.rules !== this.wanted || this.current.isCrowded;
+  }
+
+  /** `isEmpty`: the store has no records to count. */
+  want(rules: LimitRules, isEmpty = false): void {
+    this.wanted = rules;
+    if (this.current.fits(rules)) this.current.rules = rules;
+    else if (isEmpty || rules.prefixes.length === 0) this.current = new PrefixCounts(rules);
+  }
+
+  applied(changes: readonly Change[]): void {
+    this.current.addChanges(changes);
+    this.next?.addChanges(changes);
+  }
+}
