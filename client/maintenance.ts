@@ -1,5 +1,5 @@
-/** The client's maintenance methods: status, hash, defragmentation, snapshots, and the transfer of leadership. */
-import { badRequest } from '../common/api/errors.js';
+/** The client's maintenance methods: status, traffic, hash, defragmentation, snapshots, and the transfer of leadership. */
+import { badRequest, isRefusal, silentMember } from '../common/api/errors.js';
 import { memberId } from '../common/raft-types.js';
 import { checkName } from '../transport/subjects.js';
 import { describe } from './arguments/kinds.js';
@@ -9,8 +9,10 @@ import { clusterOf } from './cluster.js';
 import { call, reading, rejecting, send } from './operation-call.js';
 import { openSnapshot } from './snapshot.js';
 import type { MoveLeaderResponse, CallOptions, Maintenance } from './types.js';
+import { mergeTraffic, type Top, type TrafficAnswer } from '../common/traffic/top.js';
 
 const readStatus = reading('maintenance.status', toStatus);
+const readTraffic = reading('maintenance.traffic', (_header, body) => body);
 const readHash = reading('maintenance.hashkv', toHashKv);
 
 const at = (member: string | undefined, options: CallOptions | undefined): CallOptions => ({
@@ -34,6 +36,24 @@ export const maintenanceOf = (connection: Connection): Maintenance => ({
   moveLeader: (member, options) =>
     typeof member === 'bigint' ? moveToId(connection, member, options) : moveToName(connection, member, options),
 });
+
+/** Merges the traffic of these members. One without an answer is listed as missing. Rejects if the user is refused. */
+export async function fetchTop(connection: Connection, members: readonly string[], timeoutMs: number): Promise<Top> {
+  const answerOf = async (member: string): Promise<TrafficAnswer> => {
+    const options = { member, timeoutMs };
+    const status = call(connection, 'maintenance.status', {}, options).catch(() => null);
+    try {
+      return { member, traffic: await send(connection, { op: 'maintenance.traffic', body: {} }, options, readTraffic) };
+    } catch (error) {
+      if (isRefusal(error)) throw error;
+      if ((await status) === null) return { member, reason: 'it does not answer' };
+      const { message } = error as Error;
+      const isOld = message === silentMember(member).message;
+      return { member, reason: isOld ? 'it runs a version before 0.2.0, which does not count' : message };
+    }
+  };
+  return mergeTraffic(await Promise.all(members.map(answerOf)));
+}
 
 const moveToId = (connection: Connection, id: bigint, options?: CallOptions): Promise<MoveLeaderResponse> =>
   call(connection, 'maintenance.moveleader', { target: memberId(id) }, { ...options, member: undefined });

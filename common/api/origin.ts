@@ -1,4 +1,4 @@
-/** Which client a request comes from. [safety] Clients say this themselves, so it serves statistics and gives no right. */
+/** Which client a request comes from. [safety] Clients say this themselves, so it gives no right. */
 
 /** `connection|name|address`; each part may be empty. It is one string, because every request carries it. */
 export type Origin = string;
@@ -15,7 +15,7 @@ const inHeader = (text: string, length: number): string => text.slice(0, length)
 export const clientLabel = (name: string, address: string): string =>
   `${inHeader(name, NAME_MAX)}|${inHeader(address, ADDRESS_MAX)}`;
 
-/** [safety] Only the end of an inbox is kept: whoever knows all of it may be able to read the client's answers. */
+/** [safety] Only the end of an inbox is kept: a user who knows all of it might read the client's answers. */
 export const originOf = (label: string, inbox = ''): Origin =>
   `${inbox.slice(-CONNECTION_MAX)}|${label.slice(0, NAME_MAX + ADDRESS_MAX + 1)}`;
 

@@ -94,7 +94,8 @@ export function clientApiWatchSuite(name: string, begin: () => Promise<ClientApi
       const { cluster, opened, asked } = await openApi();
       const opened_by = open(memberSubject(cluster, 'n1', 'watch.create'), encodeOpening(opening, 'msgpack'));
       const { stream, opening: given } = await opened.next();
-      assert.deepEqual(given, opening);
+      const create = { ...opening.create, origin: given.create.origin };
+      assert.deepEqual(given, { ...opening, create });
       const sent = message(
         1,
         watchResponse([3], 5, { created: true }),
@@ -106,7 +107,7 @@ export function clientApiWatchSuite(name: string, begin: () => Promise<ClientApi
       const [session] = (first.reply ?? '').split('.').slice(-1);
       assert.equal(first.reply, watchSubject(cluster, 'n1', session ?? ''));
       const requests: WatchRequest[] = [
-        { type: 'create', create: opening.create },
+        { type: 'create', create },
         { type: 'cancel', watch_id: 3 },
         { type: 'progress' },
         { type: 'acknowledge', number: 1 },

@@ -59,6 +59,7 @@ export const layers: readonly Layer[] = [
       'transport/wire/codec.ts',
       'transport/wire/batch.ts',
       'transport/wire/member-info.ts',
+      'transport/wire/origins.ts',
       'transport/wire/piece-headers.ts',
       'transport/wire/watch-responses.ts',
       'transport/wire/watch-requests.ts',

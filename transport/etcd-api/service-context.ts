@@ -63,14 +63,10 @@ export function createServiceContext(options: ServiceContextOptions): ServiceCon
   const [clusterId, memberId] = [cachedFromId(), cachedFromId()];
   const send = async (request: Request, timeout_ms: number, caller?: Caller): Promise<Answered> => {
     const principal = caller?.principal ?? MEMBER;
+    const origin = caller?.connection.origin;
     let answered: Answered;
     try {
-      answered = await cluster.request(request, {
-        principal,
-        origin: caller?.connection.origin,
-        timeout_ms,
-        member: name,
-      });
+      answered = await cluster.request(request, { principal, origin, timeout_ms, member: name });
     } catch (error) {
       throw refusalOfRequest(request, principal, error);
     }

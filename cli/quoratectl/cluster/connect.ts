@@ -20,7 +20,7 @@ import { badArguments, CommandFailure, exitCodes } from '../command-error.js';
 import { loginOf, namesIn, shownServers } from '../../../server/config/client-settings.js';
 import type { Globals } from '../globals.js';
 import { type Absence, searchCluster } from './cluster-discovery.js';
-import { fetchTop } from '../../../client/top.js';
+import { fetchTop } from '../../../client/maintenance.js';
 import type { Top } from '../../../common/traffic/top.js';
 
 /** Extra time, so that the client's own error, which names the reason, wins over the plain timeout. */
