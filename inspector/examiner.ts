@@ -1,4 +1,7 @@
 /** Examines the cluster again and again while a page is open, and sends each diagnosis to the feed. */
+import { EMPTY } from '../common/base/bytes.js';
+import type { Usage } from '../common/fields/usage.js';
+import type { Top } from '../common/traffic/top.js';
 import type { Clock } from '../common/base/clock.js';
 import { fromText } from '../common/base/bytes.js';
 import type { ListedLock } from '../common/fields/lock-fields.js';
@@ -55,10 +58,11 @@ export class Examiner {
   }
 }
 
-/** What may name a key is removed before the rules run, so that no rule can pass it on to the feed. */
+/** What may name a key, client or user is removed before the rules run, so that no rule can pass it on to the feed. */
 function outcomeOf(examination: Examination): Outcome {
   const answers = examination.answers.map((answer) => ({
     ...answer,
+    usage: answer.usage && namelessUsage(answer.usage),
     report: answer.report && {
       ...answer.report,
       prefixes: [],
@@ -71,11 +75,24 @@ function outcomeOf(examination: Examination): Outcome {
     end: examination.local.end && { ...examination.local.end, error: '' },
     warnings: withoutDetails(examination.local.warnings),
   };
-  const diagnosis = diagnose({ ...examination, answers, local });
+  const diagnosis = diagnose({ ...examination, answers, local, top: examination.top && namelessTop(examination.top) });
   const { findings } = diagnose(examination);
   const isRedacted = JSON.stringify(findings) !== JSON.stringify(diagnosis.findings);
   return { diagnosis, error: '', isRedacted, findings };
 }
+
+const namelessUsage = (usage: Usage): Usage => ({
+  ...usage,
+  file_error: usage.file_error && 'see its log',
+  rows: usage.rows.map((row) => ({ ...row, rule: '', scope: EMPTY })),
+});
+
+const namelessTop = (top: Top): Top => ({
+  ...top,
+  clients: top.clients.map((row) => ({ ...row, client: '', user: '', prefix: '' })),
+  users: [],
+  prefixes: [],
+});
 
 const withoutDetails = (warnings: readonly LoggedWarning[]) => warnings.map((each) => ({ ...each, details: '' }));
 

@@ -5,6 +5,7 @@ import type { Diagnosis, Examination, Finding } from './examination.js';
 import { differenceRules } from './difference-rules.js';
 import { leaderChanges } from './leader-changes.js';
 import { longLockWaits } from './lock-rules.js';
+import { busiestClient } from './load-rules.js';
 import { hasOneServer, memberRules } from './member-rules.js';
 import { loggedLines } from './node-rules.js';
 import { resourceRules } from './resource-rules.js';
@@ -16,17 +17,20 @@ export function diagnose(examination: Examination): Diagnosis {
   const view = viewOf(examination);
   const hasAnswers = view.answers.length > 0;
   const all = hasAnswers ? rules.flatMap((rule) => rule(view)) : unreached(view);
-  const findings = all
-    .map(printableFinding)
-    .sort((a, b) => Number(b.severity === 'down') - Number(a.severity === 'down'));
+  const findings = all.map(printableFinding).sort((a, b) => rankOf(b) - rankOf(a));
   const health = findings[0]?.severity ?? 'healthy';
-  const facts = factsOf(view).map(printable);
+  const facts = factsOf(view, findings).map(printable);
   const logged = loggedLines(view)
     .filter((line) => !all.some(({ evidence }) => evidence.includes(line)))
     .map(printable);
   const is_unreached = !hasAnswers && !view.has_read;
   return { health, verdict: printable(verdictOf(view, findings)), findings, facts, logged, is_unreached };
 }
+
+const isBusyClient = ({ kind }: Finding): boolean => kind === 'busy-client';
+
+/** A flood causes other warnings, such as members that are behind, so it comes before them. */
+const rankOf = (finding: Finding): number => (finding.severity === 'down' ? 2 : Number(isBusyClient(finding)));
 
 const printableFinding = (finding: Finding): Finding => ({
   ...finding,
@@ -56,7 +60,7 @@ function verdictOf(view: ClusterView, findings: readonly Finding[]): string {
   return `${cluster_name} serves: it answers at ${listed(own.map(({ status }) => status.name))}${leads}`;
 }
 
-function factsOf(view: ClusterView): readonly string[] {
+function factsOf(view: ClusterView, findings: readonly Finding[]): readonly string[] {
   const { leader, own, reports, nats, is_limited } = view;
   const status = (leader ?? own[0])?.status;
   if (status === undefined) return [];
@@ -78,6 +82,7 @@ function factsOf(view: ClusterView): readonly string[] {
     `version ${status.version}, term ${status.raft_term}, revision ${status.revision}, ` +
       `${bytes(status.db_size_in_use)}${quota} used`,
     setUp.join(', '),
+    ...(findings.some(isBusyClient) ? [] : busiestClient(view)),
     ...restrictionOf(view),
     ...(is_limited ? ['not all was examined: that takes the role root (--user), and a login takes a quorum'] : []),
   ];

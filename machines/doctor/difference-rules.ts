@@ -5,7 +5,7 @@ import { duration, listed } from './words.js';
 const CLOCKS_APART_MS = 1_000;
 
 /** One line for each value, such as `n1 and n2: 1000`; none if all are equal. */
-function differences(values: readonly (readonly [name: string, value: string])[]): readonly string[] {
+export function differences(values: readonly (readonly [name: string, value: string])[]): readonly string[] {
   const distinct = [...new Set(values.map(([, value]) => value))];
   const holders = (value: string): string => listed(values.filter((each) => each[1] === value).map(([name]) => name));
   return distinct.length < 2 ? [] : distinct.map((value) => `${holders(value)}: ${value}`);

@@ -1,4 +1,6 @@
 /** What was found by asking NATS and the members, and the diagnosis that the rules make of it. */
+import type { Usage } from '../../common/fields/usage.js';
+import type { Top } from '../../common/traffic/top.js';
 import type { ResultBody } from '../../common/operations/registry.js';
 import type { StatusResult } from '../../common/operations/status.js';
 import type { ClusterId, MemberId } from '../../common/raft-types.js';
@@ -35,6 +37,8 @@ export interface MemberAnswer {
   readonly status: StatusResult;
   /** Null if it is of an earlier version, or if the caller may not see it. */
   readonly report: MemberReport | null;
+  /** Its limits. Null if its version has none, and undefined if they were not seen. */
+  readonly usage?: Usage | null | undefined;
   /** It does not know the request for a report. */
   readonly is_earlier: boolean;
   /** By how much its clock is ahead of the caller's at least, or behind if below 0. The round trip is taken off. */
@@ -66,6 +70,10 @@ export interface Examination {
   readonly has_waiting_nodes: boolean;
   /** Whether a linearizable read was answered, which takes a leader and a quorum. A refusal for rights is an answer. */
   readonly has_read: boolean;
+  /** How long that read took. */
+  readonly read_ms?: number;
+  /** The load by client, user and prefix, if the caller may see all of it. */
+  readonly top?: Top | undefined;
   /** Reports were withheld because the caller is not root, or NATS denies their subject. */
   readonly is_limited: boolean;
   /** Why the cluster refused the caller's name and password; empty if it did not. */

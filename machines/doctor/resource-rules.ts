@@ -1,14 +1,14 @@
 /** Rules about speed and space: disks, event loops, links, the quota, and backups. */
 import { hasNoSpace, type VitalSigns } from '../../common/operations/status.js';
-import { toText } from '../../common/base/bytes.js';
 import { down, highest, type Reported, type Rule, warning } from './cluster-view.js';
-import { bytes, duration, listed, percent } from './words.js';
+import { limitRules } from './limit-rules.js';
+import { busyClient, fillingUp, mainWriter, QUOTA_WARNING_SHARE, SET_LIMITS } from './load-rules.js';
+import { bytes, duration, listed, percent, quoted } from './words.js';
 
 /** Medians are judged, because a healthy member under load has slow moments too. */
 export const SLOW_DISK_MS = 100;
 const LATE_LOOP_MS = 100;
 const SLOW_LINK_MS = 100;
-const QUOTA_WARNING_SHARE = 0.8;
 const UNCOMPACTED_REVISIONS = 1_000_000;
 const DISK_LEFT_BYTES = 256 * 1024 * 1024;
 const DISK_LEFT_SHARE = 0.05;
@@ -95,9 +95,7 @@ const compactNow = ({ revision }: Reported['status']): string =>
 const COMPACT_ALWAYS = 'start the members with --auto-compaction-retention 1h, so that history does not grow again';
 
 function usageOf({ report, status }: Reported): readonly string[] {
-  const prefixes = report.prefixes.map(
-    ({ prefix, bytes: size }) => `${JSON.stringify(toText(prefix) ?? '(binary)')} ${bytes(size)}`,
-  );
+  const prefixes = report.prefixes.map(({ prefix, bytes: size }) => `${quoted(prefix)} ${bytes(size)}`);
   return [
     `about ${percent(report.history_bytes, status.db_size_in_use)} of it is history: ` +
       `${status.revision - Math.max(0, report.compact_revision)} revisions are kept`,
@@ -105,7 +103,19 @@ function usageOf({ report, status }: Reported): readonly string[] {
   ];
 }
 
-const quota: Rule = ({ own, reports }) => {
+/** The end of a headline, if one prefix has most of the state. */
+function mainPrefix({
+  report: {
+    prefixes: [largest],
+  },
+  status,
+}: Reported): string {
+  if (largest === undefined || largest.bytes < status.db_size_in_use / 2) return '';
+  return `; most of the data is at ${quoted(largest.prefix)}`;
+}
+
+const quota: Rule = (view) => {
+  const { own, reports } = view;
   const limited = own.filter(({ status }) => status.db_size_quota > 0);
   const fullest = highest(limited, ({ status }) => status.db_size_in_use / status.db_size_quota);
   if (fullest === undefined) return [];
@@ -114,11 +124,13 @@ const quota: Rule = ({ own, reports }) => {
   if (!isFull && status.db_size_in_use < QUOTA_WARNING_SHARE * status.db_size_quota) return [];
   const reported = reports.find(({ id }) => id === fullest.id);
   const isHistory = reported === undefined || reported.report.history_bytes >= status.db_size_in_use / 4;
+  const culprit = reported ? mainPrefix(reported) : '';
   const details = {
     members: [status.name],
     evidence: [
       `${status.name} uses ${bytes(status.db_size_in_use)} of ${bytes(status.db_size_quota)}`,
       ...(reported ? usageOf(reported) : []),
+      ...mainWriter(view),
     ],
     remedy: [
       isHistory
@@ -126,10 +138,13 @@ const quota: Rule = ({ own, reports }) => {
         : 'delete keys that are not needed (quoratectl del PREFIX --prefix), then run doctor again for the compaction',
       ...(isHistory && reported?.report.auto_compaction === false ? [COMPACT_ALWAYS] : []),
       'or restart the members, one at a time, with a larger --quota-backend-bytes',
+      ...(culprit ? [`to keep one program from filling the quota, ${SET_LIMITS}`] : []),
     ],
   };
-  if (isFull) return [down('quota', 'the quota is full: puts are refused', details)];
-  return [warning('quota', `${percent(status.db_size_in_use, status.db_size_quota)} of the quota is used`, details)];
+  if (isFull) return [down('quota', `the quota is full: puts are refused${culprit}`, details)];
+  return [
+    warning('quota', `${percent(status.db_size_in_use, status.db_size_quota)} of the quota is used${culprit}`, details),
+  ];
 };
 
 /** Some clients compact by themselves, as Kubernetes does, so the flag alone says nothing. */
@@ -140,7 +155,10 @@ const noCompaction: Rule = (view) => {
   const kept = status.revision - Math.max(0, report.compact_revision);
   const isLarge = status.db_size_quota > 0 && report.history_bytes >= status.db_size_quota / 4;
   if (kept < UNCOMPACTED_REVISIONS && !isLarge) return [];
-  const evidence = [`${kept} revisions are kept, and the state has ${bytes(status.db_size_in_use)}`];
+  const evidence = [
+    `${kept} revisions are kept, and the state has ${bytes(status.db_size_in_use)}${mainPrefix(member)}`,
+    ...mainWriter(view),
+  ];
   return [
     warning('no-compaction', 'history is not compacted, and grows until the quota is full', {
       evidence,
@@ -201,4 +219,15 @@ const backups: Rule = ({ reports, own }) => {
   ];
 };
 
-export const resourceRules: readonly Rule[] = [quota, slowDisk, lateLoop, slowLink, diskSpace, noCompaction, backups];
+const speedRules = [slowDisk, lateLoop, slowLink];
+
+export const resourceRules: readonly Rule[] = [
+  quota,
+  busyClient(speedRules),
+  fillingUp,
+  ...limitRules,
+  ...speedRules,
+  diskSpace,
+  noCompaction,
+  backups,
+];

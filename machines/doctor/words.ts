@@ -1,4 +1,5 @@
 /** Durations, sizes and lists as the findings write them. */
+import { toText } from '../../common/base/bytes.js';
 
 const DURATION_UNITS = [
   ['days', 86_400_000],
@@ -33,6 +34,8 @@ export const printable = (text: string): string =>
     /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu,
     (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
   );
+
+export const quoted = (key: Uint8Array): string => JSON.stringify(toText(key) ?? '(binary)');
 
 export const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
 

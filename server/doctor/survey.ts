@@ -3,6 +3,7 @@ import { isAboutRights, isError } from '../../common/api/errors.js';
 import { isMemberName } from '../../common/api/members.js';
 import { rangeRequest } from '../../common/fields/kv-request-codec.js';
 import type { StatusResult } from '../../common/operations/status.js';
+import { mergeTraffic, type TrafficAnswer } from '../../common/traffic/top.js';
 import type { Examination, MemberAnswer } from '../../machines/doctor/examination.js';
 import type { Operation } from '../../transport/ports/client-api.js';
 import type { ClientLink } from '../../transport/ports/link.js';
@@ -48,11 +49,13 @@ export class Survey {
   private readonly discovered = new Set<string>();
   private readonly otherClusters = new Set<string>();
   private readonly answers: MemberAnswer[] = [];
+  private readonly traffic: TrafficAnswer[] = [];
   private readonly failures = new Map<string, Error>();
   /** The member list of the member that is furthest ahead. */
   private list = { raft_index: -1, members: [] as Examination['listed'] };
   private loginFailure = '';
   private hasRead = false;
+  private read_ms = 0;
   private hasWaitingNodes = false;
   private hasSubscribers = false;
   private isLimited = false;
@@ -92,7 +95,8 @@ export class Survey {
   result() {
     const { answers, questions } = this;
     const isOptional = (subject: string): boolean =>
-      [DISCOVERY_SUBJECT, leaderlessSubject(this.root)].includes(subject) || subject.endsWith('.maintenance.report');
+      [DISCOVERY_SUBJECT, leaderlessSubject(this.root)].includes(subject) ||
+      /\.maintenance\.(report|traffic|usage)$/.test(subject);
     const denied = [...questions.denied].filter((subject) => !isOptional(subject));
     const mute = [...this.failures].filter(([name]) => this.discovered.has(name));
     return {
@@ -105,6 +109,8 @@ export class Survey {
       has_subscribers: this.hasSubscribers,
       has_waiting_nodes: this.hasWaitingNodes,
       has_read: this.hasRead,
+      read_ms: this.read_ms,
+      top: this.traffic.length === 0 ? undefined : mergeTraffic(this.traffic),
       is_limited: this.isLimited,
       login_failure: this.loginFailure,
     } satisfies Partial<Examination>;
@@ -166,9 +172,11 @@ export class Survey {
 
   /** Where a read is answered there is a quorum, so the login goes the same way. */
   private async read(at: At): Promise<void> {
+    const sent_ms = realClock.now_ms();
     const { error } = await this.questions.request('kv.range', HEADER_READ, at('kv.range'));
     if (this.hasRead || (error !== undefined && !isAboutRights(error))) return;
     this.hasRead = true;
+    this.read_ms = realClock.now_ms() - sent_ms;
     await this.logIn(at);
     this.firstRead.resolve();
   }
@@ -196,12 +204,14 @@ export class Survey {
     const { member_id: id, cluster_id } = header;
     const asLeader = status.role === 'leader' ? this.readAgain(at) : undefined;
     const token = await this.token.promise;
-    const [reported] = await Promise.all([
+    const [reported, usage] = await Promise.all([
       this.requestReport(at('maintenance.report', token)),
+      this.requestUsage(at('maintenance.usage', token)),
+      this.requestTraffic(name, at('maintenance.traffic', token)),
       this.requestList(at('cluster.list', token), status),
       asLeader,
     ]);
-    this.answers.push({ id, cluster_id, status, ...reported });
+    this.answers.push({ id, cluster_id, status, usage, ...reported });
   }
 
   /** The first read may have met a change of leader, a paused member, or two clusters of one name. */
@@ -225,6 +235,17 @@ export class Survey {
     if (report === undefined) return { report: null, is_earlier: failedFor(error, 'noResponders'), clock_offset_ms: 0 };
     const nearest_ms = Math.min(Math.max(report.wall_ms, sent_ms), realClock.wall_ms());
     return { report, is_earlier: false, clock_offset_ms: report.wall_ms - nearest_ms };
+  }
+
+  private async requestUsage(to: Addressed): Promise<MemberAnswer['usage']> {
+    const { body, error } = await this.questions.request('maintenance.usage', {}, to);
+    return failedFor(error, 'noResponders') ? null : body;
+  }
+
+  /** A caller that sees only its own requests would always find itself the busiest. */
+  private async requestTraffic(member: string, to: Addressed): Promise<void> {
+    const { body: traffic } = await this.questions.request('maintenance.traffic', {}, to);
+    if (traffic?.own_only === false) this.traffic.push({ member, traffic });
   }
 
   private async requestList(to: Addressed, { raft_index }: StatusResult): Promise<void> {

@@ -10,6 +10,7 @@ import { realClock } from '../../server/process/clock.js';
 import { diagnose } from '../../machines/doctor/diagnose.js';
 import type { Examination } from '../../machines/doctor/examination.js';
 import { type Changes, examined } from '../machines/doctor/examined.js';
+import { limited, topOf } from '../machines/doctor/loads.js';
 
 /** An examiner whose examinations and pauses end when the test says so. */
 function startExaminer() {
@@ -50,6 +51,16 @@ test('key prefixes stay out of the feed', async () => {
   assert.deepEqual([sent[0]?.diagnosis?.findings[0]?.kind, sent[0]?.isRedacted], ['quota', true]);
   assert.doesNotMatch(JSON.stringify([sent, examiner.known()]), /payroll/);
   assert.match(JSON.stringify(examiner.findings()), /payroll/);
+});
+
+test('so do the names of busy clients and of limits, while their findings stay', async () => {
+  const { examiner, sent, finish } = startExaminer();
+  examiner.watched(true);
+  const answers = { n1: limited({ used: 90 }, { file_error: '/red/ is wrong' }) };
+  await finish(examined({ top: { top: topOf({ writes: 5_000 }), read_ms: 500 }, answers }));
+  assert.equal(sent[0]?.diagnosis?.findings.length, 3);
+  assert.doesNotMatch(JSON.stringify(sent), /importer|\bred\b/);
+  assert.match(JSON.stringify(examiner.findings()), /importer/);
 });
 
 interface Seen {

@@ -51,6 +51,7 @@ function Findings({ health: { findings, obstacle, facts, logged = [], isRedacted
     <div className="findings" role="group" aria-label="Findings" tabIndex={0}>
       {shown.map(({ kind, what, evidence, remedy }, i) => (
         <article key={i} className="panel" data-finding={kind}>
+          {i === 0 && isRedacted && what !== findings[0]?.what && <h3>{what}</h3>}
           {i > 0 && <h3>Also: {what}</h3>}
           <Lines kind="remedy" name="Next step" lines={remedy} />
           <Lines kind="evidence" name="Evidence" lines={evidence} />

@@ -1,0 +1,100 @@
+/** Rules about `--limits-file`: limits that are reached, and files that are not in force everywhere. */
+import { type LimitUse, shareOf, type UsageRow } from '../../common/fields/usage.js';
+import { type Rule, warning } from './cluster-view.js';
+import { differences } from './difference-rules.js';
+import { bytes, counted, listed, percent, quoted } from './words.js';
+
+const WARNING_SHARE = 0.8;
+const RECENT_MS = 60_000;
+const LIMITS_SHOWN = 5;
+
+interface Reached {
+  readonly member: string;
+  readonly row: UsageRow;
+  readonly use: LimitUse;
+}
+
+const isRefusing = ({ use }: Reached): boolean => use.refused_age_ms >= 0 && use.refused_age_ms < RECENT_MS;
+
+/** The rule is empty for a viewer who may not see names. */
+function subjectOf({ kind, rule, scope }: UsageRow): string {
+  if (rule === '') return `a ${kind}`;
+  return scope.length === 0 ? `the ${kind} rule "${rule}"` : `${kind} ${quoted(scope)}`;
+}
+
+function lineOf(reached: Reached): string {
+  const { member, row, use } = reached;
+  const amount = use.name.includes('bytes') ? bytes : Math.round;
+  return (
+    `${subjectOf(row)}, ${use.name}: ${amount(use.used)} of ${amount(use.limit)} at ${member}` +
+    (isRefusing(reached) ? `, ${counted(use.refused, 'request')} refused so far` : '') +
+    (row.rule && ` (rule "${row.rule}")`)
+  );
+}
+
+/** A follower's rules apply only to its reads and watchers. */
+const limitReached: Rule = ({ own }) => {
+  const all = own
+    .flatMap(({ status, usage }) =>
+      (usage?.rows ?? []).flatMap((row) =>
+        row.uses
+          .filter(({ name }) => usage?.is_leader || name === 'watchers' || name.startsWith('read'))
+          .map((use) => ({ member: status.name, row, use })),
+      ),
+    )
+    .filter((each) => isRefusing(each) || shareOf(each.use) >= WARNING_SHARE)
+    .sort((a, b) => Number(isRefusing(b)) - Number(isRefusing(a)) || shareOf(b.use) - shareOf(a.use));
+  const [first] = all;
+  if (first === undefined) return [];
+  const state = isRefusing(first) ? 'has had requests refused by' : `uses ${percent(shareOf(first.use), 1)} of`;
+  const isSize = all.some(({ use }) => use.name === 'bytes' || use.name === 'keys');
+  return [
+    warning('limit-reached', `${subjectOf(first.row)} ${state} its limit of ${first.use.name}`, {
+      members: [...new Set(all.map(({ member }) => member))],
+      evidence: [
+        ...all.slice(0, LIMITS_SHOWN).map(lineOf),
+        ...(all.length > LIMITS_SHOWN ? [`and ${all.length - LIMITS_SHOWN} more`] : []),
+      ],
+      remedy: [
+        'quoratectl usage, which shows every rule; quoratectl top shows the clients',
+        ...(isSize ? ['delete keys that are not needed; their bytes return at the next compaction'] : []),
+        'or raise the limit in the --limits-file of every member, which needs no restart',
+      ],
+    }),
+  ];
+};
+
+const SAME_FILE = 'give every member the same --limits-file';
+
+const unequalFiles: Rule = ({ own, leader }) => {
+  const known = own.filter(({ usage }) => usage !== undefined);
+  if (!known.some(({ usage }) => usage?.digest)) return [];
+  const evidence = differences(
+    known.map(({ status, usage }) => [
+      status.name,
+      usage?.digest ? `rules with the digest ${usage.digest}` : usage ? 'no --limits-file' : 'a version without limits',
+    ]),
+  );
+  if (evidence.length === 0) return [];
+  const remedy = [known.every(({ usage }) => usage) ? SAME_FILE : `finish the upgrade, and ${SAME_FILE}`];
+  if (leader?.usage === undefined || leader.usage?.digest) {
+    return [warning('limits-file', 'the members have different limits', { evidence, remedy })];
+  }
+  const { name } = leader.status;
+  return [warning('limits-file', `the leader ${name} enforces no limits`, { members: [name], evidence, remedy })];
+};
+
+const invalidFiles: Rule = ({ own }) => {
+  const failing = own.filter(({ usage }) => usage?.file_error);
+  if (failing.length === 0) return [];
+  const members = failing.map(({ status }) => status.name);
+  return [
+    warning('limits-file', `the limits file of ${listed(members)} cannot be used, so the earlier rules still apply`, {
+      members,
+      evidence: failing.map(({ status, usage }) => `${status.name}: ${usage?.file_error}`),
+      remedy: ['correct the file now: a member does not start with it'],
+    }),
+  ];
+};
+
+export const limitRules: readonly Rule[] = [invalidFiles, unequalFiles, limitReached];

@@ -1,0 +1,109 @@
+/** Rules that name the clients that slow the cluster down, or fill it. */
+import { costOf } from '../../common/traffic/load.js';
+import type { TopRow } from '../../common/traffic/top.js';
+import { type ClusterView, highest, type Rule, warning } from './cluster-view.js';
+import { bytes, duration, percent } from './words.js';
+
+/** Loads in the unit of `costOf`. A lighter one than the first does not explain a slow cluster. */
+const HEAVY_LOAD = 500;
+const NOTABLE_LOAD = 100;
+const SLOW_READ_MS = 100;
+const BUSY_LOOP_MS = 50;
+const CLIENTS_SHOWN = 3;
+const FULL_SOON_MS = 15 * 60_000;
+const FILLING_SHARE = 0.1;
+export const QUOTA_WARNING_SHARE = 0.8;
+
+export const SET_LIMITS = 'limit its prefix or user with --limits-file (docs/sharing-a-cluster.md)';
+
+/** The names are empty for a viewer who may not see them. */
+const who = ({ client, user }: TopRow): string =>
+  `${client ? `client "${client}"` : 'one client'}${user && ` of user "${user}"`}`;
+const where = ({ prefix }: TopRow): string => prefix && `, mostly at "${prefix}"`;
+
+function activityOf(row: TopRow): string {
+  const counts = { 'writes/s': row.writes, 'reads/s': row.reads, watchers: row.watchers, 'refused/s': row.refusals };
+  const figures = Object.entries(counts).flatMap(([unit, count]) => (count < 1 ? [] : `${Math.round(count)} ${unit}`));
+  const sizes = `sends ${bytes(row.bytes_in)}/s, receives ${bytes(row.bytes_out)}/s`;
+  return `${who(row)}: ${[...figures, sizes].join(', ')}${where(row)}`;
+}
+
+/** What shows that requests wait. */
+function delaysOf({ own, leader, has_read, read_ms = 0 }: ClusterView): readonly string[] {
+  const loops = own.map(({ status }) => ({ name: status.name, ms: status.vitals?.event_loop_delay_p99_ms ?? 0 }));
+  const { name, ms = 0 } = highest(loops, (loop) => loop.ms) ?? {};
+  return [
+    ...(!has_read && leader !== undefined ? ['a read got no answer in time'] : []),
+    ...(read_ms >= SLOW_READ_MS ? [`a read took ${duration(read_ms)}`] : []),
+    ...(ms >= BUSY_LOOP_MS ? [`requests wait ${duration(ms)} for the event loop of ${name} (p99)`] : []),
+  ];
+}
+
+/** A program with many processes has no busy client, but it has a user or a prefix. */
+function causeOf({ total, clients, users, prefixes }: NonNullable<ClusterView['top']>): string {
+  const hasMost = (row: TopRow): boolean => costOf(row) > costOf(total) / 2;
+  const share = (row: TopRow): string => `${percent(costOf(row), costOf(total))} of the load`;
+  const [client, user, prefix] = [clients, users, prefixes].map((rows) => rows.find(hasMost));
+  if (client) return `${who(client)} causes ${share(client)}${where(client)}`;
+  if (user?.user) return `user "${user.user}" causes ${share(user)}${where(user)}`;
+  if (prefix?.prefix) return `the clients of "${prefix.prefix}" cause ${share(prefix)}`;
+  return 'many clients cause a heavy load together';
+}
+
+/** `symptoms` are the rules about disks, event loops and links, all of which a flood slows down. */
+export const busyClient =
+  (symptoms: readonly Rule[]): Rule =>
+  (view) => {
+    const { top } = view;
+    if (top === undefined || costOf(top.total) < HEAVY_LOAD) return [];
+    const delays = delaysOf(view);
+    const hasSymptoms = symptoms.some((rule) => rule(view).length > 0);
+    if (delays.length === 0 && !hasSymptoms) return [];
+    const shown = top.clients.slice(0, CLIENTS_SHOWN).filter((row) => costOf(row) >= costOf(top.total) / 100);
+    return [
+      warning('busy-client', `requests are slow, and ${causeOf(top)}`, {
+        evidence: [
+          ...shown.map(activityOf),
+          `these are ${top.estimated ? 'estimates' : 'averages'} for the last ${duration(top.window_ms)}`,
+          ...delays,
+        ],
+        remedy: [
+          'quoratectl top, which shows all clients, users and prefixes',
+          `stop the program, or ${SET_LIMITS}`,
+          ...(hasSymptoms ? ['load also slows disks, event loops and links: reduce it before you look at those'] : []),
+        ],
+      }),
+    ];
+  };
+
+/** Per second. Reads and refused writes send bytes too, but store none. */
+const storedBy = ({ bytes_in, writes, reads, refusals }: TopRow): number =>
+  (bytes_in * Math.max(0, writes - refusals)) / (writes + reads || 1);
+
+/** Evidence for a finding about space. Empty if nobody writes. */
+export function mainWriter({ top }: ClusterView): readonly string[] {
+  const writer = highest(top?.clients.filter(({ writes }) => writes > 0) ?? [], ({ bytes_in }) => bytes_in);
+  return writer === undefined ? [] : [`the largest writer right now is ${activityOf(writer)}`];
+}
+
+/** A runaway writer is past the quota's own warning within seconds. */
+export const fillingUp: Rule = ({ top, leader }) => {
+  const writer = highest(top?.clients ?? [], storedBy);
+  if (top === undefined || writer === undefined || leader === undefined) return [];
+  const { db_size_in_use: used, db_size_quota: quota } = leader.status;
+  if (used < FILLING_SHARE * quota || used >= QUOTA_WARNING_SHARE * quota) return [];
+  const left_ms = (1_000 * (quota - used)) / top.clients.reduce((sum, row) => sum + storedBy(row), 0);
+  if (left_ms > FULL_SOON_MS) return [];
+  return [
+    warning('filling-up', `the quota may be full in ${duration(left_ms)}: ${who(writer)} writes most`, {
+      evidence: [activityOf(writer), `${bytes(used)} of ${bytes(quota)} are used`],
+      remedy: [`stop the program, or ${SET_LIMITS}`],
+    }),
+  ];
+};
+
+/** A fact for a cluster that copes with its load. */
+export const busiestClient = ({ top }: ClusterView): readonly string[] =>
+  (top?.clients.slice(0, 1) ?? [])
+    .filter((row) => costOf(row) >= NOTABLE_LOAD)
+    .map((row) => `the busiest is ${activityOf(row)}`);

@@ -1,0 +1,63 @@
+/** The doctor names who slows the cluster down or fills it, and reports on the limits. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { diagnose } from '../../../machines/doctor/diagnose.js';
+import { type Changes, examined } from './examined.js';
+import { limited, topOf } from './loads.js';
+
+const MiB = 1024 * 1024;
+const verdictOf = (changes: Changes): string => diagnose(examined(changes)).verdict;
+const kindsOf = (changes: Changes): string[] => diagnose(examined(changes)).findings.map(({ kind }) => kind);
+const shop = { name: 'shop', user: 'blue', prefix: Buffer.from('/blue/'), reads: 40, writes: 20 };
+const late = { n1: { event_loop_delay_p50_ms: 200 } };
+
+for (const flood of [{ writes: 5_000 }, { reads: 5, bytes_out: 50 * MiB }, { watchers: 20_000 }]) {
+  test(`a client with ${JSON.stringify(flood)} is named before the symptoms`, () => {
+    const changes = { top: { top: topOf(shop, flood) }, vitals: late };
+    assert.deepEqual(kindsOf(changes), ['busy-client', 'late-event-loop']);
+    assert.match(verdictOf(changes), /client "importer" of user "red" causes 9\d % of the load, mostly at "\/red\/"/);
+  });
+}
+
+test('many processes are named by their user, or else by their prefix', () => {
+  const fleet = (user: string) => topOf(shop, ...['a', 'b', 'c'].map((name) => ({ name, user, writes: 900 })));
+  assert.match(verdictOf({ top: { top: fleet('red'), read_ms: 300 } }), /and user "red" causes/);
+  assert.match(verdictOf({ top: { top: fleet(''), read_ms: 300 } }), /the clients of "\/red\/" cause/);
+});
+
+test('a light load is not blamed, and a heavy one that delays nobody is only a fact', () => {
+  assert.deepEqual(kindsOf({ top: { top: topOf(shop) }, vitals: late }), ['late-event-loop']);
+  const { health, facts } = diagnose(examined({ top: { top: topOf({ writes: 5_000 }) } }));
+  assert.equal(health, 'healthy');
+  assert.match(facts.join(), /the busiest is client "importer"/);
+});
+
+test('a writer is named while it fills the quota, and its prefix after it has stopped', () => {
+  const writing = (refusals: number) => ({
+    top: { top: topOf(shop, { writes: 10, bytes_in: MiB, refusals }) },
+    statuses: { n1: { db_size_in_use: 40 * MiB } },
+  });
+  assert.match(verdictOf(writing(0)), /may be full in 60 s: client "importer"/);
+  assert.deepEqual(kindsOf(writing(10)), []);
+  const reports = { n1: { prefixes: [{ prefix: Buffer.from('/red/'), bytes: 80 * MiB }] } };
+  assert.match(verdictOf({ reports, statuses: { n1: { db_size_in_use: 90 * MiB } } }), /the data is at "\/red\/"/);
+});
+
+test('a limit is reported from 80 %, and while it refuses', () => {
+  const at = (use: object): string => verdictOf({ answers: { n1: limited(use) } });
+  assert.match(at({ used: 79 }), /healthy/);
+  assert.match(at({ used: 500, limit: -1 }), /healthy/);
+  assert.match(at({ used: 80 }), /prefix "\/red\/" uses 80 % of its limit of keys/);
+  assert.match(at({ refused: 3, refused_age_ms: 90_000 }), /healthy/);
+  assert.match(at({ refused: 3, refused_age_ms: 0 }), /prefix "\/red\/" has had requests refused/);
+});
+
+test('limits that are not in force everywhere are reported', () => {
+  const withLeader = (n1: object): string => verdictOf({ answers: { n1, n2: limited({}), n3: limited({}) } });
+  assert.match(withLeader(limited({})), /healthy/);
+  assert.match(withLeader({ usage: undefined }), /healthy/);
+  assert.match(withLeader(limited({}, { digest: 'other' })), /different limits/);
+  assert.match(withLeader(limited({}, { digest: '' })), /the leader n1 enforces no limits/);
+  assert.match(withLeader({ usage: null }), /the leader n1 enforces no limits/);
+  assert.match(withLeader(limited({}, { file_error: 'line 3' })), /file of n1 cannot be used/);
+});
