@@ -95,7 +95,7 @@ export async function inspect(given: Given): Promise<number> {
     port: values.port,
     directory: fileURLToPath(new URL('page', import.meta.url)),
     framed: values.stately === undefined ? [] : [new URL(values.stately).origin],
-    keys: keyRoutes(client, readable, { cluster, caller: link.caller }, keys, examiner),
+    keys: keyRoutes(client, connection, readable, { cluster, caller: link.caller }, keys, examiner),
   });
   const relay = openRelay(link, cluster, realClock, examiner, broadcast);
   page.open(relay);

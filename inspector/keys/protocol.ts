@@ -8,6 +8,10 @@ import type { Caller } from '../feed.js';
 export interface KeyCalls {
   /** Those of the last diagnosis, with the key prefixes that the feed leaves out. */
   findings(request: object): readonly Finding[];
+  /** The Clients view's tables name keys too, so the same access rules hold for them. */
+  top(request: object): ShownTables;
+  usage(request: object): ShownTables;
+  locks(request: { readonly prefix: string }): ShownTables;
   status(request: object): StoreStatus;
   list(request: ListRequest & Consistency): Listing;
   facts(request: OfKey & Consistency): KeyFacts;
@@ -31,6 +35,16 @@ export interface KeyFailure {
   /** That of a `QuorateError`. `PermissionDenied` also for what the inspector's flags forbid. */
   readonly code: string;
   readonly error: string;
+}
+
+export interface ShownTable {
+  readonly columns: readonly string[];
+  readonly rows: readonly (readonly string[])[];
+}
+
+export interface ShownTables {
+  readonly tables: readonly ShownTable[];
+  readonly notes: readonly string[];
 }
 
 interface OfKey {

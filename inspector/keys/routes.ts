@@ -1,5 +1,6 @@
 /** Serves `/keys/NAME`: checks the access, makes the call, and sends its result or error. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Connection } from '../../client/connection/connection.js';
 import { type Client, QuorateError } from '../../client/index.js';
 import { isError, needsLogin } from '../../common/api/errors.js';
 import type { Examiner } from '../examiner.js';
@@ -8,6 +9,7 @@ import { type KeyAccess, refusalOf } from './access.js';
 import type { CallName, ResultOf, StoreStatus } from './protocol.js';
 import type { Readable } from './readable.js';
 import { readDifference, readFacts, readHistory, readListing, readOldValue, readStatus, readValue } from './reads.js';
+import { tableReads } from './tables.js';
 import { deleteKey, putKey, undoKey } from './writes.js';
 
 /** The largest `--max-request-bytes`, in base64. */
@@ -22,6 +24,7 @@ const needsUser = (error: QuorateError): boolean => needsLogin(error) || isError
 
 export function keyRoutes(
   client: Client,
+  connection: Connection,
   readable: Readable,
   names: Pick<StoreStatus, 'cluster' | 'caller'>,
   access: KeyAccess,
@@ -36,6 +39,7 @@ export function keyRoutes(
     history: readHistory,
     oldValue: readOldValue,
     diff: readDifference,
+    ...tableReads(connection),
     ...writes,
   };
   return async (name, request, response) => {

@@ -6,6 +6,7 @@ import { createPageStore } from './store.js';
 import { Views } from './parts/views.js';
 import './style.css';
 import './keys/keys.css';
+import './clients/clients.css';
 
 applyTheme(themeNow(), false);
 const store = createPageStore((...query) => fetch(...query));

@@ -2,7 +2,7 @@
 import { useSyncExternalStore } from 'react';
 
 export interface Route {
-  readonly view: 'cluster' | 'keys';
+  readonly view: 'cluster' | 'keys' | 'clients';
   readonly prefix: string;
   /** Empty: none is selected. */
   readonly key: string;
@@ -21,7 +21,7 @@ function readAddress(): void {
   const query = new URLSearchParams(location.hash.replace(/^[^?]*/, ''));
   route = /^#keys(\?|$)/.test(location.hash)
     ? { view: 'keys', prefix: query.get('prefix') ?? '', key: query.get('key') ?? '' }
-    : { ...route, view: 'cluster' };
+    : { ...route, view: location.hash === '#clients' ? 'clients' : 'cluster' };
   const token = query.get('token');
   if (token !== null && /^\w+$/.test(token)) {
     localStorage.setItem('token', token);

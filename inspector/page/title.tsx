@@ -1,4 +1,4 @@
-/** What the headers of both views share: the title, the links between the views, the names, and the theme. */
+/** What the headers of all views share: the title, the links between the views, the names, and the theme. */
 import { useEffect, useState } from 'react';
 import type { Caller } from '../feed.js';
 import { applyTheme, themeNow } from './browser.js';
@@ -18,6 +18,9 @@ export function Title({ current }: { readonly current: Route['view'] }) {
         <a href={linkTo(route)} aria-current={current === 'keys' && 'page'}>
           Keys
         </a>
+        <a href="#clients" aria-current={current === 'clients' && 'page'}>
+          Clients
+        </a>
       </nav>
     </>
   );
@@ -35,7 +38,7 @@ export function Names({ cluster, caller }: { readonly cluster: string; readonly 
 
 export function ThemeButton() {
   const [theme, setTheme] = useState(themeNow);
-  // Runs whenever its view is shown again: the other view may have changed the theme.
+  // Runs whenever its view is shown again: another view may have changed the theme.
   useEffect(() => setTheme(themeNow()), []);
   const other = theme === 'dark' ? 'light' : 'dark';
   return (

@@ -29,7 +29,7 @@ export interface Reading<Result> {
   readonly failure?: KeyFailure;
 }
 
-const updated = <Result>(before: Reading<Result>, answer: KeyAnswer<Result>): Reading<Result> =>
+export const updated = <Result>(before: Reading<Result>, answer: KeyAnswer<Result>): Reading<Result> =>
   answer.ok ? { result: answer.result } : { result: before.result, failure: answer };
 
 export interface Live extends StoreStatus {

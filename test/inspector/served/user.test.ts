@@ -68,6 +68,7 @@ test('a confined user browses what it may read, and only with the token', async 
   await assert.rejects(call(page, '', 'status', {}), /Open the “browse its keys” link/);
   await assert.rejects(call(page, '', 'findings', {}), /Open the “browse its keys” link/);
   assert.deepEqual(await call(page, token, 'findings', {}), []);
+  assert.match((await call(page, token, 'top', {})).notes.join(), /only the requests of your user|is missing/);
   assert.equal((await call(page, token, 'status', {})).count, 63);
   const list = async (request: object) => {
     const { entries, earlier, later } = await call(page, token, 'list', request);

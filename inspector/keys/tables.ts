@@ -1,0 +1,56 @@
+/** Reads the tables of the Clients view. Their rows are built by the same functions as those of `quoratectl`. */
+import type { Connection } from '../../client/connection/connection.js';
+import type { Client } from '../../client/index.js';
+import { listLocks } from '../../client/list-locks.js';
+import { reading, send } from '../../client/operation-call.js';
+import { fetchTop } from '../../client/top.js';
+import { isAboutRights } from '../../common/api/errors.js';
+import { topNotes, topTables } from '../../common/traffic/tables.js';
+import { lockTable } from '../../machines/doctor/lock-table.js';
+import { usageTable } from '../../machines/usage-table.js';
+import { errorText } from '../../server/process/error-text.js';
+import type { JsonBody } from '../json-http.js';
+import { textIn } from './fields.js';
+import { keyBytes } from './key-text.js';
+import type { ShownTable, ShownTables } from './protocol.js';
+
+const TOP_ROWS_MAX = 8;
+/** A silent member holds up the others' figures for this long. */
+const MEMBER_TIMEOUT_MS = 2_000;
+
+const readUsage = reading('maintenance.usage', (_, usage) => usage);
+
+export const tableReads = (connection: Connection) => ({
+  top: async (client: Client): Promise<ShownTables> => {
+    const top = await fetchTop(connection, await memberNames(client), MEMBER_TIMEOUT_MS);
+    return { tables: topTables(top, TOP_ROWS_MAX), notes: topNotes(top) };
+  },
+  usage: async (client: Client): Promise<ShownTables> => {
+    const missing: string[] = [];
+    const ask = (member: string) =>
+      send(
+        connection,
+        { op: 'maintenance.usage', body: {} },
+        { member, timeoutMs: MEMBER_TIMEOUT_MS },
+        readUsage,
+      ).catch((error: unknown) => {
+        if (isAboutRights(error)) throw error;
+        missing.push(`member ${member} is missing: ${errorText(error)}`);
+        return [];
+      });
+    const answers = await Promise.all((await memberNames(client)).map(ask));
+    return shown(usageTable(answers.flat()), missing);
+  },
+  locks: async (_: Client, body: JsonBody): Promise<ShownTables> =>
+    shown(lockTable(await listLocks(connection, keyBytes(textIn(body, 'prefix'))))),
+});
+
+const shown = (
+  { notes, ...table }: ShownTable & Pick<ShownTables, 'notes'>,
+  more: readonly string[] = [],
+): ShownTables => ({ tables: [table], notes: [...notes, ...more] });
+
+async function memberNames(client: Client): Promise<readonly string[]> {
+  const { members } = await client.cluster.memberList({ linearizable: false });
+  return [...new Set(members.flatMap(({ name }) => name || []))];
+}
