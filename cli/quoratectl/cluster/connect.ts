@@ -2,7 +2,7 @@
 import { accessOf } from '../../../client/convert/connect-options.js';
 import { clientOn, connectionOver } from '../../../client/client.js';
 import { clusterOf } from '../../../client/cluster.js';
-import { listLocks } from '../../../client/list-locks.js';
+import { listLocks } from '../../../client/recipes/locks/list-locks.js';
 import type { LockList } from '../../../common/fields/lock-fields.js';
 import { observeLeader } from '../../../client/index.js';
 import type { Client, Cluster, ConnectOptions, KeyValue } from '../../../client/types.js';

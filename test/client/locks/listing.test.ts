@@ -4,7 +4,7 @@ import { hostname } from 'node:os';
 import { test, type TestContext } from 'node:test';
 import { clientOn, connectionOver } from '../../../client/client.js';
 import { createElection, createMutex, createRwMutex, exclusively, op, openSession } from '../../../client/index.js';
-import { listLocks } from '../../../client/list-locks.js';
+import { listLocks } from '../../../client/recipes/locks/list-locks.js';
 import { reading, send } from '../../../client/operation-call.js';
 import { MEMBER } from '../../../common/api/principal.js';
 import { fromText } from '../../../common/base/bytes.js';

@@ -1,7 +1,7 @@
 /** Asks the leader for the locks and elections, for `quoratectl` and the inspector. It knows no namespaces. */
-import type { LockList } from '../common/fields/lock-fields.js';
-import type { Connection } from './connection/connection.js';
-import { explainOldLeader, reading, send } from './operation-call.js';
+import type { LockList } from '../../../common/fields/lock-fields.js';
+import type { Connection } from '../../connection/connection.js';
+import { explainOldLeader, reading, send } from '../../operation-call.js';
 
 const readList = reading('lock.list', (_, list) => list);
 
