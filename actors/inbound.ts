@@ -83,7 +83,14 @@ export const newInboundHandlers = (
   leaderKnown,
   started_ms: clock.now_ms(),
   observed: null,
-  rates: new Rates({ clock, logger, ...ports }),
+  rates: new Rates(
+    { clock, ...ports },
+    createLogThrottle<string>(
+      clock,
+      (reason, times) => logger.warn('a request is refused by a rule of the limits file', { reason, times }),
+      { quiet_ms: 60_000, kinds_max: 16 },
+    ),
+  ),
   nats: new NatsTrouble(clock, logger),
   traffic: new TrafficCounter(clock),
   misdirected: createLogThrottle<Misdirected>(

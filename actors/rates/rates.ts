@@ -6,7 +6,6 @@ import type { KeyRange } from '../../common/api/watch-types.js';
 import type { Meter } from '../../machines/rates/meter.js';
 import { meterOf, Meters } from '../../machines/rates/meters.js';
 import type { NodePorts } from '../ports.js';
-import { createLogThrottle, type LogThrottle } from '../stats/log-throttle.js';
 
 interface Watcher {
   readonly principal: Principal;
@@ -18,15 +17,11 @@ export class Rates {
   watchers: () => Iterable<Watcher> = () => [];
   #meters: Meters | null = null;
   readonly #counted = new Map<Watcher, readonly Meter[]>();
-  readonly #log: LogThrottle<string>;
 
-  constructor(private readonly ports: Pick<NodePorts, 'clock' | 'logger' | 'kv' | 'limits'>) {
-    this.#log = createLogThrottle<string>(
-      ports.clock,
-      (reason, times) => ports.logger.warn('a request is refused by a rule of the limits file', { reason, times }),
-      { quiet_ms: 60_000, kinds_max: 16 },
-    );
-  }
+  constructor(
+    private readonly ports: Pick<NodePorts, 'clock' | 'kv' | 'limits'>,
+    private readonly log: { note(kind: string, reason: string): void; tick(): void },
+  ) {}
 
   get meters(): Meters {
     const rules = rulesOf(this.ports);
@@ -39,12 +34,12 @@ export class Rates {
 
   tick(now_ms: number): void {
     this.meters.sweep(now_ms);
-    this.#log.tick();
+    this.log.tick();
   }
 
   refuse(meter: Meter): QuorateError {
     const error = meter.refuse(this.ports.clock.now_ms());
-    this.#log.note(error.message, error.message);
+    this.log.note(error.message, error.message);
     return error;
   }
 

@@ -1,5 +1,5 @@
 /** What becomes of a watcher that a member has refused or cancelled: it ends, or goes on after a login. */
-import { errorOf, needsLogin, QuorateError, refusalByText } from '../../common/api/errors.js';
+import { errorOf, isOverRate, needsLogin, QuorateError, refusalByText } from '../../common/api/errors.js';
 import type { WatchResponse } from '../../common/api/watch-types.js';
 import { logIn, mayLogInAgain } from '../connection/login.js';
 import type { ConnectionState } from '../connection/state.js';
@@ -35,5 +35,7 @@ function errorIn({ compact_revision, cancel_reason }: WatchResponse): QuorateErr
   if (compact_revision > 0) return new CompactedWatchError(compact_revision);
   const denial = refusalByText(cancel_reason);
   if (denial !== undefined) return errorOf(denial);
+  const overLimit = new QuorateError('ResourceExhausted', cancel_reason);
+  if (isOverRate(overLimit)) return overLimit;
   return new QuorateError('Canceled', cancel_reason === '' ? errorOf('WatchCanceled').message : cancel_reason);
 }

@@ -93,8 +93,8 @@ export class Meters {
     if (scopes === undefined) this.#scopes.set(rule, (scopes = new Map<string | typeof WIDE, Scope>()));
     let scope = scopes.get(id);
     if (scope !== undefined) return scope;
-    const hasRoom = scopes.size < SCOPES_PER_RULE_MAX && id.length <= SCOPE_BYTES_MAX;
-    if (!hasRoom && id !== '' && id !== WIDE) return this.#scope(rule, '', () => EMPTY);
+    const hasCapacity = scopes.size < SCOPES_PER_RULE_MAX && id.length <= SCOPE_BYTES_MAX;
+    if (!hasCapacity && id !== '' && id !== WIDE) return this.#scope(rule, '', () => EMPTY);
     scopes.set(id, (scope = { rule, name: name(), meters: new Map() }));
     return scope;
   }

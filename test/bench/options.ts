@@ -38,6 +38,7 @@ export interface BenchOptions {
   readonly backup_keys: readonly number[];
   /** Empty unless `--only` names `auth`. */
   readonly auth_cases: readonly Case[];
+  readonly limits: boolean;
   /** Empty unless `--only` names `hop`. */
   readonly hop_cases: readonly Case[];
   readonly real: boolean;
@@ -83,7 +84,17 @@ export function readOptions(): BenchOptions {
   const only =
     values.only === 'none'
       ? []
-      : listed('only', values.only, [...names, 'start', 'join', 'backup', 'auth', 'hop', 'soak', 'kubernetes']);
+      : listed('only', values.only, [
+          ...names,
+          'start',
+          'join',
+          'backup',
+          'auth',
+          'hop',
+          'limits',
+          'soak',
+          'kubernetes',
+        ]);
   const rowNames = electionRows.map(({ name }) => name);
   const rows = listed('rows', values.rows, rowNames) ?? rowNames;
   const skip = listed('skip', values.skip, names);
@@ -112,6 +123,7 @@ export function readOptions(): BenchOptions {
     join_keys: only?.includes('join') ? whole('keys', values.keys) : 0,
     backup_keys: only?.includes('backup') ? values.keys.split(',').map((text) => whole('keys', text)) : [],
     auth_cases: only?.includes('auth') ? [...casesOf('get'), ...casesOf('put')] : [],
+    limits: only?.includes('limits') === true,
     hop_cases: only?.includes('hop') ? [...casesOf('put'), ...casesOf('get')] : [],
     real: chosen.includes('real'),
     age_seconds: values.age === undefined ? 0 : whole('age', values.age),

@@ -15,6 +15,7 @@ export interface Run extends Report {
   readonly join?: Join;
   readonly auth?: string;
   readonly hop?: string;
+  readonly limits?: string;
   readonly soak?: string;
 }
 
@@ -61,6 +62,7 @@ export const parts: Readonly<Record<string, { title: string; details?: (run: Run
   backup: { title: 'Backup and restore', details: (run) => backupAsMarkdown(run.backup) },
   auth: { title: 'With authentication', details: (run) => run.auth },
   hop: { title: 'With their own NATS servers', details: (run) => run.hop },
+  limits: { title: 'Limits by prefix and user', details: (run) => run.limits },
 };
 
 /** A part that ran without a figure that the docs show gets no record, but a line in `incomplete`. */

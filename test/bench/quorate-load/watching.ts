@@ -86,7 +86,7 @@ export async function leases(open: Open, task: LeasesTask): Promise<Results['lea
 }
 
 /** What Linux says that a process has used. */
-function processorSeconds(pid: number): number {
+export function processorSeconds(pid: number): number {
   const text = readFileSync(`/proc/${pid}/stat`, 'utf8');
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
   return (Number(fields[11]) + Number(fields[12])) / 100;
