@@ -1,4 +1,4 @@
-/** The client's maintenance methods: status, traffic, hash, defragmentation, snapshots, and the transfer of leadership. */
+/** The client's maintenance methods: status, traffic, hash, defragmentation, snapshots, and leadership transfer. */
 import { badRequest, isRefusal, silentMember } from '../common/api/errors.js';
 import { memberId } from '../common/raft-types.js';
 import { checkName } from '../transport/subjects.js';
