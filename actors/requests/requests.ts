@@ -109,24 +109,25 @@ export const requestsActor = fromCallback<RequestsMessage, ActorInput>((actor) =
       applied: reads.flushed,
       proposals_pending: writesWaiting(state.writes),
     });
-  const detach = (): void => {
-    state.roundDelay.cancel();
-    state.rateGate.close();
-    input.inbound.clientApi = null;
-    input.inbound.stats = null;
-    input.inbound.steppedDown?.();
-  };
   receive((message) => {
     try {
       handle(state, message);
     } catch (error) {
       // XState runs no cleanup for an actor that fails, and the transport calls its handlers until it is closed.
-      detach();
+      detach(state);
       throw error;
     }
   });
-  return detach;
+  return () => detach(state);
 });
+
+function detach(state: RequestsState): void {
+  state.roundDelay.cancel();
+  state.rateGate.close();
+  state.inbound.clientApi = null;
+  state.inbound.stats = null;
+  state.inbound.steppedDown?.();
+}
 
 function handle(state: RequestsState, message: RequestsMessage): void {
   const { memberState, writes, reads, roundDelay } = state;

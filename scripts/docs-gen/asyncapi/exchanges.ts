@@ -113,7 +113,7 @@ function batch(name: string, allowed: readonly Declaration[]): Exchange {
     answer: answerMap({
       header: orNull(header),
       answers: { type: 'array', items: { properties: result } },
-      held: { type: 'array', items: { type: 'integer' } },
+      held: { type: 'array', items: { type: 'integer' }, presentIf: 'requests wait for a rate limit' },
       done: flag.schema,
     }),
   };

@@ -12,7 +12,8 @@ import { processorSeconds } from '../quorate-load/watching.js';
 import { findQuorate, startQuorate } from '../quorate.js';
 import { type Cluster, perform, type System } from '../system.js';
 import type { Target } from '../tasks.js';
-import { overheads_us } from './overheads.js';
+import { countingCost } from './counting-cost.js';
+import { rulesCost } from './rules-cost.js';
 
 const RATE = 200;
 const LIMITS = `users:\n  noisy: { writes-per-second: ${RATE}, read-bytes-per-second: 1MiB }\n`;
@@ -62,7 +63,7 @@ async function costRows(system: System, cluster: Cluster, { plan }: BenchOptions
     const before_us = used_us();
     const { count } = await perform(system, cluster, task);
     const call_us = (used_us() - before_us) / count;
-    const shares = (await overheads_us(operation, plan)).map(
+    const shares = [countingCost(count / plan.seconds), await rulesCost(operation, plan)].map(
       (us) => `${us.toFixed(2)} µs, ${((100 * us) / call_us).toFixed(1)} %`,
     );
     rows.push(`| ${system.name}: ${operation} | ${call_us.toFixed(0)} µs | ${shares.join(' | ')} |`);

@@ -1,7 +1,6 @@
-/** Times the code that counting and rules add to a call. Runs of a cluster differ by more than these costs. */
+/** Times the code that 1,000 rules add to a call. Runs of a cluster differ by more than these costs. */
 import { RateGate } from '../../../actors/rates/rate-gate.js';
 import { initialState } from '../../../actors/status/member-state.js';
-import { clientApiHandlers } from '../../../actors/inbound.js';
 import { defaultPut, defaultRange } from '../../../common/api/default-requests.js';
 import { LIMIT_NAMES, LimitRules } from '../../../common/api/limit-rules.js';
 import { ANONYMOUS } from '../../../common/api/principal.js';
@@ -16,8 +15,8 @@ import { keyAt } from '../tasks.js';
 const [RULES, MEMBERS, TURNS, CALLS] = [1_000, 3, 7, 50_000];
 const ignore = (): void => undefined;
 
-/** Each key matches one rule, which has every limit. */
-export async function overheads_us(operation: 'put' | 'get', plan: Plan): Promise<[counting: number, rules: number]> {
+/** Microseconds of CPU for each call. Each key matches one rule, which has every limit. */
+export async function rulesCost(operation: 'put' | 'get', plan: Plan): Promise<number> {
   const values = Object.fromEntries(LIMIT_NAMES.map((name) => [name, 1e12]));
   const patterns = Array.from({ length: RULES }, (_, n) => keyAt(10 * n).slice(0, -1));
   const rules = new LimitRules(patterns.map((pattern) => ({ kind: 'prefix', pattern, values })));
@@ -37,10 +36,6 @@ export async function overheads_us(operation: 'put' | 'get', plan: Plan): Promis
     return { request, principal: ANONYMOUS, id: null, timeout_ms: 1_000, term: null, answer: ignore };
   });
 
-  inbound.clientApi = { received: (all) => all[0]?.answer(answer), link: ignore, status: () => null };
-  const handlers = clientApiHandlers(inbound);
-  const counting_us = time_us(calls, (pending) => handlers.received([pending]));
-
   const [gate, exits] = [new RateGate(ports, inbound.rates, ignore), { admit: ignore, refuse: ignore }];
   const [{ sizeLimits }, counts] = [initialState(), new PrefixCounts(rules)];
   const rules_us = time_us(calls, (pending) => {
@@ -51,7 +46,7 @@ export async function overheads_us(operation: 'put' | 'get', plan: Plan): Promis
     for (let member = 0; member < MEMBERS; member++) counts.add(pending.request.body.key, value.length, 0);
   });
   await ports.kv.close();
-  return [counting_us, rules_us];
+  return rules_us;
 }
 
 function time_us(calls: readonly PendingRequest[], run: (pending: PendingRequest) => void): number {
