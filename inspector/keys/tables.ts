@@ -3,7 +3,7 @@ import type { Connection } from '../../client/connection/connection.js';
 import type { Client } from '../../client/index.js';
 import { listLocks } from '../../client/list-locks.js';
 import { reading, send } from '../../client/operation-call.js';
-import { fetchTop } from '../../client/top.js';
+import { fetchTop } from '../../client/maintenance.js';
 import { isAboutRights } from '../../common/api/errors.js';
 import { topNotes, topTables } from '../../common/traffic/tables.js';
 import { lockTable } from '../../machines/doctor/lock-table.js';

@@ -8,7 +8,7 @@ import { longLockWaits } from './lock-rules.js';
 import { busiestClient } from './load-rules.js';
 import { hasOneServer, memberRules } from './member-rules.js';
 import { loggedLines } from './node-rules.js';
-import { resourceRules } from './resource-rules.js';
+import { largestPrefixes, resourceRules } from './resource-rules.js';
 import { bytes, counted, duration, listed, printable } from './words.js';
 
 const rules = [...memberRules, ...resourceRules, leaderChanges, longLockWaits, ...differenceRules, ...accessRules];
@@ -82,6 +82,7 @@ function factsOf(view: ClusterView, findings: readonly Finding[]): readonly stri
     `version ${status.version}, term ${status.raft_term}, revision ${status.revision}, ` +
       `${bytes(status.db_size_in_use)}${quota} used`,
     setUp.join(', '),
+    ...(reports[0] && !findings.some(({ kind }) => kind === 'quota') ? largestPrefixes(reports[0].report) : []),
     ...(findings.some(isBusyClient) ? [] : busiestClient(view)),
     ...restrictionOf(view),
     ...(is_limited ? ['not all was examined: that takes the role root (--user), and a login takes a quorum'] : []),

@@ -1,12 +1,16 @@
 /** Rules that name the clients that slow the cluster down, or fill it. */
+import { toText } from '../../common/base/bytes.js';
 import { costOf } from '../../common/traffic/load.js';
 import type { TopRow } from '../../common/traffic/top.js';
-import { type ClusterView, highest, type Rule, warning } from './cluster-view.js';
+import { type ClusterView, highest, type Reported, type Rule, warning } from './cluster-view.js';
 import { bytes, duration, percent } from './words.js';
 
 /** Loads in the unit of `costOf`. A lighter one than the first does not explain a slow cluster. */
 const HEAVY_LOAD = 500;
 const NOTABLE_LOAD = 100;
+const LIGHT_LOAD = 5;
+/** They are a heavy load even if their events are small. */
+const MANY_WATCHERS = 1_000;
 const SLOW_READ_MS = 100;
 const BUSY_LOOP_MS = 50;
 const CLIENTS_SHOWN = 3;
@@ -55,7 +59,7 @@ export const busyClient =
   (symptoms: readonly Rule[]): Rule =>
   (view) => {
     const { top } = view;
-    if (top === undefined || costOf(top.total) < HEAVY_LOAD) return [];
+    if (top === undefined || (costOf(top.total) < HEAVY_LOAD && top.total.watchers < MANY_WATCHERS)) return [];
     const delays = delaysOf(view);
     const hasSymptoms = symptoms.some((rule) => rule(view).length > 0);
     if (delays.length === 0 && !hasSymptoms) return [];
@@ -80,10 +84,19 @@ export const busyClient =
 const storedBy = ({ bytes_in, writes, reads, refusals }: TopRow): number =>
   (bytes_in * Math.max(0, writes - refusals)) / (writes + reads || 1);
 
-/** Evidence for a finding about space. Empty if nobody writes. */
-export function mainWriter({ top }: ClusterView): readonly string[] {
-  const writer = highest(top?.clients.filter(({ writes }) => writes > 0) ?? [], ({ bytes_in }) => bytes_in);
-  return writer === undefined ? [] : [`the largest writer right now is ${activityOf(writer)}`];
+/** Who still writes to the largest prefix. After that program has stopped, the others' writers must not be blamed. */
+export function mainWriter(
+  { top }: ClusterView,
+  {
+    report: {
+      prefixes: [largest],
+    },
+  }: Reported,
+): readonly string[] {
+  const name = largest && toText(largest.prefix);
+  const writers = top?.clients.filter(({ writes, prefix }) => writes > 0 && name && prefix.startsWith(name));
+  const writer = highest(writers ?? [], ({ bytes_in }) => bytes_in);
+  return writer === undefined ? [] : [`the largest prefix is still written by ${activityOf(writer)}`];
 }
 
 /** A runaway writer is past the quota's own warning within seconds. */
@@ -102,8 +115,9 @@ export const fillingUp: Rule = ({ top, leader }) => {
   ];
 };
 
-/** A fact for a cluster that copes with its load. */
-export const busiestClient = ({ top }: ClusterView): readonly string[] =>
-  (top?.clients.slice(0, 1) ?? [])
-    .filter((row) => costOf(row) >= NOTABLE_LOAD)
-    .map((row) => `the busiest is ${activityOf(row)}`);
+/** A fact where no client is blamed. In a slow cluster a light load counts too: its few requests may be costly. */
+export function busiestClient(view: ClusterView): readonly string[] {
+  const least = delaysOf(view).length > 0 ? LIGHT_LOAD : NOTABLE_LOAD;
+  const row = view.top?.clients[0];
+  return row === undefined || costOf(row) < least ? [] : [`the busiest is ${activityOf(row)}`];
+}

@@ -94,12 +94,16 @@ const compactNow = ({ revision }: Reported['status']): string =>
   `quoratectl compaction ${revision}, which drops all history before now`;
 const COMPACT_ALWAYS = 'start the members with --auto-compaction-retention 1h, so that history does not grow again';
 
+export function largestPrefixes({ prefixes }: Reported['report']): readonly string[] {
+  const sizes = prefixes.map(({ prefix, bytes: size }) => `${quoted(prefix)} ${bytes(size)}`);
+  return sizes.length === 0 ? [] : [`the largest prefixes: ${sizes.join(', ')}`];
+}
+
 function usageOf({ report, status }: Reported): readonly string[] {
-  const prefixes = report.prefixes.map(({ prefix, bytes: size }) => `${quoted(prefix)} ${bytes(size)}`);
   return [
     `about ${percent(report.history_bytes, status.db_size_in_use)} of it is history: ` +
       `${status.revision - Math.max(0, report.compact_revision)} revisions are kept`,
-    ...(prefixes.length === 0 ? [] : [`the largest prefixes: ${prefixes.join(', ')}`]),
+    ...largestPrefixes(report),
   ];
 }
 
@@ -129,8 +133,7 @@ const quota: Rule = (view) => {
     members: [status.name],
     evidence: [
       `${status.name} uses ${bytes(status.db_size_in_use)} of ${bytes(status.db_size_quota)}`,
-      ...(reported ? usageOf(reported) : []),
-      ...mainWriter(view),
+      ...(reported ? [...usageOf(reported), ...mainWriter(view, reported)] : []),
     ],
     remedy: [
       isHistory
@@ -157,7 +160,7 @@ const noCompaction: Rule = (view) => {
   if (kept < UNCOMPACTED_REVISIONS && !isLarge) return [];
   const evidence = [
     `${kept} revisions are kept, and the state has ${bytes(status.db_size_in_use)}${mainPrefix(member)}`,
-    ...mainWriter(view),
+    ...mainWriter(view, member),
   ];
   return [
     warning('no-compaction', 'history is not compacted, and grows until the quota is full', {

@@ -43,6 +43,21 @@ test('a writer is named while it fills the quota, and its prefix after it has st
   assert.match(verdictOf({ reports, statuses: { n1: { db_size_in_use: 90 * MiB } } }), /the data is at "\/red\/"/);
 });
 
+test('only a writer of the largest prefix is named for a full quota', () => {
+  const reports = { n1: { prefixes: [{ prefix: Buffer.from('/red/'), bytes: 50 * MiB }] } };
+  const textOf = (used: number, ...flows: object[]): string =>
+    JSON.stringify(
+      diagnose(examined({ reports, statuses: { n1: { db_size_in_use: used } }, top: { top: topOf(...flows) } })),
+    );
+  assert.doesNotMatch(textOf(90 * MiB, shop), /shop/);
+  assert.match(textOf(90 * MiB, shop, { writes: 1 }), /still written by client ..importer/);
+  assert.match(textOf(60 * MiB), /healthy.*largest prefixes: ..\/red/);
+});
+
+test('a thousand watchers are a heavy load', () => {
+  assert.deepEqual(kindsOf({ top: { top: topOf({ watchers: 1_000 }), read_ms: 300 } }), ['busy-client']);
+});
+
 test('a limit is reported from 80 %, and while it refuses', () => {
   const at = (use: object): string => verdictOf({ answers: { n1: limited(use) } });
   assert.match(at({ used: 79 }), /healthy/);
