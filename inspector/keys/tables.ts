@@ -1,7 +1,7 @@
 /** Reads the tables of the Clients view. Their rows are built by the same functions as those of `quoratectl`. */
 import type { Connection } from '../../client/connection/connection.js';
 import type { Client } from '../../client/index.js';
-import { listLocks } from '../../client/list-locks.js';
+import { listLocks } from '../../client/recipes/locks/list-locks.js';
 import { reading, send } from '../../client/operation-call.js';
 import { fetchTop } from '../../client/maintenance.js';
 import { isAboutRights } from '../../common/api/errors.js';
