@@ -53,7 +53,6 @@ export type { Comparable } from './txn.js';
 export type * from './auth-types.js';
 export type * from './history-types.js';
 export type * from './lease-types.js';
-export type * from './usage-types.js';
 export type * from './snapshot-types.js';
 export type * from './types.js';
 export { InvalidValueError, ViewTooLargeError } from './values/errors.js';

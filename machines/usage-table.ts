@@ -82,9 +82,8 @@ function notesOn(answers: readonly Usage[], isEmpty: boolean): string[] {
     return ['No limits are set. Start the members with --limits-file (docs/reference/limits-file.md).'];
   const notes = isEmpty ? ['There is no rule that you may see.'] : [];
   if (new Set(answers.map(({ digest }) => digest)).size > 1) {
-    notes.push(
-      `The members have different rules: ${answers.map(({ member, digest }) => `${member} ${digest || 'none'}`).join(', ')}.`,
-    );
+    const digests = answers.map(({ member, digest }) => `${member} ${digest || 'none'}`);
+    notes.push(`The members have different rules: ${digests.join(', ')}.`);
   }
   if (!answers.some(({ is_leader }) => is_leader))
     notes.push('These figures are not from the leader, so they lack the writes.');

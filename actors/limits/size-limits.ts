@@ -78,8 +78,8 @@ export class SizeLimits {
   }
 
   #countRefusal({ rule, prefix: own }: PrefixSize, limit: SizeLimit, now_ms: number): void {
-    const hasRoom = this.refused.size < SCOPES_PER_RULE_MAX || !hasStar(rule) || this.refused.has(idOf(rule, own));
-    const prefix = hasRoom ? own : '';
+    const hasCapacity = this.refused.size < SCOPES_PER_RULE_MAX || !hasStar(rule) || this.refused.has(idOf(rule, own));
+    const prefix = hasCapacity ? own : '';
     const counts = this.refused.get(idOf(rule, prefix)) ?? { rule, prefix };
     counts[limit] = { count: (counts[limit]?.count ?? 0) + 1, last_ms: now_ms };
     this.refused.set(idOf(rule, prefix), counts);

@@ -13,6 +13,7 @@ import { takes } from '../../common/base/suggestions.js';
 import { flagOf, parseConfigFile } from '../config/config-file.js';
 import { ConfigError } from '../config/config.js';
 import { readSize_bytes, readWhole } from '../config/spellings.js';
+import { every } from '../process/clock.js';
 
 const CHECK_INTERVAL_MS = 1_000;
 
@@ -112,7 +113,11 @@ export class LimitsFile implements LimitsSource {
 
   /** For as long as the process runs. */
   follow(): this {
-    setTimeout(() => void this.check().then(() => this.follow()), CHECK_INTERVAL_MS).unref();
+    // One at a time: calls to a hanging file system would take the threads that the store needs.
+    let running: Promise<void> | null = null;
+    every(CHECK_INTERVAL_MS, () => {
+      running ??= this.check().finally(() => (running = null));
+    });
     return this;
   }
 

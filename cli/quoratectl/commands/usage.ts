@@ -6,7 +6,7 @@ import { clusterRows, scopeText, usageTable } from '../../../machines/usage-tabl
 import { defineCommand, type Run } from '../command-context.js';
 import type { Output } from '../output/printer.js';
 import { requestEach } from './endpoint/each-member.js';
-import type { MemberUsage } from '../../../client/usage-types.js';
+import type { MemberUsage } from '../../../client/types.js';
 
 export const usageCommand = (): Command =>
   defineCommand('usage', 'Shows the limits of prefixes and users, and how much of each is used', usage);

@@ -2,16 +2,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { LimitRules, SCOPES_PER_RULE_MAX } from '../../common/api/limit-rules.js';
-import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
-import { toLatin1 } from '../../store/rows/bytes.js';
-import { prefixRange, revisionPrefix } from '../../store/rows/keys.js';
-import { StreamReader } from '../../store/snapshot/snapshot-sink.js';
-import { keyOfRecord } from '../../store/state/revision-record.js';
-import { ROW_BYTES } from '../../store/tables/replicated-table.js';
-import { type KvFixture, openKvFixture } from '../compliance/kv-fixture.js';
-import { clusterOf, compact, put, remove } from './kv-steps.js';
-import { makeRandom, randomOperation } from './random-operations.js';
+import { LimitRules, SCOPES_PER_RULE_MAX } from '../../../common/api/limit-rules.js';
+import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
+import { toLatin1 } from '../../../store/rows/bytes.js';
+import { prefixRange, revisionPrefix } from '../../../store/rows/keys.js';
+import { StreamReader } from '../../../store/snapshot/snapshot-sink.js';
+import { keyOfRecord } from '../../../store/state/revision-record.js';
+import { ROW_BYTES } from '../../../store/tables/replicated-table.js';
+import { type KvFixture, openKvFixture } from '../../compliance/kv-fixture.js';
+import { clusterOf, compact, put, remove } from '../kv-steps.js';
+import { makeRandom, randomOperation } from '../random-operations.js';
 
 const rulesFor = (...patterns: string[]) =>
   new LimitRules(patterns.map((pattern) => ({ kind: 'prefix', pattern, values: {} })));

@@ -1,9 +1,9 @@
 /** The estimate of history and of the largest prefixes, against states whose shares are known. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
-import { MvccStore } from '../../store/mvcc.js';
-import { compact, Driver, eagerClock, put, remove } from './kv-steps.js';
+import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
+import { MvccStore } from '../../../store/mvcc.js';
+import { compact, Driver, eagerClock, put, remove } from '../kv-steps.js';
 
 async function openStore() {
   const store = new MvccStore(new MemoryEngineFactory(), eagerClock);
