@@ -72,6 +72,8 @@ export interface Examination {
   readonly has_read: boolean;
   /** How long that read took. */
   readonly read_ms?: number;
+  /** The leader gave its status, but the time ran out before it gave its load. A login under a flood does that. */
+  readonly is_unfinished?: boolean;
   /** The load by client, user and prefix, if the caller may see all of it. */
   readonly top?: Top | undefined;
   /** Reports were withheld because the caller is not root, or NATS denies their subject. */

@@ -54,11 +54,16 @@ function causeOf({ total, clients, users, prefixes }: NonNullable<ClusterView['t
   return 'many clients cause a heavy load together';
 }
 
+const tooBusy = warning('busy-client', 'the leader answers too slowly to be examined', {
+  remedy: ['quoratectl top --command-timeout 30s, which shows whether a client overloads it'],
+});
+
 /** `symptoms` are the rules about disks, event loops and links, all of which a flood slows down. */
 export const busyClient =
   (symptoms: readonly Rule[]): Rule =>
   (view) => {
     const { top } = view;
+    if (view.is_unfinished && view.has_read) return [tooBusy];
     if (top === undefined || (costOf(top.total) < HEAVY_LOAD && top.total.watchers < MANY_WATCHERS)) return [];
     const delays = delaysOf(view);
     const hasSymptoms = symptoms.some((rule) => rule(view).length > 0);

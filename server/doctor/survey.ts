@@ -55,6 +55,7 @@ export class Survey {
   private list = { raft_index: -1, members: [] as Examination['listed'] };
   private loginFailure = '';
   private hasRead = false;
+  private isUnfinished = false;
   private read_ms = 0;
   private hasWaitingNodes = false;
   private hasSubscribers = false;
@@ -109,6 +110,7 @@ export class Survey {
       has_subscribers: this.hasSubscribers,
       has_waiting_nodes: this.hasWaitingNodes,
       has_read: this.hasRead,
+      is_unfinished: this.isUnfinished,
       read_ms: this.read_ms,
       top: this.traffic.length === 0 ? undefined : mergeTraffic(this.traffic),
       is_limited: this.isLimited,
@@ -207,7 +209,7 @@ export class Survey {
     const [reported, usage] = await Promise.all([
       this.requestReport(at('maintenance.report', token)),
       this.requestUsage(at('maintenance.usage', token)),
-      this.requestTraffic(name, at('maintenance.traffic', token)),
+      this.requestTraffic(status, at('maintenance.traffic', token)),
       this.requestList(at('cluster.list', token), status),
       asLeader,
     ]);
@@ -243,8 +245,9 @@ export class Survey {
   }
 
   /** A caller that sees only its own requests would always find itself the busiest. */
-  private async requestTraffic(member: string, to: Addressed): Promise<void> {
-    const { body: traffic } = await this.questions.request('maintenance.traffic', {}, to);
+  private async requestTraffic({ name: member, role }: StatusResult, to: Addressed): Promise<void> {
+    const { body: traffic, error } = await this.questions.request('maintenance.traffic', {}, to);
+    this.isUnfinished ||= role === 'leader' && failedFor(error, 'timeout');
     if (traffic?.own_only === false) this.traffic.push({ member, traffic });
   }
 

@@ -15,6 +15,8 @@ import { checkedOptions, dial, reasonOf } from './connect.js';
 const DIAL_MS = 1_200;
 const TOTAL_MS = 2_000;
 const EXAMINATION_MIN_MS = 800;
+/** For a second examination of a cluster that was too busy for the first. */
+const BUSY_MS = 8_000;
 
 export async function diagnoseCluster(globals: Globals, settings: Settings): Promise<Diagnosis> {
   return diagnose(await withLocalNode(await examineCluster(globals, settings), readPath(globals.dataDir)));
@@ -43,7 +45,9 @@ async function examineCluster(globals: Globals, settings: Settings): Promise<Exa
   }
   const left_ms = Math.max(EXAMINATION_MIN_MS, began_ms + TOTAL_MS - realClock.now_ms());
   const timeout_ms = settings.has('command-timeout') ? globals.commandTimeout : left_ms;
-  const examination = await examine(link, { ...target, timeout_ms, probes: true });
+  const first = await examine(link, { ...target, timeout_ms, probes: true });
+  const needsMore = first.is_unfinished && !settings.has('command-timeout');
+  const examination = needsMore ? await examine(link, { ...target, timeout_ms: BUSY_MS, probes: true }) : first;
   await link.close();
   return examination;
 }

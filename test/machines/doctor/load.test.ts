@@ -54,6 +54,10 @@ test('only a writer of the largest prefix is named for a full quota', () => {
   assert.match(textOf(60 * MiB), /healthy.*largest prefixes: ..\/red/);
 });
 
+test('a cluster that was too slow to be examined is not healthy', () => {
+  assert.match(verdictOf({ top: { is_unfinished: true } }), /serves, but the leader answers too slowly/);
+});
+
 test('a thousand watchers are a heavy load', () => {
   assert.deepEqual(kindsOf({ top: { top: topOf({ watchers: 1_000 }), read_ms: 300 } }), ['busy-client']);
 });
