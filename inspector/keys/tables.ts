@@ -27,7 +27,7 @@ export const tableReads = (connection: Connection) => ({
   },
   usage: async (client: Client): Promise<ShownTables> => {
     const missing: string[] = [];
-    const ask = (member: string) =>
+    const request = (member: string) =>
       send(
         connection,
         { op: 'maintenance.usage', body: {} },
@@ -38,7 +38,7 @@ export const tableReads = (connection: Connection) => ({
         missing.push(`member ${member} is missing: ${errorText(error)}`);
         return [];
       });
-    const answers = await Promise.all((await memberNames(client)).map(ask));
+    const answers = await Promise.all((await memberNames(client)).map(request));
     return shown(usageTable(answers.flat()), missing);
   },
   locks: async (_: Client, body: JsonBody): Promise<ShownTables> =>

@@ -1,7 +1,7 @@
 /** The Clients view: the tables of `quoratectl top`, `usage` and `locks`. */
 import { useEffect, useState } from 'react';
 import type { ShownTable, ShownTables } from '../../keys/protocol.js';
-import { call, type Reading, updated } from '../keys/live.js';
+import { call, type Reading, rest, updated } from '../keys/live.js';
 import { ThemeButton, Title } from '../title.js';
 
 type Command = 'top' | 'usage' | 'locks';
@@ -49,8 +49,8 @@ function useTables(command: Command, prefix: string): Reading<ShownTables> {
       if (isOver) return;
       setReading((before) => updated(!answer.ok && answer.code === 'PermissionDenied' ? {} : before, answer));
       const rest_ms = Math.max(REST_MS, answer.ok ? REST_FACTOR * (performance.now() - sent_ms) : 0);
-      // A hidden tab draws no frames, so it does not poll.
-      setTimeout(() => requestAnimationFrame(() => void (isOver || poll())), rest_ms);
+      await rest(rest_ms, () => isOver);
+      if (!isOver) void poll();
     };
     setReading({});
     void poll();

@@ -53,9 +53,9 @@ let polls = 0;
 export const pollNow = (): void => void (isPollDue = true);
 
 /** A hidden tab draws no frames, so it does not poll. */
-async function rest(for_ms: number): Promise<void> {
+export async function rest(for_ms: number, isOver = () => isPollDue): Promise<void> {
   const until_ms = performance.now() + for_ms;
-  while (!isPollDue && performance.now() < until_ms) await new Promise(requestAnimationFrame);
+  while (!isOver() && performance.now() < until_ms) await new Promise(requestAnimationFrame);
 }
 
 export function usePolling(): Reading<Live> {
