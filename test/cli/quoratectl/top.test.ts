@@ -12,7 +12,10 @@ import { withCluster } from '../../process/support/with-cluster.js';
 
 const ports = await freePorts(3);
 const urlOf = (name: string) => `http://127.0.0.1:${ports[Number(name.slice(1)) - 1]}`;
-const cluster = await withCluster({ steadyLeader: true, flags: (name) => ({ 'listen-client-urls': urlOf(name) }) });
+const cluster = await withCluster({
+  steadyLeader: true,
+  flags: (name) => ({ 'listen-client-urls': urlOf(name), 'bcrypt-cost': '4' }),
+});
 const client = await cluster.connect({ name: 'billing', timeoutMs: 60_000 });
 const run = (...words: string[]) =>
   ctl([
