@@ -77,7 +77,7 @@ export class Meters {
       .filter(({ scope, uses }) => scope !== WIDE || uses.some(({ used, refused }) => used + refused > 0));
   }
 
-  /** Makes room for new tenants in the rules that have none left. */
+  /** Forgets the idle tenants of each rule that cannot count any more. */
   sweep(now_ms: number): void {
     if (now_ms - this.#swept_ms < SWEEP_MS) return;
     this.#swept_ms = now_ms;

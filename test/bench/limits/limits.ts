@@ -107,6 +107,7 @@ async function floodRows(system: System, target: Target, { plan, rounds }: Bench
     calm_ms ||= p99_ms;
     const served = median(turns.map(([, { count, errors }]) => (100 * count) / (count + errors)));
     const failed = turns.reduce((sum, [quiet]) => sum + quiet.errors, 0);
-    return `| ${name} | ${served.toFixed(0)} % | ${p99_ms.toFixed(1)} ms | ${(p99_ms / calm_ms).toFixed(2)} | ${failed} |`;
+    const ratio = (p99_ms / calm_ms).toFixed(2);
+    return `| ${name} | ${served.toFixed(0)} % | ${p99_ms.toFixed(1)} ms | ${ratio} | ${failed} |`;
   });
 }
