@@ -1,0 +1,115 @@
+/** Reads times as people type them, and prints them. A time without a zone is in the zone of this process. */
+
+const SECOND_MS = 1000;
+const MINUTE_MS = 60 * SECOND_MS;
+const HOUR_MS = 60 * MINUTE_MS;
+const DAY_MS = 24 * HOUR_MS;
+const UNITS: readonly (readonly [RegExp, number])[] = [
+  [/^(ms|milliseconds?)$/, 1],
+  [/^(s|secs?|seconds?)$/, SECOND_MS],
+  [/^(m|mins?|minutes?)$/, MINUTE_MS],
+  [/^(h|hrs?|hours?)$/, HOUR_MS],
+  [/^(d|days?)$/, DAY_MS],
+  [/^(w|weeks?)$/, 7 * DAY_MS],
+];
+const DAY = String.raw`(?<day>today|yesterday|tomorrow|\d{4}[-/]\d\d?[-/]\d\d?)`;
+const CLOCK = String.raw`(?<hour>\d\d?)(?::(?<minute>\d\d)(?::(?<second>\d\d)(?:[.,](?<fraction>\d+))?)?|(?= ?[ap]m))`;
+const ZONE = String.raw`(?<zone>(?:utc|gmt)?[+-]\d\d?(?::?\d\d)?|[a-z][\w/+-]*)`;
+const MOMENT = new RegExp(
+  `^(?:${DAY}(?!\\d))?(?:(?:^|t|,? | at )${CLOCK}(?: ?(?<half>[ap]m)(?![a-y]))?)?(?: ?${ZONE})?$`,
+);
+const NOT_A_TIME = 'is not a time. Examples: 14:05, "2h ago", "yesterday 14:05", 2026-12-25T14:05:11Z';
+
+/** The text names no moment, or more than one. */
+export class MomentError extends Error {}
+
+/** How far a zone's clocks are ahead of UTC at a moment, in milliseconds. */
+type Zone = (time_ms: number) => number;
+type Parts = Partial<Record<string, string>>;
+type Refuse = (problem: string) => never;
+
+/** `2026-12-25 14:05:11.250Z`. It keeps the milliseconds, so that `parseMoment` gets the same moment back. */
+export function momentText(time_ms: number): string {
+  return new Date(time_ms).toISOString().replace('T', ' ').replace('.000Z', 'Z');
+}
+
+/** Milliseconds since 1970. A time without a date is today's, and a date without a time is the start of that day. */
+export function parseMoment(text: string, now_ms: number, { future = false } = {}): number {
+  const refuse: Refuse = (problem) => {
+    throw new MomentError(`${JSON.stringify(text)} ${problem}`);
+  };
+  const words = text.trim().toLowerCase().replace(/\s+/g, ' ');
+  if (words === 'now') return now_ms;
+  if (words.length > 100) refuse(NOT_A_TIME);
+  const time_ms = words.endsWith('ago') ? now_ms - age_ms(words, refuse) : absolute(words, now_ms, refuse);
+  if (time_ms < 0) refuse('is before 1970');
+  if (time_ms <= now_ms || future) return time_ms;
+  const hint = /^\d\d?\D/.test(words) ? `. For the day before, write "yesterday ${text.trim()}"` : '';
+  return refuse(`is in the future: it means ${momentText(time_ms)}, and now it is ${momentText(now_ms)}${hint}`);
+}
+
+function age_ms(words: string, refuse: Refuse): number {
+  const span = words.replace(/[ -]?ago$/, '').replace(/^an? /, '1 ');
+  const terms = [...span.matchAll(/(\d+(?:\.\d+)?) ?([a-z]+) ?/gy)];
+  if (span === '' || terms.map(([term]) => term).join('') !== span) refuse(NOT_A_TIME);
+  const unit_ms = (unit = '') =>
+    UNITS.find(([names]) => names.test(unit))?.[1] ?? refuse(`has the unknown unit "${unit}". Use s, m, h, d or w`);
+  return Math.round(terms.reduce((sum, [, count, unit]) => sum + Number(count) * unit_ms(unit), 0));
+}
+
+function absolute(words: string, now_ms: number, refuse: Refuse): number {
+  if (/^@\d{1,11}(\.\d+)?$/.test(words)) return Math.floor(Number(`${words.slice(1)}e3`));
+  if (/^-?([\d.]+[smhdw])+$/.test(words)) refuse(`is a duration. Write "${words.replace('-', '')} ago"`);
+  if (/^\d\d?[-/.]\d/.test(words)) refuse('is ambiguous. Write a date as 2026-12-25, and a time as 14:05');
+  const parts: Parts = MOMENT.exec(words)?.groups ?? {};
+  if (parts.day === undefined && parts.hour === undefined) refuse(NOT_A_TIME);
+  if (parts.hour === undefined && /^[+-]/.test(parts.zone ?? '')) refuse(NOT_A_TIME);
+  const zone = zoneOf(parts.zone, refuse);
+  const wall_ms = dayStart_ms(parts.day ?? 'today', now_ms + zone(now_ms), refuse) + timeOfDay_ms(parts, refuse);
+  // When the clocks change, they show some times twice and others never.
+  const offsets = new Set([zone(wall_ms - DAY_MS), zone(wall_ms + DAY_MS)]);
+  const [first, second] = [...offsets].map((offset) => wall_ms - offset).filter((at) => at + zone(at) === wall_ms);
+  if (first === undefined) refuse('does not exist: the clocks skipped it for daylight saving time');
+  if (second === undefined) return first;
+  return refuse(`is ambiguous: the clocks were set back. Write "${momentText(first)}" or "${momentText(second)}"`);
+}
+
+function dayStart_ms(day: string, wallNow_ms: number, refuse: Refuse): number {
+  const near = ['yesterday', 'today', 'tomorrow'].indexOf(day);
+  if (near >= 0) return (Math.floor(wallNow_ms / DAY_MS) + near - 1) * DAY_MS;
+  const [year = 0, month = 0, date = 0] = day.split(/[-/]/).map(Number);
+  if (year < 1970) refuse('is before 1970');
+  const start = new Date(Date.UTC(year, month - 1, date));
+  if (start.getUTCMonth() !== month - 1) refuse('has a date that does not exist. The order is year, month, day');
+  return start.getTime();
+}
+
+function timeOfDay_ms(parts: Parts, refuse: Refuse): number {
+  const [hour = 0, minute = 0, second = 0] = [parts.hour, parts.minute, parts.second].map((part) => Number(part ?? 0));
+  const { half, fraction = '' } = parts;
+  if (hour > (half === undefined ? 23 : 12) || minute > 59 || second > 59) refuse('has a time that does not exist');
+  const hours = half === undefined ? hour : (hour % 12) + (half === 'pm' ? 12 : 0);
+  return hours * HOUR_MS + minute * MINUTE_MS + second * SECOND_MS + Number(fraction.padEnd(3, '0').slice(0, 3));
+}
+
+function zoneOf(name: string | undefined, refuse: Refuse): Zone {
+  if (name === undefined) return (time_ms) => -new Date(time_ms).getTimezoneOffset() * MINUTE_MS;
+  const offset = offset_ms(name);
+  if (offset !== undefined) return () => offset;
+  const unknown = 'has an unknown or ambiguous time zone. Write the zone as Z, +01:00 or Europe/Berlin';
+  // Abbreviations such as CST and IST stand for several zones.
+  if (!name.includes('/')) refuse(unknown);
+  try {
+    const format = new Intl.DateTimeFormat('en-US', { timeZone: name, timeZoneName: 'longOffset' });
+    return (time_ms) => offset_ms(format.format(time_ms).toLowerCase().replace(/.*\s/, '')) ?? refuse(unknown);
+  } catch {
+    return refuse(unknown);
+  }
+}
+
+function offset_ms(zone: string): number | undefined {
+  if (['z', 'utc', 'gmt'].includes(zone)) return 0;
+  const [, sign, hours, minutes = 0] = /^(?:utc|gmt)?([+-])(\d\d?)(?::?([0-5]\d))?$/.exec(zone) ?? [];
+  if (sign === undefined || Number(hours) > 14) return undefined;
+  return (sign === '-' ? -1 : 1) * (Number(hours) * HOUR_MS + Number(minutes) * MINUTE_MS);
+}
