@@ -72,7 +72,7 @@ export interface ArchiveSurvey extends ClusterFiles {
   readonly archived: readonly Span[];
   /** Each span begins at a backup. */
   readonly restorable: readonly Span[];
-  /** The revisions after the oldest backup that no restore reaches. */
+  /** The revisions that no restore reaches, except those that have expired. */
   readonly gaps: readonly RevisionRange[];
   /** An unfinished block at the end of a file is no damage. */
   readonly damaged: readonly { readonly path: string; readonly at: number }[];

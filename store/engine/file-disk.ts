@@ -1,6 +1,6 @@
 /** The Disk port on Node's file system: files below one data directory. */
 import 'reflect-metadata';
-import { type FileHandle, mkdir, open, readdir, readFile, rename, rm } from 'node:fs/promises';
+import { type FileHandle, mkdir, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { constants, write } from 'node:fs';
 import { platform } from 'node:os';
 import { dirname, resolve } from 'node:path';
@@ -21,6 +21,27 @@ export class FileDisk implements Disk {
     } catch (error) {
       return absent(error, undefined);
     }
+  }
+
+  async readPart(path: string, at: number, length: number): Promise<Uint8Array> {
+    const handle = await open(this.#fullPath(path), 'r').catch((error) => absent(error, undefined));
+    if (handle === undefined) return new Uint8Array();
+    try {
+      const bytes = Buffer.allocUnsafe(length);
+      let done = 0;
+      while (done < length) {
+        const { bytesRead } = await handle.read(bytes, done, length - done, at + done);
+        if (bytesRead === 0) break;
+        done += bytesRead;
+      }
+      return bytes.subarray(0, done);
+    } finally {
+      await handle.close();
+    }
+  }
+
+  async size(path: string): Promise<number> {
+    return (await stat(this.#fullPath(path)).catch((error) => absent(error, { size: 0 }))).size;
   }
 
   async list(directory: string): Promise<readonly string[]> {

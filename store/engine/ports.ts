@@ -4,6 +4,10 @@
 export interface Disk {
   /** The whole file, or undefined when there is none. */
   read(path: string): Promise<Uint8Array | undefined>;
+  /** Fewer than `length` bytes where the file ends, and none when there is no file. */
+  readPart(path: string, at: number, length: number): Promise<Uint8Array>;
+  /** 0 when there is no file. */
+  size(path: string): Promise<number>;
   /** Names in a directory, sorted; empty when there is none. */
   list(directory: string): Promise<readonly string[]>;
   /** Opens for writing, making the file when it is missing. Its existence is durable after syncDirectory. */

@@ -121,12 +121,14 @@ function operate<T>(
 function mount(device: Device, incarnation: Incarnation): Disk {
   const { directories, settings } = device;
   const quick = <T>(happen: () => T): Promise<T> => operate(device, incarnation, settings.pace.write_ms, happen);
+  const content = (path: string): Uint8Array | undefined => {
+    const inode = directories.find(path);
+    return inode === undefined ? undefined : contentOf(inode);
+  };
   return {
-    read: (path) =>
-      quick(() => {
-        const inode = directories.find(path);
-        return inode === undefined ? undefined : contentOf(inode);
-      }),
+    read: (path) => quick(() => content(path)),
+    readPart: (path, at, length) => quick(() => content(path)?.subarray(at, at + length) ?? new Uint8Array()),
+    size: (path) => quick(() => content(path)?.length ?? 0),
     list: (directory) => quick(() => directories.list(directory)),
     open: (path) =>
       quick(() => {

@@ -30,6 +30,8 @@ export function memoryDisk(files = new Map<string, Buffer>()): MemoryDisk {
       const content = files.get(path);
       return content === undefined ? undefined : new Uint8Array(content);
     },
+    readPart: async (path, at, length) => new Uint8Array(files.get(path)?.subarray(at, at + length) ?? []),
+    size: async (path) => files.get(path)?.length ?? 0,
     list: async (directory) => {
       const names = under(directory).map((path) => path.slice(directory.length + 1).split('/')[0] as string);
       return [...new Set(names)].sort();

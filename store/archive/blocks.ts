@@ -1,0 +1,168 @@
+/**
+ * An archive file is a series of blocks. Each is a frame of log/log-frames.ts whose segment is the format, and whose
+ * sequence is its offset in the file. Blocks are not chained, so a reader can begin anywhere and pass a damaged one.
+ *
+ *     payload   head, as JSON | for each part: revision, time, flags, user, from, count | body, deflated
+ *     body      for each part: number of leases, each with id and TTL | its records
+ *
+ * Numbers are varints. A part's revision and time count from those of the head.
+ */
+import { deflateRawSync, inflateRawSync } from 'node:zlib';
+import { hex16 } from '../../common/base/bytes.js';
+import { invariant } from '../../common/base/invariant.js';
+import type { ClusterId } from '../../common/raft-types.js';
+import { FRAME_HEAD, sealFrame } from '../log/log-frames.js';
+import { BytesReader, makeWriter } from '../rows/varint.js';
+import type { ArchivedRevision, AuthChange, Stamp } from './types.js';
+
+export const ARCHIVE_FORMAT = 1;
+/** A block ends with the record that takes its body beyond this size. */
+const BODY_BYTES = 256 * 1024;
+const LATE = 1;
+const CONTINUED = 2;
+
+/** The records of one revision that lie in one block. */
+interface Part extends Stamp {
+  /** How many of the revision's records lie in earlier blocks. */
+  readonly from: number;
+  readonly count: number;
+  /** The next block has more of them. */
+  readonly continued: boolean;
+}
+
+interface Head {
+  readonly cluster: string;
+  readonly revision: number;
+  readonly time_ms: number;
+  readonly parts: number;
+  readonly users: readonly string[];
+  readonly auth: readonly AuthChange[];
+}
+
+export interface Block extends Pick<Head, 'cluster' | 'auth'> {
+  readonly parts: readonly Part[];
+  readonly body: Uint8Array;
+}
+
+/** Makes the blocks of one new file. All of them must be written, in their order. */
+export class BlockEncoder {
+  readonly #writer = makeWriter();
+  #offset = 0;
+  #revision = 0;
+
+  constructor(private readonly cluster: ClusterId) {}
+
+  *encode(revisions: Iterable<ArchivedRevision>, auth: readonly AuthChange[] = []): Generator<Buffer> {
+    const body = this.#writer;
+    const parts: Part[] = [];
+    for (const { revision, time_ms, late, user, records, leases } of revisions) {
+      invariant(revision > this.#revision, 'the revisions of an archive file ascend', { revision });
+      this.#revision = revision;
+      let next = 0;
+      do {
+        const from = next;
+        const named = from === 0 ? leases : [];
+        body.number(named.length);
+        for (const { id, ttl } of named) {
+          body.latin1(String(id));
+          body.number(ttl);
+        }
+        while (next < records.length && (next === from || body.length < BODY_BYTES)) {
+          body.bytes(records[next++] as Uint8Array);
+        }
+        const continued = next < records.length;
+        parts.push({ revision, time_ms: Math.floor(time_ms), late, user, from, count: next - from, continued });
+        if (body.length >= BODY_BYTES) yield this.#seal(parts.splice(0), []);
+      } while (next < records.length);
+    }
+    if (parts.length > 0 || auth.length > 0) yield this.#seal(parts, auth);
+  }
+
+  #seal(parts: readonly Part[], auth: readonly AuthChange[]): Buffer {
+    const writer = this.#writer;
+    const body = deflateRawSync(writer.takeView(), { level: 1 });
+    const head: Head = {
+      cluster: hex16(this.cluster),
+      revision: parts[0]?.revision ?? 0,
+      time_ms: parts.reduce((least, part) => Math.min(least, part.time_ms), parts[0]?.time_ms ?? 0),
+      parts: parts.length,
+      users: [...new Set(parts.map(({ user }) => user))].filter((user) => user !== undefined),
+      auth,
+    };
+    writer.bytes(Buffer.from(JSON.stringify(head)));
+    for (const part of parts) {
+      writer.number(part.revision - head.revision);
+      writer.number(part.time_ms - head.time_ms);
+      writer.number((part.late ? LATE : 0) | (part.continued ? CONTINUED : 0));
+      writer.number(part.user === undefined ? 0 : head.users.indexOf(part.user) + 1);
+      writer.number(part.from);
+      writer.number(part.count);
+    }
+    const bytes = Buffer.concat([Buffer.alloc(FRAME_HEAD), writer.takeView(), body]);
+    sealFrame(bytes, { segment: ARCHIVE_FORMAT, sequence: this.#offset, chain: 0 });
+    this.#offset += bytes.length;
+    return bytes;
+  }
+}
+
+/** Leaves the body deflated. */
+export function decodeBlock(payload: Uint8Array): Block {
+  const reader = new BytesReader(payload);
+  const head = JSON.parse(Buffer.from(reader.bytes()).toString()) as Head;
+  const users = [undefined, ...head.users];
+  const parts: Part[] = [];
+  while (parts.length < head.parts) {
+    const revision = head.revision + reader.number();
+    const time_ms = head.time_ms + reader.number();
+    const flags = reader.number();
+    parts.push({
+      revision,
+      time_ms,
+      late: (flags & LATE) !== 0,
+      continued: (flags & CONTINUED) !== 0,
+      user: users[reader.number()],
+      from: reader.number(),
+      count: reader.number(),
+    });
+  }
+  return { cluster: head.cluster, auth: head.auth, parts, body: payload.subarray(reader.at) };
+}
+
+type Content = Pick<ArchivedRevision, 'records' | 'leases'>;
+const NO_CONTENT: Content = { records: [], leases: [] };
+
+function readContent(body: BytesReader, count: number): Content {
+  const leases = [];
+  const records = [];
+  for (let left = body.number(); left > 0; left--) leases.push({ id: BigInt(body.latin1()), ttl: body.number() });
+  while (records.length < count) records.push(body.bytes());
+  return { records, leases };
+}
+
+/** Joins the parts of one file's blocks. [safety] A revision that lacks a part is left out. */
+export class PartJoiner {
+  #revision = 0;
+  #count = 0;
+  #contents: Content[] = [];
+
+  /** Without `inflate`, the revisions have no records and no leases. */
+  constructor(private readonly inflate: boolean) {}
+
+  /** The revisions that end in this block. */
+  add(block: Block): ArchivedRevision[] {
+    const body = this.inflate ? new BytesReader(inflateRawSync(block.body)) : undefined;
+    const whole: ArchivedRevision[] = [];
+    for (const { revision, time_ms, late, user, from, count, continued } of block.parts) {
+      const content = body === undefined ? NO_CONTENT : readContent(body, count);
+      if (from === 0) this.#contents = [content];
+      else if (revision === this.#revision && from === this.#count) this.#contents.push(content);
+      else continue;
+      this.#revision = revision;
+      this.#count = from + count;
+      if (continued) continue;
+      const records = from === 0 ? content.records : this.#contents.flatMap((each) => each.records);
+      whole.push({ revision, time_ms, late, user, records, leases: (this.#contents[0] as Content).leases });
+    }
+    return whole;
+  }
+}

@@ -1,0 +1,54 @@
+/** What one archive file holds, found without inflating it. An update reads only what was appended. */
+import { PartJoiner } from './blocks.js';
+import { type ArchiveDisk, readBlocks } from './file-reader.js';
+import type { AuthChange, FoundFile, Span, Stamp } from './types.js';
+
+/** A span with the bounds of its times, which are not at its ends if the clock has jumped. */
+export interface TimedSpan extends Span {
+  last: number;
+  last_ms: number;
+  min_ms: number;
+  max_ms: number;
+}
+
+/** Bounds how many revisions the search for a time reads. */
+const SPAN_REVISIONS = 65_536;
+
+export class FileSummary {
+  bytes = 0;
+  readonly spans: TimedSpan[] = [];
+  readonly auth: AuthChange[] = [];
+  /** The offsets at which damage begins. */
+  readonly damaged: number[] = [];
+  readonly #joiner = new PartJoiner(false);
+  #end = 0;
+
+  constructor(readonly file: FoundFile) {}
+
+  async update(disk: ArchiveDisk, bytes: number): Promise<void> {
+    if (bytes === this.#end) return;
+    for await (const { at, end, block } of readBlocks(disk, this.file, this.#end)) {
+      // A concurrent update has counted this block.
+      if (at < this.#end) continue;
+      if (at > this.#end || block === undefined) this.damaged.push(this.#end);
+      this.#end = end;
+      if (block === undefined) continue;
+      for (const change of block.auth) this.auth.push(change);
+      for (const stamp of this.#joiner.add(block)) this.#add(stamp);
+    }
+    this.bytes = Math.max(bytes, this.#end);
+  }
+
+  #add({ revision, time_ms }: Stamp): void {
+    const span = this.spans.at(-1);
+    if (span?.last === revision - 1 && revision - span.first < SPAN_REVISIONS) {
+      span.last = revision;
+      span.last_ms = time_ms;
+      span.min_ms = Math.min(span.min_ms, time_ms);
+      span.max_ms = Math.max(span.max_ms, time_ms);
+    } else {
+      const times = { first_ms: time_ms, last_ms: time_ms, min_ms: time_ms, max_ms: time_ms };
+      this.spans.push({ first: revision, last: revision, ...times });
+    }
+  }
+}

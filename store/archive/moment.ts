@@ -1,0 +1,76 @@
+/** Finds the revision of a time. Clocks may jump, so times need not ascend with revisions. */
+import { refuseGap } from './coverage.js';
+import type { TimedSpan } from './file-summary.js';
+import { type Copy, mergeStamps, objections, timeSource } from './merge.js';
+import { ArchiveError, type FoundFile, type RevisionRange, type Stamp } from './types.js';
+
+/** The last revision that is known to precede a time. */
+export interface ArchiveMoment {
+  readonly revision: number;
+  readonly time_ms: number;
+  /** Undefined at the archive's end. If it is `late`, it may have preceded the time too. */
+  readonly next?: Stamp | undefined;
+}
+
+/** Times step back a little where one member's file ends and another's goes on. */
+const STEP_BACK_MS = 1000;
+/** A backup's name has whole seconds. */
+const BACKUP_STAMP_MS = 1000;
+
+const timeText = (time_ms: number): string => new Date(time_ms).toISOString();
+
+/** The revisions that decide. All before them precede the time by every clock, and all after them follow it. */
+export function decidingRange(spans: readonly TimedSpan[], time_ms: number): RevisionRange {
+  const lowest = (some: readonly TimedSpan[]) => some.reduce((low, { first }) => Math.min(low, first), Infinity);
+  const highest = (some: readonly TimedSpan[]) => some.reduce((high, { last }) => Math.max(high, last), 0);
+  const after = lowest(spans.filter(({ max_ms }) => max_ms > time_ms));
+  const before = highest(spans.filter(({ min_ms }) => min_ms <= time_ms));
+  return {
+    first: Math.min(after - 1, highest(spans.filter(({ first }) => first < after))),
+    last: Math.max(before + 1, lowest(spans.filter(({ last }) => last > before))),
+  };
+}
+
+export async function findMoment(
+  deciding: AsyncIterable<readonly Copy[]>,
+  backups: readonly FoundFile[],
+  time_ms: number,
+): Promise<ArchiveMoment> {
+  let found: ArchiveMoment | undefined;
+  let next: Stamp | undefined;
+  /** The first revision that follows the time by some clock, and the latest time of all that do. */
+  let [passed, passed_ms] = [Infinity, -Infinity];
+  let ambiguous = false;
+  for await (const copies of deciding) {
+    const source = timeSource(copies);
+    for (const { entry } of [source, ...objections(source, copies)]) {
+      if (entry.late || entry.time_ms <= time_ms) continue;
+      passed = Math.min(passed, entry.revision);
+      passed_ms = Math.max(passed_ms, entry.time_ms);
+    }
+    if (source.entry.time_ms > time_ms) next ??= mergeStamps(copies);
+    else {
+      [found, next] = [source.entry, undefined];
+      ambiguous ||= passed_ms > found.time_ms + STEP_BACK_MS;
+    }
+  }
+  if (ambiguous) {
+    const choice = `${timeText(time_ms)} may mean revision ${passed - 1} or revision ${found?.revision}`;
+    throw new ArchiveError('time', `${choice}, because a clock jumped or was wrong: give a revision`, passed - 1);
+  }
+  // Backups tell of revisions that the archive lacks.
+  let following = next?.revision ?? Infinity;
+  for (const { revision, stamp_ms } of backups) {
+    if (revision <= (found?.revision ?? 0) || revision >= following) continue;
+    if (stamp_ms + BACKUP_STAMP_MS <= time_ms) found = { revision, time_ms: stamp_ms };
+    else following = revision + 1;
+  }
+  if (found === undefined) {
+    const begin = next ? `begins with revision ${next.revision} at ${timeText(next.time_ms)}` : 'is empty';
+    throw new ArchiveError('time', `no revision is known to precede ${timeText(time_ms)}: the archive ${begin}`);
+  }
+  if (following < Infinity && following > found.revision + 1) {
+    refuseGap({ first: found.revision + 1, last: following - 1 });
+  }
+  return { revision: found.revision, time_ms: found.time_ms, next };
+}
