@@ -46,7 +46,11 @@ const commands: readonly (readonly [name: string, description: string, load: () 
     async () => {
       const { restoreOptions } = await import('./restore/options.js');
       const { restore } = await import('./restore/restore.js');
-      return { options: restoreOptions, argument: ['<file>', 'the file of `snapshot save`'], run: restore };
+      return {
+        options: restoreOptions,
+        argument: ['<path...>', 'the file of `snapshot save`, or directories of --backup-dir'],
+        run: restore,
+      };
     },
   ],
   [

@@ -1,8 +1,27 @@
 /** The flags of `quorate restore`. */
 import { REVISION_JUMP } from '../../actors/succession/successor.js';
+import type { ClusterId } from '../../common/raft-types.js';
 import type { Options, Values } from '../../server/config/config.js';
-import { path, wholeNumber, yesOrNo } from '../../server/config/flag-types.js';
+import { type Kind, path, textSuchAs, wholeNumber, yesOrNo } from '../../server/config/flag-types.js';
 import { serveOptions } from '../../server/options/node-options.js';
+
+const clusterId: Kind<ClusterId> = {
+  takes: 'up to 16 hex digits, as in the names of the files',
+  read: (text) => (/^[0-9a-f]{1,16}$/i.test(text) ? (BigInt(`0x${text}`) as ClusterId) : undefined),
+};
+
+/** These need a directory of backups. */
+export const targetOptions = {
+  'to-revision': {
+    help: 'restore the state as of this revision (default: the last in the archive)',
+    kind: wholeNumber(1, 2 ** 52),
+  },
+  'to-time': {
+    help: 'restore the state as of this time',
+    kind: textSuchAs('a time such as 2026-12-25T14:05:00Z, 14:05 or "2h ago"'),
+  },
+  'cluster-id': { help: 'the cluster to restore, if the directories have files of several', kind: clusterId },
+} satisfies Options;
 
 export const restoreOptions = {
   name: serveOptions.name,
@@ -12,6 +31,7 @@ export const restoreOptions = {
   },
   'data-dir': { help: 'new or empty directory of this node (default: NAME.quorate)', kind: path },
   'cluster-name': serveOptions['cluster-name'],
+  ...targetOptions,
   'bump-revision': {
     help: 'added to the revision; 0 keeps revisions, history and lease ids, for the last state of a stopped cluster',
     kind: wholeNumber(0, 10 ** 15),

@@ -13,7 +13,11 @@ export interface RestoreReport extends Imported {
   readonly file_revision: number;
   readonly size_bytes: number;
   readonly warnings: readonly string[];
+  /** The lines that say what was taken from an archive. */
+  readonly origin?: readonly string[];
 }
+
+export const warn = (text: string): void => void process.stderr.write(`warning: ${text}\n`);
 
 /** [safety] Names, never hashes. */
 const authLines = ({ enabled, users, roles }: FileAccounts): string[] => [
@@ -23,13 +27,13 @@ const authLines = ({ enabled, users, roles }: FileAccounts): string[] => [
 ];
 
 export function printReport(
-  { revision, file_revision, keys, leases, detached, size_bytes, digest, auth, warnings }: RestoreReport,
+  { revision, file_revision, keys, leases, detached, size_bytes, digest, auth, warnings, origin }: RestoreReport,
   directory: string,
   { name, members, cluster_name }: RestoreTarget,
   values: RestoreValues,
 ): void {
   const orphans = detached > 0 ? [`keys kept without their lease, which the file lacks: ${detached}`] : [];
-  for (const warning of [...warnings, ...orphans]) process.stderr.write(`warning: ${warning}\n`);
+  for (const warning of [...warnings, ...orphans]) warn(warning);
   const jumped = revision > file_revision;
   const others = members.filter((each) => each !== name);
   const keyFile = values['peer-key-file'];
@@ -46,15 +50,18 @@ export function printReport(
     // With the default quota a large state would soon refuse puts.
     ...(2 * size_bytes > limits.quota_bytes && { 'quota-backend-bytes': `${Math.ceil(size_bytes / 2 ** 29)}GiB` }),
   };
+  const before = `${file_revision} in the ${origin ? 'archive' : 'file'}`;
+  const same = origin ? `with --to-revision ${file_revision}` : 'the same file';
   const lines = [
     `restored ${name} in ${directory}`,
-    `  revision  ${revision}${jumped ? ` (${file_revision} in the file; older revisions count as compacted)` : ''}`,
+    ...(origin ?? []),
+    `  revision  ${revision}${jumped ? ` (${before}; older revisions count as compacted)` : ''}`,
     `  keys      ${keys}`,
     `  leases    ${leases}${jumped && leases > 0 ? ' (with new ids)' : ''}`,
     ...(auth === null ? [] : authLines(auth)),
     `  size      ${formatSize(size_bytes)}`,
     `  state     ${digest}`,
-    ...(others.length > 0 ? [`Restore the same file for ${others.join(', ')}: the cluster begins once all run.`] : []),
+    ...(others.length > 0 ? [`Restore ${same} for ${others.join(', ')}: the cluster begins once all run.`] : []),
     `Stop the old cluster, then start this node, adding your ${toAdd}:`,
     `  ${commandLine(['quorate', 'serve'], Object.entries(flags))}`,
   ];

@@ -1,7 +1,9 @@
-/** `quorate restore FILE`: makes the data directory of one member of a new cluster from a backup. */
+/** `quorate restore`: makes the data directory of one member of a new cluster from a backup, or from the archive. */
 import { existsSync } from 'node:fs';
-import { rmdir, stat } from 'node:fs/promises';
+import { readdir, rmdir, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
+import { parseArchiveName, parseBackupName } from '../../store/archive/names.js';
+import { ArchiveError } from '../../store/archive/types.js';
 import { BadFileError } from '../../store/bolt/format.js';
 import { SocketLock } from '../../store/engine/directory-lock.js';
 import { openEtcdFile } from '../../store/etcd-file/etcd-file.js';
@@ -19,7 +21,8 @@ import { firstMembers } from '../../server/options/member-options.js';
 import { serveOptions } from '../../server/options/node-options.js';
 import { onStop } from '../../server/process/process-control.js';
 import { loadRocksdb } from '../../server/serve/rocksdb-package.js';
-import { restoreOptions, type RestoreValues } from './options.js';
+import { readArchiveInto } from './from-archive.js';
+import { restoreOptions, type RestoreValues, targetOptions } from './options.js';
 import { printReport, type RestoreReport } from './report.js';
 import { checkSource } from './source-checks.js';
 import { makePrivate } from '../../server/options/private-directory.js';
@@ -28,7 +31,7 @@ const SPACE_ADVICE = "keep twice the file's size free, or for a packed file thre
 
 class InterruptedError extends Error {}
 
-export async function restore(given: Given, [path = '']: readonly string[]): Promise<number> {
+export async function restore(given: Given, paths: readonly string[]): Promise<number> {
   // With the flags of `serve`, so that the node's own configuration file is accepted.
   const values = resolveOptions({ ...serveOptions, ...restoreOptions }, given);
   const name = required('name', values.name, restoreOptions.name.kind);
@@ -42,7 +45,16 @@ export async function restore(given: Given, [path = '']: readonly string[]): Pro
   const stop = new AbortController();
   onStop((why) => stop.abort(new InterruptedError(`interrupted by ${why}`)));
   try {
-    const fill = (engine: Engine) => readInto(engine, path, values, { directory, signal: stop.signal });
+    const file = await singleFile(paths, values);
+    const fill = (engine: Engine) =>
+      file === undefined
+        ? readArchiveInto(
+            engine,
+            paths.map((path) => resolve(path)),
+            values,
+            stop.signal,
+          )
+        : readInto(engine, file, values, { directory, signal: stop.signal });
     printReport(await whileLocked(directory, target, () => restoreDirectory(target, fill)), directory, target, values);
     return exitCodes.stopped;
   } catch (error) {
@@ -50,6 +62,20 @@ export async function restore(given: Given, [path = '']: readonly string[]): Pro
     process.stderr.write(`quorate restore: ${text}\nNothing was restored.\n`);
     return code;
   }
+}
+
+/** Undefined if all paths are directories of backups. */
+async function singleFile(paths: readonly string[], values: RestoreValues): Promise<string | undefined> {
+  for (const path of paths) {
+    const names = (await statOf(path)).isDirectory() ? await readdir(path) : undefined;
+    if (names && (paths.length > 1 || names.some((name) => parseBackupName(name) ?? parseArchiveName(name)))) continue;
+    await versionOf(path);
+    if (paths.length > 1) throw new ConfigError(`${path} is a file: give one file, or only directories`);
+    const flag = Object.keys(targetOptions).find((each) => values[each as keyof typeof targetOptions] !== undefined);
+    if (flag) throw new ConfigError(`--${flag} needs the directory of --backup-dir, but ${path} is a file`);
+    return path;
+  }
+  return undefined;
 }
 
 /** After a failure, removes the directories that it made. */
@@ -92,12 +118,18 @@ async function readInto(
   }
 }
 
-async function versionOf(path: string): Promise<string> {
-  const found = await stat(path).catch((error: unknown) => {
+const statOf = (path: string) =>
+  stat(path).catch((error: unknown) => {
     throw new ConfigError(`${JSON.stringify(path)} cannot be read: ${errorText(error)}`);
   });
+
+async function versionOf(path: string): Promise<string> {
+  const found = await statOf(path);
   if (found.isFile()) return `${found.size} ${found.mtimeMs}`;
-  throw new ConfigError(`${path} is not a regular file: give a snapshot, or the member/snap/db of a stopped etcd`);
+  throw new ConfigError(
+    `${path} is not a regular file: give a snapshot, or the member/snap/db of a stopped etcd, ` +
+      'or a directory that has the files of --backup-dir',
+  );
 }
 
 /** Rethrows unexpected errors. */
@@ -105,6 +137,10 @@ function describeFailure(error: unknown, directory: string): readonly [code: num
   const text = errorText(error);
   const { code = '', syscall } = error as NodeJS.ErrnoException;
   if (error instanceof InterruptedError) return [exitCodes.failed, text];
+  if (error instanceof ArchiveError) {
+    const advice = error.reachable ? `\nTo restore what is within reach, give --to-revision ${error.reachable}.` : '';
+    return [error.reason === 'cluster' ? exitCodes.badConfiguration : exitCodes.damaged, text + advice];
+  }
   if (error instanceof BadFileError || error instanceof DamagedError) return [exitCodes.damaged, text];
   if (error instanceof DirectoryError) return [exitCodes.badConfiguration, `--data-dir ${directory}: ${text}`];
   if (code === 'ENOTDIR') return [exitCodes.badConfiguration, `--data-dir ${directory}: it is not a directory`];

@@ -1,4 +1,5 @@
 /** Steps through the changes in etcd's bucket `key`, in revision order, without an object for each. */
+import type { KeyValue } from '../../common/api/store-types.js';
 import type { Refuse } from '../bolt/format.js';
 import type { TreePage } from '../bolt/tree-page.js';
 import { isRevisionKey, kvTags, readNumber, REVISION_KEY_BYTES } from './layout.js';
@@ -31,6 +32,14 @@ export class HistoryCursor {
     private readonly refuse: Refuse,
   ) {
     this.#leaves = leaves[Symbol.iterator]();
+  }
+
+  /** The current change as an object. A deletion has version 0. */
+  get kv(): KeyValue {
+    const { bytes, create_revision, version, lease } = this;
+    const key = bytes.subarray(this.key_start, this.key_end);
+    const value = bytes.subarray(this.value_start, this.value_end);
+    return { key, create_revision, mod_revision: this.main, version, value, lease };
   }
 
   /** False at the end, where `main` is that of the last entry. Throws BadFileError. */

@@ -2,8 +2,8 @@
  * Collects changes in revision order, and gives each key's history in key order. Flat arrays and one radix sort take a
  * fraction of the time of inserting into the key index. A change takes 44 bytes and its key, outside the heap.
  */
+import type { KeyValue } from '../../common/api/store-types.js';
 import { BadFileError } from '../bolt/format.js';
-import type { HistoryCursor } from '../etcd-file/history-cursor.js';
 import { append, type KeyHistory } from '../state/key-history.js';
 
 /** The columns of a change. A tombstone has version 0. */
@@ -25,13 +25,13 @@ export class ChangeList {
   #rows = new Float64Array(64 * COLUMNS);
   #count = 0;
 
-  add({ bytes, key_start, key_end, main, sub, create_revision, version }: HistoryCursor): void {
+  add({ key, mod_revision, create_revision, version }: KeyValue, sub: number): void {
     const row = this.#count * COLUMNS;
     let at = this.#start(this.#count++);
-    this.#reserve(at + key_end - key_start);
+    this.#reserve(at + key.length);
     const [keys, rows] = [this.#keys, this.#rows];
-    for (let from = key_start; from < key_end; from++) keys[at++] = bytes[from] as number;
-    rows[row + MAIN] = main;
+    for (let from = 0; from < key.length; from++) keys[at++] = key[from] as number;
+    rows[row + MAIN] = mod_revision;
     rows[row + SUB] = sub;
     rows[row + CREATE] = create_revision;
     rows[row + VERSION] = version;

@@ -4,8 +4,10 @@
  */
 import { createHash } from 'node:crypto';
 import type { Lease } from '../../common/api/leases.js';
+import type { KeyValue } from '../../common/api/store-types.js';
 import type { FileAccounts } from '../etcd-file/accounts.js';
 import type { EtcdFile } from '../etcd-file/etcd-file.js';
+import type { HistoryCursor } from '../etcd-file/history-cursor.js';
 import type { Engine, EngineWrite } from '../engine/ports.js';
 import { EMPTY_MARK, type Mark, page } from '../state/index-journal.js';
 import { isDeleted, locationAt, type RevisionLocation } from '../state/key-history.js';
@@ -19,7 +21,9 @@ import { BulkWriter } from './bulk-writer.js';
 import { ChangeList } from './change-list.js';
 import type { ReplicatedTable } from '../tables/replicated-table.js';
 
-export type ImportSource = Pick<EtcdFile, 'sha256' | 'revision' | 'compact_revision' | 'leases' | 'history'> & {
+export type ImportSource = Pick<EtcdFile, 'sha256' | 'revision' | 'compact_revision' | 'leases'> & {
+  /** In the order of revisions: a file's changes, or batches of keys without their history. */
+  history(): Pick<HistoryCursor, 'next' | 'kv' | 'sub'> | AsyncIterable<readonly KeyValue[]>;
   /** The users and roles to restore, if any. */
   readonly auth?: FileAccounts | null;
 };
@@ -91,23 +95,29 @@ async function writeHistory(
   file: ImportSource,
 ): Promise<Pick<Mark, 'records' | 'record_bytes'>> {
   const counts = { records: 0, record_bytes: 0 };
-  for (const cursor = file.history(); cursor.next();) {
-    const { bytes, main, sub, tombstone, create_revision, version, lease } = cursor;
-    const kv = {
-      key: bytes.subarray(cursor.key_start, cursor.key_end),
-      value: bytes.subarray(cursor.value_start, cursor.value_end),
-      create_revision,
-      mod_revision: main,
-      version,
-      lease: lease === 0n ? lease : (leases.get(lease)?.id ?? lease),
-    };
-    const value = encodeRecord({ tombstone, kv });
-    changes.add(cursor);
+  const add = (kv: KeyValue, sub: number): boolean => {
+    const { lease } = kv;
+    const renamed = lease === 0n ? kv : { ...kv, lease: leases.get(lease)?.id ?? lease };
+    const value = encodeRecord({ tombstone: kv.version === 0, kv: renamed });
+    changes.add(kv, sub);
     if (lease !== 0n) attached.set(toLatin1(kv.key), lease);
     else if (attached.size > 0) attached.delete(toLatin1(kv.key));
     counts.records++;
     counts.record_bytes += value.length;
-    if (writer.add({ type: 'put', key: revisionKey(main, sub), value })) await writer.send();
+    return writer.add({ type: 'put', key: revisionKey(kv.mod_revision, sub), value });
+  };
+  const history = file.history();
+  if (Symbol.asyncIterator in history) {
+    let [main, sub] = [0, 0];
+    for await (const kvs of history) {
+      for (const kv of kvs) {
+        sub = kv.mod_revision === main ? sub + 1 : 0;
+        main = kv.mod_revision;
+        if (add(kv, sub)) await writer.send();
+      }
+    }
+  } else {
+    while (history.next()) if (add(history.kv, history.sub)) await writer.send();
   }
   await writer.drain();
   return counts;

@@ -13,11 +13,10 @@ import { claiming, type Scene, succession } from './succession-variants.js';
 
 /** A backup with the one key `saved`. The simulation reads no real files. */
 function backupOf(value: string): ImportSource {
-  const bytes = Buffer.from(`saved${value}`);
-  const record = { main: 2, sub: 0, tombstone: false, create_revision: 2, version: 1, lease: 0n };
-  const spans = { bytes, key_start: 0, key_end: 5, value_start: 5, value_end: bytes.length };
+  const pair = { key: Buffer.from('saved'), value: Buffer.from(value) };
+  const kv = { ...pair, create_revision: 2, mod_revision: 2, version: 1, lease: 0n };
   let read = 0;
-  const history = () => ({ ...record, ...spans, next: () => read++ === 0 }) as ReturnType<ImportSource['history']>;
+  const history = () => ({ kv, sub: 0, next: () => read++ === 0 });
   return { sha256: value, revision: 2, compact_revision: -1, leases: () => [], history };
 }
 

@@ -1,0 +1,87 @@
+/** Restores a past state from directories of scheduled backups and archive files. */
+import { hex16 } from '../../common/base/bytes.js';
+import { momentText } from '../../common/base/moments.js';
+import { ConfigError } from '../../server/config/config.js';
+import { Archive } from '../../store/archive/archive.js';
+import type { AuthChange, FoundFile } from '../../store/archive/types.js';
+import { FileDisk } from '../../store/engine/file-disk.js';
+import type { Engine } from '../../store/engine/ports.js';
+import { openPast } from '../../store/restore/open-past.js';
+import { importPast, UNKNOWN_TTL_MS } from '../../store/restore/past-state.js';
+import type { RestoreValues } from './options.js';
+import { progressLines } from './progress.js';
+import { type RestoreReport, warn } from './report.js';
+import { checkSource } from './source-checks.js';
+import { bumpedRevision, endOf, findTarget, readTime } from './target.js';
+
+export async function readArchiveInto(
+  engine: Engine,
+  directories: readonly string[],
+  values: RestoreValues,
+  signal: AbortSignal,
+): Promise<RestoreReport> {
+  checkFlags(values);
+  const time_ms = readTime(values['to-time']);
+  const show = progressLines(signal);
+  const archive = new Archive(new FileDisk('.'), directories);
+  const { cluster } = await archive.choose(values['cluster-id']);
+  const surveyOf = (id: typeof cluster) => archive.survey(id, (...done) => show('checking the archive', ...done));
+  const survey = await surveyOf(cluster);
+  for (const { path, at } of survey.damaged) warn(`${path} is damaged at byte ${at}`);
+  const { revision, warnings } = await findTarget(archive, survey, values, time_ms);
+  // [safety] Another cluster here may come from an earlier restore, and have had the same clients.
+  let end = revision;
+  for (const each of await archive.clusters()) end = Math.max(end, endOf(await surveyOf(each.cluster)));
+  const jump = bumpedRevision(end, values['bump-revision']) - revision;
+
+  const progress = (done: number, total?: number) => show(total ? 'writing the keys' : 'changes read', done, total);
+  const past = await openPast(archive, survey, { revision, progress, warn });
+  const { backup, file, unknown_ttls } = past;
+  try {
+    const auth = values['discard-auth'] ? null : file.accounts();
+    const ofBackup = await checkSource(backup.path, file, auth, values);
+    const later = values['discard-auth'] ? [] : await archive.authChanges(cluster, backup.revision, end);
+    const stamp = (await archive.stamps(cluster, [revision])).get(revision);
+    const made = stamp ? `, made ${stamp.late ? 'no later than' : 'at'} ${momentText(stamp.time_ms)}` : '';
+    const imported = await importPast(past, { cluster, auth, jump }, engine, () => signal.throwIfAborted());
+    const guessed = `leases whose TTL was not archived, and is now ${UNKNOWN_TTL_MS / 1000} s: ${unknown_ttls}`;
+    return {
+      ...imported,
+      auth,
+      file_revision: revision,
+      size_bytes: await engine.size_bytes(),
+      warnings: [...warnings, ...ofBackup, ...(unknown_ttls > 0 ? [guessed] : []), ...listAuth(later, backup)],
+      origin: [
+        ...(time_ms === undefined ? [] : [`  to time   ${momentText(time_ms)}`]),
+        `  as of     revision ${revision} of cluster ${hex16(cluster)}${made}`,
+        `  backup    ${backup.path}`,
+      ],
+    };
+  } finally {
+    await file.close();
+  }
+}
+
+function checkFlags(values: RestoreValues): void {
+  if (values['to-revision'] !== undefined && values['to-time'] !== undefined) {
+    throw new ConfigError('--to-revision and --to-time exclude each other: give one of them');
+  }
+  if (values['bump-revision'] === 0) {
+    throw new ConfigError(
+      '--bump-revision: 0 would reuse revisions that clients have seen: leave it out, or give a file',
+    );
+  }
+  const flag = (['skip-hash-check', 'wal-dir'] as const).find((each) => values[each]);
+  if (flag) throw new ConfigError(`--${flag} is for a file, not for a directory of backups: leave it out`);
+}
+
+/** Changes of users make no revision, so at the backup's own revision only their time tells whether it has them. */
+function listAuth(changes: readonly AuthChange[], backup: FoundFile): string[] {
+  const lines = changes
+    .filter(({ revision, time_ms }) => revision > backup.revision || time_ms >= backup.stamp_ms)
+    .map(
+      ({ revision, time_ms, text }) => `\n  ${momentText(time_ms)}  at revision ${revision}  ${JSON.stringify(text)}`,
+    );
+  const advice = 'Repeat the later changes that you need, before clients connect';
+  return lines.length === 0 ? [] : [`users and roles are those of the backup. ${advice}:${lines.join('')}`];
+}

@@ -1,0 +1,40 @@
+/** Chooses the backup from which the archive leads to a revision, and reads the keys as of that revision. */
+import type { Archive } from '../archive/archive.js';
+import { ArchiveError, type ClusterFiles, type FoundFile } from '../archive/types.js';
+import { BadFileError } from '../bolt/format.js';
+import { type EtcdFile, openEtcdFile } from '../etcd-file/etcd-file.js';
+import { type PastOptions, type PastState, pastState } from './past-state.js';
+
+export interface OpenPast extends PastState {
+  readonly backup: FoundFile;
+  /** The caller closes it. */
+  readonly file: EtcdFile;
+}
+
+/** Takes the newest intact backup at or below the revision, and warns of damaged ones. Throws ArchiveError. */
+export async function openPast(
+  archive: Archive,
+  { cluster, backups }: ClusterFiles,
+  options: PastOptions & { readonly warn?: (text: string) => void },
+): Promise<OpenPast> {
+  const { revision } = options;
+  const newestFirst = backups
+    .filter((each) => each.revision <= revision)
+    .sort((a, b) => b.revision - a.revision || (a.name < b.name ? 1 : -1));
+  for (const backup of newestFirst) {
+    let file: EtcdFile | undefined;
+    try {
+      file = await openEtcdFile(backup.path);
+      if (file.revision !== backup.revision) file.refuse(`has revision ${file.revision}, unlike its name`);
+      const state = await pastState({ backup: file, archived: (range) => archive.revisions(cluster, range) }, options);
+      return { ...state, backup, file };
+    } catch (error) {
+      await file?.close();
+      if (!(error instanceof BadFileError)) throw error;
+      options.warn?.(`a backup was skipped: ${error.message}`);
+    }
+  }
+  const later = backups.find((each) => each.revision > revision);
+  const reach = later ? `the first revision within reach is ${later.revision}` : 'no revision is within reach';
+  throw new ArchiveError('gap', `there is no intact backup at or below revision ${revision}: ${reach}`);
+}

@@ -1,0 +1,132 @@
+/**
+ * The keys as of a revision, from a backup and the archived changes after it. One pass finds the last change of each
+ * key, and a second gives those changes. Memory grows only with the keys that exist at the same time.
+ */
+import { createHash } from 'node:crypto';
+import { setImmediate } from 'node:timers/promises';
+import type { Lease } from '../../common/api/leases.js';
+import type { KeyValue } from '../../common/api/store-types.js';
+import type { ClusterId } from '../../common/raft-types.js';
+import type { ArchivedLease, ArchivedRevision, RevisionRange } from '../archive/types.js';
+import type { Engine } from '../engine/ports.js';
+import type { FileAccounts } from '../etcd-file/accounts.js';
+import type { EtcdContents } from '../etcd-file/contents.js';
+import { toLatin1 } from '../rows/bytes.js';
+import { decodeRecord } from '../state/revision-record.js';
+import { type Imported, importState } from './import-state.js';
+
+/** For a lease that had ended before a member archived its keys. [safety] Without a lease, a lock would never expire. */
+export const UNKNOWN_TTL_MS = 60_000;
+const BATCH_CHANGES = 1_024;
+const BATCH_BYTES = 1024 * 1024;
+
+export interface PastSource {
+  readonly backup: Pick<EtcdContents, 'revision' | 'history' | 'leases'>;
+  /** Gives every revision of the range, or throws. */
+  readonly archived: (range: RevisionRange) => AsyncIterable<ArchivedRevision>;
+}
+
+export interface PastOptions {
+  readonly revision: number;
+  /** By default all keys. */
+  readonly includes?: (key: Uint8Array) => boolean;
+  /** Called often, with the changes read so far. Their total is unknown in the first pass. May throw to cancel. */
+  readonly progress?: (done: number, total?: number) => void;
+}
+
+export interface PastState {
+  readonly revision: number;
+  readonly count: number;
+  /** Only leases with keys, in the order of their ids. So they do not depend on which backup was read. */
+  readonly leases: readonly Lease[];
+  /** How many of them got UNKNOWN_TTL_MS. */
+  readonly unknown_ttls: number;
+  /** In the order of their last changes. Keys and values are views of larger buffers: copy what you keep. */
+  keys(): AsyncIterable<readonly KeyValue[]>;
+}
+
+/** A deletion has version 0. */
+interface PastChange {
+  readonly kv: KeyValue;
+  readonly leases: readonly ArchivedLease[];
+}
+
+export async function pastState(source: PastSource, options: PastOptions): Promise<PastState> {
+  const { positions, total, ttls } = await findLastChanges(source, options);
+  for (const { id, ttl_ms } of source.backup.leases()) if (ttls.get(id) === 0) ttls.set(id, ttl_ms);
+  const leases = Array.from(ttls, ([id, ttl_ms]) => ({ id, ttl_ms: ttl_ms || UNKNOWN_TTL_MS, remaining_ms: 0 }));
+  return {
+    revision: options.revision,
+    count: positions.length,
+    leases: leases.sort((a, b) => (a.id < b.id ? -1 : 1)),
+    unknown_ttls: [...ttls.values()].filter((ttl_ms) => ttl_ms === 0).length,
+    async *keys() {
+      let [position, found] = [0, 0];
+      for await (const changes of changesUpTo(source, options.revision)) {
+        const kept: KeyValue[] = [];
+        for (const { kv } of changes) if (position++ === positions[found + kept.length]) kept.push(kv);
+        found += kept.length;
+        options.progress?.(position, total);
+        yield kept;
+        if (found === positions.length) return;
+      }
+    },
+  };
+}
+
+/** A position counts the changes before it. A TTL is 0 if the archive does not have it. */
+async function findLastChanges(source: PastSource, { revision, includes, progress }: PastOptions) {
+  const live = new Map<string, number>();
+  const attached = new Map<string, ArchivedLease>();
+  let total = 0;
+  for await (const changes of changesUpTo(source, revision)) {
+    for (const { kv, leases } of changes) {
+      const position = total++;
+      if (includes?.(kv.key) === false) continue;
+      const key = toLatin1(kv.key);
+      if (kv.version === 0) live.delete(key);
+      else live.set(key, position);
+      if (kv.lease === 0n) attached.delete(key);
+      else attached.set(key, leases.find(({ id }) => id === kv.lease) ?? { id: kv.lease, ttl: 0 });
+    }
+    progress?.(total);
+  }
+  const ttls = new Map<bigint, number>();
+  // In whole seconds, as a backup has them.
+  for (const { id, ttl } of attached.values()) ttls.set(id, Math.max(Math.ceil(ttl) * 1000, ttls.get(id) ?? 0));
+  return { positions: Float64Array.from(live.values()).sort(), total, ttls };
+}
+
+async function* changesUpTo({ backup, archived }: PastSource, last: number): AsyncGenerator<readonly PastChange[]> {
+  let batch: PastChange[] = [];
+  let bytes = 0;
+  const fills = (change: PastChange): boolean =>
+    batch.push(change) >= BATCH_CHANGES || (bytes += change.kv.key.length + change.kv.value.length) >= BATCH_BYTES;
+  // A backup is read synchronously, and signals need a turn of the event loop.
+  const take = (): Promise<PastChange[]> => {
+    const full = batch;
+    [batch, bytes] = [[], 0];
+    return setImmediate(full);
+  };
+  for (const cursor = backup.history(); cursor.next();) if (fills({ kv: cursor.kv, leases: [] })) yield take();
+  if (last > backup.revision) {
+    for await (const { revision, records, leases } of archived({ first: backup.revision + 1, last })) {
+      for (const record of records) if (fills({ kv: decodeRecord(record, revision), leases })) yield take();
+    }
+  }
+  yield batch;
+}
+
+/** [safety] The digest covers all that decides the state. Members that read different backups can still agree. */
+export function importPast(
+  past: PastState,
+  { cluster, auth, jump }: { readonly cluster: ClusterId; readonly auth: FileAccounts | null; readonly jump: number },
+  engine: Engine,
+  step: () => void,
+): Promise<Imported> {
+  const { revision, count, leases } = past;
+  const hash = createHash('sha256').update(`${cluster} ${revision} ${count} ${JSON.stringify(auth)}`);
+  for (const { id, ttl_ms } of leases) hash.update(` ${id}:${ttl_ms}`);
+  const source = { sha256: hash.digest('hex'), revision, compact_revision: revision, auth };
+  return importState({ ...source, leases: () => leases, history: () => past.keys() }, engine, jump, step);
+}
