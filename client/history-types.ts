@@ -8,16 +8,29 @@ export type { DeleteCause };
 export interface KvHistory {
   /** One page of the key's changes, newest first, across deletions. Linearizable. */
   history(key: Bytes, options?: HistoryOptions & CallOptions): Promise<HistoryResponse>;
+  /** The store's revision at a time. At least one member must run with `--archive`. */
+  revisionAt(time: Moment, options?: CallOptions): Promise<RevisionAtResponse>;
   /** Compares the key's values at two revisions of the store. */
   diff(key: Bytes, options: DiffOptions & CallOptions): Promise<DiffResponse>;
   /** Makes the key what it was at a revision, by a new write. Rejects with `Aborted` if it has changed since `seen`. */
   undo(key: Bytes, options: UndoOptions & CallOptions): Promise<UndoResponse>;
 }
 
+/** A time in the past: a `Date`, or a text such as `14:05`, `2h ago` or `2026-12-25T14:05Z`. */
+export type Moment = Date | string;
+
+/** The result of `kv.revisionAt`. */
+export interface RevisionAtResponse {
+  readonly header: ResponseHeader;
+  readonly revision: number;
+  /** How the given time was understood. */
+  readonly time: Date;
+}
+
 /** Options of `kv.history`. */
 export interface HistoryOptions {
-  /** Only changes up to this revision; 0 is the latest. */
-  readonly revision?: number | undefined;
+  /** Only changes up to this revision or time; 0 is the latest. */
+  readonly revision?: number | Moment | undefined;
   /** At most so many changes; 0 is as many as fit in a page. A page of large values is shorter. */
   readonly limit?: number | undefined;
 }
@@ -29,6 +42,12 @@ export interface KeyChange {
   readonly kv: KeyValue;
   /** `user` for puts. */
   readonly cause: DeleteCause;
+  /** When the change was made. Missing if no archive has the change. */
+  readonly time?: Date;
+  /** The member was catching up, so the change was made at `time` or earlier. */
+  readonly late?: boolean;
+  /** Who made the change. It needs an archive and authentication. */
+  readonly user?: string;
 }
 
 /** The result of `kv.history`. */
@@ -42,11 +61,11 @@ export interface HistoryResponse {
   readonly compactRevision: number;
 }
 
-/** The two revisions that `kv.diff` compares. */
+/** The two revisions or times that `kv.diff` compares. */
 export interface DiffOptions {
-  readonly from: number;
+  readonly from: number | Moment;
   /** 0 is the latest. */
-  readonly to?: number | undefined;
+  readonly to?: number | Moment | undefined;
 }
 
 /** The result of `kv.diff`. */
@@ -60,8 +79,8 @@ export interface DiffResponse {
 
 /** Options of `kv.undo`. */
 export interface UndoOptions {
-  /** The revision to go back to. If the key did not exist then, it is deleted. */
-  readonly to: number;
+  /** The revision or time to go back to. If the key did not exist then, it is deleted. */
+  readonly to: number | Moment;
   /** The revision of the key's newest change that the caller saw, or of that answer's header. Default: the latest. */
   readonly seen?: number | undefined;
   /** The lease to attach; 0n is none. Default: the one it had then, and `NotFound` if that has ended. */

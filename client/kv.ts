@@ -9,6 +9,7 @@ import { undo } from './history/undo.js';
 import { txnBuilder } from './txn.js';
 import type { CallOptions, Kv } from './types.js';
 import { readHeader, reading, rejecting, send } from './operation-call.js';
+import { revisionAt } from './history/times.js';
 
 const readGet = reading('kv.range', toGet);
 const readPut = reading('kv.put', toPut);
@@ -39,6 +40,7 @@ export function kvOf(connection: Connection): Kv {
         return send(connection, { op: 'kv.compact', body }, options, readHeader);
       }),
     history: (key, options) => readHistory(connection, key, options),
+    revisionAt: (time, options) => revisionAt(connection, time, options),
     diff: (key, options) => readDiff(kv, key, options),
     undo: (key, options) => undo(kv, key, options),
   };

@@ -21,6 +21,7 @@ import type { Tokens } from '../auth/tokens.js';
 import { listLocks } from '../locks/list-locks.js';
 import { deny } from '../../common/auth/rights.js';
 import { usageOf } from '../status/usage.js';
+import { noArchive } from '../../common/api/errors.js';
 
 export interface ReadContext extends RequestsInput {
   readonly system: System;
@@ -48,6 +49,7 @@ const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>
   'kv.range': (range, { ports }) => ports.kv.range(range),
   'kv.txn': (txn, { ports }) => ports.kv.read(txn),
   'kv.history': (query, { ports }) => ports.kv.keyChanges(query),
+  'kv.revision': () => Promise.reject(noArchive()),
   'lease.keepalive': ({ ids }, { system }) =>
     new Promise((resolve, reject) => post(system, 'leaseTicker', { type: 'renew', ids, resolve, reject })),
   'lease.timetolive': async (body, { ports, system }) => {

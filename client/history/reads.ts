@@ -4,10 +4,10 @@ import { CALL_OPTIONS } from '../arguments/option-names.js';
 import { checkOptions, type OptionNames } from '../arguments/options.js';
 import type { Connection } from '../connection/connection.js';
 import { toBytes } from '../convert/requests.js';
-import { call } from '../operation-call.js';
 import type { Bytes, CallOptions, KeyValue, Kv, ResponseHeader } from '../types.js';
 import { diffValues } from './diff-values.js';
 import type { DiffOptions, DiffResponse, HistoryOptions, HistoryResponse } from '../history-types.js';
+import { completeStamps, isMoment, isUnknownOperation, readPage, revisionAt, toRevision } from './times.js';
 
 export function atLeast(least: number, name: string, value: number): number {
   if (Number.isSafeInteger(value) && value >= least) return value;
@@ -19,16 +19,20 @@ export async function readHistory(
   key: Bytes,
   options?: HistoryOptions & CallOptions,
 ): Promise<HistoryResponse> {
+  const { revision, limit, ...callOptions } = { ...options };
+  const upTo = isMoment(revision) ? (await revisionAt(connection, revision, callOptions)).revision : revision;
   const body = {
     key: toBytes('the key', key),
-    revision: atLeast(0, 'revision', options?.revision ?? 0),
-    limit: atLeast(0, 'limit', options?.limit ?? 0),
+    revision: atLeast(0, 'revision', upTo ?? 0),
+    limit: atLeast(0, 'limit', limit ?? 0),
   };
   try {
-    const { header, events, more, nextRevision, compactRevision } = await call(connection, 'kv.history', body, options);
+    const page = await readPage(connection, body, options);
+    const events = await completeStamps(connection, body.key, page, callOptions);
+    const { header, more, nextRevision, compactRevision } = page;
     return { header, events, more, nextRevision, compactRevision };
   } catch (error) {
-    if (!(error instanceof QuorateError) || !error.message.includes('batch: unknown op')) throw error;
+    if (!isUnknownOperation(error)) throw error;
     const message = "quorate: the member that answered is too old to list a key's history; upgrade the members";
     throw new QuorateError('Unimplemented', message, false, { cause: error });
   }
@@ -63,9 +67,9 @@ const DIFF_OPTIONS: OptionNames<DiffOptions & CallOptions> = { from: true, to: t
 export async function readDiff(kv: Kv, key: Bytes, given: DiffOptions & CallOptions): Promise<DiffResponse> {
   checkOptions('kv.diff', given, DIFF_OPTIONS);
   const { from, to = 0, ...options } = { ...given };
-  atLeast(1, 'from', from);
-  atLeast(0, 'to', to);
-  const { pair: before } = await pairAt(kv, key, from, options);
-  const { pair: after, header } = await pairAt(kv, key, to, options);
+  const first = atLeast(1, 'from', await toRevision(kv, from, options));
+  const last = atLeast(0, 'to', await toRevision(kv, to, options));
+  const { pair: before } = await pairAt(kv, key, first, options);
+  const { pair: after, header } = await pairAt(kv, key, last, options);
   return { header, before, after, difference: diffValues(before?.value ?? null, after?.value ?? null) };
 }

@@ -6,13 +6,14 @@ import { compare, op } from '../txn.js';
 import type { Bytes, CallOptions, GetResponse, Kv } from '../types.js';
 import { atLeast, pairAt } from './reads.js';
 import type { UndoOptions, UndoResponse } from '../history-types.js';
+import { toRevision } from './times.js';
 
 const OPTIONS: OptionNames<UndoOptions & CallOptions> = { to: true, seen: true, lease: true, ...CALL_OPTIONS };
 
 export async function undo(kv: Kv, key: Bytes, given: UndoOptions & CallOptions): Promise<UndoResponse> {
   checkOptions('kv.undo', given, OPTIONS);
-  const { to, seen, lease: chosenLease, ...options } = { ...given };
-  atLeast(1, 'to', to);
+  const { to: target, seen, lease: chosenLease, ...options } = { ...given };
+  const to = atLeast(1, 'to', await toRevision(kv, target, options));
   if (seen !== undefined) atLeast(1, 'seen', seen);
   const present = await kv.get(key, { ...options, keysOnly: true });
   const { pair } = await pairAt(kv, key, to, options);

@@ -188,6 +188,13 @@ export const isAboutRights = (error: unknown): boolean => isRefusal(error) || is
 export const silentMember = (name: string): QuorateError =>
   new QuorateError('Unavailable', `quorate: no member named "${name}" answers`);
 
+export const noArchive = (): QuorateError =>
+  new QuorateError(
+    'FailedPrecondition',
+    'quorate: times are unknown, because no archive runs; give a revision, ' +
+      'or start a member with --backup-dir DIR --archive 7d to record times from now on',
+  );
+
 export const tooManyValues = (values_max: number): QuorateError =>
   detailedError('RequestTooLarge', `it has more than ${values_max} fields and list items`);
 

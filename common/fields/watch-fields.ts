@@ -1,8 +1,8 @@
 /** The fields that `watch.history` and `kv.history` share with watch streams: key ranges and events. */
 import { NUL } from '../base/bytes.js';
 import type { Fields, Value } from '../decoding/msgpack-decode.js';
-import { readBytes, readFields, readList, readMap, readText } from '../decoding/read-fields.js';
-import type { DeleteCause } from '../api/store-types.js';
+import { readBytes, readFields, readFlag, readInteger, readList, readMap, readText } from '../decoding/read-fields.js';
+import type { DeleteCause, StoreEvent } from '../api/store-types.js';
 import { badRequest } from '../api/errors.js';
 import { limits } from '../limits.js';
 import type { KeyRange, WatchEvent } from '../api/watch-types.js';
@@ -76,4 +76,34 @@ export const storeEvent = valueField(
   { type: 'object', properties: eventProperties },
   (_, fields, name) => readEvent(fields[name]).event,
   ({ type, kv, cause }) => ({ type, kv: writeKeyValue(kv), cause }),
+);
+
+/** The added fields come from the archive, and are left out if they are unknown. */
+type KeyChange = StoreEvent & { readonly time_ms?: number; readonly late?: boolean; readonly user?: string };
+
+export const stampFields = (time_ms = 0, late = false, user = '') => ({
+  ...(time_ms > 0 && { time_ms }),
+  ...(late && { late }),
+  ...(user !== '' && { user }),
+});
+
+const stampProperties = propertiesOf({ time_ms: field.integer, late: field.flag, user: field.text });
+
+export const keyChange = valueField<KeyChange>(
+  { type: 'object', properties: { ...eventProperties, ...stampProperties } },
+  (_, fields, name) => {
+    const map = readMap('event', fields[name]);
+    const stamp = stampFields(
+      readInteger('event', map, 'time_ms'),
+      readFlag('event', map, 'late'),
+      readText('event', map, 'user'),
+    );
+    return { ...readEvent(map).event, ...stamp };
+  },
+  ({ type, kv, cause, time_ms, late, user }) => ({
+    type,
+    kv: writeKeyValue(kv),
+    cause,
+    ...stampFields(time_ms, late, user),
+  }),
 );

@@ -12,7 +12,7 @@ import { field } from '../fields/field.js';
 import { deleteRequest, putRequest, rangeRequest, txnRequest } from '../fields/kv-request-codec.js';
 import { deleteResponse, putResponse, rangeResponse, txnResponse } from '../fields/kv-response-codec.js';
 import { operation } from './operation.js';
-import { storeEvent } from '../fields/watch-fields.js';
+import { keyChange } from '../fields/watch-fields.js';
 import { mayDelete, mayPut, mayRead, mayTransact, single } from '../auth/key-rules.js';
 
 export const kvOperations = [
@@ -94,12 +94,14 @@ export const kvOperations = [
     response: {
       revision: field.headerRevision,
       /** Newest first. */
-      events: field.list(storeEvent),
+      events: field.list(keyChange),
       /** There are older changes, the newest of them at `next_revision`. */
       more: field.flag,
       next_revision: field.integer,
       /** 0 before any compaction. */
       compact_revision: field.integer,
+      /** The member that answered has an archive. */
+      archived: field.flag,
     },
     servedBy: 'leader',
     route: 'readIndex',
@@ -107,6 +109,15 @@ export const kvOperations = [
     needs: ({ key }, rights) => mayRead(single(key), rights),
     batched: true,
     validate: validateKey,
+  }),
+  operation('kv.revision', {
+    request: { time_ms: field.integer },
+    response: { revision: field.headerRevision, revision_then: field.integer },
+    servedBy: 'leader',
+    route: 'readIndex',
+    effect: 'read',
+    needs: 'user',
+    batched: true,
   }),
 ] as const;
 

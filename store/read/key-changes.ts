@@ -37,6 +37,7 @@ export async function readKeyChanges(
       more: next_revision > 0,
       next_revision,
       compact_revision: Math.max(0, compact_revision),
+      archived: false,
     };
   }
 }

@@ -119,6 +119,7 @@ const OPEN = null;
 /** Any user may do these. */
 const FOR_USERS = new Set([
   'lease.grant',
+  'kv.revision',
   'lock.list',
   'cluster.list',
   'maintenance.traffic',
@@ -148,6 +149,7 @@ const bodies: Record<Operation, readonly Json[] | typeof OPEN> = {
   ],
   'kv.compact': [{ revision: 1 }],
   'kv.history': [{ key }],
+  'kv.revision': [{ time_ms: 1 }],
   'lease.grant': [{ ttl: 60 }],
   'lease.revoke': [{ id: LEASE }],
   'lease.keepalive': [{ id: LEASE }],

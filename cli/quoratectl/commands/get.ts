@@ -20,6 +20,7 @@ import type { Run, ToBytes } from '../command-context.js';
 import { badArguments, CommandFailure, exitCodes, wrongWords } from '../command-error.js';
 import { boolFlag, choiceFlag, countFlag } from '../command-line/flags.js';
 import { takes } from '../../../common/base/suggestions.js';
+import { revisionFlag, revisionOf } from './history/revision-flag.js';
 
 export interface GetFlags {
   readonly consistency: string;
@@ -28,7 +29,7 @@ export interface GetFlags {
   readonly limit: number;
   readonly prefix: boolean;
   readonly fromKey: boolean;
-  readonly rev: number;
+  readonly rev: number | Date;
   readonly keysOnly: boolean;
   readonly countOnly: boolean;
   readonly printValueOnly: boolean;
@@ -55,7 +56,7 @@ export const getCommand = (): Command =>
     .addOption(
       boolFlag('--from-key', false, 'Get keys that are greater than or equal to the given key using byte compare'),
     )
-    .addOption(countFlag('--rev', 'Specify the kv revision'))
+    .addOption(revisionFlag('--rev', 'Specify the kv revision'))
     .addOption(boolFlag('--keys-only', false, 'Get only the keys'))
     .addOption(boolFlag('--count-only', false, 'Get only the count'))
     .addOption(boolFlag('--print-value-only', false, 'Only write values when using the "simple" output format'))
@@ -65,7 +66,8 @@ export const getCommand = (): Command =>
     .addOption(countFlag('--max-mod-rev', 'Maximum modification revision'));
 
 const get: Run<GetFlags> = async (context, words, flags) => {
-  const { key, options } = getOperation(words, flags, fromText);
+  const rev = await revisionOf(context, flags.rev);
+  const { key, options } = getOperation(words, { ...flags, rev }, fromText);
   const format = context.format();
   const response = await (await context.client()).kv.get(key, options);
   if (flags.countOnly && format !== 'fields') throw badArguments('--count-only is only for `--write-out=fields`');
@@ -87,6 +89,7 @@ export function getOperation(words: readonly string[], flags: GetFlags, toBytes:
   if (flags.keysOnly && flags.countOnly) {
     throw badArguments('`--keys-only` and `--count-only` cannot be set at the same time, choose one');
   }
+  if (flags.rev instanceof Date) throw badArguments('in a transaction, --rev takes a revision and not a time');
   const serializable = isSerializable(flags.consistency);
   const range = rangeOf(keyWord, endWord, flags, toBytes);
   const options: GetOptions = {

@@ -3,7 +3,8 @@ import type { Command } from 'commander';
 import { variableOf } from '../globals.js';
 import { quoteText } from '../go-format/quote.js';
 import { badArguments, wrongWords } from '../command-error.js';
-import { boolFlag, countFlag } from '../command-line/flags.js';
+import { boolFlag } from '../command-line/flags.js';
+import { revisionFlag } from './history/revision-flag.js';
 
 export interface WatchArguments {
   readonly key: string;
@@ -62,7 +63,7 @@ export const watchFlags = (command: Command): Command =>
   command
     .usage('[options] [key or prefix] [range_end] [--] [exec-command arg1 arg2 ...]')
     .addOption(boolFlag('--prefix', false, 'Watch on a prefix if prefix is set'))
-    .addOption(countFlag('--rev', 'Revision to start watching'))
+    .addOption(revisionFlag('--rev', 'Revision to start watching'))
     .addOption(boolFlag('--prev-kv', false, 'get the previous key-value pair before the event happens'))
     .addOption(boolFlag('--progress-notify', false, 'get periodic watch progress notification from server'))
     .addOption(boolFlag('--initial-state', false, 'begin with the keys as they are, as puts, and go on from there'));

@@ -7,6 +7,7 @@ import { fromLatin1, readLine, splitWords } from './txn-operation.js';
 import { watchFlags, watchArguments } from './watch-arguments.js';
 import type { WatchFlags, WatchTarget } from './watch-arguments.js';
 import { optionsOf, showWatch } from './watch-run.js';
+import { startOf, type WithTime } from './history/revision-flag.js';
 
 /** Ends with the input, which is an error as in etcdctl, or when a program that was run has failed. */
 export async function watchInteractively(context: CommandContext, target: WatchTarget): Promise<void> {
@@ -58,9 +59,9 @@ async function followLine(
   const read = readLine('quoratectl', [watchFlags(new Command('watch'))], [word, ...words], badArguments);
   if (read.helpWanted) throw badArguments('pflag: help requested');
   const named = watchArguments(read.words, read.dashAt, targetInLatin1(target));
-  const flags = read.flags as WatchFlags;
+  const flags = read.flags as WithTime<WatchFlags>;
   if (named.rangeEnd !== undefined && flags.prefix) return refuse('`range_end` and `--prefix` are mutually exclusive');
-  const { key, ...options } = optionsOf(named, flags, fromLatin1);
+  const { key, ...options } = optionsOf(named, { ...flags, rev: await startOf(context, flags.rev) }, fromLatin1);
   const program = named.program.map((each) => Buffer.from(each, 'latin1').toString());
   return { watcher: (await context.client()).watch(key, options), program };
 }

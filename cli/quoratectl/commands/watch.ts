@@ -8,17 +8,18 @@ import { boolFlag } from '../command-line/flags.js';
 import { targetOf, watchFlags, watchArguments } from './watch-arguments.js';
 import type { WatchFlags } from './watch-arguments.js';
 import { optionsOf, showWatch } from './watch-run.js';
+import { startOf, type WithTime } from './history/revision-flag.js';
 
 export const watchCommand = (): Command =>
   watchFlags(defineCommand('watch', 'Watches events stream on keys or prefixes', watch, ['keys', 'keys'])).addOption(
     boolFlag('-i, --interactive', false, 'Interactive mode'),
   );
 
-const watch: Run<WatchFlags & { readonly interactive: boolean }> = async (context, words, flags) => {
+const watch: Run<WithTime<WatchFlags> & { readonly interactive: boolean }> = async (context, words, flags) => {
   const target = targetOf(context.environment);
   if (flags.interactive) return (await import('./watch-interactive.js')).watchInteractively(context, target);
   const named = watchArguments(words, context.dashAt, target);
-  const { key, ...options } = optionsOf(named, flags, fromText);
+  const { key, ...options } = optionsOf(named, { ...flags, rev: await startOf(context, flags.rev) }, fromText);
   const client = await context.client();
   await showWatch(context, client.watch(key, options), named.program);
   throw new CommandFailure(exitCodes.interrupted, 'watch is canceled by the server');

@@ -10,16 +10,17 @@ import { field, headerFields, headerShape } from '../../output/response-parts.js
 import type { Rows } from '../../output/table.js';
 import { defineCommand } from '../../command-context.js';
 import type { Run } from '../../command-context.js';
-import { countFlag } from '../../command-line/flags.js';
 import { requestEach } from './each-member.js';
 import type { MemberResponse } from './each-member.js';
+import { revisionFlag, revisionOf } from '../history/revision-flag.js';
 
 export const hashKvCommand = (): Command =>
   defineCommand('hashkv', 'Prints the KV history hash of members', hashKv).addOption(
-    countFlag('--rev', 'maximum revision to hash (default: latest revision)'),
+    revisionFlag('--rev', 'maximum revision to hash (default: latest revision)'),
   );
 
-const hashKv: Run<{ readonly rev: number }> = async (context, _words, { rev }) => {
+const hashKv: Run<{ readonly rev: number | Date }> = async (context, _words, flags) => {
+  const rev = await revisionOf(context, flags.rev);
   const client = await context.client();
   const { answers, failed } = await requestEach(context, 'hash', (endpoint) =>
     client.maintenance.hashKv(endpoint, rev),

@@ -1,6 +1,6 @@
 /** `diff`: compares a key's values at two revisions. */
 import type { Command } from 'commander';
-import type { DiffResponse } from '../../../../client/history-types.js';
+import type { DiffResponse, KeyChange } from '../../../../client/history-types.js';
 import type { Client, KeyValue } from '../../../../client/types.js';
 import { quote } from '../../go-format/quote.js';
 import { leaseHex } from '../../output/format-lease.js';
@@ -8,29 +8,36 @@ import type { Output } from '../../output/printer.js';
 import { field, headerFields, headerShape, pairFields, pairShape } from '../../output/response-parts.js';
 import { defineCommand, type Run } from '../../command-context.js';
 import { CommandFailure, exitCodes } from '../../command-error.js';
-import { countFlag } from '../../command-line/flags.js';
 import { keyOf, refuseNegative } from './arguments.js';
 import { byteDifference, differenceLines, differenceShape } from './difference.js';
+import { revisionFlag, revisionOf } from './revision-flag.js';
+import { stampShape, stampWords } from './log-output.js';
 
 interface DiffFlags {
-  readonly rev: number;
-  readonly to: number;
+  readonly rev: number | Date;
+  readonly to: number | Date;
 }
 
 interface Diff extends DiffResponse {
   readonly from: number;
   readonly to: number;
+  /** The key's last change up to each of the two revisions. */
+  readonly changes: readonly (KeyChange | undefined)[];
 }
 
 export const diffCommand = (): Command =>
   defineCommand('diff', "Compares a key's values at two revisions", diff, ['keys'])
     .usage('[options] <key>')
     .summary('JSON is compared by field, other text by line, and the rest (with --hex, everything) by byte.')
-    .addOption(countFlag('--rev', "revision to compare from (default: just before the key's last change up to --to)"))
-    .addOption(countFlag('--to', 'revision to compare to (default: the latest)'));
+    .addOption(
+      revisionFlag('--rev', "revision to compare from (default: just before the key's last change up to --to)"),
+    )
+    .addOption(revisionFlag('--to', 'revision to compare to (default: the latest)'));
 
-const diff: Run<DiffFlags> = async (context, words, { rev, to }) => {
+const diff: Run<DiffFlags> = async (context, words, flags) => {
   const key = keyOf('diff', words, '--rev 42 --to 45');
+  const rev = await revisionOf(context, flags.rev);
+  const to = await revisionOf(context, flags.to);
   refuseNegative({ rev, to });
   const client = await context.client();
   const span = rev > 0 ? { from: rev, to } : await lastChange(client, key, to);
@@ -39,8 +46,17 @@ const diff: Run<DiffFlags> = async (context, words, { rev, to }) => {
   const difference = context.globals.hex
     ? byteDifference(before && before.value, after && after.value)
     : response.difference;
-  await context.print(diffOutput, { ...response, difference, from: span.from, to: span.to || header.revision });
+  const ends = { from: span.from, to: span.to || header.revision };
+  const changes = await Promise.all([ends.from, ends.to].map((revision) => changeAt(client, key, revision)));
+  await context.print(diffOutput, { ...response, difference, ...ends, changes });
 };
+
+/** A member that is too old to list changes can still compare values. */
+const changeAt = (client: Client, key: Uint8Array, revision: number): Promise<KeyChange | undefined> =>
+  client.kv.history(key, { revision, limit: 1 }).then(
+    ({ events }) => events[0],
+    () => undefined,
+  );
 
 async function lastChange(client: Client, key: Uint8Array, upTo: number): Promise<Pick<Diff, 'from' | 'to'>> {
   const { header, events, compactRevision } = await client.kv.history(key, { revision: upTo, limit: 1 });
@@ -58,17 +74,19 @@ function titleOf(revision: number, kv: KeyValue | null): string {
 }
 
 const diffOutput: Output<Diff> = {
-  simple: ({ from, to, before, after, difference }) => [
-    `--- ${titleOf(from, before)}`,
-    `+++ ${titleOf(to, after)}`,
+  simple: ({ from, to, before, after, difference, changes }) => [
+    [`--- ${titleOf(from, before)}`, ...stampWords(changes[0])].join(', '),
+    [`+++ ${titleOf(to, after)}`, ...stampWords(changes[1])].join(', '),
     ...differenceLines(difference),
   ],
-  json: ({ header, from, to, before, after, difference }) => ({
+  json: ({ header, from, to, before, after, difference, changes }) => ({
     header: headerShape(header),
     from,
     to,
     before: before && pairShape(before),
     after: after && pairShape(after),
+    from_change: changes[0]?.time && stampShape(changes[0]),
+    to_change: changes[1]?.time && stampShape(changes[1]),
     difference: differenceShape(difference),
   }),
   fields: ({ header, before, after, difference }, hex) => [

@@ -10,9 +10,10 @@ import { boolFlag, countFlag } from '../../command-line/flags.js';
 import { keyOf, refuseNegative } from './arguments.js';
 import { byteDifference } from './difference.js';
 import { logOutput } from './log-output.js';
+import { revisionFlag, revisionOf } from './revision-flag.js';
 
 interface LogFlags {
-  readonly rev: number;
+  readonly rev: number | Date;
   readonly limit: number;
   readonly diff: boolean;
 }
@@ -23,12 +24,13 @@ const TABLE_ROWS_MAX = 3_000;
 export const logCommand = (): Command =>
   defineCommand('log', "Lists a key's changes since the last compaction, newest first", log, ['keys'])
     .usage('[options] <key>')
-    .addOption(countFlag('--rev', 'list the changes up to this revision (default: the latest)'))
+    .addOption(revisionFlag('--rev', 'list the changes up to this revision (default: the latest)'))
     .addOption(countFlag('--limit', 'maximum number of changes, 0 for all').default(20))
     .addOption(boolFlag('--diff', false, 'show the difference that each change made'));
 
-const log: Run<LogFlags> = async (context, words, { rev, limit, diff }) => {
+const log: Run<LogFlags> = async (context, words, { rev: at, limit, diff }) => {
   const key = keyOf('log', words, '--limit 5');
+  const rev = await revisionOf(context, at);
   refuseNegative({ rev, limit });
   const format = context.format();
   if (diff && format !== 'simple' && format !== 'json') {

@@ -11,6 +11,7 @@ import { completeLogin, NO_LOGIN } from '../../cluster/login.js';
 import { mirror } from './mirror-sync.js';
 import { defineCommand } from '../../command-context.js';
 import type { CommandContext, Run } from '../../command-context.js';
+import { revisionFlag, startOf, type WithTime } from '../history/revision-flag.js';
 
 interface MirrorFlags {
   readonly prefix: string;
@@ -58,7 +59,7 @@ export const makeMirrorCommand = (): Command =>
     .usage('[options]')
     .summary(description)
     .addOption(textFlag('--prefix', '', 'Key-value prefix to mirror'))
-    .addOption(countFlag('--rev', 'Specify the kv revision to start to mirror'))
+    .addOption(revisionFlag('--rev', 'Specify the kv revision to start to mirror'))
     .addOption(
       countFlag(
         '--max-txn-ops',
@@ -83,7 +84,8 @@ export const makeMirrorCommand = (): Command =>
     .addOption(fileFlag('--dest-cert', 'identify secure client there using this TLS certificate file'))
     .addOption(fileFlag('--dest-key', 'identify secure client there using this TLS key file'));
 
-const makeMirror: Run<MirrorFlags> = async (context, words, flags) => {
+const makeMirror: Run<WithTime<MirrorFlags>> = async (context, words, typed) => {
+  const flags = { ...typed, rev: await startOf(context, typed.rev) };
   if (words.length > 0) throw wrongDestination(`"${words[0] ?? ''}" is an argument`);
   if (flags.destServers === '' && flags.destClusterName === '') throw wrongDestination('none is named');
   if (flags.noDestPrefix && flags.destPrefix !== '') {

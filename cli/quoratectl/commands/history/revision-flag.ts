@@ -1,0 +1,35 @@
+/** A flag that takes a revision or a time. */
+import { InvalidArgumentError, type Option } from 'commander';
+import { MomentError, momentText, parseMoment } from '../../../../common/base/moments.js';
+import type { CommandContext } from '../../command-context.js';
+import { countFlag, whatIsWrong } from '../../command-line/flags.js';
+
+/** Any other text is a mistyped number, and gets etcdctl's error. */
+const LIKE_A_TIME = /[:/@]|\d-\d|\.\d+\.|ago|day|now|tomorrow|\d ?([smhdw]|[ap]m)\b/i;
+
+export function revisionFlag(flag: string, help: string): Option {
+  const count = countFlag(flag, help);
+  return countFlag(flag, `${help}; or a time, such as 14:05 or "2h ago"`).argParser((text: string) => {
+    if (!LIKE_A_TIME.test(text) || whatIsWrong(count, text) === undefined) return count.parseArg?.(text, 0);
+    try {
+      return new Date(parseMoment(text, Date.now()));
+    } catch (error) {
+      throw error instanceof MomentError ? new InvalidArgumentError(error.message) : error;
+    }
+  });
+}
+
+/** For a time, it asks the cluster and names the moment and its revision on stderr. */
+export async function revisionOf(context: CommandContext, at: number | Date): Promise<number> {
+  if (typeof at === 'number') return at;
+  const { revision } = await (await context.client()).kv.revisionAt(at);
+  context.terminal.complain(`At ${momentText(at.getTime())} the store was at revision ${revision}\n`);
+  return revision;
+}
+
+/** Where a stream of changes starts: at a revision, or with the first change after a time. */
+export const startOf = async (context: CommandContext, at: number | Date): Promise<number> =>
+  typeof at === 'number' ? at : (await revisionOf(context, at)) + 1;
+
+/** The flags as they are typed, before `--rev` is resolved. */
+export type WithTime<Flags> = Omit<Flags, 'rev'> & { readonly rev: number | Date };

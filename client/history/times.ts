@@ -1,0 +1,110 @@
+/** Reads times and authors from the members' archives. If the leader does not know them, the others are asked. */
+import { badRequest, isRefusal, noArchive, QuorateError } from '../../common/api/errors.js';
+import { MomentError, parseMoment } from '../../common/base/moments.js';
+import { describe } from '../arguments/kinds.js';
+import type { Connection } from '../connection/connection.js';
+import type { KeyChange, Moment, RevisionAtResponse } from '../history-types.js';
+import { call } from '../operation-call.js';
+import type { CallOptions, Kv } from '../types.js';
+
+const STAMPS_TIMEOUT_MS = 500;
+const REVISION_TIMEOUT_MS = 5_000;
+const NO_ARCHIVE_MS = 10_000;
+
+/** When each connection last found that no member archives. */
+const foundNoArchive_ms = new WeakMap<Connection, number>();
+
+export const isUnknownOperation = (error: unknown): boolean =>
+  error instanceof QuorateError && error.message.includes('batch: unknown op');
+
+const lacksArchive = (error: unknown): boolean =>
+  isUnknownOperation(error) || (error as Error).message === noArchive().message;
+
+function timeOf(moment: Moment): Date {
+  const text = moment instanceof Date ? (moment.toJSON() ?? 'Invalid Date') : moment;
+  if (typeof text !== 'string')
+    throw badRequest(`client: the time is ${describe(text)}; it must be a Date or a string`);
+  try {
+    return new Date(parseMoment(text, Date.now()));
+  } catch (error) {
+    throw error instanceof MomentError ? badRequest(`client: ${error.message}`) : error;
+  }
+}
+
+/** The options for one call to each member. Empty if the caller chose a member, or the members cannot be listed. */
+async function atEachMember(connection: Connection, given: CallOptions, timeout_ms: number, except?: bigint) {
+  if (given.member !== undefined) return [];
+  const options = { ...given, timeoutMs: Math.min(given.timeoutMs || Infinity, timeout_ms) };
+  const list = await call(connection, 'cluster.list', { linearizable: false }, options).catch(() => undefined);
+  const members = list?.members.filter(({ id, name, isLearner }) => id !== except && name !== '' && !isLearner) ?? [];
+  return members.map(({ name }) => ({ ...options, member: name }));
+}
+
+export async function revisionAt(
+  connection: Connection,
+  moment: Moment,
+  given?: CallOptions,
+): Promise<RevisionAtResponse> {
+  const time = timeOf(moment);
+  const ask = async (options: CallOptions | undefined) => {
+    const { header, revisionThen } = await call(connection, 'kv.revision', { time_ms: time.getTime() }, options);
+    return { header, revision: revisionThen, time };
+  };
+  try {
+    return await ask(given);
+  } catch (error) {
+    const isLocal = isUnknownOperation(error) || (error as QuorateError).code === 'FailedPrecondition';
+    if (!isLocal || isRefusal(error)) throw error;
+    const members = await atEachMember(connection, { ...given }, REVISION_TIMEOUT_MS);
+    return Promise.any(members.map(ask)).catch(({ errors }: { errors: QuorateError[] }) => {
+      const failures = [error as QuorateError, ...errors].filter((each) => !lacksArchive(each));
+      throw failures.find(({ code }) => code === 'FailedPrecondition') ?? failures[0] ?? noArchive();
+    });
+  }
+}
+
+/** A string of digits is a mistyped revision, and is refused as one. */
+export const isMoment = (at: number | Moment | undefined): at is Moment =>
+  at instanceof Date || (typeof at === 'string' && /\D/.test(at));
+
+export const toRevision = async (kv: Kv, at: number | Moment, options: CallOptions): Promise<number> =>
+  isMoment(at) ? (await kv.revisionAt(at, options)).revision : at;
+
+export async function readPage(
+  connection: Connection,
+  body: { readonly key: Uint8Array; readonly revision: number; readonly limit: number },
+  options: CallOptions | undefined,
+) {
+  const page = await call(connection, 'kv.history', body, options);
+  const events = page.events.map(({ timeMs, ...change }): KeyChange =>
+    timeMs === undefined ? change : { ...change, time: new Date(timeMs) },
+  );
+  return { ...page, events };
+}
+
+const isExact = ({ time, late }: KeyChange): boolean => time !== undefined && late !== true;
+
+/** The page's changes, with the times and authors that only other members have. A member that fails is skipped. */
+export async function completeStamps(
+  connection: Connection,
+  key: Uint8Array,
+  page: Awaited<ReturnType<typeof readPage>>,
+  options: CallOptions,
+): Promise<readonly KeyChange[]> {
+  let { events, archived } = page;
+  const isUseless = !archived && Date.now() - (foundNoArchive_ms.get(connection) ?? 0) < NO_ARCHIVE_MS;
+  if (isUseless || events.every(isExact)) return events;
+  const body = { key, revision: events[0]?.kv.modRevision ?? 0, limit: events.length };
+  const members = await atEachMember(connection, options, STAMPS_TIMEOUT_MS, page.header.memberId);
+  const pages = await Promise.all(members.map((at) => readPage(connection, body, at).catch(() => undefined)));
+  for (const other of pages) {
+    archived ||= other?.archived ?? true;
+    events = events.map((own, n) => {
+      const theirs = other?.events[n];
+      if (isExact(own) || theirs?.kv.modRevision !== own.kv.modRevision) return own;
+      return isExact(theirs) || own.time === undefined ? theirs : own;
+    });
+  }
+  if (!archived && pages.length > 0) foundNoArchive_ms.set(connection, Date.now());
+  return events;
+}
