@@ -5,6 +5,7 @@ import type { Principal } from '../common/api/principal.js';
 import type { ClientApiHandlers, PendingRequest } from '../transport/ports/client-api.js';
 import type { NodeStatus, OwnNode } from '../transport/ports/own-node.js';
 import type { PeerHandlers } from '../transport/ports/peers.js';
+import type { Archiver } from './archive/archiver.js';
 import { serviceStatsOf, type NodeStats } from './stats/node-stats.js';
 import { post, type System } from './dispatch.js';
 import type { NodePorts } from './ports.js';
@@ -44,6 +45,8 @@ export interface InboundHandlers {
   readonly started_ms: number;
   /** What the peers actor has seen of the other members. */
   observed: (() => Observed) | null;
+  /** Absent without `--archive`. It outlasts the actors, because the node closes it after them. */
+  archive?: Archiver | undefined;
   readonly nats: NatsTrouble;
   readonly traffic: TrafficCounter;
   readonly rates: Rates;

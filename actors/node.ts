@@ -63,7 +63,7 @@ export function startNode(
         invariant(recovered !== null, 'a node joins after it has recovered');
         return joinCluster(ports, settings, inbound, recovered, signal);
       }),
-      close: fromPromise(({ input }) => close(ports, input.error, input.retired)),
+      close: fromPromise(({ input }) => close(ports, inbound, input.error, input.retired)),
     },
     actions: {
       leave: ({ system }) => {
@@ -150,7 +150,7 @@ const recordCluster = ({ identity, log, clock }: NodePorts, cluster: ClusterId):
   identity.join(cluster, log.last <= 1 ? Math.floor(clock.wall_ms()) : 0);
 
 /** Closes the transports first, so that nothing more is acknowledged, then the stores. A failure skips none. */
-async function close(ports: NodePorts, cause: unknown, retired: boolean): Promise<void> {
+async function close(ports: NodePorts, inbound: InboundHandlers, cause: unknown, retired: boolean): Promise<void> {
   const failures: unknown[] = [];
   if (cause instanceof SupersededError || cause instanceof LostDataError) {
     await ports.identity.markOutdated(cause.message).catch((error: unknown) => failures.push(error));
@@ -158,7 +158,10 @@ async function close(ports: NodePorts, cause: unknown, retired: boolean): Promis
   if (retired) {
     await ports.identity.markRemoved().catch((error: unknown) => failures.push(error));
   }
-  for (const part of [ports.clientApi, ports.peers, ports.kv, ports.log, ports.identity]) {
+  const { archive } = inbound;
+  inbound.archive = undefined;
+  const archives = archive ? [{ close: () => archive.close(cause === undefined) }] : [];
+  for (const part of [ports.clientApi, ports.peers, ...archives, ports.kv, ports.log, ports.identity]) {
     try {
       await part.close();
     } catch (error) {

@@ -5,6 +5,7 @@ import type { Buckets } from '../common/base/histogram.js';
 import type { VitalSigns } from '../common/operations/status.js';
 import type { Clock, Random } from '../common/base/clock.js';
 import type { BackupDirectory, CopyFiles, IdentityStore, KvStore, LogStore, SnapshotStore } from '../store/ports.js';
+import type { Disk } from '../store/engine/ports.js';
 import type { ClientApi } from '../transport/ports/client-api.js';
 import type { PeerTransport } from '../transport/ports/peers.js';
 import type { Sign } from '../common/auth/tokens.js';
@@ -28,10 +29,23 @@ export interface NodePorts {
   readonly drill: Faults | null;
   /** Absent without a backup schedule. */
   readonly backupDirectory?: BackupDirectory | undefined;
+  /** Absent without `--archive`. */
+  readonly archiveDisk?: ArchiveDisk | undefined;
   /** Absent for a node in memory. */
   readonly host?: HostFacts | undefined;
   /** Absent without `--limits-file`. */
   readonly limits?: LimitsSource | undefined;
+}
+
+/** The file system of `--backup-dir`. */
+export interface ArchiveDisk extends Disk {
+  free_bytes?(): Promise<number>;
+}
+
+export interface ArchiveSettings {
+  readonly keep_ms: number;
+  /** Of this member's files. */
+  readonly bytes_max: number;
 }
 
 /** What the member's report says about its machine. Neither promise rejects. */
@@ -167,5 +181,10 @@ export interface NodeSettings {
   /** Whether the leader publishes every event on the event feed. */
   readonly event_feed: boolean;
   /** Absent if this member writes no scheduled backups. */
-  readonly backup_schedule?: { readonly directory: string; readonly interval_ms: number; readonly keep: number };
+  readonly backup_schedule?: {
+    readonly directory: string;
+    readonly interval_ms: number;
+    readonly keep: number;
+    readonly archive?: ArchiveSettings;
+  };
 }

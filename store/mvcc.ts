@@ -42,6 +42,7 @@ export class MvccStore implements KvStore {
   #failure: Error | null = null;
   readonly #waiters = { swept: makeWaiters(), reclaimed: makeWaiters() };
   #backgroundWork = initialBackgroundWork();
+  observer: KvStore['observer'];
   /** Tests lower it to force an index checkpoint. */
   journal_bytes_before_fold: number = limits.journal_bytes_before_fold;
 
@@ -102,7 +103,7 @@ export class MvccStore implements KvStore {
       if (state.closed) throw new Error('the store was closed');
       return this.#pending;
     };
-    return applyBatch(state, entries, pending, isAwaited);
+    return applyBatch(state, entries, pending, isAwaited, this.observer);
   }
 
   readonly hasApplied: KvStore['hasApplied'] = (id) => this.#open().requests.has(id);

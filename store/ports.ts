@@ -2,6 +2,7 @@
  * The storage interfaces and their guarantees. All implementations (files, RocksDB, memory) run the same suites in
  * test/compliance/. The symbols are injection tokens for the composition root.
  */
+import type { CommandObserver } from './apply/applied-command.js';
 import type {
   HashKvResult,
   KeyValue,
@@ -300,6 +301,7 @@ export interface KvStore {
    * awaits may be truncated; by default all are awaited.
    */
   apply(entries: readonly Entry[], isAwaited?: (index: Index) => boolean): Promise<readonly AppliedEntry[]>;
+  observer?: CommandObserver | undefined;
   /** The error for an operation that would cost too much to apply to the present state, or null. */
   errorInCost(operation: CommandBody): QuorateError | null;
   /** Whether the outcome of a write with this id is recorded. */

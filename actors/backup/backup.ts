@@ -63,6 +63,12 @@ export const callBackup = <T>(system: System, message: (reply: Reply<T>) => Back
  * first, so the file holds every write that was acknowledged before this call.
  */
 export async function writeBackup(system: System, path: string): Promise<ExportResult> {
+  await catchUp(system);
+  return callBackup<ExportResult>(system, (reply) => ({ type: 'write', path, reply }));
+}
+
+/** Resolves when this member has every write that was acknowledged before the call. */
+export async function catchUp(system: System): Promise<void> {
   if (system.get('requests') === undefined) throw stoppingError();
   await new Promise<void>((resolve, reject) => {
     const read: PendingRequest = {
@@ -75,5 +81,4 @@ export async function writeBackup(system: System, path: string): Promise<ExportR
     };
     post(system, 'requests', { type: 'received', requests: [read] });
   });
-  return callBackup<ExportResult>(system, (reply) => ({ type: 'write', path, reply }));
 }

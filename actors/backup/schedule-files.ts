@@ -3,6 +3,7 @@ import { expiredBackups } from '../../machines/backup/retention.js';
 import type { Newest } from '../../machines/backup/schedule.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import type { BackupDirectory, ScheduledBackup } from '../../store/ports.js';
+import type { Archiver } from '../archive/archiver.js';
 import type { NodePorts } from '../ports.js';
 
 export interface ScheduleFiles {
@@ -10,6 +11,7 @@ export interface ScheduleFiles {
   readonly cluster: ClusterId;
   readonly directory: BackupDirectory;
   readonly keep: number;
+  readonly archiver?: Pick<Archiver, 'needsBackup' | 'noteBackup' | 'window'> | undefined;
   readonly isCorrupt: () => boolean;
   /** Writes a whole, synced backup to that path, or leaves nothing there. */
   readonly write: (path: string) => Promise<{ readonly revision: number; readonly size_bytes: number }>;
@@ -36,6 +38,7 @@ export async function writeScheduled(files: ScheduleFiles): Promise<Newest> {
   await removeExpired(files, null);
   const { revision, size_bytes: bytes } = await files.write(path);
   const backup = await directory.publish(cluster, newest.stamp_ms, revision);
+  files.archiver?.noteBackup(revision);
   const took_ms = Math.round(clock.now_ms() - newest.begun_ms);
   await removeExpired(files, backup);
   vitals.counts.backups_written++;
@@ -47,7 +50,7 @@ export async function writeScheduled(files: ScheduleFiles): Promise<Newest> {
 /** A file that cannot be removed does not keep new ones from being written. */
 async function removeExpired(files: ScheduleFiles, written: ScheduledBackup | null): Promise<void> {
   const { cluster, directory, keep } = files;
-  for (const backup of expiredBackups(await directory.list(cluster), keep)) {
+  for (const backup of expiredBackups(await directory.list(cluster), keep, files.archiver?.window)) {
     if (backup.path === written?.path) continue;
     try {
       await directory.remove(backup);

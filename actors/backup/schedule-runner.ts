@@ -44,7 +44,8 @@ export class ScheduleRunner {
       this.#work.deadline_ms = Infinity;
       this.#fail(`it has not ended in ${STUCK_MINUTES} minutes: check that the file system of --backup-dir responds`);
     }
-    this.#step({ type: 'tick', role: this.#work === null ? role : 'unfit', members });
+    const isUrgent = this.input.archiver?.needsBackup ?? false;
+    this.#step({ type: 'tick', role: this.#work === null ? role : 'unfit', members, isUrgent });
     if (this.#work === null && this.#schedule.phase === 'writing') void this.#run(writeScheduled);
   }
 

@@ -1,19 +1,24 @@
-/** The actor of scheduled backups. Without `--backup-dir` it sends nothing and ignores its messages. */
+/** The actor of scheduled backups and of the archive. Without `--backup-dir` it does nothing. */
 import { fromCallback } from 'xstate';
 import { membersOf } from '../../common/api/members.js';
 import type { ClusterId, MemberId } from '../../common/raft-types.js';
 import type { Self } from '../../transport/ports/peers.js';
-import { postIfOpen } from '../dispatch.js';
+import { Archiver } from '../archive/archiver.js';
+import { Lateness } from '../archive/lateness.js';
+import { SerialDisk } from '../archive/serial-disk.js';
+import type { InboundHandlers } from '../inbound.js';
+import { postIfOpen, type System } from '../dispatch.js';
 import type { Schedule } from '../../machines/backup/schedule.js';
 import type { BackupScheduleMessage } from './messages.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
-import { writeBackup } from './backup.js';
+import { catchUp, writeBackup } from './backup.js';
 import { ScheduleRunner } from './schedule-runner.js';
 
 export interface BackupScheduleInput {
   readonly ports: NodePorts;
   readonly settings: NodeSettings;
   readonly self: Self;
+  readonly inbound: InboundHandlers;
   readonly cluster: ClusterId;
 }
 
@@ -26,9 +31,13 @@ export const backupScheduleActor = fromCallback<BackupScheduleMessage, BackupSch
   let corrupt = false;
   let others: readonly MemberId[] = [];
 
-  ports.logger.info('backups are scheduled', { ...settings.backup_schedule });
+  const { archive, ...schedule } = settings.backup_schedule;
+  ports.logger.info('backups are scheduled', schedule);
+  if (archive !== undefined) ports.logger.info('changes are archived', { ...archive });
+  const { archiver, lateness } = startArchive(actor.input, system, () => corrupt) ?? {};
   const runner = new ScheduleRunner({
-    ...settings.backup_schedule,
+    ...schedule,
+    archiver,
     ports,
     cluster,
     self: self.member.id,
@@ -51,8 +60,10 @@ export const backupScheduleActor = fromCallback<BackupScheduleMessage, BackupSch
         corrupt = message.corrupt;
         return;
       case 'tick':
+        lateness?.tick();
         return runner.tick(role, others);
       case 'reportStatus': {
+        lateness?.noteStatus(message);
         const { configuration, leader } = message;
         const votes = configuration.voters.some(({ id }) => id === self.member.id);
         others = membersOf(configuration).flatMap(({ id }) => (id === self.member.id ? [] : [id]));
@@ -61,5 +72,30 @@ export const backupScheduleActor = fromCallback<BackupScheduleMessage, BackupSch
       }
     }
   });
-  return () => stopped.abort();
+  return () => {
+    stopped.abort();
+    archiver?.stop();
+  };
 });
+
+function startArchive(
+  { ports, settings, cluster, inbound }: BackupScheduleInput,
+  system: System,
+  isCorrupt: () => boolean,
+) {
+  const schedule = settings.backup_schedule;
+  if (schedule?.archive === undefined || ports.archiveDisk === undefined) return undefined;
+  const lateness = new Lateness(ports, settings.tick_ms, () => catchUp(system));
+  inbound.archive = new Archiver({
+    ...schedule.archive,
+    ports,
+    cluster,
+    member: settings.name,
+    directory: schedule.directory,
+    disk: new SerialDisk(ports.archiveDisk, ports.clock),
+    isCorrupt,
+    isLate: (entry) => lateness.isLate(entry),
+    requestFlush: () => postIfOpen(system, 'state', { type: 'flushRequested' }),
+  });
+  return { archiver: inbound.archive, lateness };
+}

@@ -1,6 +1,7 @@
 /** A node's current statistics, for NATS service discovery and for metrics. */
 import type { StatusResult } from '../../common/operations/status.js';
 import type { Index, MemberId } from '../../common/raft-types.js';
+import type { Archiver, ArchiveState } from '../archive/archiver.js';
 import { statusOf } from '../status/status.js';
 import type { System } from '../dispatch.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
@@ -26,6 +27,8 @@ export interface NodeStats extends WatchStats {
   /** The members it expects messages from: all others while it leads, otherwise its leader. */
   readonly partners: readonly MemberId[];
   readonly backup: MemberState['backup'];
+  /** Absent without `--archive`. */
+  readonly archive?: ArchiveState | undefined;
   /** Absent without `--limits-file`. */
   readonly limits?: { readonly error: string; rows(): readonly UsageRow[] } | undefined;
 }
@@ -42,7 +45,10 @@ export function nodeStatsOf(of: {
   readonly ports: NodePorts;
   readonly settings: NodeSettings;
   readonly self: { readonly member: { readonly id: MemberId } };
-  readonly inbound: UsageSources['inbound'] & { readonly watches: (() => WatchStats) | null };
+  readonly inbound: UsageSources['inbound'] & {
+    readonly watches: (() => WatchStats) | null;
+    readonly archive?: Archiver | undefined;
+  };
   readonly system: System;
   readonly memberState: MemberState;
   readonly applied: Index;
@@ -66,6 +72,7 @@ export function nodeStatsOf(of: {
     rebuilding: of.applied < of.committed || isFetchingState(of.system),
     partners: partnersOf(of.memberState, id),
     backup: of.memberState.backup,
+    archive: of.inbound.archive?.state(),
     limits: of.ports.limits && { error: of.ports.limits.error, rows: () => (rows ??= usageRows(of)) },
     ...(of.inbound.watches?.() ?? noWatchers),
   };

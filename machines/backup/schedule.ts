@@ -38,7 +38,13 @@ export interface Schedule {
 }
 
 export type ScheduleEvent =
-  | { readonly type: 'tick'; readonly role: Schedule['role']; readonly members: readonly MemberId[] }
+  /** `isUrgent`: the archive in this member's directory needs a backup to begin at. */
+  | {
+      readonly type: 'tick';
+      readonly role: Schedule['role'];
+      readonly members: readonly MemberId[];
+      readonly isUrgent?: boolean;
+    }
   | { readonly type: 'reported'; readonly from: MemberId; readonly report: BackupReport }
   | { readonly type: 'succeeded'; readonly newest: Newest | null }
   | { readonly type: 'failed' };
@@ -68,13 +74,13 @@ export function stepSchedule(rules: ScheduleRules, schedule: Schedule, event: Sc
       // The files of a removed member may be gone with it.
       const others = new Map([...schedule.others].filter(([id]) => event.members.includes(id)));
       const current = { ...schedule, role: event.role, others };
-      const phase = nextPhase(rules, current, now_ms);
+      const phase = nextPhase(rules, current, now_ms, event.isUrgent);
       return phase === current.phase ? current : { ...current, phase, phase_since_ms: now_ms };
     }
   }
 }
 
-function nextPhase(rules: ScheduleRules, schedule: Schedule, now_ms: number): Schedule['phase'] {
+function nextPhase(rules: ScheduleRules, schedule: Schedule, now_ms: number, isUrgent = false): Schedule['phase'] {
   const { phase, failures } = schedule;
   const waited_ms = now_ms - schedule.phase_since_ms;
   if (phase === 'writing') return phase;
@@ -83,6 +89,7 @@ function nextPhase(rules: ScheduleRules, schedule: Schedule, now_ms: number): Sc
   if (failures > 0) {
     return waited_ms >= Math.min(RETRY_MS * 2 ** (failures - 1), RETRY_MS_MAX, rules.interval_ms) ? 'writing' : 'idle';
   }
+  if (isUrgent) return 'writing';
   if (newestAge_ms(schedule, now_ms) < rules.interval_ms) return 'idle';
   const hasSettled = phase === 'volunteering' && waited_ms >= SETTLE_PERIODS * rules.period_ms;
   return hasSettled && !givesWay(rules, schedule, now_ms) ? 'writing' : 'volunteering';

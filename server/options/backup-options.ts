@@ -1,12 +1,13 @@
-/** The flags of scheduled backups. */
+/** The flags of scheduled backups and of the archive. */
 import { join, resolve, sep } from 'node:path';
 import type { NodeSettings } from '../../actors/ports.js';
 import { ConfigError, type Options, type Values } from '../config/config.js';
-import { type Kind, path, wholeNumber } from '../config/flag-types.js';
+import { type Kind, path, size, wholeNumber } from '../config/flag-types.js';
 import { readDuration_ms } from '../config/spellings.js';
 
 const INTERVAL_HOURS = 6;
 const KEEP = 8;
+const ARCHIVE_GIB = 16;
 
 /** As a path, `s3://bucket` would silently become a local directory named `s3:`. */
 const localPath: Kind<string> = {
@@ -37,6 +38,14 @@ export const backupOptions = {
     help: `newest backups that each member keeps, besides one a day for 14 days (default: ${KEEP})`,
     kind: wholeNumber(1, 10_000, 'files'),
   },
+  archive: {
+    help: 'archive every change in --backup-dir for this long, such as 7d, to restore any moment (docs/backup.md)',
+    kind: interval,
+  },
+  'archive-bytes': {
+    help: `size of each member's archive at which its oldest files are removed (default: ${ARCHIVE_GIB}GiB)`,
+    kind: size(2 ** 20, 2 ** 50),
+  },
 } satisfies Options;
 
 /** Does not touch the directory: a node starts even if it cannot write backups. */
@@ -45,8 +54,11 @@ export function backupSchedule(
   dataDirectory: string,
 ): Pick<NodeSettings, 'backup_schedule'> {
   const given = values['backup-dir'];
+  if (values['archive-bytes'] !== undefined && values.archive === undefined) {
+    throw new ConfigError('--archive-bytes needs --archive, such as --archive 7d: without it, nothing is archived');
+  }
   if (given === undefined) {
-    const flag = (['backup-interval', 'backup-keep'] as const).find((each) => values[each] !== undefined);
+    const flag = (['backup-interval', 'backup-keep', 'archive'] as const).find((each) => values[each] !== undefined);
     if (flag === undefined) return {};
     throw new ConfigError(`--${flag} needs --backup-dir: without a directory, no backups are written`);
   }
@@ -58,5 +70,7 @@ export function backupSchedule(
     );
   }
   const interval_ms = values['backup-interval'] ?? INTERVAL_HOURS * 3_600_000;
-  return { backup_schedule: { directory, interval_ms, keep: values['backup-keep'] ?? KEEP } };
+  const bytes_max = values['archive-bytes'] ?? ARCHIVE_GIB * 2 ** 30;
+  const archive = values.archive === undefined ? {} : { archive: { keep_ms: values.archive, bytes_max } };
+  return { backup_schedule: { directory, interval_ms, keep: values['backup-keep'] ?? KEEP, ...archive } };
 }

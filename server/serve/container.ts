@@ -4,10 +4,10 @@
  */
 import 'reflect-metadata';
 import { container, type DependencyContainer, instanceCachingFactory } from 'tsyringe';
-import type { Jwt, Logger, NodePorts, NodeSettings } from '../../actors/ports.js';
+import type { ArchiveDisk, Jwt, Logger, NodePorts, NodeSettings } from '../../actors/ports.js';
 import { CLOCK, RANDOM } from '../../common/base/clock.js';
 import type { Clock, Random } from '../../common/base/clock.js';
-import { copyFilesIn } from '../../store/backup/copy-file.js';
+import { copyFilesIn, freeBytesIn } from '../../store/backup/copy-file.js';
 import { DIRECTORY_LOCK, SocketLock } from '../../store/engine/directory-lock.js';
 import { FileDisk } from '../../store/engine/file-disk.js';
 import { CheckedEngineFactory } from '../../store/engine/checked-engine.js';
@@ -105,10 +105,14 @@ export function composeNode(
     vitals: openRuntimeStats(),
     secrets: { ...openSecrets(peerKey, settings.bcrypt_cost), jwt },
     drill: drill ? { pause, kill, isolate: (for_ms) => peers.isolate(for_ms) } : null,
+    archiveDisk: settings.backup_schedule?.archive && archiveDiskAt(settings.backup_schedule.directory),
     backupDirectory:
       settings.backup_schedule && new FileBackupDirectory(settings.backup_schedule.directory, settings.name),
   };
 }
+
+const archiveDiskAt = (directory: string): ArchiveDisk =>
+  Object.assign(new FileDisk(directory), { free_bytes: () => freeBytesIn(directory) });
 
 /** The files and engines of a data directory, for a command that runs no node. */
 export const composeStorage = (directory: string, rocksdb: RocksPackage) => ({

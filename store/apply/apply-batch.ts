@@ -7,6 +7,7 @@ import { pairBytes } from '../../common/api/sizes.js';
 import { RECORD_WORK, workOfBytes } from '../../common/base/time-slices.js';
 import type { Pending } from '../state/write-batch.js';
 import { AnswerReader } from './answer-reader.js';
+import type { CommandObserver } from './applied-command.js';
 import { execute } from './handlers.js';
 import { prefetch } from './prefetch.js';
 import { digestOf } from './request-digest.js';
@@ -23,6 +24,7 @@ interface Step {
   readonly result: CommandResult | null;
   readonly record: RequestRecord | null;
   readonly executed?: CommandResult;
+  readonly command?: Command;
 }
 
 const NO_COMMAND: Step = { result: null, record: null };
@@ -33,6 +35,7 @@ export async function applyBatch(
   entries: readonly Entry[],
   pending: () => Pending,
   isAwaited: (index: Index) => boolean,
+  observer?: CommandObserver,
 ): Promise<readonly AppliedEntry[]> {
   const applied: AppliedEntry[] = [];
   let [answers_bytes, prefetched] = [0, 0];
@@ -43,7 +46,7 @@ export async function applyBatch(
     const step =
       entry.kind === 'command' ? await applyCommand(state, entry.index, decodeCommand(entry.data), answer) : NO_COMMAND;
     // [safety] `pending` is read only now: a flush may have replaced it meanwhile.
-    applied.push(commit(state, entry, step, pending()));
+    applied.push(commit(state, entry, step, pending(), observer));
     answers_bytes += answer.read_bytes;
     if (answer.read_bytes > 0) await state.pace(workOfBytes(answer.read_bytes));
     if (answers_bytes >= ANSWERS_BYTES || pending().bytes > limits.unflushed_bytes_max) break;
@@ -54,7 +57,14 @@ export async function applyBatch(
 }
 
 /** [safety] In one step, the entry's revision becomes the applied one and a part of the next flush. */
-function commit(state: StoreState, entry: Entry, { result, record, executed }: Step, pending: Pending): AppliedEntry {
+function commit(
+  state: StoreState,
+  entry: Entry,
+  step: Step,
+  pending: Pending,
+  observer?: CommandObserver,
+): AppliedEntry {
+  const { result, record, executed, command } = step;
   const changes = state.overlay.commit();
   state.sizes.applied(changes);
   const leases = state.leases.changes;
@@ -76,6 +86,7 @@ function commit(state: StoreState, entry: Entry, { result, record, executed }: S
   pending.term = entry.term;
   pending.revision = state.overlay.revision;
   pending.compact_revision = state.overlay.compact_revision;
+  if (command && executed?.type !== 'error') observer?.({ entry, command, revision: pending.revision, changes });
   return { index: entry.index, term: entry.term, result, executed, leases };
 }
 
@@ -91,7 +102,8 @@ async function applyCommand(state: StoreState, index: number, command: Command, 
   // The client logs in, and sends the same id again.
   const needsLogin = result.type === 'error' && (result.error === 'InvalidAuthToken' || result.error === 'UserEmpty');
   // A negative number, which only earlier versions logged, cannot be recorded.
-  if (request === null || request.number < 0 || needsLogin) return { result, executed, record: null };
+  if (request === null || request.number < 0 || needsLogin) return { result, executed, command, record: null };
   const client = clientName(request.client);
-  return { result, executed, record: { index, client, number: request.number, digest, result: recordResult(result) } };
+  const record = { index, client, number: request.number, digest, result: recordResult(result) };
+  return { result, executed, command, record };
 }

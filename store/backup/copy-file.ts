@@ -66,9 +66,11 @@ const copyFileOf = (handle: FileHandle, directory: string): CopyFile => ({
     }
   },
   sync: () => handle.datasync(),
-  free_bytes: async () => {
-    const { bavail, blocks, bsize } = await statfs(directory);
-    return blocks === 0 ? Infinity : bavail * bsize;
-  },
+  free_bytes: () => freeBytesIn(directory),
   close: () => handle.close(),
 });
+
+export async function freeBytesIn(directory: string): Promise<number> {
+  const { bavail, blocks, bsize } = await statfs(directory);
+  return blocks === 0 ? Infinity : bavail * bsize;
+}

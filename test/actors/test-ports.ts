@@ -31,7 +31,7 @@ import { AuthTable } from '../../store/tables/auth-table.js';
 import { instantSecrets } from '../../test-kit/testing/simulated/instant-secrets.js';
 
 type StatusReport = Extract<Effect, { type: 'reportStatus' }>;
-type Replaceable = Exclude<keyof NodePorts, 'clock' | 'drill' | 'backupDirectory' | 'host' | 'limits'>;
+type Replaceable = Exclude<keyof NodePorts, 'clock' | 'drill' | 'backupDirectory' | 'archiveDisk' | 'host' | 'limits'>;
 type Changes = { readonly [Name in Replaceable]?: Partial<NodePorts[Name]> } & Partial<Pick<NodePorts, 'clock'>>;
 
 const ignore = (): void => undefined;

@@ -1,0 +1,167 @@
+/** The changes that are applied and not yet archived. What memory lacks is read from the store. */
+import { pairBytes } from '../../common/api/sizes.js';
+import type { CommandBody } from '../../common/operations/commands.js';
+import type { AppliedCommand } from '../../store/apply/applied-command.js';
+import type { ArchivedLease, ArchivedRevision, AuthChange, Stamp } from '../../store/archive/types.js';
+import { type Change, encodeRecord } from '../../store/state/revision-record.js';
+import type { NodePorts } from '../ports.js';
+
+const BYTES_MAX = 32 * 1024 * 1024;
+/** What a change takes in memory besides its key and value. */
+const CHANGE_BYTES = 256;
+const STAMPS_MAX = 200_000;
+const AUTH_CHANGES_MAX = 10_000;
+/** A batch ends with the revision that reaches this size. */
+const BATCH_BYTES = 4 * 1024 * 1024;
+const SLICE_RECORDS = 2_000;
+const WHOLE_HISTORY = {
+  ranges: [{ key: Uint8Array.of(0), range_end: Uint8Array.of(0) }],
+  prev_kv: false,
+  bytes_max: BATCH_BYTES,
+  revisions_max: Infinity,
+  in_parts: true,
+};
+
+type KeyChange = Pick<Change, 'kv' | 'tombstone' | 'cause'>;
+
+interface Waiting {
+  readonly stamp: Stamp;
+  readonly leases: readonly ArchivedLease[];
+  /** Null if too many bytes were waiting. */
+  readonly changes: readonly KeyChange[] | null;
+  readonly bytes: number;
+}
+
+export class Backlog {
+  /** By revision, in ascending order. */
+  readonly #waiting = new Map<number, Waiting>();
+  readonly #auth: AuthChange[] = [];
+  #bytes = 0;
+  #encoded = 0;
+
+  constructor(private readonly ports: Pick<NodePorts, 'kv' | 'clock'>) {}
+
+  add({ entry, command, revision, changes }: AppliedCommand, late: boolean): void {
+    const { principal, operation } = command;
+    const user = principal?.type === 'user' ? principal.name : undefined;
+    const stamp = { revision, time_ms: this.#wall_ms(), late, user };
+    if (operation.type.startsWith('auth.') && this.#auth.length < AUTH_CHANGES_MAX) {
+      this.#auth.push({ ...stamp, index: entry.index, text: describeAuthChange(operation) });
+    }
+    if (changes.length === 0 || this.#waiting.size >= STAMPS_MAX) return;
+    const fits = this.#bytes < BYTES_MAX;
+    const bytes = fits ? changes.reduce((sum, { kv }) => sum + CHANGE_BYTES + pairBytes(kv), 0) : 0;
+    this.#bytes += bytes;
+    this.#waiting.set(revision, { stamp, leases: this.#leasesOf(changes), changes: fits ? changes : null, bytes });
+  }
+
+  stampOf(revision: number): Stamp | undefined {
+    return this.#waiting.get(revision)?.stamp;
+  }
+
+  authChangesUpTo(revision: number): readonly AuthChange[] {
+    return this.#auth.filter((change) => change.revision <= revision);
+  }
+
+  /** Forgets what is archived. */
+  release(upTo: number, auth_changes: number): void {
+    this.#auth.splice(0, auth_changes);
+    for (const [revision, { bytes }] of this.#waiting) {
+      if (revision > upTo) break;
+      this.#waiting.delete(revision);
+      this.#bytes -= bytes;
+    }
+  }
+
+  /** The first revision from `first` on that can still be read. The compacted revision itself may lack records. */
+  firstAvailable(first: number): number {
+    return Math.min(this.#nextInMemory(first), Math.max(first, this.ports.kv.status.compact_revision + 1));
+  }
+
+  /** A batch of whole revisions from `first` on. It is empty if a compaction has overtaken the read. */
+  async read(first: number, last: number): Promise<readonly ArchivedRevision[]> {
+    const inMemory = this.#nextInMemory(first);
+    if (inMemory > first) return this.#readStore(first, Math.min(last, inMemory - 1));
+    const batch: ArchivedRevision[] = [];
+    for (let revision = first, bytes = 0; revision <= last && bytes < BATCH_BYTES; revision++) {
+      const waiting = this.#waiting.get(revision);
+      if (!waiting?.changes) break;
+      batch.push(await this.#encode(waiting, waiting.changes));
+      bytes += waiting.bytes;
+    }
+    return batch;
+  }
+
+  #nextInMemory(first: number): number {
+    for (const [revision, { changes }] of this.#waiting) if (revision >= first && changes !== null) return revision;
+    return Infinity;
+  }
+
+  async #readStore(first: number, last: number): Promise<readonly ArchivedRevision[]> {
+    const { kv } = this.ports;
+    const found = new Map<number, KeyChange[]>();
+    let sub = 0;
+    do {
+      const before = { main: (sub === 0 ? last : first) + 1, sub: 0 };
+      const part = await kv.history({ ...WHOLE_HISTORY, from: first, sub, before });
+      for (const { revision, events } of part.revisions) {
+        const changes = found.get(revision) ?? [];
+        for (const { event } of events) changes.push({ ...event, tombstone: event.type === 'delete' });
+        found.set(revision, changes);
+      }
+      sub = part.next_sub;
+    } while (sub !== 0);
+    if (first <= kv.status.compact_revision) return [];
+    if (!found.has(first)) throw new Error(`the store has no changes of revision ${first}`);
+    // A revision was made no later than one that follows it.
+    const time_ms = this.stampOf(last + 1)?.time_ms ?? this.#wall_ms();
+    const batch: ArchivedRevision[] = [];
+    for (const [revision, changes] of found) {
+      const stamp = { revision, time_ms, late: true };
+      batch.push(
+        await this.#encode(this.#waiting.get(revision) ?? { stamp, leases: this.#leasesOf(changes) }, changes),
+      );
+    }
+    return batch;
+  }
+
+  async #encode({ stamp, leases }: Pick<Waiting, 'stamp' | 'leases'>, changes: readonly KeyChange[]) {
+    const records: Uint8Array[] = [];
+    for (const change of changes) {
+      records.push(encodeRecord(change));
+      if (++this.#encoded % SLICE_RECORDS === 0) await new Promise<void>((resolve) => this.ports.clock.soon(resolve));
+    }
+    return { revision: stamp.revision, time_ms: stamp.time_ms, late: stamp.late, user: stamp.user, leases, records };
+  }
+
+  #leasesOf(changes: readonly KeyChange[]): readonly ArchivedLease[] {
+    const leases: ArchivedLease[] = [];
+    for (const { kv } of changes) {
+      if (kv.lease === 0n || leases.some(({ id }) => id === kv.lease)) continue;
+      const lease = this.ports.kv.leases.get(kv.lease);
+      if (lease !== undefined) leases.push({ id: lease.id, ttl: Math.ceil(lease.ttl_ms / 1_000) });
+    }
+    return leases;
+  }
+
+  #wall_ms(): number {
+    return Math.floor(this.ports.clock.wall_ms());
+  }
+}
+
+/** In the words of quoratectl. [safety] It names the fields to show, so no password hash is among them. */
+function describeAuthChange(change: CommandBody): string {
+  const action = change.type
+    .replace(/^auth\.(user|role)/, '$1 ')
+    .replace('.', ' ')
+    .replace(/grant|revoke/, '$&-')
+    .replace('changepassword', 'passwd');
+  const fields: Readonly<Record<string, unknown>> = { ...change };
+  const words = ['name', 'role', 'access', 'key', 'range_end'].flatMap((name) => {
+    const value = fields[name];
+    const word = value instanceof Uint8Array ? new TextDecoder().decode(value) : value;
+    if (typeof word !== 'string' || word === '') return [];
+    return /^[\w/.@:-]+$/.test(word) ? word : JSON.stringify(word);
+  });
+  return [action, ...words].join(' ');
+}

@@ -1,0 +1,53 @@
+/** Surveys the archive's directory, removes this member's old files, and finds out whether a backup is needed. */
+import { type ArchiveWindow, expiredArchiveFiles } from '../../machines/backup/retention.js';
+import type { Archive } from '../../store/archive/archive.js';
+import type { ArchiveSurvey, FoundFile } from '../../store/archive/types.js';
+import { nameInFile } from '../../store/member-file-name.js';
+import type { ArchiveSetup } from './appender.js';
+
+export class Upkeep {
+  survey: ArchiveSurvey | null = null;
+  /** Of this member's files. */
+  bytes = 0;
+  /** No restore would reach this revision, now or soon, without another backup. 0 if all is well. */
+  unreachable = 0;
+  readonly #clock_offset_ms: number;
+
+  constructor(
+    private readonly setup: ArchiveSetup,
+    private readonly reader: Archive,
+  ) {
+    this.#clock_offset_ms = setup.ports.clock.wall_ms() - setup.ports.clock.now_ms();
+  }
+
+  /** [safety] A wall clock that jumps ahead while the member runs makes no file older. */
+  get window(): ArchiveWindow {
+    const { ports, keep_ms } = this.setup;
+    const since_ms = Math.min(ports.clock.wall_ms(), ports.clock.now_ms() + this.#clock_offset_ms) - keep_ms;
+    return { keep_ms, since_ms, bases: this.survey?.restorable.map(({ first }) => first) ?? null };
+  }
+
+  /** `archived` is the last revision that this member has written or given up. */
+  async run(archived: number): Promise<void> {
+    const { cluster, member, disk, bytes_max, ports } = this.setup;
+    const { files = [], backups = [] } = (await this.reader.clusters()).find((each) => each.cluster === cluster) ?? {};
+    const own: (FoundFile & { readonly bytes: number })[] = [];
+    for (const file of files) {
+      if (file.member === nameInFile(member)) own.push({ ...file, bytes: await disk.size(file.path) });
+    }
+    const expired = expiredArchiveFiles(own, backups, this.window.since_ms, bytes_max);
+    for (const { path } of own.splice(0, expired)) {
+      await disk.remove(path);
+      ports.logger.info('old archive file removed', { file: path });
+    }
+    this.bytes = bytesOf(own);
+    this.survey = await this.reader.survey(cluster);
+    const isReached = this.survey.restorable.some(({ last }) => last >= archived);
+    // The next backup must exist before --archive-bytes removes the changes that follow the newest one.
+    const sinceBackup = own.filter(({ revision }) => revision > (backups.at(-1)?.revision ?? 0));
+    this.unreachable = isReached && bytesOf(sinceBackup) < bytes_max / 2 ? 0 : archived;
+  }
+}
+
+const bytesOf = (files: readonly { readonly bytes: number }[]): number =>
+  files.reduce((sum, { bytes }) => sum + bytes, 0);

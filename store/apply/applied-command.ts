@@ -1,0 +1,15 @@
+/** What the store tells its observer, the archive, of each command that it has carried out. */
+import type { Command } from '../../common/operations/commands.js';
+import type { Entry } from '../../common/raft-types.js';
+import type { Change } from '../state/revision-record.js';
+
+export interface AppliedCommand {
+  readonly entry: Entry;
+  readonly command: Command;
+  /** The store's revision after the command. */
+  readonly revision: number;
+  readonly changes: readonly Change[];
+}
+
+/** It is not called for a command that failed or was repeated. It runs within `apply`, and must not throw. */
+export type CommandObserver = (applied: AppliedCommand) => void;
