@@ -17,7 +17,7 @@ export interface KeyCalls {
   facts(request: OfKey & Consistency): KeyFacts;
   value(request: OfKey & Consistency): StoredValue;
   /** The changes up to `revision`; 0 is the latest. */
-  history(request: OfKey & { readonly revision: number }): HistoryPage;
+  history(request: OfKey & { readonly revision: number; readonly time?: string }): HistoryPage;
   oldValue(request: OfKey & { readonly revision: number }): StoredValue;
   diff(request: OfKey & { readonly from: number; readonly to: number }): ShownDifference;
   put(request: Guarded & { readonly value: string }): WriteOutcome;
@@ -111,6 +111,8 @@ export interface StoredValue {
 }
 
 export interface HistoryPage {
+  /** The store's revision at the requested time. */
+  readonly revisionThen?: number;
   readonly changes: readonly Change[];
   /** The revision at which the next page begins; 0: there is none. */
   readonly older: number;
@@ -119,6 +121,8 @@ export interface HistoryPage {
 
 export interface Change {
   readonly revision: number;
+  /** When and by whom, if an archive has the change. */
+  readonly stamp?: string;
   readonly what: 'created' | 'changed' | 'deleted' | 'lease expired' | 'lease revoked';
   /** Null for a deletion. */
   readonly value: { readonly bytes: number; readonly preview: string } | null;

@@ -8,6 +8,7 @@ import { keyIn, revisionIn, textIn } from './fields.js';
 import { listFolder } from './listing.js';
 import type { Change, LeaseFacts, ResultOf, StoredValue, StoreStatus } from './protocol.js';
 import type { GetRange, Readable } from './readable.js';
+import { momentText } from '../../common/base/moments.js';
 
 const LEADER_WITHIN_MS = 2_000;
 const HISTORY_PAGE_CHANGES = 20;
@@ -57,9 +58,16 @@ export async function readValue(client: Client, body: JsonBody): Promise<StoredV
 }
 
 export async function readHistory(client: Client, body: JsonBody): Promise<ResultOf<'history'>> {
-  const options = { revision: revisionIn(body, 'revision', 0), limit: HISTORY_PAGE_CHANGES };
+  const then = 'time' in body ? await client.kv.revisionAt(textIn(body, 'time')) : undefined;
+  const options = { revision: revisionIn(body, 'revision', 0) || then?.revision, limit: HISTORY_PAGE_CHANGES };
   const { events, more, nextRevision, compactRevision } = await client.kv.history(keyIn(body), options);
-  return { changes: events.map(changeOf), older: more ? nextRevision : 0, compactRevision };
+  const changes = events.map((event) => ({ ...changeOf(event), ...stampOf(event) }));
+  return { changes, older: more ? nextRevision : 0, compactRevision, ...(then && { revisionThen: then.revision }) };
+}
+
+function stampOf({ time, late, user }: KeyChange): Pick<Change, 'stamp'> {
+  if (time === undefined) return {};
+  return { stamp: `${momentText(time.getTime())}${late ? ' at the latest' : ''}${user ? `, by ${user}` : ''}` };
 }
 
 function changeOf({ type, kv: { modRevision: revision, version, value }, cause }: KeyChange): Change {

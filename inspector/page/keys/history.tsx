@@ -6,6 +6,7 @@ import { fromBase64 } from '../model/value-formats.js';
 import { useRead } from './live.js';
 import { ValueView } from './value-view.js';
 import { Choice, Difference, Problem, Visible } from './widgets.js';
+import { momentText, parseMoment } from '../../../common/base/moments.js';
 
 interface Props {
   readonly path: string;
@@ -19,10 +20,12 @@ export function History(props: Props) {
   /** Where each page after the newest begins, up to the one on screen. */
   const [starts, setStarts] = useState<readonly number[]>([]);
   const [opened, setOpened] = useState<{ readonly change: Change; readonly previous: number } | null>(null);
+  const [upTo, setUpTo] = useState<UpTo>({ revision: 0 });
   const heading = useRef<HTMLHeadingElement>(null);
   // A missing key may be created and deleted between two polls, so any new revision counts.
   const version = facts.modRevision || facts.revision;
-  const { result: page, failure } = useRead('history', { key: path, revision: starts.at(-1) ?? 0 }, version);
+  const request = { key: path, ...upTo, revision: starts.at(-1) ?? upTo.revision };
+  const { result: page, failure } = useRead('history', request, version);
   const { changes = [], older = 0, compactRevision = 0 } = page ?? {};
   const rows = changes.map((change, at) => ({ change, previous: changes[at + 1]?.revision ?? older }));
   // The change that is being read stays when newer ones push it off the page.
@@ -32,25 +35,25 @@ export function History(props: Props) {
     setOpened(null);
     heading.current?.focus();
   };
+  const jump = (to: UpTo): void => {
+    setUpTo(to);
+    turn([]);
+  };
   return (
     <section className="stack" aria-label="History">
       <h3 ref={heading} tabIndex={-1}>
         History
       </h3>
+      <UpToField time={upTo.time} revision={failure ? undefined : page?.revisionThen} jump={jump} />
       <Problem text={failure && `The history cannot be read: ${failure.error}`} />
       <ol className="changes">
         {rows.map((row) => {
-          const { revision, what, value } = row.change;
+          const { revision } = row.change;
           const isOpen = revision === opened?.change.revision;
           return (
             <li key={revision}>
               <button type="button" aria-expanded={isOpen} onClick={() => setOpened(isOpen ? null : row)}>
-                <b>Revision {revision}</b> <span className={value === null ? 'refused' : undefined}>{what}</span>{' '}
-                <span className="preview code">
-                  <Visible text={value?.preview ?? ''} />
-                </span>{' '}
-                {revision === facts.modRevision && <span className="step">current</span>}{' '}
-                {value !== null && <span className="count">{bytesText(value.bytes)}</span>}
+                <Summary {...row.change} isCurrent={revision === facts.modRevision} />
               </button>
               {isOpen && <OpenedChange {...props} {...row} newest={changes[0]?.revision ?? 0} />}
             </li>
@@ -74,6 +77,68 @@ export function History(props: Props) {
           `The store was compacted at revision ${compactRevision}: earlier history is gone.`}
       </div>
     </section>
+  );
+}
+
+function Summary({ revision, what, value, stamp, isCurrent }: Change & { readonly isCurrent: boolean }) {
+  return (
+    <>
+      <b>Revision {revision}</b> <span className={value === null ? 'refused' : undefined}>{what}</span>{' '}
+      <span className="preview code">
+        <Visible text={value?.preview ?? ''} />
+      </span>{' '}
+      {isCurrent && <span className="step">current</span>}{' '}
+      {value !== null && <span className="count">{bytesText(value.bytes)}</span>}
+      {stamp !== undefined && (
+        <span className="stamp hint">
+          <Visible text={stamp} />
+        </span>
+      )}
+    </>
+  );
+}
+
+interface UpTo {
+  readonly revision: number;
+  readonly time?: string;
+}
+
+interface UpToProps {
+  readonly time: string | undefined;
+  readonly revision: number | undefined;
+  readonly jump: (to: UpTo) => void;
+}
+
+/** The page reads the time, so that a time without a zone is in the browser's zone. */
+function UpToField({ time, revision, jump }: UpToProps) {
+  const [problem, setProblem] = useState<string>();
+  const submit = (text: string): void => {
+    try {
+      jump(
+        /^\d*$/.test(text)
+          ? { revision: Number(text) }
+          : { revision: 0, time: momentText(parseMoment(text, Date.now())) },
+      );
+      setProblem(undefined);
+    } catch (error) {
+      setProblem((error as Error).message);
+    }
+  };
+  return (
+    <>
+      <input
+        type="text"
+        aria-label="Up to a revision or time"
+        placeholder="Up to a revision or time, such as 14:05 or 2h ago"
+        onKeyDown={({ key, currentTarget }) => key === 'Enter' && submit(currentTarget.value.trim())}
+      />
+      <Problem text={problem} />
+      {time !== undefined && revision !== undefined && (
+        <p className="hint">
+          At {time} the store was at revision {revision}.
+        </p>
+      )}
+    </>
   );
 }
 
