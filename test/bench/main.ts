@@ -3,7 +3,7 @@
  *
  *   --only put,get,… --skip big    parts: put, get, get-serializable, mixed, txn, range, delay, idle, watch, stalled,
  *                                  leases, election, bulk, big, real; only if --only names them: kubernetes, start,
- *                                  join, backup, auth, hop, limits, soak; none measures nothing
+ *                                  join, backup, rewind, auth, hop, limits, soak; none measures nothing
  *   --systems quorate,etcd-api,etcd,jetstream   --callers 1,10,100,1000   --rounds 1   --connections N
  *   --seconds 5 (of a case; warm-ups and the other timed parts go by it)
  *   --leases 100000 (with `--only leases`: so many, and what they cost the puts beside them)
@@ -25,6 +25,7 @@ import { attempt, failures, log } from './attempts.js';
 import { benchAuth } from './auth.js';
 import { benchBackup } from './backup/backup.js';
 import { backupAsMarkdown } from './backup/report.js';
+import { benchRewind } from './backup/rewind.js';
 import { benchBig } from './big.js';
 import { benchElection, electionMethod } from './election/election.js';
 import { soak } from './election/soak.js';
@@ -123,6 +124,7 @@ function save(...remarks: readonly string[]): string {
     (report.join ? `\n${joinAsMarkdown(report.join)}` : '') +
     (report.auth ?? '') +
     (report.hop ?? '') +
+    (report.rewind ?? '') +
     (report.limits ?? '') +
     (report.soak ?? '');
   mkdirSync(directory, { recursive: true });
@@ -207,6 +209,7 @@ for (const system of options.bulk_keys > 0 ? systems.filter(hasEtcdSemantics) : 
 if (options.start_keys > 0)
   await part('start', async () => ({ start: await benchStart(systems.filter(hasMembers), options) }));
 if (options.backup_keys.length > 0) await part('backup', async () => ({ backup: await benchBackup(systems, options) }));
+if (options.rewind_keys > 0) await part('rewind', async () => ({ rewind: await benchRewind(options.rewind_keys) }));
 if (options.join_keys > 0) await part('join', async () => ({ join: await benchJoin(options) }));
 if (options.auth_cases.length > 0) await part('auth', async () => ({ auth: await benchAuth(options) }));
 if (options.limits) await part('limits', async () => ({ limits: await benchLimits(options) }));

@@ -39,6 +39,7 @@ export interface BenchOptions {
   /** Empty unless `--only` names `auth`. */
   readonly auth_cases: readonly Case[];
   readonly limits: boolean;
+  readonly rewind_keys: number;
   /** Empty unless `--only` names `hop`. */
   readonly hop_cases: readonly Case[];
   readonly real: boolean;
@@ -89,6 +90,7 @@ export function readOptions(): BenchOptions {
           'start',
           'join',
           'backup',
+          'rewind',
           'auth',
           'hop',
           'limits',
@@ -120,6 +122,7 @@ export function readOptions(): BenchOptions {
     big_keys: chosen.includes('big') ? whole('keys', values.keys) : 0,
     bulk_keys: chosen.includes('bulk') ? Math.ceil(whole('keys', values.keys) / 4) : 0,
     start_keys: only?.includes('start') ? whole('keys', values.keys) : 0,
+    rewind_keys: only?.includes('rewind') ? whole('keys', values.keys) : 0,
     join_keys: only?.includes('join') ? whole('keys', values.keys) : 0,
     backup_keys: only?.includes('backup') ? values.keys.split(',').map((text) => whole('keys', text)) : [],
     auth_cases: only?.includes('auth') ? [...casesOf('get'), ...casesOf('put')] : [],

@@ -60,8 +60,13 @@ backups:
   accessMode: ReadWriteMany
 
 restore:
-  # A backup to found the cluster from, as a path in the pods.
+  # A backup to found the cluster from, or the directory /backups, as a path in the pods.
   file: ''
+  # With a directory: the revision to restore (0 is the last), or a time such as 2026-12-25T14:05:00Z.
+  toRevision: 0
+  toTime: ''
+  # Needed if the directory has files of several clusters.
+  clusterId: ''
   bumpRevision: 1000000000
 
 resources:

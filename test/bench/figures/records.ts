@@ -16,6 +16,7 @@ export interface Run extends Report {
   readonly auth?: string;
   readonly hop?: string;
   readonly limits?: string;
+  readonly rewind?: string;
   readonly soak?: string;
 }
 
@@ -60,6 +61,7 @@ export const parts: Readonly<Record<string, { title: string; details?: (run: Run
   start: { title: 'Start after a restore' },
   join: { title: 'While a member joins', details: (run) => run.join && joinAsMarkdown(run.join) },
   backup: { title: 'Backup and restore', details: (run) => backupAsMarkdown(run.backup) },
+  rewind: { title: 'Restore from the archive', details: (run) => run.rewind },
   auth: { title: 'With authentication', details: (run) => run.auth },
   hop: { title: 'With their own NATS servers', details: (run) => run.hop },
   limits: { title: 'Limits by prefix and user', details: (run) => run.limits },

@@ -29,7 +29,10 @@
 {{- end }}
 {{- end }}
 {{- end }}
-{{- if and (or .backups.existingClaim (hasPrefix "/backups/" .restore.file)) (not .backups.enabled) }}
+{{- if and (or .restore.toRevision .restore.toTime .restore.clusterId) (not .restore.file) }}
+{{- fail "restore.toRevision, restore.toTime and restore.clusterId need restore.file=/backups" }}
+{{- end }}
+{{- if and (or .backups.existingClaim (hasPrefix "/backups/" (print .restore.file "/"))) (not .backups.enabled) }}
 {{- fail "backups.existingClaim, and a restore.file in /backups, need backups.enabled=true" }}
 {{- end }}
 {{- if and .alerts.enabled (not .serviceMonitor.enabled) }}

@@ -92,6 +92,15 @@ spec:
             {{- if .restore.file }}
             - {{ printf "--restore-file=%s" .restore.file | quote }}
             - --bump-revision={{ int64 .restore.bumpRevision }}
+            {{- with .restore.toRevision }}
+            - --to-revision={{ int64 . }}
+            {{- end }}
+            {{- with .restore.toTime }}
+            - {{ printf "--to-time=%s" . | quote }}
+            {{- end }}
+            {{- with .restore.clusterId }}
+            - --cluster-id={{ . }}
+            {{- end }}
             {{- end }}
             {{- range .extraArgs }}
             - {{ quote . }}
