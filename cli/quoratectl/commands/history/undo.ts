@@ -1,19 +1,26 @@
-/** `undo`: makes a key what it was at an earlier revision. */
+/** `undo`: makes a key or a prefix what it was at an earlier revision. */
 import type { Command } from 'commander';
 import type { UndoResponse } from '../../../../client/history-types.js';
 import { QuorateError } from '../../../../common/api/errors.js';
+import { MomentError, parseMoment } from '../../../../common/base/moments.js';
 import { omitEmpty } from '../../go-format/json.js';
 import { leaseHex } from '../../output/format-lease.js';
 import { type Output, unsupportedFormat } from '../../output/printer.js';
 import { field, headerFields, headerShape, idText } from '../../output/response-parts.js';
 import { defineCommand, type Run } from '../../command-context.js';
-import { CommandFailure, exitCodes, wrongWords } from '../../command-error.js';
-import { countFlag, nameFlag } from '../../command-line/flags.js';
+import { badArguments, CommandFailure, exitCodes, wrongWords } from '../../command-error.js';
+import { boolFlag, countFlag, fileFlag, nameFlag } from '../../command-line/flags.js';
 import { leaseOf } from '../put.js';
 import { keyOf, refuseNegative } from './arguments.js';
+import { revisionFlag, revisionOf } from './revision-flag.js';
+import { undoRange } from './undo-range.js';
 
 interface UndoFlags {
-  readonly to: number;
+  readonly to: number | Date;
+  readonly toTime: string;
+  readonly prefix: boolean;
+  readonly dryRun: boolean;
+  readonly from: string;
   readonly seen: number;
   readonly lease: string;
 }
@@ -23,25 +30,54 @@ interface Undone extends UndoResponse {
 }
 
 export const undoCommand = (): Command =>
-  defineCommand('undo', 'Makes a key what it was at a revision, by a new write', undo, ['keys'])
+  defineCommand('undo', 'Makes a key or a prefix what it was at a revision, by a new write', undo, ['keys'])
     .usage('[options] <key> --to <revision>')
     .summary('A key that did not exist at that revision is deleted. quoratectl log lists the revisions.')
-    .addOption(countFlag('--to', 'revision to go back to'))
+    .addOption(revisionFlag('--to', 'revision to go back to'))
+    .addOption(nameFlag('--to-time', '', 'time to go back to, such as 14:05Z or "2h ago"'))
+    .addOption(boolFlag('--prefix', false, 'undo all keys that begin with the key'))
+    .addOption(boolFlag('--dry-run', false, 'show what would be written, and write nothing'))
+    .addOption(fileFlag('--from', 'backup directory to read a compacted revision from'))
     .addOption(countFlag('--seen', 'refuse if the key has changed since this revision (default: the latest)'))
     .addOption(nameFlag('--lease', '', 'lease ID (in hexadecimal) to attach, 0 for none (default: the one it had)'));
 
-const undo: Run<UndoFlags> = async (context, words, { to, seen, lease }) => {
+function targetOf({ to, toTime }: UndoFlags): number | Date {
+  if (typeof to === 'number') refuseNegative({ to });
+  if (toTime === '') {
+    if (to !== 0) return to;
+    throw wrongWords('undo command needs --to', 'a revision that quoratectl log lists', 'undo foo --to 42');
+  }
+  if (to !== 0) throw badArguments('--to and --to-time are both given; choose one');
+  try {
+    return new Date(parseMoment(toTime, Date.now()));
+  } catch (error) {
+    throw error instanceof MomentError ? badArguments(`--to-time ${error.message}`) : error;
+  }
+}
+
+const undo: Run<UndoFlags> = async (context, words, flags) => {
+  const { seen, lease, prefix, dryRun, from } = flags;
   const key = keyOf('undo', words, '--to 42');
-  refuseNegative({ to, seen });
-  if (to === 0) throw wrongWords('undo command needs --to', 'a revision that quoratectl log lists', 'undo foo --to 42');
+  const target = targetOf(flags);
+  refuseNegative({ seen });
   // An unset variable in a script must not turn the guard off.
   if (seen === 0 && context.settings.has('seen')) {
     throw wrongWords('--seen is empty or 0', 'the newest revision that you saw', 'undo foo --to 42 --seen 45');
   }
-  const options = { to, seen: seen || undefined, lease: lease === '' ? undefined : leaseOf(lease) };
+  if (!dryRun && context.settings.get('dry-run')?.trim() === '')
+    throw badArguments('--dry-run is empty; it takes true or false');
+  if (prefix && key.length === 0)
+    throw wrongWords('the prefix is empty', 'at least one character', 'undo --prefix /app/ --to 42');
+  const chosenLease = lease === '' ? undefined : leaseOf(lease);
   const format = context.format();
   // Before the write, so that a command that fails has changed nothing.
   if (!(format in undoOutput)) throw unsupportedFormat(format);
+  const directory =
+    from === '' ? undefined : await (await import('./undo-archive.js')).openDirectory(context, from, key);
+  const to = await (directory && target instanceof Date ? directory.revisionAt(target) : revisionOf(context, target));
+  const options = { to, seen: seen || undefined, lease: chosenLease };
+  if (prefix || dryRun || directory)
+    return undoRange(context, { ...options, key, prefix, dryRun, archived: directory?.pairsAt });
   const response = await (await context.client()).kv.undo(key, options).catch((error: unknown) => {
     if (!(error instanceof QuorateError) || error.code !== 'NotFound' || lease !== '') throw error;
     throw new CommandFailure(exitCodes.error, `${error.message}: --lease ID or --lease 0`);

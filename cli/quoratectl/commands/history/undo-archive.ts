@@ -1,0 +1,59 @@
+/** Reads the past of a range from a backup directory, for `undo --from`. */
+import { compareBytes, hex16, isNul } from '../../../../common/base/bytes.js';
+import { momentText } from '../../../../common/base/moments.js';
+import { Archive } from '../../../../store/archive/archive.js';
+import { ArchiveError } from '../../../../store/archive/types.js';
+import { FileDisk } from '../../../../store/engine/file-disk.js';
+import { openPast } from '../../../../store/restore/open-past.js';
+import type { CommandContext } from '../../command-context.js';
+import { CommandFailure, exitCodes } from '../../command-error.js';
+import { grouped, Pace } from './undo-pace.js';
+import type { OldPair, Scope } from './undo-plan.js';
+
+/** [safety] Only the running cluster's files are read: another cluster's revisions and leases mean something else. */
+export async function openDirectory(context: CommandContext, directory: string, key: Uint8Array) {
+  const { kv } = await context.client();
+  const { header } = await new Pace(context.terminal).send(() => kv.get(key, { countOnly: true }));
+  const archive = new Archive(new FileDisk('.'), [directory]);
+  const clusters = await archive.clusters();
+  const files = clusters.find(({ cluster }) => cluster === header.clusterId);
+  if (files === undefined) {
+    const others = clusters.length === 0 ? '' : `, only of ${clusters.map(({ cluster }) => hex16(cluster)).join(', ')}`;
+    const found = `${directory} has no files of this cluster (${hex16(header.clusterId)})${others}`;
+    throw new CommandFailure(exitCodes.error, `${found}; --from takes the --backup-dir of a member`);
+  }
+  const warn = (text: string): void => context.terminal.complain(`${text}\n`);
+
+  const revisionAt = async (time: Date): Promise<number> => {
+    const { revision, next } = await archive.revisionAt(files.cluster, time.getTime());
+    const moment = momentText(time.getTime());
+    // An old copy of the directory would undo more than was asked for.
+    if (next === undefined ? revision < header.revision : next.late) {
+      const known = `the last revision that is known to precede it is ${revision}`;
+      throw new ArchiveError('time', `${directory} does not cover ${moment}; ${known}; give a revision in --to`);
+    }
+    warn(`At ${moment} the store was at revision ${revision}`);
+    return revision;
+  };
+
+  const pairsAt = async ({ key: first, rangeEnd, pace }: Scope, revision: number): Promise<OldPair[]> => {
+    const past = await openPast(archive, files, {
+      revision,
+      includes: (key) => compareBytes(key, first) >= 0 && (isNul(rangeEnd) || compareBytes(key, rangeEnd) < 0),
+      progress: (done) => pace.report(`read ${grouped(done)} revisions from the archive`),
+      warn,
+    });
+    const pairs: OldPair[] = [];
+    try {
+      for await (const kvs of past.keys()) {
+        for (const { key, value, lease } of kvs)
+          pairs.push({ key: new Uint8Array(key), value: new Uint8Array(value), lease });
+        pace.report(`read ${grouped(pairs.length)} keys from the archive`);
+      }
+    } finally {
+      await past.file.close();
+    }
+    return pairs.sort((a, b) => compareBytes(a.key, b.key));
+  };
+  return { revisionAt, pairsAt };
+}

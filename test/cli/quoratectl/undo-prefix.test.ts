@@ -1,0 +1,91 @@
+/** `undo --prefix` against a real store. */
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { runCommandLine } from '../../../cli/quoratectl/run.js';
+import type { TxnBuilder } from '../../../client/types.js';
+import { detailedError, errorOf } from '../../../common/api/errors.js';
+import { toText } from '../../../common/base/bytes.js';
+import { openStoreNode } from '../../conformance/store-node.js';
+import { fakeCluster } from './fake-cluster.js';
+import { scriptedTerminal } from './scripted-terminal.js';
+
+/** Writes `count` keys below `a/`. Each function in `events` runs before one transaction of the command. */
+async function withKeys(t: TestContext, count: number) {
+  const { client, stop } = await openStoreNode();
+  t.after(stop);
+  const { kv, lease } = client;
+  await Promise.all(Array.from({ length: count }, (_, n) => kv.put(`a/${n}`, `old ${n}`)));
+  const events: (() => unknown)[] = [];
+  const txn = (): TxnBuilder => {
+    const builder = kv.txn();
+    const commit = builder.commit.bind(builder);
+    return Object.assign(builder, { commit: () => Promise.resolve(events.shift()?.()).then(() => commit()) });
+  };
+  const connect = async () => ({ ...fakeCluster(), kv: { ...kv, txn }, lease });
+  const undo = async (line: string, expectedCode = 0): Promise<string> => {
+    const terminal = scriptedTerminal();
+    const code = await runCommandLine(`undo ${line}`.split(' '), { terminal, environment: {}, connect });
+    assert.equal(code, expectedCode, `${line}: ${terminal.stderr()}`);
+    return terminal.stdout().toString() + terminal.stderr();
+  };
+  const state = async () =>
+    (await kv.get('a/', { prefix: true })).kvs.map((pair) => [toText(pair.key), toText(pair.value), pair.lease]);
+  return { kv, lease, events, undo, state, before: await state() };
+}
+
+test('undo shows its plan, and writes only the keys of the prefix that differ', async (t) => {
+  const { kv, undo, state, before } = await withKeys(t, 3);
+  await kv.delete('a/0');
+  for (const key of ['a/1', 'a/11', 'a/9', 'a0']) await kv.put(key, 'new');
+  assert.match(
+    await undo('--prefix a/ --to 4 --dry-run'),
+    /would put back 1 key, change 1 and delete 2, as of revision 4\n.*--seen 9/s,
+  );
+  assert.match(await undo('a/1 --to 4 --dry-run -w json'), /"put_back":0,"change":1,"delete":0/);
+  for (const rest of ['a/', ' --to 4', 'a/ --to 4 --to-time 14:00Z', 'a/ --to 4 --dry-run='])
+    await undo(`--prefix ${rest}`, 128);
+  await undo('--prefix a/ --to 4 -w table', 4);
+  assert.match(await undo('--prefix a/ --to 4 --seen 8'), /^put back "a\/0"\n.*the repair is revision 10\n/s);
+  assert.deepEqual(await state(), before);
+  assert.match(await undo('--prefix a/ --to 4'), /^nothing to undo/);
+});
+
+test('[safety] undo overwrites no change that it has not shown', async (t) => {
+  const { kv, events, undo, state, before } = await withKeys(t, 5);
+  await kv.delete('a/', { prefix: true });
+  assert.match(await undo('--prefix a/ --to 6 --seen 6', 1), /has changed since revision 6/);
+  events.push(() => kv.put('a/0', 'theirs'));
+  assert.match(await undo('--prefix a/ --to 6', 1), /changed meanwhile\) "a\/0"\nput back 4 keys/);
+  assert.deepEqual(await state(), [['a/0', 'theirs', 0n], ...before.slice(1)]);
+});
+
+test('undo continues after a break, and outlasts limits and a compaction', async (t) => {
+  const { kv, events, undo, state, before } = await withKeys(t, 300);
+  await kv.delete('a/', { prefix: true });
+  events.push(
+    () => undefined,
+    () => Promise.reject(errorOf('NoLeader')),
+  );
+  assert.match(await undo('--prefix a/ --to 301', 1), /stopped after 128 of 300 keys/);
+  const refusals = [
+    errorOf('TooManyOps'),
+    errorOf('RequestTooLarge'),
+    detailedError('RequestTooManyRequests', 'a rule'),
+  ];
+  events.push(...refusals.map((error) => () => Promise.reject(error)), () => kv.compact(303));
+  assert.match(await undo('--prefix a/ --to 301'), /\nput back 172 keys.*\nthe repair is not one revision/);
+  assert.deepEqual(await state(), before);
+  assert.match(await undo('--prefix a/ --to 301', 1), /compacted.*add --from/);
+});
+
+test('undo keeps live leases, and lists the keys whose lease ends before or during the writes', async (t) => {
+  const { kv, lease, events, undo, state } = await withKeys(t, 0);
+  for (const id of [1n, 2n, 3n]) await kv.put(`a/${id}`, 'v', { lease: (await lease.grant(600_000, { id })).id });
+  await kv.delete('a/', { prefix: true });
+  await lease.revoke(1n);
+  events.push(() => lease.revoke(2n));
+  assert.match(await undo('--prefix a/ --to 4'), /ended\) "a\/1".*ended\) "a\/2"/s);
+  assert.deepEqual(await state(), [['a/3', 'v', 3n]]);
+  assert.match(await undo('--prefix a/ --to 4 --lease 0'), /\nput back 2 keys, changed 0/);
+  assert.match(await undo('--prefix a/ --to 4 --lease 0'), /^nothing to undo/);
+});
