@@ -7,11 +7,13 @@ import type { ArchiveSurvey, Stamp } from '../../store/archive/types.js';
 import { Appender, type ArchiveSetup } from './appender.js';
 import { Backlog } from './backlog.js';
 import { Upkeep } from './upkeep.js';
+import type { ArchiveMoment } from '../../store/archive/moment.js';
 
 const WRITE_EVERY_MS = 1_000;
 const UPKEEP_EVERY_MS = 10_000;
 const STUCK_MS = 5_000;
 const STAMPS_WAIT_MS = 200;
+const REVISION_WAIT_MS = 3_000;
 const STAMP_READS_MAX = 16;
 const CLOSE_WAIT_MS = 2_000;
 
@@ -101,6 +103,23 @@ export class Archiver {
     this.#stamp_reads++;
     const reading = this.#reader.stamps(cluster, missing).finally(() => this.#stamp_reads--);
     return new Map([...found, ...((await tryWithin(ports.clock, STAMPS_WAIT_MS, reading)) ?? [])]);
+  }
+
+  /** Like `Archive.revisionAt`, but it also knows the unwritten revisions up to `latest`. */
+  async revisionAt(time_ms: number, latest: number): Promise<ArchiveMoment> {
+    const { cluster, ports } = this.input;
+    let next: Stamp | undefined;
+    for (let stamp = this.#backlog.stampOf(latest); stamp; stamp = this.#backlog.stampOf(stamp.revision - 1)) {
+      if (stamp.time_ms <= time_ms) return { ...stamp, next };
+      next = stamp;
+    }
+    const tooSlow = new Error('the archive in --backup-dir responds too slowly; try again, or give a revision');
+    if (this.#stamp_reads >= STAMP_READS_MAX) throw tooSlow;
+    this.#stamp_reads++;
+    const reading = this.#reader.revisionAt(cluster, time_ms).finally(() => this.#stamp_reads--);
+    if (!(await tryWithin(ports.clock, REVISION_WAIT_MS, Promise.allSettled([reading])))) throw tooSlow;
+    const found = await reading;
+    return next?.revision === found.revision + 1 ? { ...found, next: found.next ?? next } : found;
   }
 
   stop(): void {

@@ -21,7 +21,7 @@ import type { Tokens } from '../auth/tokens.js';
 import { listLocks } from '../locks/list-locks.js';
 import { deny } from '../../common/auth/rights.js';
 import { usageOf } from '../status/usage.js';
-import { noArchive } from '../../common/api/errors.js';
+import { findRevision, withStamps } from '../archive/time-reads.js';
 
 export interface ReadContext extends RequestsInput {
   readonly system: System;
@@ -48,8 +48,8 @@ export const ofKeys: ReadonlySet<Operation> = new Set(['kv.range', 'kv.txn', 'ma
 const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>]: ReadHandler<Op> } = {
   'kv.range': (range, { ports }) => ports.kv.range(range),
   'kv.txn': (txn, { ports }) => ports.kv.read(txn),
-  'kv.history': (query, { ports }) => ports.kv.keyChanges(query),
-  'kv.revision': () => Promise.reject(noArchive()),
+  'kv.history': async (query, { ports, inbound }) => withStamps(inbound.archive, await ports.kv.keyChanges(query)),
+  'kv.revision': ({ time_ms }, { ports, inbound }) => findRevision(inbound.archive, time_ms, ports.kv.status.revision),
   'lease.keepalive': ({ ids }, { system }) =>
     new Promise((resolve, reject) => post(system, 'leaseTicker', { type: 'renew', ids, resolve, reject })),
   'lease.timetolive': async (body, { ports, system }) => {

@@ -1,16 +1,22 @@
 /** docs/reference/asyncapi.json agrees with a real cluster. Each operation needs a successful call here. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { after, test } from 'node:test';
 import { connect, createInbox } from 'nats';
 import { pause } from '../../../server/process/clock.js';
 import { withCluster } from '../../process/support/with-cluster.js';
 import { type Body, DescribedClient, errorsOf, subjectOf } from './described-client.js';
 
+const backups = await mkdtemp(`${tmpdir()}/quorate-archive-`);
 const flags = (name: string) => ({
   'event-feed': 'true',
+  'backup-dir': backups,
+  archive: '1d',
   ...(name !== 'n1' && { 'initial-cluster-state': 'existing' }),
 });
 const cluster = await withCluster({ nodes: 1, steadyLeader: true, flags });
+after(() => rm(backups, { recursive: true, force: true, maxRetries: 5 }));
 const nats = await connect({ servers: [...cluster.servers] });
 cluster.beforeStop(() => nats.close());
 const client = new DescribedClient(nats);
@@ -34,6 +40,7 @@ test('keys, with their events in the feed', async () => {
     success: [{ put: { key } }, { delete: { key: 'other' } }, { txn: { success: [{ range: { key } }] } }],
   });
   await call('kv.history', { key });
+  await call('kv.revision', { time_ms: Date.now() });
   await call('watch.history', { ranges: [{ key }], start_revision: 1, prev_kv: true });
   await call('kv.compact', { revision: 2 });
   await call('batch', { requests: [{ number: 1, op: 'kv.put', body: { key } }] });
