@@ -1,5 +1,6 @@
 /** quoratectl as a tree of commands. */
 import type { Command } from 'commander';
+import { archiveCommand } from './commands/archive/archive.js';
 import { authCommand } from './commands/auth/auth.js';
 import { roleCommand } from './commands/auth/role.js';
 import { userCommand } from './commands/auth/user.js';
@@ -62,6 +63,7 @@ export function buildProgram(): Command {
     defragCommand(),
     moveLeaderCommand(),
     snapshotCommand(),
+    archiveCommand(),
     versionCommand(),
     memberCommand(),
     authCommand(),

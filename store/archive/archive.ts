@@ -33,6 +33,9 @@ type Progress = (done_files: number, total_files: number) => void;
 const newestOf = ({ files, backups }: ClusterFiles): number =>
   [...files, ...backups].reduce((newest, { stamp_ms }) => Math.max(newest, stamp_ms), 0);
 
+const lastLost = (summaries: readonly FileSummary[]): number =>
+  summaries.reduce((last, { lost }) => Math.max(last, lost), 0);
+
 function append<K, V>(lists: Map<K, V[]>, key: K, value: V): void {
   if (!lists.get(key)?.push(value)) lists.set(key, [value]);
 }
@@ -86,9 +89,9 @@ export class Archive {
     const spans = summaries.flatMap((summary) => summary.spans);
     return {
       ...found,
-      ...coverageOf(spans, found.backups),
+      ...coverageOf(spans, found.backups, lastLost(summaries)),
       bytes: summaries.reduce((sum, { bytes }) => sum + bytes, 0),
-      damaged: summaries.flatMap(({ file, damaged }) => damaged.map((at) => ({ path: file.path, at }))),
+      damaged: summaries.flatMap(({ file, damaged }) => [...damaged].map((at) => ({ path: file.path, at }))),
     };
   }
 
@@ -126,7 +129,15 @@ export class Archive {
     const spans = summaries.flatMap((summary) => summary.spans);
     const range = decidingRange(spans, time_ms);
     const deciding = summaries.filter((each) => (each.spans.at(-1)?.last ?? 0) >= range.first).map(({ file }) => file);
-    return findMoment(readCopies(this.disk, deciding, range, false), backups, time_ms);
+    const moment = await findMoment(readCopies(this.disk, deciding, range, false), backups, time_ms);
+    const lost = { first: moment.revision + 1, last: lastLost(summaries) };
+    return moment.next === undefined && lost.first <= lost.last ? refuseGap(lost) : moment;
+  }
+
+  /** A range that includes all revisions and gaps between two times. */
+  async rangeAround(cluster: ClusterId, since_ms: number, until_ms: number): Promise<RevisionRange> {
+    const spans = (await this.#summarize((await this.#find(cluster)).files)).flatMap((summary) => summary.spans);
+    return { first: decidingRange(spans, since_ms - 1).first, last: decidingRange(spans, until_ms).last };
   }
 
   /** The time and user of those revisions that are archived. It reads a few blocks for each, and inflates none. */

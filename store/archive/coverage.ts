@@ -14,9 +14,11 @@ function joinSpans(spans: readonly Span[]): Span[] {
   return joined;
 }
 
+/** `lost` is the last revision lost to damage, which may lie beyond all spans. */
 export function coverageOf(
   spans: readonly Span[],
   backups: readonly FoundFile[],
+  lost: number,
 ): Pick<ArchiveSurvey, 'archived' | 'restorable' | 'gaps'> {
   const archived = joinSpans(spans);
   const restorable = joinSpans(
@@ -30,7 +32,7 @@ export function coverageOf(
       };
     }),
   );
-  const [begin, end] = [archived[0]?.first ?? Infinity, archived.at(-1)?.last ?? 0];
+  const [begin, end] = [archived[0]?.first ?? Infinity, Math.max(archived.at(-1)?.last ?? 0, lost)];
   const gaps = restorable
     .map(({ last }, at) => ({ first: last + 1, last: (restorable[at + 1]?.first ?? end + 1) - 1 }))
     // Backups may be older than the archive. The revisions between such backups have expired, and are no gap.

@@ -1,4 +1,6 @@
 /** What one archive file holds, found without inflating it. An update reads only what was appended. */
+import { FRAME_HEAD, frameAt, isZero } from '../log/log-frames.js';
+import { asBuffer } from '../rows/bytes.js';
 import { PartJoiner } from './blocks.js';
 import { type ArchiveDisk, readBlocks } from './file-reader.js';
 import type { AuthChange, FoundFile, Span, Stamp } from './types.js';
@@ -19,7 +21,9 @@ export class FileSummary {
   readonly spans: TimedSpan[] = [];
   readonly auth: AuthChange[] = [];
   /** The offsets at which damage begins. */
-  readonly damaged: number[] = [];
+  readonly damaged = new Set<number>();
+  /** The revision that the last damage has probably cost, or 0. */
+  lost = 0;
   readonly #joiner = new PartJoiner(false);
   #end = 0;
 
@@ -30,13 +34,23 @@ export class FileSummary {
     for await (const { at, end, block } of readBlocks(disk, this.file, this.#end)) {
       // A concurrent update has counted this block.
       if (at < this.#end) continue;
-      if (at > this.#end || block === undefined) this.damaged.push(this.#end);
+      if (at > this.#end || block === undefined) this.#noteDamage();
       this.#end = end;
       if (block === undefined) continue;
       for (const change of block.auth) this.auth.push(change);
       for (const stamp of this.#joiner.add(block)) this.#add(stamp);
     }
     this.bytes = Math.max(bytes, this.#end);
+    const end = this.#end;
+    if (bytes - end < FRAME_HEAD) return;
+    // An unfinished write leaves a frame's head or zeros.
+    const rest = asBuffer(await disk.readPart(this.file.path, end, FRAME_HEAD));
+    if (end === this.#end && frameAt(rest, 0)?.sequence !== end && !isZero(rest, 0)) this.#noteDamage();
+  }
+
+  #noteDamage(): void {
+    this.damaged.add(this.#end);
+    this.lost = (this.spans.at(-1)?.last ?? this.file.revision - 1) + 1;
   }
 
   #add({ revision, time_ms }: Stamp): void {

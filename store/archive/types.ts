@@ -13,7 +13,7 @@ export interface Stamp {
 
 export interface ArchivedLease {
   readonly id: bigint;
-  /** As granted, in seconds. */
+  /** As granted, rounded up to whole seconds as in a backup. */
   readonly ttl: number;
 }
 

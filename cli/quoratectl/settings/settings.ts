@@ -54,6 +54,8 @@ export function settingsBeside(
   flags: Settings,
 ): Settings {
   const variables = variablesIn(program, environment, flags);
+  // `archive` needs no cluster. Its `--user` selects an author, which the variable of a login must not do.
+  if (pathOf(command)[0] === 'archive') return new Map([...variables].filter(([name]) => name !== 'user'));
   if (command.commands.length > 0 || isOffline(pathOf(command))) return variables;
   const readDirectory = command.name() === 'doctor' ? readAnyNode : readOwnServer;
   return new Map([...contextSettings(program, environment, flags, variables, readDirectory), ...variables]);

@@ -1,0 +1,100 @@
+/** `archive list`: one line for each revision and each change of users or roles, oldest first. */
+import { hex16 } from '../../../../common/base/bytes.js';
+import { MomentError, momentText, parseMoment } from '../../../../common/base/moments.js';
+import { realClock } from '../../../../server/process/clock.js';
+import type { Archive } from '../../../../store/archive/archive.js';
+import { rangeText } from '../../../../store/archive/coverage.js';
+import type { ArchiveSurvey, AuthChange, RevisionRange } from '../../../../store/archive/types.js';
+import { eventOfRecord, keyOfRecord } from '../../../../store/state/revision-record.js';
+import type { Run } from '../../command-context.js';
+import { badArguments } from '../../command-error.js';
+import type { Terminal } from '../../terminal/terminal.js';
+import { refuseNegative } from '../history/arguments.js';
+import { type Listed, listOutput } from './list-output.js';
+import { openArchive } from './open.js';
+
+export interface ListFlags {
+  readonly prefix: string;
+  readonly user: string;
+  readonly since: string;
+  readonly until: string;
+  readonly limit: number;
+  readonly clusterId: string;
+}
+
+interface Filter extends RevisionRange {
+  readonly since_ms: number;
+  readonly until_ms: number;
+  /** As latin-1. */
+  readonly prefix: string;
+}
+
+const FLUSH_REVISIONS = 256;
+
+export const list: Run<ListFlags> = async (context, words, flags) => {
+  const { terminal } = context;
+  const { user, limit } = flags;
+  refuseNegative({ limit });
+  const filter = filterOf(flags, terminal);
+  const { archive, surveys, progress } = await openArchive(context, 'list', words, flags.clusterId);
+  const print = await context.printer(listOutput);
+  let [read, listed] = [0, 0];
+  for (const survey of surveys) {
+    if (surveys.length > 1) terminal.complain(`Cluster ${hex16(survey.cluster)}:\n`);
+    for await (const change of changesOf(archive, survey, filter, terminal)) {
+      const { revision, time_ms } = change.stamp;
+      if (++read % FLUSH_REVISIONS === 0) {
+        terminal.flush();
+        progress('revision', revision, survey.archived.at(-1)?.last ?? revision);
+      }
+      if (time_ms < filter.since_ms || time_ms > filter.until_ms) continue;
+      if ((user !== '' && change.stamp.user !== user) || (filter.prefix !== '' && change.events.length === 0)) continue;
+      if (++listed > limit && limit > 0) {
+        return terminal.complain(`There are more changes: continue with --since ${revision}\n`);
+      }
+      print(change);
+    }
+  }
+  if (listed === 0) terminal.complain('No archived change matches\n');
+};
+
+function filterOf({ since, until, prefix }: ListFlags, terminal: Terminal): Filter {
+  const { revision: first = 0, time_ms: since_ms = -Infinity } = boundOf('--since', since, terminal);
+  const { revision: last = Infinity, time_ms: until_ms = Infinity } = boundOf('--until', until, terminal);
+  if (first > last || since_ms > until_ms) throw badArguments(`--since ${since} is later than --until ${until}`);
+  return { first, last, since_ms, until_ms, prefix: Buffer.from(prefix).toString('latin1') };
+}
+
+function boundOf(flag: string, text: string, terminal: Terminal): { revision?: number; time_ms?: number } {
+  if (text === '') return {};
+  if (/^\d+$/.test(text)) return { revision: Number(text) };
+  try {
+    const time_ms = parseMoment(text, realClock.wall_ms(), { future: flag === '--until' });
+    terminal.complain(`${flag} is ${momentText(time_ms)}\n`);
+    return { time_ms };
+  } catch (error) {
+    throw error instanceof MomentError ? badArguments(`${flag} ${error.message}`) : error;
+  }
+}
+
+async function* changesOf(
+  archive: Archive,
+  { cluster, archived }: ArchiveSurvey,
+  filter: Filter,
+  terminal: Terminal,
+): AsyncGenerator<Listed> {
+  const timed = await archive.rangeAround(cluster, filter.since_ms, filter.until_ms);
+  const revisions = archive.revisions(cluster, {
+    first: Math.max(filter.first, timed.first, archived[0]?.first ?? 1),
+    last: Math.min(filter.last, timed.last, archived.at(-1)?.last ?? 0),
+    onGap: (gap) => terminal.complain(`Warning: the archive lacks ${rangeText(gap)}\n`),
+  });
+  const auth = await archive.authChanges(cluster, filter.first, filter.last);
+  const ofAuth = (stamp: AuthChange): Listed => ({ cluster, stamp, events: [], auth: stamp.text });
+  for await (const stamp of revisions) {
+    while ((auth[0]?.revision ?? Infinity) < stamp.revision) yield ofAuth(auth.shift() as AuthChange);
+    const records = stamp.records.filter((record) => keyOfRecord(record).key.startsWith(filter.prefix));
+    yield { cluster, stamp, events: records.map((record) => eventOfRecord(record, stamp.revision)) };
+  }
+  yield* auth.map(ofAuth);
+}

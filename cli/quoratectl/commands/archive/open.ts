@@ -1,0 +1,50 @@
+/** Opens the directories that an `archive` command names. */
+import { statSync } from 'node:fs';
+import type { ClusterId } from '../../../../common/raft-types.js';
+import { realClock } from '../../../../server/process/clock.js';
+import { Archive } from '../../../../store/archive/archive.js';
+import type { ArchiveSurvey } from '../../../../store/archive/types.js';
+import { FileDisk } from '../../../../store/engine/file-disk.js';
+import type { CommandContext } from '../../command-context.js';
+import { badArguments, wrongWords } from '../../command-error.js';
+import { quoteText } from '../../go-format/quote.js';
+import { unsupportedFormat } from '../../output/printer.js';
+
+const PROGRESS_MS = 2000;
+
+/** Surveys the cluster with this id, or all clusters if `id` is empty. */
+export async function openArchive(
+  context: CommandContext,
+  command: string,
+  directories: readonly string[],
+  id: string,
+) {
+  const format = context.format();
+  if (format !== 'simple' && format !== 'json') throw unsupportedFormat(format);
+  const wrong = directories.find((path) => !statSync(path, { throwIfNoEntry: false })?.isDirectory());
+  if (wrong !== undefined || directories.length === 0) {
+    const problem = wrong === undefined ? 'needs a directory' : `found no directory ${quoteText(wrong)}`;
+    throw wrongWords(`archive ${command} ${problem}`, "the members' --backup-dir", `archive ${command} /backups`);
+  }
+  if (!/^[0-9a-f]{0,16}$/i.test(id)) throw badArguments(`--cluster-id takes up to 16 hex digits, not ${quoteText(id)}`);
+  const archive = new Archive(new FileDisk('.'), directories);
+  const all = await archive.clusters();
+  const named = id === '' ? undefined : (BigInt(`0x${id}`) as ClusterId);
+  const clusters = named === undefined && all.length > 0 ? all : [await archive.choose(named)];
+  const progress = progressOf(context);
+  const surveys: ArchiveSurvey[] = [];
+  for (const { cluster } of clusters) {
+    surveys.push(await archive.survey(cluster, (done, total) => progress('file', done, total)));
+  }
+  return { archive, surveys, progress };
+}
+
+/** Short work prints nothing. */
+function progressOf({ terminal }: CommandContext): (unit: string, at: number, last: number) => void {
+  let shown_ms = realClock.now_ms();
+  return (unit, at, last) => {
+    if (realClock.now_ms() - shown_ms < PROGRESS_MS) return;
+    shown_ms = realClock.now_ms();
+    terminal.complain(`Reading ${unit} ${at} of ${last}\n`);
+  };
+}

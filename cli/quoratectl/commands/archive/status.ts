@@ -1,0 +1,68 @@
+/** `archive status`: what can be restored, for each cluster that has files in the directories. */
+import { hex16 } from '../../../../common/base/bytes.js';
+import { momentText } from '../../../../common/base/moments.js';
+import { rangeText } from '../../../../store/archive/coverage.js';
+import type { ArchiveSurvey, Span } from '../../../../store/archive/types.js';
+import type { Run } from '../../command-context.js';
+import { formatSize } from '../../output/format-bytes.js';
+import type { Output } from '../../output/printer.js';
+import { openArchive } from './open.js';
+
+export interface StatusFlags {
+  readonly verify: boolean;
+  readonly clusterId: string;
+}
+
+export const status: Run<StatusFlags> = async (context, words, { verify, clusterId }) => {
+  const { archive, surveys, progress } = await openArchive(context, 'status', words, clusterId);
+  for (const { cluster, archived } of verify ? surveys : []) {
+    for (const span of archived) {
+      for await (const { revision } of archive.revisions(cluster, span)) progress('revision', revision, span.last);
+    }
+  }
+  await context.print(output, surveys);
+};
+
+const membersOf = ({ files }: ArchiveSurvey): string[] => [...new Set(files.map(({ member }) => member))].sort();
+
+const spanText = (span: Span): string =>
+  `${rangeText(span)}, ${momentText(span.first_ms)}${span.first < span.last ? ` to ${momentText(span.last_ms)}` : ''}`;
+
+function linesOf(survey: ArchiveSurvey): string[] {
+  const { cluster, files, bytes, backups, archived, restorable, gaps, damaged } = survey;
+  const origin = files.length > 0 ? `, ${formatSize(bytes)}, from ${membersOf(survey).join(', ')}` : '';
+  return [
+    `cluster: ${hex16(cluster)}`,
+    ...restorable.map((span) => `restorable: ${spanText(span)}`),
+    ...(backups.length === 0 ? ['restorable: nothing, because there is no backup to start from'] : []),
+    ...gaps.map((gap) => `gap: ${rangeText(gap)} cannot be restored`),
+    ...damaged.map(({ path, at }) => `damaged: ${path}, at byte ${at}`),
+    ...archived.map((span) => `archived: ${spanText(span)}`),
+    `archive files: ${files.length}${origin}`,
+    `backups: ${backups.length}`,
+  ];
+}
+
+const spanJson = ({ first, last, first_ms, last_ms }: Span) => ({
+  first,
+  last,
+  first_time: new Date(first_ms).toISOString(),
+  last_time: new Date(last_ms).toISOString(),
+});
+
+const output: Output<readonly ArchiveSurvey[]> = {
+  simple: (surveys) => surveys.flatMap((survey) => ['', ...linesOf(survey)]).slice(1),
+  json: (surveys) => ({
+    clusters: surveys.map((survey) => ({
+      cluster_id: hex16(survey.cluster),
+      restorable: survey.restorable.map(spanJson),
+      gaps: survey.gaps.map(({ first, last }) => ({ first, last })),
+      damaged: survey.damaged,
+      archived: survey.archived.map(spanJson),
+      files: survey.files.length,
+      bytes: survey.bytes,
+      members: membersOf(survey),
+      backups: survey.backups.map(({ path, revision }) => ({ path, revision })),
+    })),
+  }),
+};

@@ -1,0 +1,71 @@
+/** `archive list` and `archive status`, on the sample of archive format 1. */
+import assert from 'node:assert/strict';
+import { cp, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { runCommandLine } from '../../../cli/quoratectl/run.js';
+import type { ClusterId } from '../../../common/raft-types.js';
+import { Archive } from '../../../store/archive/archive.js';
+import { FileDisk } from '../../../store/engine/file-disk.js';
+import { scriptedTerminal } from './scripted-terminal.js';
+
+const sample = fileURLToPath(new URL('../../../../test/formats/archive-1', import.meta.url));
+const LINES = [
+  '2  2026-12-25 14:02:00Z  root  put 2 keys, /app/a …\n',
+  '3  2026-12-25 14:03:00Z  root  put "line\\nbreak"\n',
+  '3  2026-12-25 14:03:30Z  root  user add deploy\n',
+  '4  2026-12-25 14:04:00Z  deploy  deleted 2 keys, /app/a …\n',
+  '5  2026-12-25 14:05:00Z at the latest  -  deleted "line\\nbreak" (lease expired)\n',
+];
+
+async function archive(line: string, directory = sample) {
+  const terminal = scriptedTerminal();
+  const code = await runCommandLine(['archive', ...line.split(' '), directory], {
+    terminal,
+    environment: { QUORATECTL_USER: 'login:secret', QUORATE_CONTEXT: 'missing' },
+    connect: () => assert.fail('it needs no cluster'),
+  });
+  return { stdout: terminal.stdout().toString(), stderr: terminal.stderr(), code };
+}
+
+test('the sample keeps its changes, values and leases', async () => {
+  assert.equal((await archive('list')).stdout, LINES.join(''));
+  assert.match((await archive('list -w json')).stdout, /{"type":"put","key":"L2FwcC9i","value":"Yg=="}/);
+  const revisions = new Archive(new FileDisk(sample), ['.']).revisions(0xc0ffeen as ClusterId, { first: 3, last: 3 });
+  for await (const { leases } of revisions) assert.deepEqual(leases, [{ id: 7n, ttl: 60 }]);
+});
+
+test('list filters by prefix, user, time and revision', async () => {
+  const cases = {
+    '--prefix /app/': [0, 3],
+    '--user deploy': [3],
+    '--since 2020-01-01 --until 2026-12-25T15:03+01:00': [0, 1],
+    '--since 3 --until 2026-12-25T14:04Z': [1, 2, 3],
+    '--since 4 --limit 1': [3],
+    '--until 2020-01-01': [],
+  };
+  for (const [flags, lines] of Object.entries(cases)) {
+    const { stdout, code } = await archive(`list ${flags}`);
+    assert.deepEqual([stdout, code], [lines.map((n) => LINES[n]).join(''), 0], flags);
+  }
+});
+
+test('status counts revisions as restorable only from a backup on', async (t) => {
+  assert.match((await archive('status')).stdout, /^restorable: nothing/m);
+  const directory = await mkdtemp(join(tmpdir(), 'quorate-archive-'));
+  t.after(() => rm(directory, { recursive: true }));
+  await cp(sample, directory, { recursive: true });
+  await writeFile(join(directory, '2026-12-25T140310Z-0000000000c0ffee-n1-r3.db'), '');
+  const { stdout } = await archive('status --verify', directory);
+  assert.match(stdout, /^restorable: revisions 3 to 5, 2026-12-25 14:03:10Z to 2026-12-25 14:05:00Z$/m);
+  assert.match((await archive('status -w json', directory)).stdout, /"restorable":\[{"first":3,"last":5,/);
+});
+
+test('wrong directories, times and cluster ids are refused', async () => {
+  assert.match((await archive('list', join(sample, 'missing'))).stderr, /found no directory/);
+  assert.match((await archive('list --since soon')).stderr, /^Error: --since "soon"/);
+  assert.match((await archive('list --since 4 --until 3')).stderr, /is later than/);
+  assert.match((await archive('status --cluster-id 1')).stderr, /give --cluster-id with 0000000000c0ffee/);
+});

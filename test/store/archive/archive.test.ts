@@ -1,0 +1,165 @@
+/** The archive's reader, on files that are damaged, missing, foreign or written under wrong clocks. */
+import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
+import { test } from 'node:test';
+import type { ClusterId } from '../../../common/raft-types.js';
+import { Archive } from '../../../store/archive/archive.js';
+import { BlockEncoder } from '../../../store/archive/blocks.js';
+import { archiveName } from '../../../store/archive/names.js';
+import type { ArchivedRevision, RevisionRange } from '../../../store/archive/types.js';
+import { sealFrame } from '../../../store/log/log-frames.js';
+import { memoryDisk } from '../engine/memory-disk.js';
+
+const ID = 1n as ClusterId;
+const noise = (seed: string, outputLength: number): Uint8Array =>
+  new Uint8Array(createHash('shake128', { outputLength }).update(seed).digest());
+const ends = (ranges: readonly RevisionRange[]): string => ranges.map(({ first, last }) => `${first}-${last}`).join();
+
+/** Revision N is made at 10 N seconds. */
+function history(first: number, last: number, vary?: (revision: number) => Partial<ArchivedRevision>) {
+  return Array.from({ length: last - first + 1 }, (_, n): ArchivedRevision => {
+    const revision = first + n;
+    const content = { records: [noise(`${revision}`, 8)], leases: [{ id: -5n, ttl: 60 }] };
+    return { revision, time_ms: revision * 10_000, late: false, user: 'zoë', ...content, ...vary?.(revision) };
+  });
+}
+
+function directory() {
+  const disk = memoryDisk();
+  const open = () => new Archive(disk, ['b']);
+  return {
+    disk,
+    open,
+    backup: (revision: number, time = '000000') =>
+      disk.files.set(`b/1970-01-01T${time}Z-0000000000000001-n1-r${revision}.db`, Buffer.alloc(0)),
+    write: (member: string, revisions: ArchivedRevision[], cluster = ID) => {
+      const encoder = new BlockEncoder(cluster);
+      const blocks = revisions.flatMap((each) => [...encoder.encode([each])]);
+      const path = `b/${archiveName(cluster, member, 0, revisions[0]?.revision ?? 0)}`;
+      const bytes = Buffer.concat(blocks);
+      disk.files.set(path, bytes);
+      let end = 0;
+      return { path, bytes, blockEnds: blocks.map(({ length }) => (end += length)) };
+    },
+    read: async (first: number, last?: number, onGap?: () => void) => {
+      const all = [];
+      for await (const each of open().revisions(ID, { first, last, onGap })) all.push(each);
+      return all;
+    },
+    at: async (seconds: number) => (await open().revisionAt(ID, seconds * 1000)).revision,
+  };
+}
+
+const flip = (bytes: Buffer, at: number) => bytes.writeUInt8(bytes.readUInt8(at) ^ (1 << (at % 8)), at);
+
+test('a file that ends at any byte gives its whole blocks, and a survey follows its growth', async () => {
+  const { disk, open, write, read } = directory();
+  const { path, bytes, blockEnds } = write('n1', history(2, 4));
+  const archive = open();
+  for (let size = 0; size <= bytes.length; size++) {
+    disk.files.set(path, bytes.subarray(0, size));
+    const last = 1 + blockEnds.filter((end) => end <= size).length;
+    assert.deepEqual(await read(2), history(2, last));
+    const [{ archived, damaged }] = await Promise.all([archive.survey(ID), archive.survey(ID)]);
+    assert.deepEqual([ends(archived), damaged], [last > 1 ? `2-${last}` : '', []]);
+  }
+});
+
+test('a flipped bit in any byte is reported and costs one block, which another member supplies', async () => {
+  const { length } = directory().write('n1', history(2, 4)).bytes;
+  for (let at = 0; at < length; at++) {
+    const { open, write, read, backup } = directory();
+    backup(1);
+    const { bytes, blockEnds } = write('n1', history(2, 4));
+    flip(bytes, at);
+    const lost = 2 + blockEnds.findIndex((end) => at < end);
+    await assert.rejects(read(2, 4), { reason: 'gap', reachable: lost - 1 });
+    assert.deepEqual(await read(2, 4, () => undefined), [...history(2, lost - 1), ...history(lost + 1, 4)]);
+    const { damaged, gaps } = await open().survey(ID);
+    assert.deepEqual([damaged.length, ends(gaps)], [1, `${lost}-4`], `byte ${at}`);
+    await assert.rejects(open().revisionAt(ID, lost * 10_000), { reason: 'gap', reachable: lost - 1 });
+    write('n2', history(lost, lost));
+    assert.deepEqual(await read(2), history(2, 4));
+  }
+});
+
+test('a revision that spans blocks counts only when whole', async () => {
+  const { write, read } = directory();
+  const large = history(3, 3, () => ({ records: [1, 2, 3, 4, 5].map((n) => noise(`${n}`, 150_000)) }));
+  const { bytes, blockEnds } = write('n1', [...history(2, 2), ...large, ...history(4, 4)]);
+  assert.equal(blockEnds.length, 5);
+  assert.deepEqual(await read(3, 3), large);
+  for (const end of blockEnds.slice(1, 4)) {
+    flip(bytes, end - 1);
+    await assert.rejects(read(2), { reason: 'gap', reachable: 2 });
+    flip(bytes, end - 1);
+  }
+});
+
+test('members give the earliest time and any author, and must have equal records', async () => {
+  const { write, read } = directory();
+  write(
+    'n1',
+    history(2, 3, () => ({ user: undefined, leases: [] })),
+  );
+  write(
+    'n2',
+    history(2, 3, () => ({ time_ms: 99_000, late: true })),
+  );
+  assert.deepEqual(await read(2), history(2, 3));
+  write(
+    'n3',
+    history(3, 4, () => ({ records: [noise('other', 8)] })),
+  );
+  for (const first of [2, 4]) await assert.rejects(read(first), { reason: 'conflict', reachable: 2 });
+});
+
+test('clusters are kept apart, even if a file is renamed, and a newer format is refused', async () => {
+  const { disk, open, write, read } = directory();
+  const own = write('n1', history(2, 2));
+  disk.files.set(`b/${archiveName(ID, 'n2', 0, 3)}`, write('n1', history(3, 4), 2n as ClusterId).bytes);
+  await assert.rejects(open().choose(), { reason: 'cluster' });
+  await assert.rejects(read(2, 4), { reason: 'gap', reachable: 2 });
+  sealFrame(own.bytes, { segment: 2, sequence: 0, chain: 0 });
+  await assert.rejects(read(2), { reason: 'format' });
+});
+
+test('a gap lasts until the next backup, and no time in it has a revision', async () => {
+  const { open, write, backup, at } = directory();
+  write('n1', history(2, 4));
+  write('n1', history(8, 12));
+  backup(1);
+  backup(10, '000140');
+  const { restorable, gaps } = await open().survey(ID);
+  assert.deepEqual([ends(restorable), ends(gaps)], ['1-4,10-12', '5-9']);
+  assert.deepEqual(await Promise.all([5, 20, 39.999, 80, 500].map(at)), [1, 2, 3, 8, 12]);
+  await assert.rejects(at(60), { reason: 'gap', reachable: 4 });
+  await assert.rejects(at(0), { reason: 'time' });
+});
+
+test('a time that a jumping clock makes ambiguous is refused, unless two members overrule that clock', async () => {
+  const { write, at } = directory();
+  write(
+    'n1',
+    history(2, 12, (n) => ({ time_ms: (n < 8 ? n : n - 3) * 10_000 })),
+  );
+  assert.equal(await at(35), 3);
+  await assert.rejects(at(55), { reason: 'time', reachable: 5 });
+  write('n2', history(2, 12));
+  await assert.rejects(at(85), { reason: 'time', reachable: 8 });
+  write('n3', history(2, 12));
+  assert.deepEqual(await Promise.all([55, 85, 115].map(at)), [5, 8, 11]);
+});
+
+test('the time and user of a revision are found without reading the whole file', async (t) => {
+  const { disk, open, write } = directory();
+  write(
+    'n1',
+    history(2, 400, (n) => ({ records: [noise(`${n}`, 10_000)] })),
+  );
+  const reads = t.mock.method(disk, 'readPart');
+  const stamp = { revision: 333, time_ms: 3_330_000, late: false, user: 'zoë' };
+  assert.deepEqual([...(await open().stamps(ID, [333], 'n1')).values()], [stamp]);
+  assert.ok(reads.mock.callCount() < 10);
+  assert.deepEqual([...(await open().stamps(ID, [401, 400, 77, 2, 1])).keys()], [2, 77, 400]);
+});
