@@ -1,5 +1,5 @@
 # Three members of Quorate, with their own NATS servers. See "Without Helm" in deploy/helm/quorate/README.md.
-# Rendered by `npm run manifests` from sources with the digest 88cc9f833b31.
+# Rendered by `npm run manifests` from sources with the digest c953d024bc59.
 ---
 # Source: quorate/templates/disruption-budget.yaml
 apiVersion: policy/v1

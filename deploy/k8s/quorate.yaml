@@ -1,5 +1,5 @@
 # Three members of Quorate, beside your NATS servers. See "Without Helm" in deploy/helm/quorate/README.md.
-# Rendered by `npm run manifests` from sources with the digest d1a1009b84f9.
+# Rendered by `npm run manifests` from sources with the digest c3dbc3db8324.
 ---
 # Source: quorate/templates/disruption-budget.yaml
 apiVersion: policy/v1

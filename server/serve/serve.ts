@@ -20,7 +20,7 @@ import { openLogger } from '../process/logger.js';
 import { readPeerKey } from '../options/peer-key.js';
 import { planOwnNats } from '../options/own-nats-options.js';
 import { type OwnNats, startOwnNats } from '../own-nats/own-nats.js';
-import { onStop, surviveHangup } from '../process/process-control.js';
+import { killAtExitIfDiskHangs, onStop, surviveHangup } from '../process/process-control.js';
 import { withAutoTls } from './auto-tls.js';
 import { hostFacts } from './host-facts.js';
 import { untilCaughtUp } from './readiness.js';
@@ -161,6 +161,9 @@ async function runNode(
   });
   const outcome = await Promise.race([node.closed, ...(own === null ? [] : [own.failed.then(failure)])]);
   await Promise.all([listener.close(), api?.close()]);
+  if (settings.backup_schedule !== undefined) {
+    await killAtExitIfDiskHangs(() => logger.warn('--backup-dir does not respond, so the process ends with SIGKILL'));
+  }
   if (!outcome.ok) return endedBy(outcome.error, logger);
   if (outcome.retired) logger.warn(new RemovedError().message);
   return recordEnd(outcome.retired ? exitCodes.removed : exitCodes.stopped);

@@ -3,7 +3,7 @@
  *
  *   --only put,get,… --skip big    parts: put, get, get-serializable, mixed, txn, range, delay, idle, watch, stalled,
  *                                  leases, election, bulk, big, real; only if --only names them: kubernetes, start,
- *                                  join, backup, rewind, auth, hop, limits, soak; none measures nothing
+ *                                  join, backup, rewind, auth, hop, limits, archive, soak; none measures nothing
  *   --systems quorate,etcd-api,etcd,jetstream   --callers 1,10,100,1000   --rounds 1   --connections N
  *   --seconds 5 (of a case; warm-ups and the other timed parts go by it)
  *   --leases 100000 (with `--only leases`: so many, and what they cost the puts beside them)
@@ -36,6 +36,7 @@ import { recordsOf, type Run } from './figures/records.js';
 import { measureIdle } from './idle.js';
 import { findJetStream } from './jetstream.js';
 import { benchJoin, joinAsMarkdown } from './join.js';
+import { benchArchive } from './backup/archive-cost.js';
 import { benchLimits } from './limits/limits.js';
 import { describeMachine } from './machine.js';
 import { benchBulk, benchStart } from './one-node.js';
@@ -126,6 +127,7 @@ function save(...remarks: readonly string[]): string {
     (report.hop ?? '') +
     (report.rewind ?? '') +
     (report.limits ?? '') +
+    (report.archive ?? '') +
     (report.soak ?? '');
   mkdirSync(directory, { recursive: true });
   writeFileSync(`${file}.json`, `${JSON.stringify(report, undefined, 2)}\n`);
@@ -212,6 +214,7 @@ if (options.backup_keys.length > 0) await part('backup', async () => ({ backup: 
 if (options.rewind_keys > 0) await part('rewind', async () => ({ rewind: await benchRewind(options.rewind_keys) }));
 if (options.join_keys > 0) await part('join', async () => ({ join: await benchJoin(options) }));
 if (options.auth_cases.length > 0) await part('auth', async () => ({ auth: await benchAuth(options) }));
+if (options.archive) await part('archive', async () => ({ archive: await benchArchive(options) }));
 if (options.limits) await part('limits', async () => ({ limits: await benchLimits(options) }));
 if (options.hop_cases.length > 0) await part('hop', async () => ({ hop: await benchSecondHop(options) }));
 if (options.soak_minutes > 0) await part('soak', async () => ({ soak: await soak(options.soak_minutes) }));

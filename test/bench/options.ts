@@ -39,6 +39,7 @@ export interface BenchOptions {
   /** Empty unless `--only` names `auth`. */
   readonly auth_cases: readonly Case[];
   readonly limits: boolean;
+  readonly archive: boolean;
   readonly rewind_keys: number;
   /** Empty unless `--only` names `hop`. */
   readonly hop_cases: readonly Case[];
@@ -94,6 +95,7 @@ export function readOptions(): BenchOptions {
           'auth',
           'hop',
           'limits',
+          'archive',
           'soak',
           'kubernetes',
         ]);
@@ -126,6 +128,7 @@ export function readOptions(): BenchOptions {
     join_keys: only?.includes('join') ? whole('keys', values.keys) : 0,
     backup_keys: only?.includes('backup') ? values.keys.split(',').map((text) => whole('keys', text)) : [],
     auth_cases: only?.includes('auth') ? [...casesOf('get'), ...casesOf('put')] : [],
+    archive: only?.includes('archive') === true,
     limits: only?.includes('limits') === true,
     hop_cases: only?.includes('hop') ? [...casesOf('put'), ...casesOf('get')] : [],
     real: chosen.includes('real'),

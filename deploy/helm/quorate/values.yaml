@@ -53,6 +53,10 @@ backups:
   enabled: false
   interval: 6h
   keep: 8
+  # How long every change is archived, such as 7d, so that any moment can be restored. Default: no archive.
+  archive: ''
+  # For each member. The claim must hold this for all members, and the backups.
+  archiveBytes: 4Gi
   # A claim that all pods can mount. Default: the chart makes one, with the next three values.
   existingClaim: ''
   size: 32Gi

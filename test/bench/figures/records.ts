@@ -16,6 +16,7 @@ export interface Run extends Report {
   readonly auth?: string;
   readonly hop?: string;
   readonly limits?: string;
+  readonly archive?: string;
   readonly rewind?: string;
   readonly soak?: string;
 }
@@ -64,6 +65,7 @@ export const parts: Readonly<Record<string, { title: string; details?: (run: Run
   rewind: { title: 'Restore from the archive', details: (run) => run.rewind },
   auth: { title: 'With authentication', details: (run) => run.auth },
   hop: { title: 'With their own NATS servers', details: (run) => run.hop },
+  archive: { title: 'Writing the archive', details: (run) => run.archive },
   limits: { title: 'Limits by prefix and user', details: (run) => run.limits },
 };
 

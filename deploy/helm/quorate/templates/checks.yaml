@@ -32,6 +32,9 @@
 {{- if and (or .restore.toRevision .restore.toTime .restore.clusterId) (not .restore.file) }}
 {{- fail "restore.toRevision, restore.toTime and restore.clusterId need restore.file=/backups" }}
 {{- end }}
+{{- if and .backups.archive (not .backups.enabled) }}
+{{- fail "backups.archive needs backups.enabled=true" }}
+{{- end }}
 {{- if and (or .backups.existingClaim (hasPrefix "/backups/" (print .restore.file "/"))) (not .backups.enabled) }}
 {{- fail "backups.existingClaim, and a restore.file in /backups, need backups.enabled=true" }}
 {{- end }}

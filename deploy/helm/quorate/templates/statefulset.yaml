@@ -85,6 +85,10 @@ spec:
             - --backup-dir=/backups
             - --backup-interval={{ .backups.interval }}
             - --backup-keep={{ .backups.keep }}
+            {{- if .backups.archive }}
+            - --archive={{ .backups.archive }}
+            - --archive-bytes={{ .backups.archiveBytes }}
+            {{- end }}
             {{- end }}
             {{- if .limits }}
             - --limits-file=/etc/quorate/limits/limits.yaml

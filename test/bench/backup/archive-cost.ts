@@ -1,0 +1,63 @@
+/** `--only archive`: steady puts at a cluster with `--archive` and at one without, in turns. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { median } from '../measure.js';
+import type { BenchOptions } from '../options.js';
+import { processorSeconds } from '../quorate-load/watching.js';
+import { findQuorate, startQuorate } from '../quorate.js';
+import { type Cluster, perform } from '../system.js';
+
+const RATE = 500;
+const TURNS_MIN = 4;
+
+interface Side {
+  readonly name: string;
+  readonly cluster: Cluster;
+  readonly turns: { readonly cpu_us: number; readonly p99_us: number }[];
+}
+
+/** Returns the figures as Markdown. */
+export async function benchArchive({ plan, rounds }: BenchOptions): Promise<string> {
+  const quorate = await findQuorate();
+  const directory = mkdtempSync(join(tmpdir(), 'quorate-archive-'));
+  const task = { mode: 'steady', ...plan, operation: 'put', rate: RATE, watched: false, warm_seconds: 0 } as const;
+  const sides: Side[] = [];
+  try {
+    for (const name of ['off', 'on']) {
+      const flags = () => ({ 'backup-dir': join(directory, name), ...(name === 'on' && { archive: '7d' }) });
+      const cluster = await startQuorate({ nodes: 3, clusterName: 'bench', flags });
+      sides.push({ name, cluster, turns: [] });
+      await perform(quorate, cluster, task);
+    }
+    for (let turn = 0; turn < Math.max(TURNS_MIN, rounds); turn++) {
+      for (const { cluster, turns } of sides) {
+        const before_us = used_us(cluster);
+        const { count, p99_us } = await perform(quorate, cluster, task);
+        turns.push({ cpu_us: (used_us(cluster) - before_us) / count, p99_us });
+      }
+    }
+    return tableOf(sides);
+  } finally {
+    for (const { cluster } of sides) await cluster.stop();
+    rmSync(directory, { recursive: true });
+  }
+}
+
+const used_us = ({ pids }: Cluster): number => pids.reduce((sum, pid) => sum + 1e6 * processorSeconds(pid), 0);
+
+function tableOf(sides: readonly Side[]): string {
+  let off_us = 0;
+  const rows = sides.map(({ name, turns }) => {
+    const cpu_us = median(turns.map((turn) => turn.cpu_us));
+    const p99_ms = median(turns.map((turn) => turn.p99_us)) / 1_000;
+    off_us ||= cpu_us;
+    return `| ${name} | ${cpu_us.toFixed(0)} µs | ${(cpu_us / off_us).toFixed(3)} | ${p99_ms.toFixed(1)} ms |`;
+  });
+  return [
+    `\nThree members take ${RATE} puts a second. They share one backup directory.\n`,
+    '| archive | CPU time of the cluster for each put | ratio | p99 |\n|---|--:|--:|--:|',
+    ...rows,
+    '',
+  ].join('\n');
+}
