@@ -1,6 +1,7 @@
 /** Answers `maintenance.report` from what this member has at hand. It asks no other member. */
 import type { MemberReport } from '../../machines/doctor/examination.js';
 import type { Clock } from '../../common/base/clock.js';
+import type { ArchiveState } from '../archive/archiver.js';
 import type { Tokens } from '../auth/tokens.js';
 import type { NodeSettings, NodePorts } from '../ports.js';
 import { type MemberState, quotaUsed } from '../status/member-state.js';
@@ -10,6 +11,8 @@ import { awaitedLocks } from '../locks/list-locks.js';
 
 /** A member whose disk stands still must report too, so what needs the disk is left out after this long. */
 const DISK_WAIT_MS = 700;
+/** Bounds the report of a badly damaged archive. */
+const ARCHIVE_ITEMS_MAX = 1_000;
 
 export async function reportOf(node: {
   readonly ports: NodePorts;
@@ -47,12 +50,21 @@ export async function reportOf(node: {
     disk_total_bytes: space?.total_bytes ?? 0,
     backup_interval_ms: settings.backup_schedule?.interval_ms ?? 0,
     backup_age_ms: backup_age_ms === Infinity ? -1 : backup_age_ms,
+    archive: inbound.archive ? archiveReport(inbound.archive.state()) : null,
     certificates: certificates ?? [],
     settings: Object.entries(sharedSettings(settings)).map(([flag, value]) => ({ flag, value: String(value) })),
     election_timeout_ms: settings.election_ticks * settings.tick_ms,
     warnings: host?.warnings?.() ?? [],
   };
 }
+
+const archiveReport = ({ error, revision, survey }: ArchiveState): MemberReport['archive'] => ({
+  error,
+  revision,
+  spans: survey?.archived.slice(-ARCHIVE_ITEMS_MAX) ?? [],
+  backups: survey?.backups.slice(-ARCHIVE_ITEMS_MAX).map(({ revision, stamp_ms }) => ({ revision, stamp_ms })) ?? [],
+  damaged: [...new Set(survey?.damaged.map(({ path }) => path))].slice(-ARCHIVE_ITEMS_MAX),
+});
 
 function inTime<T>(clock: Clock, work: Promise<T> | undefined): Promise<T | undefined> {
   if (work === undefined) return Promise.resolve(undefined);

@@ -39,6 +39,19 @@ const departure = field.map('departure', {
   why: field.oneOf(DEPARTURES),
 });
 
+const archive = field.optionalMap('archive', {
+  /** Why it fails or hangs; empty if it works. */
+  error: field.text,
+  /** The last revision that this member has archived. */
+  revision: field.integer,
+  /** What its directory holds, from all members that share it. Times are those in the files, and not ages. */
+  spans: field.list(
+    field.map('span', { first: field.integer, last: field.integer, first_ms: field.number, last_ms: field.number }),
+  ),
+  backups: field.list(field.map('backup', { revision: field.integer, stamp_ms: field.number })),
+  damaged: field.texts,
+});
+
 export const report = message('report', {
   wall_ms: field.number,
   uptime_ms: field.number,
@@ -67,6 +80,8 @@ export const report = message('report', {
   backup_interval_ms: field.number,
   /** Of the newest backup that it knows of, scheduled or saved; below 0 if there is none. */
   backup_age_ms: field.number,
+  /** Null without `--archive`. */
+  archive,
   /** The certificates that it presents or trusts, by flag. `left_ms` is below 0 for one that has ended. */
   certificates: field.list(field.map('certificate', { flag: field.text, file: field.text, left_ms: field.number })),
   /** The flags that should be the same at all members, without their dashes. */

@@ -152,3 +152,19 @@ groups:
           runbook: docs/troubleshooting.md#no-recent-backup
           summary: 'scheduled backups fail on {{ $labels.instance }}'
           description: Its log and `quoratectl endpoint status` say why. Other members step in if they can.
+      - alert: QuorateArchiveFailing
+        expr: quorate_archive_failing{job="quorate"} == 1 or quorate_archive_lag_seconds{job="quorate"} > 60
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/troubleshooting.md#archive-fails
+          summary: 'the archive fails or is behind on {{ $labels.instance }}'
+          description: Check the disk of --backup-dir. `quoratectl doctor` shows the error.
+      - alert: QuorateArchiveGap
+        expr: min by (job) (quorate_archive_gap_revisions{job="quorate"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/troubleshooting.md#archive-gap
+          summary: 'each archive directory of {{ $labels.job }} has a gap'
+          description: Run `quoratectl doctor` to see whether the directories together have all revisions.

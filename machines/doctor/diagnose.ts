@@ -1,5 +1,6 @@
 /** Applies all rules to an examination. `quoratectl doctor` and the inspector both show what this returns. */
 import { accessRules, restrictionOf, unreached } from './access-rules.js';
+import { archiveFacts, archiveRules } from './archive-rules.js';
 import { type ClusterView, viewOf } from './cluster-view.js';
 import type { Diagnosis, Examination, Finding } from './examination.js';
 import { differenceRules } from './difference-rules.js';
@@ -11,7 +12,15 @@ import { loggedLines } from './node-rules.js';
 import { largestPrefixes, resourceRules } from './resource-rules.js';
 import { bytes, counted, duration, listed, printable } from './words.js';
 
-const rules = [...memberRules, ...resourceRules, leaderChanges, longLockWaits, ...differenceRules, ...accessRules];
+const rules = [
+  ...memberRules,
+  ...resourceRules,
+  ...archiveRules,
+  leaderChanges,
+  longLockWaits,
+  ...differenceRules,
+  ...accessRules,
+];
 
 export function diagnose(examination: Examination): Diagnosis {
   const view = viewOf(examination);
@@ -82,6 +91,7 @@ function factsOf(view: ClusterView, findings: readonly Finding[]): readonly stri
     `version ${status.version}, term ${status.raft_term}, revision ${status.revision}, ` +
       `${bytes(status.db_size_in_use)}${quota} used`,
     setUp.join(', '),
+    ...archiveFacts(view),
     ...(reports[0] && !findings.some(({ kind }) => kind === 'quota') ? largestPrefixes(reports[0].report) : []),
     ...(findings.some(isBusyClient) ? [] : busiestClient(view)),
     ...restrictionOf(view),

@@ -4,6 +4,7 @@ import { grpcMetrics } from './grpc-metrics.js';
 import { networkMetrics } from './network-metrics.js';
 import type { Metric, View } from './metric.js';
 import { serverMetrics } from './server-metrics.js';
+import { archiveMetrics } from './archive-metrics.js';
 import { backupMetrics } from './backup-metrics.js';
 import { storeMetrics } from './store-metrics.js';
 import { limitMetrics } from './limit-metrics.js';
@@ -14,6 +15,7 @@ export const allMetrics: readonly Metric[] = [
   ...grpcMetrics,
   ...networkMetrics,
   ...backupMetrics,
+  ...archiveMetrics,
   ...limitMetrics,
 ];
 

@@ -1,5 +1,8 @@
 /** What the archive holds, and what its reader answers. The files are described in docs/reference/archive.md. */
 import type { ClusterId } from '../../common/raft-types.js';
+import type { RevisionRange, Span } from '../../common/archive-coverage.js';
+
+export type { RevisionRange, Span };
 
 /** When a change was made, and by whom. */
 export interface Stamp {
@@ -45,18 +48,6 @@ export interface NamedFile {
 
 export interface FoundFile extends NamedFile {
   readonly path: string;
-}
-
-/** Both ends are included. */
-export interface RevisionRange {
-  readonly first: number;
-  readonly last: number;
-}
-
-/** Revisions without a gap. */
-export interface Span extends RevisionRange {
-  readonly first_ms: number;
-  readonly last_ms: number;
 }
 
 /** The files of one cluster id, each list in the order of revisions. */

@@ -1,0 +1,97 @@
+/** How far back a restore can go with the directories of all members, and what is wrong with the archive. */
+import { coverageOf, rangeText } from '../../common/archive-coverage.js';
+import { momentText } from '../../common/base/moments.js';
+import { type ClusterView, type Rule, warning } from './cluster-view.js';
+import { counted, listed, namesOf } from './words.js';
+
+/** Nobody can fill a gap that a backup has ended. After this time it is a fact, and no longer a warning. */
+const GAP_WARNING_MS = 86_400_000;
+const LINES_MAX = 5;
+
+const timeText = (time_ms: number): string => momentText(1_000 * Math.floor(time_ms / 1_000));
+
+const archivesOf = ({ reports }: ClusterView) =>
+  reports.flatMap(({ status, report }) => (report.archive ? { name: status.name, ...report.archive } : []));
+
+function reachOf(view: ClusterView) {
+  const archives = archivesOf(view);
+  const { restorable, gaps } = coverageOf(
+    archives.flatMap(({ spans }) => spans),
+    archives.flatMap(({ backups }) => backups),
+  );
+  // Members read their directories at different times. A member that has not got as far as a gap may still cover it.
+  const ends = archives
+    .filter(({ error }) => error === '')
+    .map(({ spans, backups }) => Math.max(spans.at(-1)?.last ?? 0, backups.at(-1)?.revision ?? 0));
+  return { restorable, gaps: gaps.filter(({ first }) => ends.every((end) => end >= first)) };
+}
+
+const failing: Rule = (view) => {
+  const failed = archivesOf(view).filter(({ error }) => error !== '');
+  if (failed.length === 0) return [];
+  return [
+    warning('archive-fails', `the archive fails at ${listed(namesOf(failed))}`, {
+      members: namesOf(failed),
+      evidence: failed.map(
+        ({ name, error, revision }) =>
+          `${name}: ${error}${revision > 0 ? ` (archived up to revision ${revision})` : ''}`,
+      ),
+      remedy: ['check that --backup-dir is mounted, is writable and has free space'],
+    }),
+  ];
+};
+
+const gap: Rule = (view) => {
+  const { restorable, gaps } = reachOf(view);
+  const since_ms = (view.reports[0]?.report.wall_ms ?? 0) - GAP_WARNING_MS;
+  const recent = gaps
+    .map((range) => ({ range, end_ms: restorable.find(({ first }) => first > range.last)?.first_ms }))
+    .filter(({ end_ms = Infinity }) => end_ms > since_ms);
+  const newest = recent.at(-1);
+  if (newest === undefined) return [];
+  const isPartial = view.reports.length < view.members.length;
+  return [
+    warning('archive-gap', `no restore reaches ${rangeText(newest.range)}`, {
+      members: [],
+      evidence: [
+        ...recent
+          .slice(-LINES_MAX)
+          .map(
+            ({ range, end_ms }) =>
+              `${rangeText(range)}: ${end_ms === undefined ? 'no backup follows yet' : `a backup follows at ${timeText(end_ms)}`}`,
+          ),
+        ...(isPartial ? ['a member that did not report may have these revisions'] : []),
+      ],
+      remedy: ['put back any files that were removed from --backup-dir', 'quoratectl archive status DIRECTORY'],
+    }),
+  ];
+};
+
+const damage: Rule = (view) => {
+  const affected = archivesOf(view).filter(({ damaged }) => damaged.length > 0);
+  const paths = [...new Set(affected.flatMap(({ damaged }) => damaged))];
+  if (paths.length === 0) return [];
+  return [
+    warning('archive-damaged', `the archive has ${counted(paths.length, 'damaged file')}`, {
+      members: namesOf(affected),
+      evidence: paths.slice(-LINES_MAX),
+      remedy: ['check the disk of --backup-dir', 'quoratectl archive status DIRECTORY'],
+    }),
+  ];
+};
+
+export const archiveRules: readonly Rule[] = [failing, gap, damage];
+
+export function archiveFacts(view: ClusterView): readonly string[] {
+  if (archivesOf(view).length === 0) return [];
+  const { restorable, gaps } = reachOf(view);
+  const newest = restorable.at(-1);
+  if (newest === undefined) return ['archive: no backup is known yet, and a restore needs one'];
+  // Backups that are older than the archive are single revisions.
+  const oldest = restorable.find(({ first, last }) => last > first || last + 1 === gaps[0]?.first) ?? newest;
+  const missing = gaps.length > LINES_MAX ? counted(gaps.length, 'gap') : listed(gaps.map(rangeText));
+  return [
+    `archive: a restore can go back to ${timeText(oldest.first_ms)}, revision ${oldest.first}` +
+      (missing && `, but not to ${missing}`),
+  ];
+}

@@ -1,0 +1,41 @@
+/** The doctor judges the archive by the directories of all members together. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { diagnose } from '../../../machines/doctor/diagnose.js';
+import { examined } from './examined.js';
+
+/** Revision N is made at second N. */
+const span = (first: number, last: number) => ({ first, last, first_ms: 1_000 * first, last_ms: 1_000 * last });
+const backups = (...revisions: number[]) => revisions.map((revision) => ({ revision, stamp_ms: 1_000 * revision }));
+const holed = { spans: [span(2, 10), span(21, 50)], backups: backups(1, 30) };
+
+function judge(first: object, second: object, wall_ms = 60_000): string[] {
+  const [n1 = {}, n2 = {}] = [first, second].map((own) => ({
+    wall_ms,
+    archive: { error: '', revision: 50, spans: [], backups: [], damaged: [], ...own },
+  }));
+  const { findings, facts } = diagnose(examined({ reports: { n1, n2 } }));
+  return [...findings.map(({ what }) => what), ...facts.filter((fact) => fact.startsWith('archive'))];
+}
+const REACH = 'archive: a restore can go back to 1970-01-01 00:00:01Z, revision 1';
+
+test('a gap is not reported if another member covers it, or may still cover it', () => {
+  assert.deepEqual(judge(holed, { spans: [span(8, 50)] }), [REACH]);
+  assert.deepEqual(judge(holed, { spans: [span(2, 12)] }), [REACH]);
+});
+
+test('a gap that no member covers is a warning until a day after the next backup', () => {
+  const fact = `${REACH}, but not to revisions 11 to 29`;
+  assert.deepEqual(judge(holed, holed), ['no restore reaches revisions 11 to 29', fact]);
+  assert.deepEqual(judge(holed, holed, 1e9), [fact]);
+  const open = { ...holed, backups: backups(1) };
+  assert.equal(judge(open, open, 1e9)[0], 'no restore reaches revisions 11 to 50');
+});
+
+test('a failing member hides no gap, and damage is reported', () => {
+  assert.deepEqual(judge({ ...holed, damaged: ['/a'] }, { error: 'no space' }).slice(0, -1), [
+    'the archive fails at n2',
+    'no restore reaches revisions 11 to 29',
+    'the archive has 1 damaged file',
+  ]);
+});
