@@ -1,10 +1,18 @@
 /** `undo --prefix` against a real store. */
 import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { runCommandLine } from '../../../cli/quoratectl/run.js';
 import type { TxnBuilder } from '../../../client/types.js';
 import { detailedError, errorOf } from '../../../common/api/errors.js';
-import { toText } from '../../../common/base/bytes.js';
+import { fromText, hex16, toText } from '../../../common/base/bytes.js';
+import type { ClusterId } from '../../../common/raft-types.js';
+import { BlockEncoder } from '../../../store/archive/blocks.js';
+import { archiveName } from '../../../store/archive/names.js';
+import { encodeRecord, tombstoneOf } from '../../../store/state/revision-record.js';
+import { writeSeedFile } from '../../bench/backup/seed-file.js';
 import { openStoreNode } from '../../conformance/store-node.js';
 import { fakeCluster } from './fake-cluster.js';
 import { scriptedTerminal } from './scripted-terminal.js';
@@ -88,4 +96,34 @@ test('undo keeps live leases, and lists the keys whose lease ends before or duri
   assert.deepEqual(await state(), [['a/3', 'v', 3n]]);
   assert.match(await undo('--prefix a/ --to 4 --lease 0'), /\nput back 2 keys, changed 0/);
   assert.match(await undo('--prefix a/ --to 4 --lease 0'), /^nothing to undo/);
+});
+
+test('[safety] undo reads a compacted revision only from files of its cluster that cover it', async (t) => {
+  const { kv, undo, state } = await withKeys(t, 6);
+  const { header } = await kv.compact(7);
+  const directory = mkdtempSync(join(tmpdir(), 'quorate-undo-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const start_ms = Date.parse('2020-01-01T00:00Z');
+  const revisions = ['a/z', 'a/1', 'b'].map((key, n) => {
+    const pair = { ...tombstoneOf(fromText(key), n + 3), value: fromText('kept'), create_revision: n + 3, version: 1 };
+    const records = [encodeRecord({ tombstone: false, kv: pair })];
+    return { revision: n + 3, time_ms: start_ms + n * 120_000, late: false, records, leases: [] };
+  });
+  const writeFiles = async (cluster: ClusterId): Promise<void> => {
+    await writeSeedFile(join(directory, `2020-01-01T000000Z-${hex16(cluster)}-n1-r2.db`), 1, 1);
+    const blocks = Buffer.concat([...new BlockEncoder(cluster).encode(revisions)]);
+    writeFileSync(join(directory, archiveName(cluster, 'n1', start_ms, 3)), blocks);
+  };
+  const from = `--prefix a/ --from ${directory}`;
+  await writeFiles((header.clusterId + 1n) as ClusterId);
+  assert.match(await undo(`${from} --to 5`, 1), /has no files of this cluster/);
+  await writeFiles(header.clusterId as ClusterId);
+  await undo(`${from} --to 6`, 1);
+  assert.match(await undo(`${from} --to-time 2020-01-02T00:00Z`, 1), /does not cover/);
+  assert.match(await undo(`${from} --to-time 2020-01-01T00:03Z`), /changed 1 and deleted 5, as of revision 4/);
+  assert.deepEqual(
+    await state(),
+    ['a/1', 'a/z'].map((key) => [key, 'kept', 0n]),
+  );
+  assert.match(await undo(`${from} --to 5`), /^nothing to undo/);
 });
