@@ -20,7 +20,7 @@ export class PrefixCounts {
   isCrowded = false;
 
   constructor(public rules: LimitRules) {
-    this.#byPattern = new Map(rules.prefixes.map(({ pattern }): [string, Counters] => [pattern, new Map()]));
+    this.#byPattern = new Map(rules.prefixes.map(({ pattern }) => [pattern, new Map() as Counters]));
   }
 
   fits({ prefixes }: LimitRules): boolean {
