@@ -18,7 +18,7 @@ const mistakes: Readonly<Record<string, readonly Mistake[]>> = {
     ],
     [
       '--prefix get foo',
-      'unknown flag: --prefix; it stands after its command: get, del, watch, make-mirror, check perf, check ' +
+      'unknown flag: --prefix; it stands after its command: get, del, undo, watch, make-mirror, check perf, check ' +
         'datascale, archive list, role grant-permission or role revoke-permission',
     ],
     ['--hexx get foo', 'unknown flag: --hexx; did you mean --hex?'],
