@@ -18,6 +18,9 @@ import { rulesCost } from './rules-cost.js';
 const RATE = 200;
 const LIMITS = `users:\n  noisy: { writes-per-second: ${RATE}, read-bytes-per-second: 1MiB }\n`;
 const TURNS_MIN = 3;
+const START_SECONDS = 2;
+/** The noisy user goes on for this long, because the quiet user needs time to connect. */
+const SPARE_SECONDS = 1;
 
 /** Returns the figures as Markdown. */
 export async function benchLimits(options: BenchOptions): Promise<string> {
@@ -43,8 +46,9 @@ export async function benchLimits(options: BenchOptions): Promise<string> {
       '\nCPU time for each call, with 100 callers. Counting and rules are timed alone, in one process.\n',
       '| call | whole cluster | counting | 1,000 rules |\n|---|--:|--:|--:|',
       ...costs,
-      `\nBoth users have etcd's client at one follower. The quiet user puts ${RATE} keys a second.\n`,
-      '| the noisy user | its calls served | p99 of the quiet user | ratio | its failed puts |\n|---|--:|--:|--:|--:|',
+      `\nBoth users have etcd's client at one follower. The quiet user puts ${RATE} keys a second.`,
+      `The first ${START_SECONDS} seconds, in which the noisy user connects and uses its burst, have their own column.\n`,
+      '| the noisy user | its calls served | p99 of the quiet user | ratio | its failed puts | p99 at the start |\n|---|--:|--:|--:|--:|--:|',
       ...(await floodRows(etcdApi, follower, options)),
       '',
     ].join('\n');
@@ -95,19 +99,26 @@ async function floodRows(system: System, target: Target, { plan, rounds }: Bench
     { name: `puts at its rate of ${RATE} a second`, task: puts(RATE) },
     { name: 'puts at ten times its rate', task: puts(10 * RATE) },
     { name: 'reads ranges with 100 callers, limited to 1 MiB a second', task: reads },
-  ].map((side) => ({ ...side, turns: [] as [quiet: Measured, noisy: Measured][] }));
+  ].map((side) => ({ ...side, turns: [] as { start: Measured; quiet: Measured; noisy: Measured }[] }));
+  const measureQuiet = async () => ({
+    start: await perform(system, as('quiet'), { ...puts(RATE), seconds: START_SECONDS }),
+    quiet: await perform(system, as('quiet'), puts(RATE)),
+  });
+  const seconds = START_SECONDS + plan.seconds + SPARE_SECONDS;
   for (let turn = 0; turn < Math.max(TURNS_MIN, rounds); turn++) {
     for (const { task, turns } of sides) {
-      turns.push(await Promise.all([perform(system, as('quiet'), puts(RATE)), perform(system, as('noisy'), task)]));
+      const [measured, noisy] = await Promise.all([measureQuiet(), perform(system, as('noisy'), { ...task, seconds })]);
+      turns.push({ ...measured, noisy });
     }
   }
   let calm_ms = 0;
   return sides.map(({ name, turns }) => {
-    const p99_ms = median(turns.map(([quiet]) => quiet.p99_us)) / 1_000;
+    const p99_ms = median(turns.map(({ quiet }) => quiet.p99_us)) / 1_000;
+    const start_ms = median(turns.map(({ start }) => start.p99_us)) / 1_000;
     calm_ms ||= p99_ms;
-    const served = median(turns.map(([, { count, errors }]) => (100 * count) / (count + errors)));
-    const failed = turns.reduce((sum, [quiet]) => sum + quiet.errors, 0);
+    const served = median(turns.map(({ noisy: { count, errors } }) => (100 * count) / (count + errors)));
+    const failed = turns.reduce((sum, { start, quiet }) => sum + start.errors + quiet.errors, 0);
     const ratio = (p99_ms / calm_ms).toFixed(2);
-    return `| ${name} | ${served.toFixed(0)} % | ${p99_ms.toFixed(1)} ms | ${ratio} | ${failed} |`;
+    return `| ${name} | ${served.toFixed(0)} % | ${p99_ms.toFixed(1)} ms | ${ratio} | ${failed} | ${start_ms.toFixed(1)} ms |`;
   });
 }
