@@ -1,6 +1,6 @@
 /** The first step of admission: the rates of `--limits-file`. The steps of a lock and repeated admissions skip it. */
 import { defaultRange } from '../../common/api/default-requests.js';
-import { errorOf, QuorateError } from '../../common/api/errors.js';
+import { errorOf, type QuorateError, stacklessError } from '../../common/api/errors.js';
 import { MEMBER } from '../../common/api/principal.js';
 import { NUL } from '../../common/base/bytes.js';
 import { isWrite, validate } from '../../common/operations/registry.js';
@@ -54,7 +54,7 @@ function refuse(state: RequestsState, pending: PendingRequest, meter: Meter): vo
     if (term === null || memberState.serving !== term) return fail(errorOf('NotLeader'));
     if (ports.kv.hasApplied(id)) return postIfOpen(state.system, 'requests', { type: 'received', requests: [pending] });
     const { code, message } = inbound.rates.refuse(meter);
-    fail(new QuorateError(code, message, true));
+    fail(stacklessError(code, message, true));
   };
   const request = { op: 'kv.range', body: defaultRange(NUL) } as const;
   const read = { ...pending, principal: MEMBER, id: null, request, answer };

@@ -121,8 +121,9 @@ async function dialled(parts: ConnectionParts): Promise<Connection> {
 const requestsOf =
   (state: ConnectionState): Connection['request'] =>
   (request, write, requested, options, read, attempted) =>
-    new Promise((resolve) => {
-      const reject = (error: QuorateError): void => resolve(rejectAtCaller(error));
+    new Promise((resolve, forward) => {
+      const reject = (error: QuorateError): void =>
+        state.forwardsErrors ? forward(error) : resolve(rejectAtCaller(error));
       const destination = state.unbatchedReads ? unbatchedDestination(request.op, requested) : requested;
       const succeed = (answer: Succeeded): void => {
         try {

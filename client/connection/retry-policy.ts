@@ -6,6 +6,7 @@ import {
   isOverRate,
   needsLogin,
   QuorateError,
+  stacklessError,
   silentMember,
 } from '../../common/api/errors.js';
 import type { LinkError } from '../../transport/ports/link.js';
@@ -61,7 +62,7 @@ export function outcomeError(call: Call, error: QuorateError): QuorateError {
   if (isOverRate(error)) {
     // [safety] `too many requests` promises that nothing was applied, but another attempt may still be.
     const isOpen = call.write && call.possibleDeliveries > 1;
-    return isOpen ? withDoubt(call, errorOf('Timeout'), true, error) : withDoubt(call, error, false);
+    return isOpen ? withDoubt(call, errorOf('Timeout'), true, error) : stacklessError(error.code, error.message, false);
   }
   const unsure = error.maybe_applied || !decided.has(error.code) || memberSpecific.has(error.message);
   // An earlier attempt may have come while its token was valid, or while auth was disabled.

@@ -69,6 +69,8 @@ export interface ConnectionState {
   search?: { readonly name: string; found: ReadonlySet<string> };
   /** Set for an etcd API, whose calls come from many clients and need no order. */
   unordered?: boolean;
+  /** Errors go to other programs, so they do not need the caller's stack. */
+  forwardsErrors?: boolean;
   publishing: boolean;
   closed: boolean;
   /** Why it is closed, if not by `close`: the link has ended. */

@@ -151,6 +151,16 @@ export class QuorateError extends Error {
   }
 }
 
+/** For a refusal that is only passed on. Capturing a stack costs too much when a flood of requests is refused. */
+export function stacklessError(code: ErrorCode, message: string, maybe_applied: boolean): QuorateError {
+  const limit: unknown = Reflect.get(Error, 'stackTraceLimit');
+  // Unlike an assignment, this does not throw if `Error` is frozen.
+  Reflect.set(Error, 'stackTraceLimit', 0);
+  const error = new QuorateError(code, message, maybe_applied);
+  Reflect.set(Error, 'stackTraceLimit', limit);
+  return error;
+}
+
 /** What was caught, as a QuorateError. Any other error becomes the cause of one with the same message. */
 export const asQuorateError = (error: unknown, code: ErrorCode): QuorateError =>
   error instanceof QuorateError
@@ -212,7 +222,7 @@ export const eventsNotEncoded = (cause: unknown): QuorateError =>
 
 /** Drops the particulars of a `detailedError`: etcd's clients recognise an error only by its exact text. */
 export const withoutDetail = ({ code, message, maybe_applied }: QuorateError): QuorateError =>
-  new QuorateError(code, message.replace(/^(etcdserver: [^;]*); .*/, '$1'), maybe_applied);
+  stacklessError(code, message.replace(/^(etcdserver: [^;]*); .*/, '$1'), maybe_applied);
 
 /** The command was applied, but its answer is too long to be kept or sent. */
 export const truncatedError = (revision: number): QuorateError =>

@@ -19,6 +19,7 @@ export class Meter {
   waiting_bytes = 0;
   last_answer_bytes: number;
   #refused_ms = 0;
+  #error: QuorateError | undefined;
   #tokens: number;
   #filled_ms: number;
   #period_ms: number;
@@ -76,9 +77,13 @@ export class Meter {
 
   /** Counts a refusal, and returns its error. */
   refuse(now_ms: number): QuorateError {
-    const { rule, name, limit } = this;
     this.refused++;
     this.#refused_ms = now_ms;
+    return (this.#error ??= this.#newError());
+  }
+
+  #newError(): QuorateError {
+    const { rule, name, limit } = this;
     const scope = toText(this.scope.subarray(0, SHOWN_BYTES_MAX)) ?? '';
     const whom =
       scope !== '' && (hasStar(rule) || !rule.pattern.startsWith(scope)) ? ` for ${JSON.stringify(scope)}` : '';

@@ -81,6 +81,7 @@ export function clusterClientOn(connection: Connection, client: Client, options:
   const { streams = streamPool(connection), observe, observeWatcher = (watcher) => watcher } = options;
   const { state } = connection;
   state.unordered = true;
+  state.forwardsErrors = true;
   const takeStream = (create: WatchCreate) => streams.take(create, false);
   const clientOf = ({ principal, origin }: Contender): Client => {
     const request: Connection['request'] = (given, write, destination, how, read) =>

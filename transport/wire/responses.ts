@@ -1,6 +1,6 @@
 /** Converts between answers (a header and a result, or an error) and maps of etcd's field names. */
 import type { Header } from '../../common/api/store-types.js';
-import { type ErrorCode, httpStatus, QuorateError } from '../../common/api/errors.js';
+import { type ErrorCode, httpStatus, type QuorateError, stacklessError } from '../../common/api/errors.js';
 import type { Answer, Operation, Result } from '../ports/client-api.js';
 import { difference, readHeader, writeHeader } from './response-header.js';
 import type { Fields, Value } from '../../common/decoding/msgpack-decode.js';
@@ -48,7 +48,7 @@ export function readAnswer(op: Operation, value: Value | undefined, shared: Head
 export function readError(fields: Fields): QuorateError {
   const code = readText('error', fields, 'code');
   const known = Object.hasOwn(httpStatus, code) ? (code as ErrorCode) : 'Unknown';
-  return new QuorateError(known, readText('error', fields, 'message'), readFlag('error', fields, 'maybe_applied'));
+  return stacklessError(known, readText('error', fields, 'message'), readFlag('error', fields, 'maybe_applied'));
 }
 
 const readResult = (op: Operation, body: Fields, revision: number): Result =>

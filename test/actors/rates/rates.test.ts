@@ -58,6 +58,14 @@ test('writes over the rate wait, and the rest is refused with the rule and not a
   assert.equal(await served(9, () => client.kv.put('/t/b/k', 'v')), 9);
 });
 
+test('a refusal has a stack for a program, but not for a member that forwards it', async (t) => {
+  const { client, run } = await start(t, { '/a/': { 'writes-per-second': 0 } });
+  const putOverRate = async () => void (await client.kv.put('/a/1', 'v'));
+  await assert.rejects(run(putOverRate()), { stack: /putOverRate/ });
+  client.connection.state.forwardsErrors = true;
+  await assert.rejects(run(putOverRate()), { stack: /^.*too many requests.*$/, maybe_applied: false });
+});
+
 test("a client's calls keep their order behind one that waits", async (t) => {
   const { client, run } = await start(t, { '/a/': { 'writes-per-second': 2 } });
   const puts = ['/a/1', '/a/2', '/a/3', '/b/1'].map((key) => client.kv.put(key, 'v'));
