@@ -50,7 +50,8 @@ export class Archiver {
   /** The last revision that is written or given up; 0 until the directory has been read. */
   #archived = 0;
   #applied = 0;
-  #backed_up = 0;
+  /** A restore takes its users from a backup, so one is due when auth has been enabled. Null once it is written. */
+  #auth_enabled_ms: number | null = null;
   #behind_since_ms: number | null = null;
   #upkeep_due_ms = -Infinity;
   #stamp_reads = 0;
@@ -66,6 +67,7 @@ export class Archiver {
     this.#start_revision = kv.status.revision;
     kv.observer = (applied) => {
       this.#applied = applied.revision;
+      if (applied.command.operation.type === 'auth.enable') this.#auth_enabled_ms = input.ports.clock.now_ms();
       this.#backlog.add(applied, input.isLate(applied.entry));
     };
     this.#round();
@@ -85,11 +87,12 @@ export class Archiver {
   }
 
   get needsBackup(): boolean {
-    return this.#upkeep.unreachable > this.#backed_up;
+    return this.#upkeep.needsBackup || this.#auth_enabled_ms !== null;
   }
 
-  noteBackup(revision: number): void {
-    this.#backed_up = revision;
+  noteBackup(revision: number, begun_ms: number): void {
+    if (begun_ms >= (this.#auth_enabled_ms ?? 0)) this.#auth_enabled_ms = null;
+    this.#upkeep.backed_up = revision;
     this.#upkeep_due_ms = -Infinity;
   }
 

@@ -9,8 +9,10 @@ export class Upkeep {
   survey: ArchiveSurvey | null = null;
   /** Of this member's files. */
   bytes = 0;
+  /** The revision of a backup that is too new for the last survey, or 0. */
+  backed_up = 0;
   /** No restore would reach this revision, now or soon, without another backup. 0 if all is well. */
-  unreachable = 0;
+  #unreachable = 0;
   readonly #clock_offset_ms: number;
 
   constructor(
@@ -27,9 +29,15 @@ export class Upkeep {
     return { keep_ms, since_ms, bases: this.survey?.restorable.map(({ first }) => first) ?? null };
   }
 
+  get needsBackup(): boolean {
+    return this.#unreachable > this.backed_up;
+  }
+
   /** `archived` is the last revision that this member has written or given up. */
   async run(archived: number): Promise<void> {
     const { cluster, member, disk, bytes_max, ports } = this.setup;
+    if (!this.needsBackup) this.#unreachable = 0;
+    this.backed_up = 0;
     const { files = [], backups = [] } = (await this.reader.clusters()).find((each) => each.cluster === cluster) ?? {};
     const own: (FoundFile & { readonly bytes: number })[] = [];
     for (const file of files) {
@@ -45,7 +53,7 @@ export class Upkeep {
     const isReached = this.survey.restorable.some(({ last }) => last >= archived);
     // The next backup must exist before --archive-bytes removes the changes that follow the newest one.
     const sinceBackup = own.filter(({ revision }) => revision > (backups.at(-1)?.revision ?? 0));
-    this.unreachable = isReached && bytesOf(sinceBackup) < bytes_max / 2 ? 0 : archived;
+    this.#unreachable = isReached && bytesOf(sinceBackup) < bytes_max / 2 ? 0 : archived;
   }
 }
 

@@ -38,7 +38,7 @@ export async function writeScheduled(files: ScheduleFiles): Promise<Newest> {
   await removeExpired(files, null);
   const { revision, size_bytes: bytes } = await files.write(path);
   const backup = await directory.publish(cluster, newest.stamp_ms, revision);
-  files.archiver?.noteBackup(revision);
+  files.archiver?.noteBackup(revision, newest.begun_ms);
   const took_ms = Math.round(clock.now_ms() - newest.begun_ms);
   await removeExpired(files, backup);
   vitals.counts.backups_written++;
