@@ -5,7 +5,7 @@ import type { Buckets } from '../common/base/histogram.js';
 import type { VitalSigns } from '../common/operations/status.js';
 import type { Clock, Random } from '../common/base/clock.js';
 import type { BackupDirectory, CopyFiles, IdentityStore, KvStore, LogStore, SnapshotStore } from '../store/ports.js';
-import type { Disk } from '../store/engine/ports.js';
+import type { ArchiveDisk } from './archive/serial-disk.js';
 import type { ClientApi } from '../transport/ports/client-api.js';
 import type { PeerTransport } from '../transport/ports/peers.js';
 import type { Sign } from '../common/auth/tokens.js';
@@ -35,11 +35,6 @@ export interface NodePorts {
   readonly host?: HostFacts | undefined;
   /** Absent without `--limits-file`. */
   readonly limits?: LimitsSource | undefined;
-}
-
-/** The file system of `--backup-dir`. */
-export interface ArchiveDisk extends Disk {
-  free_bytes?(): Promise<number>;
 }
 
 export interface ArchiveSettings {

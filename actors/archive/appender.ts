@@ -4,8 +4,8 @@ import type { ClusterId } from '../../common/raft-types.js';
 import { BlockEncoder } from '../../store/archive/blocks.js';
 import { archiveName } from '../../store/archive/names.js';
 import type { ArchivedRevision, AuthChange } from '../../store/archive/types.js';
-import type { ArchiveDisk, ArchiveSettings, NodePorts } from '../ports.js';
-import type { SerialDisk } from './serial-disk.js';
+import type { ArchiveSettings, NodePorts } from '../ports.js';
+import type { ArchiveDisk, SerialDisk } from './serial-disk.js';
 
 const FILE_MS = 3_600_000;
 const FILE_BYTES = 64 * 1024 * 1024;

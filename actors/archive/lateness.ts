@@ -1,4 +1,4 @@
-/** Tells whether this member may apply an entry long after it was committed. Its time then counts as "at the latest". */
+/** Tells whether this member may apply an entry long after its commit. Its time then counts as "at the latest". */
 import type { EffectOf, Entry } from '../../common/raft-types.js';
 import { limits } from '../../common/limits.js';
 import type { NodePorts } from '../ports.js';

@@ -1,7 +1,11 @@
 /** Runs the archive's disk work one operation at a time, so a hung disk holds only one of the process's threads. */
 import type { Clock } from '../../common/base/clock.js';
 import type { Disk } from '../../store/engine/ports.js';
-import type { ArchiveDisk } from '../ports.js';
+
+/** The file system of `--backup-dir`. */
+export interface ArchiveDisk extends Disk {
+  free_bytes?(): Promise<number>;
+}
 
 export class SerialDisk implements Disk {
   #last: Promise<unknown> = Promise.resolve();

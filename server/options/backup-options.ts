@@ -39,7 +39,7 @@ export const backupOptions = {
     kind: wholeNumber(1, 10_000, 'files'),
   },
   archive: {
-    help: 'archive every change in --backup-dir for this long, such as 7d, to restore any moment (docs/backup.md)',
+    help: 'archive every change in --backup-dir for this long, such as 7d, to restore any moment (docs/archive.md)',
     kind: interval,
   },
   'archive-bytes': {

@@ -4,7 +4,8 @@
  */
 import 'reflect-metadata';
 import { container, type DependencyContainer, instanceCachingFactory } from 'tsyringe';
-import type { ArchiveDisk, Jwt, Logger, NodePorts, NodeSettings } from '../../actors/ports.js';
+import type { ArchiveDisk } from '../../actors/archive/serial-disk.js';
+import type { Jwt, Logger, NodePorts, NodeSettings } from '../../actors/ports.js';
 import { CLOCK, RANDOM } from '../../common/base/clock.js';
 import type { Clock, Random } from '../../common/base/clock.js';
 import { copyFilesIn, freeBytesIn } from '../../store/backup/copy-file.js';

@@ -45,6 +45,21 @@ export const layers: readonly Layer[] = [
     },
   },
   {
+    // The archive's writer uses the store's formats. It reaches files only through the Disk port.
+    prefix: 'actors/archive/',
+    imports: [
+      'actors/',
+      'machines/',
+      'common/',
+      'store/archive/',
+      'store/apply/applied-command.ts',
+      'store/engine/ports.ts',
+      'store/member-file-name.ts',
+      'store/state/revision-record.ts',
+    ],
+    packages: {},
+  },
+  {
     prefix: 'actors/',
     imports: ['actors/', 'machines/', 'common/', 'store/ports.ts', 'store/errors.ts', 'transport/ports/'],
     packages: { xstate: all, '@statelyai/inspect': /\/(inspector|inspection)\.ts$/ },
