@@ -55,7 +55,7 @@ export const planOutput: Output<Report> = {
     const { steps, to, seen, dryRun } = report;
     if (steps.length === 0) return [`nothing to undo: no key differs from revision ${to}`];
     const ended = countsOf(steps).lease_ended;
-    const leases = `skipping ${keysText(ended)} whose lease has ended; to put such keys back, add --lease ID or --lease 0`;
+    const leases = `skipping ${keysText(ended)} whose lease has ended; to put these back, add --lease ID or --lease 0`;
     return [
       ...steps.map(stepLine),
       summaryOf(report, [`${dryRun ? 'would' : 'will'} put back`, 'change', 'delete']),

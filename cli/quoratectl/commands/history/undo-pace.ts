@@ -1,7 +1,6 @@
 /** Lets a long undo wait for rate limits, and report its progress on stderr. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { isOverRate } from '../../../../common/api/errors.js';
-import { realClock } from '../../../../server/process/clock.js';
+import { pause, realClock } from '../../../../server/process/clock.js';
 import type { Terminal } from '../../terminal/terminal.js';
 
 const REPORT_MS = 2_000;
@@ -32,7 +31,7 @@ export class Pace {
         // A rate of 0 would never let it pass.
         if (!isOverRate(error) || (error as Error).message.includes(' allows 0 ')) throw error;
         this.report(`waiting: ${(error as Error).message}`);
-        await sleep(RETRY_MS);
+        await pause(RETRY_MS);
       }
     }
   }

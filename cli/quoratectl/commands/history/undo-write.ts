@@ -19,7 +19,7 @@ export class UndoWriter {
 
   /** A step that cannot be written gets the action `conflict` or `lease_ended`. */
   async write(steps: readonly Step[]): Promise<void> {
-    // Deletions come first, because they make room under a limit on keys.
+    // Deletions come first, because they free capacity under a limit on keys.
     const writes = ['delete', 'change', 'put_back'].flatMap((action) => steps.filter((step) => step.action === action));
     let [batch, bytes]: [Step[], number] = [[], 0];
     for (const step of writes) {

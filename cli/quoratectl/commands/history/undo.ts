@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import type { UndoResponse } from '../../../../client/history-types.js';
 import { QuorateError } from '../../../../common/api/errors.js';
 import { MomentError, parseMoment } from '../../../../common/base/moments.js';
+import { realClock } from '../../../../server/process/clock.js';
 import { omitEmpty } from '../../go-format/json.js';
 import { leaseHex } from '../../output/format-lease.js';
 import { type Output, unsupportedFormat } from '../../output/printer.js';
@@ -49,7 +50,7 @@ function targetOf({ to, toTime }: UndoFlags): number | Date {
   }
   if (to !== 0) throw badArguments('--to and --to-time are both given; choose one');
   try {
-    return new Date(parseMoment(toTime, Date.now()));
+    return new Date(parseMoment(toTime, realClock.wall_ms()));
   } catch (error) {
     throw error instanceof MomentError ? badArguments(`--to-time ${error.message}`) : error;
   }
