@@ -1,9 +1,9 @@
 /** The changes that are applied and not yet archived. What memory lacks is read from the store. */
 import { pairBytes } from '../../common/api/sizes.js';
 import type { CommandBody } from '../../common/operations/commands.js';
-import type { AppliedCommand } from '../../store/apply/applied-command.js';
+import type { AppliedCommand, KeyChange } from '../../store/apply/applied-command.js';
 import type { ArchivedLease, ArchivedRevision, AuthChange, Stamp } from '../../store/archive/types.js';
-import { type Change, encodeRecord } from '../../store/state/revision-record.js';
+import { encodeRecord } from '../../store/state/revision-record.js';
 import type { NodePorts } from '../ports.js';
 
 const BYTES_MAX = 32 * 1024 * 1024;
@@ -21,8 +21,6 @@ const WHOLE_HISTORY = {
   revisions_max: Infinity,
   in_parts: true,
 };
-
-type KeyChange = Pick<Change, 'kv' | 'tombstone' | 'cause'>;
 
 interface Waiting {
   readonly stamp: Stamp;

@@ -1,14 +1,20 @@
 /** What the store tells its observer, the archive, of each command that it has carried out. */
 import type { Command } from '../../common/operations/commands.js';
 import type { Entry } from '../../common/raft-types.js';
-import type { Change } from '../state/revision-record.js';
+import type { DeleteCause, KeyValue } from '../../common/api/store-types.js';
+
+export interface KeyChange {
+  readonly kv: KeyValue;
+  readonly tombstone: boolean;
+  readonly cause?: DeleteCause | undefined;
+}
 
 export interface AppliedCommand {
   readonly entry: Entry;
   readonly command: Command;
   /** The store's revision after the command. */
   readonly revision: number;
-  readonly changes: readonly Change[];
+  readonly changes: readonly KeyChange[];
 }
 
 /** It is not called for a command that failed or was repeated. It runs within `apply`, and must not throw. */
