@@ -50,7 +50,12 @@ export async function readArchiveInto(
       auth,
       file_revision: revision,
       size_bytes: await engine.size_bytes(),
-      warnings: [...warnings, ...ofBackup, ...(unknown_ttls > 0 ? [guessed] : []), ...listAuth(later, backup)],
+      warnings: [
+        ...warnings,
+        ...ofBackup,
+        ...(unknown_ttls > 0 ? [guessed] : []),
+        ...listAuth(later, backup, auth?.enabled === true),
+      ],
       origin: [
         ...(time_ms === undefined ? [] : [`  to time   ${momentText(time_ms)}`]),
         `  as of     revision ${revision} of cluster ${hex16(cluster)}${made}`,
@@ -76,12 +81,13 @@ function checkFlags(values: RestoreValues): void {
 }
 
 /** Changes of users make no revision, so at the backup's own revision only their time tells whether it has them. */
-function listAuth(changes: readonly AuthChange[], backup: FoundFile): string[] {
+function listAuth(changes: readonly AuthChange[], backup: FoundFile, isEnabled: boolean): string[] {
   const lines = changes
     .filter(({ revision, time_ms }) => revision > backup.revision || time_ms >= backup.stamp_ms)
     .map(
       ({ revision, time_ms, text }) => `\n  ${momentText(time_ms)}  at revision ${revision}  ${JSON.stringify(text)}`,
     );
+  const open = isEnabled ? '' : ', in which authentication is DISABLED: every client may read and write';
   const advice = 'Repeat the later changes that you need, before clients connect';
-  return lines.length === 0 ? [] : [`users and roles are those of the backup. ${advice}:${lines.join('')}`];
+  return lines.length === 0 ? [] : [`users and roles are those of the backup${open}. ${advice}:${lines.join('')}`];
 }
