@@ -36,7 +36,7 @@ export async function findTarget(
   }
   const found = time_ms === undefined ? undefined : await archive.revisionAt(survey.cluster, time_ms);
   if (found?.next !== undefined) {
-    const doubt = `revision ${found.next.revision} was archived late, so it may also precede that time; it was left out`;
+    const doubt = `revision ${found.next.revision} was archived late, and is left out. It may precede that time`;
     return { revision: found.revision, warnings: found.next.late ? [doubt] : [] };
   }
   if (found !== undefined && found.revision < end) {

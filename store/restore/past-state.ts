@@ -15,7 +15,7 @@ import { toLatin1 } from '../rows/bytes.js';
 import { decodeRecord } from '../state/revision-record.js';
 import { type Imported, importState } from './import-state.js';
 
-/** For a lease that had ended before a member archived its keys. [safety] Without a lease, a lock would never expire. */
+/** For a lease that had ended before a member archived its keys. [safety] A lock needs a lease to expire. */
 export const UNKNOWN_TTL_MS = 60_000;
 const BATCH_CHANGES = 1_024;
 const BATCH_BYTES = 1024 * 1024;
