@@ -1,7 +1,7 @@
 /** Changes a real part in a few places, for a test. */
 import assert from 'node:assert/strict';
 
-/** An object with some methods replaced; the others keep their `this`. What is no method is read when asked for. */
+/** An object with some methods replaced; the others keep their `this`. Its fields are those of the original. */
 export function replace<T extends object>(original: T, changes: Partial<T>): T {
   const result = Object.defineProperties({}, Object.getOwnPropertyDescriptors(changes)) as T;
   for (let part: object = original; part !== Object.prototype; part = Object.getPrototypeOf(part) as object) {
@@ -9,7 +9,11 @@ export function replace<T extends object>(original: T, changes: Partial<T>): T {
       if (Object.hasOwn(result, name) || name === 'constructor') continue;
       if (typeof value === 'function')
         Object.defineProperty(result, name, { value: (value as () => unknown).bind(original) });
-      else Object.defineProperty(result, name, { get: () => original[name as keyof T] });
+      else
+        Object.defineProperty(result, name, {
+          get: () => original[name as keyof T],
+          set: (given) => void Reflect.set(original, name, given),
+        });
     }
   }
   return result;

@@ -3,6 +3,7 @@ import './engine/small-limits.js';
 import './failover.suite.js';
 import './past-failures.suite.js';
 import './restore.suite.js';
+import './rewind.suite.js';
 import './force-new-cluster.suite.js';
 import './variants/listed-variants.suite.js';
 import './random.suite.js';
