@@ -44,7 +44,7 @@ export function History(props: Props) {
       <h3 ref={heading} tabIndex={-1}>
         History
       </h3>
-      <UpToField time={upTo.time} revision={failure ? undefined : page?.revisionThen} jump={jump} />
+      <UpToField time={page?.request.time} revision={failure ? undefined : page?.revisionThen} jump={jump} />
       <Problem text={failure && `The history cannot be read: ${failure.error}`} />
       <ol className="changes">
         {rows.map((row) => {
