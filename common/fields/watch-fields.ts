@@ -7,7 +7,7 @@ import { badRequest } from '../api/errors.js';
 import { limits } from '../limits.js';
 import type { KeyRange, WatchEvent } from '../api/watch-types.js';
 import { field, valueField } from './field.js';
-import { type Field, orNull, propertiesOf } from './message.js';
+import { type Field, orNull, presentIf, propertiesOf } from './message.js';
 import { withoutDefaults } from './kv-request-codec.js';
 import { keyValue, readKeyValue, writeKeyValue } from './kv-response-codec.js';
 
@@ -87,7 +87,7 @@ export const stampFields = (time_ms = 0, late = false, user = '') => ({
   ...(user !== '' && { user }),
 });
 
-const stampProperties = propertiesOf({ time_ms: field.integer, late: field.flag, user: field.text });
+const stampProperties = presentIf('the archive has it', { time_ms: field.integer, late: field.flag, user: field.text });
 
 export const keyChange = valueField<KeyChange>(
   { type: 'object', properties: { ...eventProperties, ...stampProperties } },

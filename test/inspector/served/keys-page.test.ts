@@ -194,6 +194,22 @@ describe('the key browser', { skip }, () => {
     }
   });
 
+  test('lists the history up to a revision, and says why it cannot take a time', async () => {
+    const [first, second] = [await put('dated', 'one'), await put('dated', 'two')];
+    await visit('dated');
+    await shows(`Revision ${second}`);
+    const jump = async (text: string) => {
+      await page.getByLabel('Up to a revision or time').fill(text);
+      await press('Enter');
+    };
+    await jump(String(first));
+    await page.getByRole('button', { name: `Revision ${second}` }).waitFor({ state: 'detached' });
+    await jump('03/04');
+    await shows('is ambiguous');
+    await jump('2h ago');
+    await shows('no archive runs');
+  });
+
   test('goes on through a compaction, a time without a leader, and a visit to the other view', async () => {
     await client.kv.compact(await put('app', 'compacted'));
     await visit('app');
