@@ -2,10 +2,12 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { freePorts } from '../../process/support/ports.js';
+import { findEtcdApi } from '../etcd-api.js';
 import { median } from '../measure.js';
 import type { BenchOptions } from '../options.js';
 import { processorSeconds } from '../quorate-load/watching.js';
-import { findQuorate, startQuorate } from '../quorate.js';
+import { startQuorate } from '../quorate.js';
 import { type Cluster, perform } from '../system.js';
 
 const RATE = 500;
@@ -19,21 +21,25 @@ interface Side {
 
 /** Returns the figures as Markdown. */
 export async function benchArchive({ plan, rounds }: BenchOptions): Promise<string> {
-  const quorate = await findQuorate();
+  const client = await findEtcdApi();
+  if (client === undefined) throw new Error("etcd's Go client cannot be built");
   const directory = mkdtempSync(join(tmpdir(), 'quorate-archive-'));
   const task = { mode: 'steady', ...plan, operation: 'put', rate: RATE, watched: false, warm_seconds: 0 } as const;
   const sides: Side[] = [];
   try {
     for (const name of ['off', 'on']) {
-      const flags = () => ({ 'backup-dir': join(directory, name), ...(name === 'on' && { archive: '7d' }) });
-      const cluster = await startQuorate({ nodes: 3, clusterName: 'bench', flags });
+      const shared = { 'backup-dir': join(directory, name), ...(name === 'on' && { archive: '7d' }) };
+      const urls = (await freePorts(3)).map((port) => `http://127.0.0.1:${port}`);
+      const flags = (node: string) => ({ ...shared, 'listen-client-urls': urls[Number(node.slice(1)) - 1] ?? '' });
+      const started = await startQuorate({ nodes: 3, clusterName: 'bench', flags });
+      const cluster = { ...started, target: { servers: urls, cluster_name: '' } };
       sides.push({ name, cluster, turns: [] });
-      await perform(quorate, cluster, task);
+      await perform(client, cluster, task);
     }
     for (let turn = 0; turn < Math.max(TURNS_MIN, rounds); turn++) {
       for (const { cluster, turns } of sides) {
         const before_us = used_us(cluster);
-        const { count, p99_us } = await perform(quorate, cluster, task);
+        const { count, p99_us } = await perform(client, cluster, task);
         turns.push({ cpu_us: (used_us(cluster) - before_us) / count, p99_us });
       }
     }
