@@ -3,9 +3,7 @@ import { MomentError, momentText, parseMoment } from '../../common/base/moments.
 import { ConfigError } from '../../server/config/config.js';
 import { realClock } from '../../server/process/clock.js';
 import type { Archive } from '../../store/archive/archive.js';
-import { readBlocks } from '../../store/archive/file-reader.js';
-import { ArchiveError, type ArchiveSurvey, type FoundFile } from '../../store/archive/types.js';
-import { FileDisk } from '../../store/engine/file-disk.js';
+import { ArchiveError, type ArchiveSurvey } from '../../store/archive/types.js';
 import type { RestoreValues } from './options.js';
 
 export interface Target {
@@ -42,32 +40,13 @@ export async function findTarget(
   if (found !== undefined && found.revision < end) {
     throw new ArchiveError('gap', `the times of revisions ${found.revision + 1} to ${end} are missing`, found.revision);
   }
-  await requireIntactEnd(archive, survey, end);
+  if ((survey.gaps.at(-1)?.last ?? 0) > end) {
+    throw new ArchiveError('gap', `the end of the archive is damaged: revisions after ${end} may be lost`, end);
+  }
   return {
     revision: end,
     warnings: found ? [`the archive ends before that time, at ${momentText(found.time_ms)}`] : [],
   };
-}
-
-/** Damage at the end leaves no gap, but may hide revisions. A member whose files end there intact rules that out. */
-async function requireIntactEnd(
-  archive: Archive,
-  { cluster, files, damaged }: ArchiveSurvey,
-  end: number,
-): Promise<void> {
-  let doubtful: string | undefined;
-  for (const [member, newest] of new Map(files.map((file) => [file.member, file]))) {
-    const damage = damaged.findLast(({ path }) => path === newest.path);
-    if (damage !== undefined && !(await hasRevisionsAfter(newest, damage.at))) doubtful = newest.path;
-    else if ((await archive.lastRevision(cluster, member)) === end) return;
-  }
-  if (doubtful === undefined) return;
-  throw new ArchiveError('gap', `the end of ${doubtful} is damaged: revisions after ${end} may be lost`, end);
-}
-
-async function hasRevisionsAfter(file: FoundFile, at: number): Promise<boolean> {
-  for await (const { block } of readBlocks(new FileDisk('.'), file, at)) if (block?.parts.length) return true;
-  return false;
 }
 
 export function readTime(text: string | undefined): number | undefined {
