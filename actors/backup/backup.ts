@@ -3,10 +3,9 @@ import { fromCallback } from 'xstate';
 import { unreachable } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
 import { MEMBER } from '../../common/api/principal.js';
-import type { ExportResult } from '../../store/ports.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 import { post, type System } from '../dispatch.js';
-import type { BackupMessage, Reply } from './messages.js';
+import type { BackupMessage, Reply, WrittenBackup } from './messages.js';
 import { CopyQueue } from './copy-queue.js';
 import { asCopyError, type CopyPorts, copyState, stoppingError } from './copy.js';
 import { Downloads } from './downloads.js';
@@ -40,13 +39,14 @@ function answer<T>(reply: Reply<T>, work: () => T | Promise<T>): void {
   reply(working.catch((error: unknown) => Promise.reject(asCopyError(error))));
 }
 
-async function writeFile(ports: CopyPorts, path: string, signal: AbortSignal): Promise<ExportResult> {
+async function writeFile(ports: CopyPorts, path: string, signal: AbortSignal): Promise<WrittenBackup> {
   const file = await ports.copyFiles.part(path);
   try {
-    const result = await copyState(ports, file, signal);
+    let taken_ms: number | undefined;
+    const result = await copyState(ports, file, signal, () => (taken_ms ??= ports.clock.wall_ms()));
     signal.throwIfAborted();
     await file.publish();
-    return result;
+    return { ...result, taken_ms: taken_ms ?? ports.clock.wall_ms() };
   } finally {
     await file.close();
   }
@@ -62,9 +62,9 @@ export const callBackup = <T>(system: System, message: (reply: Reply<T>) => Back
  * Writes a snapshot file into an existing directory. Rejects with a QuorateError. [safety] A linearizable read comes
  * first, so the file holds every write that was acknowledged before this call.
  */
-export async function writeBackup(system: System, path: string): Promise<ExportResult> {
+export async function writeBackup(system: System, path: string): Promise<WrittenBackup> {
   await catchUp(system);
-  return callBackup<ExportResult>(system, (reply) => ({ type: 'write', path, reply }));
+  return callBackup<WrittenBackup>(system, (reply) => ({ type: 'write', path, reply }));
 }
 
 /** Resolves when this member has every write that was acknowledged before the call. */

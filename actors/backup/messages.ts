@@ -16,7 +16,12 @@ export type BackupMessage =
       readonly reply: Reply<ResultBody<'snapshot.read'>>;
     }
   | { readonly type: 'end'; readonly id: string; readonly reply: Reply<void> }
-  | { readonly type: 'write'; readonly path: string; readonly reply: Reply<ExportResult> };
+  | { readonly type: 'write'; readonly path: string; readonly reply: Reply<WrittenBackup> };
+
+export interface WrittenBackup extends ExportResult {
+  /** The wall clock just after the copy began. The file has no later change. */
+  readonly taken_ms: number;
+}
 
 export type BackupScheduleMessage =
   | { readonly type: 'compared'; readonly corrupt: boolean }

@@ -5,6 +5,7 @@ import type { ClusterId } from '../../common/raft-types.js';
 import type { BackupDirectory, ScheduledBackup } from '../../store/ports.js';
 import type { Archiver } from '../archive/archiver.js';
 import type { NodePorts } from '../ports.js';
+import type { WrittenBackup } from './messages.js';
 
 export interface ScheduleFiles {
   readonly ports: Pick<NodePorts, 'clock' | 'logger' | 'vitals'>;
@@ -14,7 +15,7 @@ export interface ScheduleFiles {
   readonly archiver?: Pick<Archiver, 'needsBackup' | 'noteBackup' | 'window'> | undefined;
   readonly isCorrupt: () => boolean;
   /** Writes a whole, synced backup to that path, or leaves nothing there. */
-  readonly write: (path: string) => Promise<{ readonly revision: number; readonly size_bytes: number }>;
+  readonly write: (path: string) => Promise<Pick<WrittenBackup, 'revision' | 'size_bytes' | 'taken_ms'>>;
 }
 
 /** The only place where the wall clock decides an age. A file from the future has none, and does not count. */
@@ -36,8 +37,9 @@ export async function writeScheduled(files: ScheduleFiles): Promise<Newest> {
   const path = await directory.prepare(cluster);
   // Also beforehand, so that lowering --backup-keep frees a full disk.
   await removeExpired(files, null);
-  const { revision, size_bytes: bytes } = await files.write(path);
-  const backup = await directory.publish(cluster, newest.stamp_ms, revision);
+  const { revision, size_bytes: bytes, taken_ms } = await files.write(path);
+  // [safety] A restore to a time trusts the file's name, and the copy may have waited long for its turn.
+  const backup = await directory.publish(cluster, Math.floor(taken_ms), revision);
   files.archiver?.noteBackup(revision, newest.begun_ms);
   const took_ms = Math.round(clock.now_ms() - newest.begun_ms);
   await removeExpired(files, backup);

@@ -39,7 +39,7 @@ function setUp(t: TestContext, names: readonly string[] = []) {
     signal: new AbortController().signal,
     write: async (path) => {
       writeFileSync(path, '');
-      return { revision: 9, size_bytes: 0 };
+      return { revision: 9, size_bytes: 0, taken_ms: time.wall_ms };
     },
     publish: (report, state) => void events.emit('published', report, state),
   };
@@ -70,6 +70,14 @@ test('a member counts and removes only its own files', async (t) => {
   assert.equal((await findNewest(input))?.begun_ms, -3 * HOUR_MS);
   await writeScheduled(input);
   assert.deepEqual(files(), [...foreign, own('10', 1), own('12', 9)].sort());
+});
+
+test('[safety] a backup that had to wait is named after the time of its state', async (t) => {
+  const { input, time, files } = setUp(t);
+  const writing = writeScheduled(input);
+  time.wall_ms += HOUR_MS;
+  await writing;
+  assert.deepEqual(files(), [own('13', 9)]);
 });
 
 test('[safety] a corrupt cluster displaces no backup', async (t) => {

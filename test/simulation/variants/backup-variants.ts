@@ -2,7 +2,6 @@
 import { callBackup, writeBackup } from '../../../actors/backup/backup.js';
 import type { System } from '../../../actors/dispatch.js';
 import { clientOver } from '../../../client/client.js';
-import type { ExportResult } from '../../../store/ports.js';
 import { MemoryLink } from '../../../transport/memory/link.js';
 import { must, type SimulationFailure } from '../checks/failure.js';
 import { clients } from '../engine/client-api.js';
@@ -34,7 +33,7 @@ export const playBackupApart = (
   });
 
 const writeAtOnce: typeof writeBackup = (system, path) =>
-  callBackup<ExportResult>(system, (reply) => ({ type: 'write', path, reply }));
+  callBackup(system, (reply) => ({ type: 'write', path, reply }));
 
 export const backupVariants: readonly ClusterVariant[] = [
   {
