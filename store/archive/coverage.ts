@@ -1,8 +1,6 @@
 /** Refuses revisions that the archive does not cover. */
-import { coverageOf, rangeText } from '../../common/archive-coverage.js';
+import { rangeText } from '../../common/archive-coverage.js';
 import { ArchiveError, type RevisionRange } from './types.js';
-
-export { coverageOf, rangeText };
 
 export function refuseGap(gap: RevisionRange): never {
   const reachable = gap.first - 1;

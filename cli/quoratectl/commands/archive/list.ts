@@ -3,7 +3,7 @@ import { hex16 } from '../../../../common/base/bytes.js';
 import { MomentError, momentText, parseMoment } from '../../../../common/base/moments.js';
 import { realClock } from '../../../../server/process/clock.js';
 import type { Archive } from '../../../../store/archive/archive.js';
-import { rangeText } from '../../../../store/archive/coverage.js';
+import { rangeText } from '../../../../common/archive-coverage.js';
 import type { ArchiveSurvey, AuthChange, RevisionRange } from '../../../../store/archive/types.js';
 import { eventOfRecord, keyOfRecord } from '../../../../store/state/revision-record.js';
 import type { Run } from '../../command-context.js';

@@ -1,7 +1,7 @@
 /** `archive status`: what can be restored, for each cluster that has files in the directories. */
 import { hex16 } from '../../../../common/base/bytes.js';
 import { momentText } from '../../../../common/base/moments.js';
-import { rangeText } from '../../../../store/archive/coverage.js';
+import { rangeText } from '../../../../common/archive-coverage.js';
 import type { ArchiveSurvey, Span } from '../../../../store/archive/types.js';
 import type { Run } from '../../command-context.js';
 import { formatSize } from '../../output/format-bytes.js';
