@@ -5,7 +5,6 @@ import type { ClusterId } from '../../common/raft-types.js';
 import type { BackupDirectory, ScheduledBackup } from '../../store/ports.js';
 import type { Archiver } from '../archive/archiver.js';
 import type { NodePorts } from '../ports.js';
-import type { WrittenBackup } from './messages.js';
 
 export interface ScheduleFiles {
   readonly ports: Pick<NodePorts, 'clock' | 'logger' | 'vitals'>;
@@ -15,7 +14,7 @@ export interface ScheduleFiles {
   readonly archiver?: Pick<Archiver, 'needsBackup' | 'noteBackup' | 'window'> | undefined;
   readonly isCorrupt: () => boolean;
   /** Writes a whole, synced backup to that path, or leaves nothing there. */
-  readonly write: (path: string) => Promise<Pick<WrittenBackup, 'revision' | 'size_bytes' | 'taken_ms'>>;
+  readonly write: (path: string) => Promise<Readonly<Record<'revision' | 'size_bytes' | 'taken_ms', number>>>;
 }
 
 /** The only place where the wall clock decides an age. A file from the future has none, and does not count. */
