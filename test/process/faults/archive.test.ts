@@ -1,4 +1,4 @@
-/** Writes under faults, loses all data directories, and compares restores from the archive with the recorded answers. */
+/** Writes under faults, loses all data directories, and compares restores with the recorded answers. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
