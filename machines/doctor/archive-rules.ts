@@ -58,7 +58,7 @@ const gap: Rule = (view) => {
           .slice(-LINES_MAX)
           .map(
             ({ range, end_ms }) =>
-              `${rangeText(range)}: ${end_ms === undefined ? 'no backup follows yet' : `a backup follows at ${timeText(end_ms)}`}`,
+              `${rangeText(range)}: the next backup is ${end_ms ? `of ${timeText(end_ms)}` : 'not written yet'}`,
           ),
         ...(isPartial ? ['a member that did not report may have these revisions'] : []),
       ],
