@@ -13,6 +13,7 @@ import { progressLines } from './progress.js';
 import { type RestoreReport, warn } from './report.js';
 import { checkSource } from './source-checks.js';
 import { bumpedRevision, endOf, findTarget, readTime } from './target.js';
+import { realClock } from '../../server/process/clock.js';
 
 export async function readArchiveInto(
   engine: Engine,
@@ -35,7 +36,7 @@ export async function readArchiveInto(
   const jump = bumpedRevision(end, values['bump-revision']) - revision;
 
   const progress = (done: number, total?: number) => show(total ? 'writing the keys' : 'changes read', done, total);
-  const past = await openPast(archive, survey, { revision, progress, warn });
+  const past = await openPast(archive, survey, { clock: realClock, revision, progress, warn });
   const { backup, file, unknown_ttls } = past;
   try {
     const auth = values['discard-auth'] ? null : file.accounts();

@@ -20,12 +20,12 @@ export const isUnknownOperation = (error: unknown): boolean =>
 const lacksArchive = (error: unknown): boolean =>
   isUnknownOperation(error) || (error as Error).message === noArchive().message;
 
-function timeOf(moment: Moment): Date {
+function timeOf(moment: Moment, now_ms: number): Date {
   const text = moment instanceof Date ? (moment.toJSON() ?? 'Invalid Date') : moment;
   if (typeof text !== 'string')
     throw badRequest(`client: the time is ${describe(text)}; it must be a Date or a string`);
   try {
-    return new Date(parseMoment(text, Date.now()));
+    return new Date(parseMoment(text, now_ms));
   } catch (error) {
     throw error instanceof MomentError ? badRequest(`client: ${error.message}`) : error;
   }
@@ -45,18 +45,18 @@ export async function revisionAt(
   moment: Moment,
   given?: CallOptions,
 ): Promise<RevisionAtResponse> {
-  const time = timeOf(moment);
-  const ask = async (options: CallOptions | undefined) => {
+  const time = timeOf(moment, connection.state.clock.wall_ms());
+  const request = async (options: CallOptions | undefined) => {
     const { header, revisionThen } = await call(connection, 'kv.revision', { time_ms: time.getTime() }, options);
     return { header, revision: revisionThen, time };
   };
   try {
-    return await ask(given);
+    return await request(given);
   } catch (error) {
     const isLocal = isUnknownOperation(error) || (error as QuorateError).code === 'FailedPrecondition';
     if (!isLocal || isRefusal(error)) throw error;
     const members = await atEachMember(connection, { ...given }, REVISION_TIMEOUT_MS);
-    return Promise.any(members.map(ask)).catch(({ errors }: { errors: QuorateError[] }) => {
+    return Promise.any(members.map(request)).catch(({ errors }: { errors: QuorateError[] }) => {
       const failures = [error as QuorateError, ...errors].filter((each) => !lacksArchive(each));
       throw failures.find(({ code }) => code === 'FailedPrecondition') ?? failures[0] ?? noArchive();
     });
@@ -92,7 +92,8 @@ export async function completeStamps(
   options: CallOptions,
 ): Promise<readonly KeyChange[]> {
   let { events, archived } = page;
-  const isUseless = !archived && Date.now() - (foundNoArchive_ms.get(connection) ?? 0) < NO_ARCHIVE_MS;
+  const now_ms = connection.state.clock.now_ms();
+  const isUseless = !archived && now_ms - (foundNoArchive_ms.get(connection) ?? -Infinity) < NO_ARCHIVE_MS;
   if (isUseless || events.every(isExact)) return events;
   const body = { key, revision: events[0]?.kv.modRevision ?? 0, limit: events.length };
   const members = await atEachMember(connection, options, STAMPS_TIMEOUT_MS, page.header.memberId);
@@ -105,6 +106,6 @@ export async function completeStamps(
       return isExact(theirs) || own.time === undefined ? theirs : own;
     });
   }
-  if (!archived && pages.length > 0) foundNoArchive_ms.set(connection, Date.now());
+  if (!archived && pages.length > 0) foundNoArchive_ms.set(connection, now_ms);
   return events;
 }

@@ -3,7 +3,6 @@
  * key, and a second gives those changes. Memory grows only with the keys that exist at the same time.
  */
 import { createHash } from 'node:crypto';
-import { setImmediate } from 'node:timers/promises';
 import type { Lease } from '../../common/api/leases.js';
 import type { KeyValue } from '../../common/api/store-types.js';
 import type { ClusterId } from '../../common/raft-types.js';
@@ -14,6 +13,7 @@ import type { EtcdContents } from '../etcd-file/contents.js';
 import { toLatin1 } from '../rows/bytes.js';
 import { decodeRecord } from '../state/revision-record.js';
 import { type Imported, importState } from './import-state.js';
+import type { Clock } from '../../common/base/clock.js';
 
 /** For a lease that had ended before a member archived its keys. [safety] A lock needs a lease to expire. */
 export const UNKNOWN_TTL_MS = 60_000;
@@ -28,6 +28,8 @@ export interface PastSource {
 
 export interface PastOptions {
   readonly revision: number;
+  /** A backup is read synchronously. With a clock, the event loop gets turns, which signals need. */
+  readonly clock?: Clock;
   /** By default all keys. */
   readonly includes?: (key: Uint8Array) => boolean;
   /** Called often, with the changes read so far. Their total is unknown in the first pass. May throw to cancel. */
@@ -62,7 +64,7 @@ export async function pastState(source: PastSource, options: PastOptions): Promi
     unknown_ttls: [...ttls.values()].filter((ttl_ms) => ttl_ms === 0).length,
     async *keys() {
       let [position, found] = [0, 0];
-      for await (const changes of changesUpTo(source, options.revision)) {
+      for await (const changes of changesUpTo(source, options)) {
         const kept: KeyValue[] = [];
         for (const { kv } of changes) if (position++ === positions[found + kept.length]) kept.push(kv);
         found += kept.length;
@@ -75,11 +77,12 @@ export async function pastState(source: PastSource, options: PastOptions): Promi
 }
 
 /** A position counts the changes before it. A TTL is 0 if the archive does not have it. */
-async function findLastChanges(source: PastSource, { revision, includes, progress }: PastOptions) {
+async function findLastChanges(source: PastSource, options: PastOptions) {
+  const { includes, progress } = options;
   const live = new Map<string, number>();
   const attached = new Map<string, ArchivedLease>();
   let total = 0;
-  for await (const changes of changesUpTo(source, revision)) {
+  for await (const changes of changesUpTo(source, options)) {
     for (const { kv, leases } of changes) {
       const position = total++;
       if (includes?.(kv.key) === false) continue;
@@ -97,16 +100,19 @@ async function findLastChanges(source: PastSource, { revision, includes, progres
   return { positions: Float64Array.from(live.values()).sort(), total, ttls };
 }
 
-async function* changesUpTo({ backup, archived }: PastSource, last: number): AsyncGenerator<readonly PastChange[]> {
+async function* changesUpTo(
+  { backup, archived }: PastSource,
+  { revision: last, clock }: PastOptions,
+): AsyncGenerator<readonly PastChange[]> {
   let batch: PastChange[] = [];
   let bytes = 0;
   const fills = (change: PastChange): boolean =>
     batch.push(change) >= BATCH_CHANGES || (bytes += change.kv.key.length + change.kv.value.length) >= BATCH_BYTES;
-  // A backup is read synchronously, and signals need a turn of the event loop.
-  const take = (): Promise<PastChange[]> => {
+  const take = async (): Promise<PastChange[]> => {
     const full = batch;
     [batch, bytes] = [[], 0];
-    return setImmediate(full);
+    if (clock) await new Promise<void>((resolve) => clock.soon(resolve));
+    return full;
   };
   for (const cursor = backup.history(); cursor.next();) if (fills({ kv: cursor.kv, leases: [] })) yield take();
   if (last > backup.revision) {

@@ -93,6 +93,7 @@ export const layers: readonly Layer[] = [
       'inspector/keys/protocol.ts',
       'common/base/bytes.ts',
       'common/base/file-text.ts',
+      'common/base/moments.ts',
       'common/api/inspection.ts',
       'common/compat/feed-names.ts',
       'machines/doctor/examination.ts',
@@ -139,7 +140,7 @@ export const layers: readonly Layer[] = [
  * because it is installed without the rest.
  */
 export const confined: readonly { readonly what: string; readonly allowedIn: RegExp }[] = [
-  { what: 'Date.now', allowedIn: /^((server\/process|client)\/clock\.ts$|(test|examples)\/)/ },
+  { what: 'Date.now', allowedIn: /^((server\/process|client)\/clock\.ts$|(test|examples|inspector\/page)\/)/ },
   { what: 'Math.random', allowedIn: /^test\// },
   { what: 'performance.now', allowedIn: /^((server|cli|inspector|test-kit|scripts)\/|client\/clock\.ts$|test\/)/ },
   { what: 'setTimeout', allowedIn: /^((server\/process|client)\/clock\.ts$|test\/)/ },

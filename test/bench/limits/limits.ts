@@ -47,8 +47,9 @@ export async function benchLimits(options: BenchOptions): Promise<string> {
       '| call | whole cluster | counting | 1,000 rules |\n|---|--:|--:|--:|',
       ...costs,
       `\nBoth users have etcd's client at one follower. The quiet user puts ${RATE} keys a second.`,
-      `The first ${START_SECONDS} seconds, in which the noisy user connects and uses its burst, have their own column.\n`,
-      '| the noisy user | its calls served | p99 of the quiet user | ratio | its failed puts | p99 at the start |\n|---|--:|--:|--:|--:|--:|',
+      `The first ${START_SECONDS} seconds, with the noisy user's login and burst, have their own column.\n`,
+      '| the noisy user | its calls served | p99 of the quiet user | ratio | its failed puts | p99 at the start |',
+      '|---|--:|--:|--:|--:|--:|',
       ...(await floodRows(etcdApi, follower, options)),
       '',
     ].join('\n');
@@ -119,6 +120,7 @@ async function floodRows(system: System, target: Target, { plan, rounds }: Bench
     const served = median(turns.map(({ noisy: { count, errors } }) => (100 * count) / (count + errors)));
     const failed = turns.reduce((sum, { start, quiet }) => sum + start.errors + quiet.errors, 0);
     const ratio = (p99_ms / calm_ms).toFixed(2);
-    return `| ${name} | ${served.toFixed(0)} % | ${p99_ms.toFixed(1)} ms | ${ratio} | ${failed} | ${start_ms.toFixed(1)} ms |`;
+    const [p99, atStart] = [p99_ms, start_ms].map((ms) => `${ms.toFixed(1)} ms`);
+    return `| ${name} | ${served.toFixed(0)} % | ${p99} | ${ratio} | ${failed} | ${atStart} |`;
   });
 }

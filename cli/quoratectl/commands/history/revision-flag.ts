@@ -3,6 +3,7 @@ import { InvalidArgumentError, type Option } from 'commander';
 import { MomentError, momentText, parseMoment } from '../../../../common/base/moments.js';
 import type { CommandContext } from '../../command-context.js';
 import { countFlag, whatIsWrong } from '../../command-line/flags.js';
+import { realClock } from '../../../../server/process/clock.js';
 
 /** Any other text is a mistyped number, and gets etcdctl's error. */
 const LIKE_A_TIME = /[:/@]|\d-\d|\.\d+\.|ago|day|now|tomorrow|\d ?([smhdw]|[ap]m)\b/i;
@@ -12,7 +13,7 @@ export function revisionFlag(flag: string, help: string): Option {
   return countFlag(flag, `${help}; or a time, such as 14:05 or "2h ago"`).argParser((text: string) => {
     if (!LIKE_A_TIME.test(text) || whatIsWrong(count, text) === undefined) return count.parseArg?.(text, 0);
     try {
-      return new Date(parseMoment(text, Date.now()));
+      return new Date(parseMoment(text, realClock.wall_ms()));
     } catch (error) {
       throw error instanceof MomentError ? new InvalidArgumentError(error.message) : error;
     }

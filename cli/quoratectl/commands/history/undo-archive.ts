@@ -9,6 +9,7 @@ import type { CommandContext } from '../../command-context.js';
 import { CommandFailure, exitCodes } from '../../command-error.js';
 import { grouped, Pace } from './undo-pace.js';
 import type { OldPair, Scope } from './undo-plan.js';
+import { realClock } from '../../../../server/process/clock.js';
 
 /** [safety] Only the running cluster's files are read: another cluster's revisions and leases mean something else. */
 export async function openDirectory(context: CommandContext, directory: string, key: Uint8Array) {
@@ -38,6 +39,7 @@ export async function openDirectory(context: CommandContext, directory: string, 
 
   const pairsAt = async ({ key: first, rangeEnd, pace }: Scope, revision: number): Promise<OldPair[]> => {
     const past = await openPast(archive, files, {
+      clock: realClock,
       revision,
       includes: (key) => compareBytes(key, first) >= 0 && (isNul(rangeEnd) || compareBytes(key, rangeEnd) < 0),
       progress: (done) => pace.report(`read ${grouped(done)} revisions from the archive`),
