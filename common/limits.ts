@@ -80,6 +80,8 @@ export const limits = {
   keys_per_turn_max: 10_000,
   /** Bytes of the store's journal before it is folded into pages of the key index, when the pages are not larger. */
   journal_bytes_before_fold: 8 * MiB,
+  /** History that a replica keeps if the cluster does not compact. The replica compacts at twice this size. */
+  replica_history_bytes: 64 * MiB,
   /** Log indexes for which a request id is remembered. Replicated state: changing it is a new command version. */
   request_window_entries: 100_000,
   /** The outcome kept for a request id; a longer one is kept as its header, marked truncated. */

@@ -9,6 +9,8 @@ import type { Identity } from './ports.js';
 import { DamagedError, DirectoryError } from './errors.js';
 
 export const PATH = 'identity.json';
+/** A replica's directory has this file instead. */
+export const REPLICA_PATH = 'replica.json';
 /** Stands in its place while a restore is under way. */
 export const RESTORING = 'RESTORING';
 const FORMAT = 3;

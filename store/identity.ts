@@ -1,15 +1,23 @@
 /** identity.json: the member that owns a data directory, and how often it has started. */
 import { randomBytes } from 'node:crypto';
-import { fromText, hex16, toText } from '../common/base/bytes.js';
+import { hex16, toText } from '../common/base/bytes.js';
 import { type ClusterId, type Epoch, EPOCH_CHANCE, type MemberId } from '../common/raft-types.js';
 import { invariant } from '../common/base/invariant.js';
 import type { DirectoryLock } from './engine/directory-lock.js';
 import { foundedAt, type Lineage } from '../common/lineage.js';
-import { formatIdentity, parseIdentity, PATH, RESTORING, type StoredIdentity } from './identity-format.js';
+import {
+  formatIdentity,
+  parseIdentity,
+  PATH,
+  REPLICA_PATH,
+  RESTORING,
+  type StoredIdentity,
+} from './identity-format.js';
 import { formatAddresses, parseAddresses } from './member-addresses.js';
 import type { ClientAddresses } from '../common/api/members.js';
 import type { Identity, IdentityStore } from './ports.js';
 import { DamagedError, DirectoryError, DiskError, RemovedError } from './errors.js';
+import { replaceFile } from './engine/replace-file.js';
 import type { Disk } from './engine/ports.js';
 
 /** Draws the 64 random bits of a new identity. */
@@ -104,17 +112,17 @@ export class FileIdentity implements IdentityStore {
   keepAddresses(addresses: readonly ClientAddresses[]): Promise<void> {
     this.#addresses = addresses;
     const text = formatAddresses(addresses);
-    const written = this.#writingAddresses.then(() => this.#write(ADDRESSES, text));
+    const written = this.#writingAddresses.then(() => replaceFile(this.disk, ADDRESSES, text));
     this.#writingAddresses = written.catch(() => undefined);
     return written;
   }
 
   markRemoved(): Promise<void> {
-    return this.#write(REMOVED, new RemovedError().message);
+    return replaceFile(this.disk, REMOVED, new RemovedError().message);
   }
 
   markOutdated(reason: string): Promise<void> {
-    return this.#write(OUTDATED, reason);
+    return replaceFile(this.disk, OUTDATED, reason);
   }
 
   async close(): Promise<void> {
@@ -126,6 +134,9 @@ export class FileIdentity implements IdentityStore {
     if ((await this.disk.read(REMOVED)) !== undefined) throw new RemovedError();
     if ((await this.disk.read(RESTORING)) !== undefined) {
       throw new DirectoryError('`quorate restore` did not finish in this data directory: run it again');
+    }
+    if ((await this.disk.read(REPLICA_PATH)) !== undefined) {
+      throw new DirectoryError('this data directory belongs to a replica: give the member a --data-dir of its own');
     }
     const reason = await this.disk.read(OUTDATED);
     if (reason === undefined) return;
@@ -179,21 +190,10 @@ export class FileIdentity implements IdentityStore {
 
   /** [safety] The raised epoch is durable before the first frame carries it: no two runs of a node share one. */
   async #keep(identity: StoredIdentity): Promise<void> {
-    await this.#write(PATH, formatIdentity(identity)).catch((error: unknown) => {
+    await replaceFile(this.disk, PATH, formatIdentity(identity)).catch((error: unknown) => {
       throw new DiskError(`${PATH} cannot be written: ${String(error)}`, { cause: error });
     });
     this.#kept = identity;
-  }
-
-  async #write(path: string, text: string): Promise<void> {
-    const next = `${path}.next`;
-    await this.disk.remove(next);
-    const file = await this.disk.open(next);
-    await file.write(fromText(`${text}\n`), 0);
-    await file.sync();
-    await file.close();
-    await this.disk.rename(next, path);
-    await this.disk.syncDirectory('.');
   }
 }
 

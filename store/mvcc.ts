@@ -13,6 +13,7 @@ import {
   writeBatch,
 } from './state/write-batch.js';
 import { applyBatch } from './apply/apply-batch.js';
+import { applyEvents, type EventBatch } from './apply/apply-events.js';
 import { errorInCost } from './apply/command-cost.js';
 import { exportState } from './etcd-file/export.js';
 import { hashKv, hashState } from './read/hash.js';
@@ -42,6 +43,8 @@ export class MvccStore implements KvStore {
   #failure: Error | null = null;
   readonly #waiters = { swept: makeWaiters(), reclaimed: makeWaiters() };
   #backgroundWork = initialBackgroundWork();
+  /** Of the state that was opened last. */
+  directory = '';
   observer: KvStore['observer'];
   /** Tests lower it to force an index checkpoint. */
   journal_bytes_before_fold: number = limits.journal_bytes_before_fold;
@@ -73,6 +76,7 @@ export class MvccStore implements KvStore {
       this.#failure = null;
       this.#backgroundWork = initialBackgroundWork(await engine.size_bytes(), this.clock.now_ms());
       this.#state = state;
+      this.directory = stateDirectory;
       // A sweep that a crash cut short left no trace in memory: it begins anew (B-25).
       state.finished_compaction = -1;
       this.#work();
@@ -121,6 +125,21 @@ export class MvccStore implements KvStore {
     return flushed;
   }
 
+  /** A replica's `apply` and `flush` in one step. One call at a time. */
+  async writeEvents(batch: EventBatch): Promise<FlushResult> {
+    if (this.#failure !== null) throw this.#failure;
+    const pending = await applyEvents(this.#open(), batch).catch((error: unknown) => {
+      throw (this.#failure = asError(error));
+    });
+    this.#pending = pending ?? emptyPending();
+    return this.flush();
+  }
+
+  /** Undefined unless the state is a replica's copy. */
+  get copied_revision(): number | undefined {
+    return this.#state?.base.copied_revision;
+  }
+
   async #writeBatch(state: StoreState, pending: Pending): Promise<FlushResult> {
     const batch = await writeBatch(state, pending).catch((error: unknown) => {
       // [safety] A failed sync is never tried again: what the disk holds now is not known.
@@ -131,6 +150,8 @@ export class MvccStore implements KvStore {
   }
 
   unflushed(after: number): FlushResult {
+    // [safety] A replica has no log, so a crash would take back what is not flushed.
+    if (this.copied_revision !== undefined) return nothingNew(this.#open());
     return unflushedAfter(this.#open(), [this.#writing?.changes ?? [], this.#pending.changes], after);
   }
 
@@ -234,7 +255,8 @@ export class MvccStore implements KvStore {
   }
 
   #open(): StoreState {
-    if (this.#failure !== null) throw this.#failure;
+    // A replica that cannot write still serves what it has flushed.
+    if (this.#failure !== null && this.copied_revision === undefined) throw this.#failure;
     invariant(this.#state !== null, 'a store is open when it is used', {});
     return this.#state;
   }

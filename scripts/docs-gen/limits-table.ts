@@ -108,6 +108,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   value_cache_bytes: ['records kept in memory', 'the oldest are dropped'],
   range_cache_bytes: ['cached records of ranges with up to 1,000 keys and 1 MiB', 'all are dropped'],
   keys_per_turn_max: ['keys scanned in one turn of the event loop', 'the scan continues in a later turn'],
+  replica_history_bytes: ['the history that a replica keeps', 'older history is compacted at twice this size'],
   journal_bytes_before_fold: ['the store’s journal', 'it is merged into the stored key index'],
   request_window_entries: [
     'log entries for which a request id’s outcome is recorded',

@@ -93,6 +93,8 @@ function byRevision(events: readonly WatchEvent[]): readonly RevisionEvents[] {
 
 function refuseCompacted(state: StoreState, from: number): void {
   if (from < state.flushed.compact_revision) throw errorOf('Compacted');
+  // [safety] A copy lacks the deletes of its own revision.
+  if (from <= (state.base.copied_revision ?? -Infinity)) throw errorOf('Compacted');
 }
 
 /** The events that a call has found from `start` on, and before `end`. */
@@ -161,7 +163,7 @@ async function scan(state: StoreState, spans: readonly Span[], found: Found): Pr
   const { start, end } = found;
   let scanned = 0;
   let last = start.main;
-  const inOrder = makeOrderCheck(state.flushed.compact_revision, start);
+  const inOrder = makeOrderCheck(state, start);
   const [from, to] = [revisionKey(start.main, start.sub), revisionKey(end.main, end.sub)];
   for await (const page of state.engine.iterate(from, to, PAGE_BYTES)) {
     for (const [stored, record] of page) {
@@ -179,14 +181,16 @@ async function scan(state: StoreState, spans: readonly Span[], found: Found): Pr
 
 /**
  * [safety] A revision has at least one record, and its records are numbered from 0: a row that iterating passes over
- * would be an event that a watcher never sees.
+ * would be an event that a watcher never sees. Only a replica has revisions without records.
  */
-function makeOrderCheck(compact_revision: number, start: RevisionLocation): (main: number, sub: number) => void {
+function makeOrderCheck(state: StoreState, start: RevisionLocation): (main: number, sub: number) => void {
+  const { compact_revision } = state.flushed;
+  const hasGaps = state.base.copied_revision !== undefined;
   // Revision 1 is the empty store; of the compacted revision itself some records may be gone.
   let [main, sub] = [Math.max(start.main - Number(start.sub === 0), compact_revision, 1), start.sub - 1];
   return (nextMain, nextSub) => {
     if (nextMain <= compact_revision) return;
-    const follows = nextSub === 0 ? nextMain === main + 1 : nextMain === main && nextSub === sub + 1;
+    const follows = nextSub === 0 ? hasGaps || nextMain === main + 1 : nextMain === main && nextSub === sub + 1;
     if (!follows)
       throw new DamagedStateError(`store: records between ${main}.${sub} and ${nextMain}.${nextSub} are missing`);
     [main, sub] = [nextMain, nextSub];

@@ -1,11 +1,11 @@
 /** store/damage.json: records the last damage found in the state, so that no later start trusts that state. */
-import { fromText, toText } from '../../common/base/bytes.js';
+import { toText } from '../../common/base/bytes.js';
 import type { Damage } from '../ports.js';
 import { DamagedError } from '../errors.js';
+import { replaceFile } from '../engine/replace-file.js';
 import type { Disk } from '../engine/ports.js';
 
 const DAMAGE_PATH = 'store/damage.json';
-const NEXT = `${DAMAGE_PATH}.next`;
 
 export async function readDamage(disk: Disk): Promise<Damage | null> {
   const bytes = await disk.read(DAMAGE_PATH);
@@ -22,12 +22,5 @@ export async function readDamage(disk: Disk): Promise<Damage | null> {
   throw new DamagedError(`${DAMAGE_PATH} does not say which state is damaged: ${JSON.stringify(text)}`);
 }
 
-export async function writeDamage(disk: Disk, damage: Damage): Promise<void> {
-  await disk.remove(NEXT);
-  const file = await disk.open(NEXT);
-  await file.write(fromText(`${JSON.stringify(damage, null, 2)}\n`), 0);
-  await file.sync();
-  await file.close();
-  await disk.rename(NEXT, DAMAGE_PATH);
-  await disk.syncDirectory('store');
-}
+export const writeDamage = (disk: Disk, damage: Damage): Promise<void> =>
+  replaceFile(disk, DAMAGE_PATH, JSON.stringify(damage, null, 2));

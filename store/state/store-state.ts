@@ -33,6 +33,8 @@ export interface Base {
   readonly page_bytes: number;
   /** The pages may hold changes up to this index: a chain that ends before it has lost its end. */
   readonly pages_to: number;
+  /** Only in a replica's state: the revision at which it was copied. Later revisions may have no records. */
+  readonly copied_revision?: number;
 }
 export const EMPTY_BASE: Base = {
   format: 1,

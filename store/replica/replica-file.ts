@@ -1,0 +1,73 @@
+/** replica.json: marks a data directory as a replica's, and says what its copy is a copy of. */
+import { crc32c } from '@node-rs/crc32';
+import { toText } from '../../common/base/bytes.js';
+import type { Disk } from '../engine/ports.js';
+import { replaceFile } from '../engine/replace-file.js';
+import { DamagedError, DirectoryError, DiskError } from '../errors.js';
+import { PATH as IDENTITY, REPLICA_PATH, RESTORING } from '../identity-format.js';
+
+const FORMAT = 1;
+const ADVICE = 'remove the data directory, and the replica copies its keys again';
+
+export interface ReplicaFile {
+  readonly cluster_name: string;
+  /** In hex. Null before the first copy. */
+  readonly cluster: string | null;
+  /** The state directory of the current copy, with its prefixes in hex and in order. */
+  readonly copy: { readonly directory: string; readonly prefixes: readonly string[] } | null;
+  /** When the copy was last known to be current, by the wall clock; 0 for never. */
+  readonly contact_ms: number;
+  /** The replica may have given an answer of this revision. */
+  readonly floor: number;
+  /** The revision of the replica's next compaction, and the bytes of the events after it. */
+  readonly history: { readonly revision: number; readonly bytes: number };
+}
+
+/** Creates the file in a new directory. */
+export async function openReplicaFile(disk: Disk, cluster_name: string): Promise<ReplicaFile> {
+  if ((await disk.read(IDENTITY)) || (await disk.read(RESTORING)) || (await disk.list('log')).length > 0) {
+    throw new DirectoryError('this data directory belongs to a member: give the replica a --data-dir of its own');
+  }
+  const bytes = await disk.read(REPLICA_PATH);
+  const file = bytes === undefined ? await create(disk, cluster_name) : parse(toText(bytes) ?? '');
+  if (file.cluster === null || file.cluster_name === cluster_name) return { ...file, cluster_name };
+  throw new DirectoryError(
+    `this data directory has a replica of cluster ${file.cluster_name}, not of ${cluster_name}: start it with ` +
+      `--cluster-name ${file.cluster_name}, or use another --data-dir`,
+  );
+}
+
+export async function writeReplicaFile(disk: Disk, file: ReplicaFile): Promise<void> {
+  const text = JSON.stringify({ format: FORMAT, ...file, checksum: crc32c(JSON.stringify(file)) }, null, 2);
+  await replaceFile(disk, REPLICA_PATH, text).catch((error: unknown) => {
+    throw new DiskError(`${REPLICA_PATH} cannot be written: ${String(error)}`, { cause: error });
+  });
+}
+
+async function create(disk: Disk, cluster_name: string): Promise<ReplicaFile> {
+  // [safety] The store may be a member's, or the last copy of a lost cluster.
+  if ((await disk.list('store')).length > 0) {
+    throw new DamagedError(`${REPLICA_PATH} is missing, but store/ is not empty: if it is a replica's, ${ADVICE}`);
+  }
+  const file = { cluster_name, cluster: null, copy: null, contact_ms: 0, floor: 0, history: { revision: 0, bytes: 0 } };
+  await writeReplicaFile(disk, file);
+  return file;
+}
+
+function parse(text: string): ReplicaFile {
+  const damaged = new DamagedError(`${REPLICA_PATH} is damaged: ${ADVICE}`);
+  let stored: ReplicaFile & { readonly format: number; readonly checksum: number };
+  try {
+    stored = Object(JSON.parse(text)) as typeof stored;
+  } catch {
+    throw damaged;
+  }
+  const { format, checksum, ...file } = stored;
+  if (format > FORMAT) {
+    throw new DirectoryError(
+      `${REPLICA_PATH} has format ${format}; this build knows format ${FORMAT}: start a newer build`,
+    );
+  }
+  if (format !== FORMAT || checksum !== crc32c(JSON.stringify(file))) throw damaged;
+  return file;
+}
