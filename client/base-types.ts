@@ -30,6 +30,8 @@ export interface ResponseHeader {
   readonly revision: number;
   readonly raftTerm: number;
   readonly raftIndex: number;
+  /** Set if a replica answered from its copy: the answer may miss the changes of this many milliseconds. */
+  readonly ageMs?: number;
 }
 
 /** A key with its value. `version` counts the puts since the key was created. */

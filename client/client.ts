@@ -7,7 +7,7 @@ import { authOf } from './auth.js';
 import { clientClock, clientRandom, keepClockOf } from './clock.js';
 import { clusterOf } from './cluster.js';
 import { type Connection, openConnection } from './connection/connection.js';
-import { credentialsOf, subjectRootOf } from './convert/connect-options.js';
+import { credentialsOf, replicaOf, subjectRootOf } from './convert/connect-options.js';
 import { toBytes } from './convert/requests.js';
 import { type Closing, disposable } from './disposable.js';
 import { kvOf } from './kv.js';
@@ -42,6 +42,7 @@ export function connectionOver(
     clock,
     random: options.random ?? clientRandom,
     cluster: subjectRootOf(options),
+    replica: replicaOf(options),
     credentials: credentialsOf(options),
     timeout_ms,
     watch_buffer_bytes,

@@ -43,6 +43,8 @@ export interface ConnectOptions {
   /** The Quorate user to log in as, with `userPassword`. Tokens are fetched and renewed as needed. */
   readonly username?: string | undefined;
   readonly userPassword?: string | undefined;
+  /** The name of a replica. It gets all calls and watches, except calls that name a member. */
+  readonly replica?: string | undefined;
   /** The Quorate user to call as without a password, on the subjects that NATS reserves for it. */
   readonly natsUser?: string | undefined;
   /** `user`, `password` and `token` are for the NATS server. */

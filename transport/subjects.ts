@@ -110,6 +110,14 @@ export const leaderGroup = (member: string, term: number): string => `${member}-
 /** The queue group of the members that know a leader. */
 export const MEMBERS_GROUP = 'members';
 
+/* ---- replicas -------------------------------------------------------------------------------------------------- */
+
+/** Takes the place of the cluster's name. [safety] No request that is meant for a member has such a subject. */
+export const replicaRoot = (cluster: string, replica: string): string => `${cluster}.replica.${tokenOf(replica)}`;
+
+/** Every replica answers here with its status. */
+export const replicasSubject = (cluster: string): string => `${cluster}.replicas`;
+
 /* ---- peers ----------------------------------------------------------------------------------------------------- */
 
 export const CHANNELS = ['control', 'bulk', 'snapshot'] as const;

@@ -9,6 +9,8 @@ export interface Globals {
   readonly dataDir: string;
   readonly servers: string;
   readonly clusterName: string;
+  /** Empty: none. */
+  readonly replica: string;
   /** Empty: all of them. */
   readonly members: string;
   readonly writeOut: string;
@@ -41,6 +43,7 @@ export const globalFlags = (): readonly Option[] => [
   fileFlag('--data-dir', 'data directory of a node with a NATS server of its own, to connect to that server'),
   nameFlag('--servers', DEFAULT_SERVERS, 'NATS servers, separated by commas'),
   nameFlag('--cluster-name', 'quorate', 'name of the cluster: the first token of its subjects'),
+  nameFlag('--replica', '', 'replica that gets the requests, by name (default: the members get them)'),
   nameFlag('--members', '', 'members that endpoint and snapshot ask, by name, separated by commas (default: all)'),
   choiceFlag('-w, --write-out', 'simple', 'set the output format (fields, json, protobuf, simple, table)', formats),
   boolFlag('--hex', false, 'print byte strings as hex encoded strings'),

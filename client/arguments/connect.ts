@@ -13,6 +13,7 @@ const CONNECT_OPTIONS: OptionNames<ConnectOptions> = {
   name: true,
   username: true,
   userPassword: true,
+  replica: true,
   natsUser: true,
   user: true,
   password: true,

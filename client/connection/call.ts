@@ -1,5 +1,6 @@
 /** The connection's records: a call, an attempt that carries several calls, and the queue in which calls wait. */
 import type { QuorateError } from '../../common/api/errors.js';
+import type { RequestId } from '../../common/api/store-types.js';
 import type { Principal } from '../../common/api/principal.js';
 import type { Answer, Request } from '../../transport/ports/client-api.js';
 import type { CallOptions } from '../base-types.js';
@@ -16,6 +17,8 @@ export interface RequestOptions extends CallOptions {
   readonly principal?: Principal | undefined;
   /** The client of an etcd API server for which the call is made. */
   readonly origin?: Origin | undefined;
+  /** [safety] A write that is passed on keeps the id that its own client gave it, so a retry is applied once. */
+  readonly passedId?: RequestId | undefined;
 }
 
 export type Succeeded = Extract<Answer, { readonly ok: true }>;
@@ -23,6 +26,8 @@ export type Succeeded = Extract<Answer, { readonly ok: true }>;
 export interface Call {
   /** Names the call in every attempt: with the client's id it is the request id of a write. */
   readonly number: number;
+  /** Is sent in place of the client's id and `number`. */
+  readonly passedId?: RequestId | undefined;
   readonly request: Request;
   readonly write: boolean;
   readonly principal: Principal;

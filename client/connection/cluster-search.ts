@@ -37,7 +37,11 @@ export function clusterSearch(state: ConnectionState): (now_ms: number) => void 
 }
 
 /** Adds the cluster's name to "no leader", unless a member is known to be there. */
-export function explainAbsence({ search, clusterId }: ConnectionState, error: QuorateError): QuorateError {
+export function explainAbsence({ search, clusterId, replica }: ConnectionState, error: QuorateError): QuorateError {
+  if (replica !== undefined && isError(error, 'NoLeader')) {
+    const detail = `no replica named "${replica}" answers: start it, or check its name and its NATS permissions`;
+    return new QuorateError(error.code, `${error.message}; ${detail}`, error.maybe_applied, { cause: error });
+  }
   if (search === undefined || clusterId !== null || !isError(error, 'NoLeader')) return error;
   if (search.found.has(search.name)) return error;
   const others = [...search.found].sort().map((name) => JSON.stringify(name));

@@ -30,6 +30,7 @@ export interface ConnectionParts {
   readonly clock: Clock;
   readonly random: Random;
   readonly cluster: string;
+  readonly replica?: string | undefined;
   readonly credentials?: Credentials | undefined;
   readonly timeout_ms: number;
   readonly watch_buffer_bytes: number;
@@ -86,7 +87,9 @@ async function dialled(parts: ConnectionParts): Promise<Connection> {
     scheduleSweep();
   };
   const state = newConnectionState({ ...parts, wake, scheduleSweep });
-  const checks = [lateAnswerCheck(state), leaderLossCheck(state), clusterSearch(state)];
+  // A replica makes these checks for its clients.
+  const checks =
+    state.replica === undefined ? [lateAnswerCheck(state), leaderLossCheck(state), clusterSearch(state)] : [];
   const actor = createActor(
     connectionMachine.provide({
       actions: {

@@ -1,6 +1,6 @@
 /** The destinations of calls, and the NATS subject of each. */
 import type { Operation } from '../../transport/ports/client-api.js';
-import { clusterSubject, memberSubject } from '../../transport/subjects.js';
+import { clusterSubject, memberSubject, replicaRoot } from '../../transport/subjects.js';
 
 export type Destination =
   /** The leader: writes and linearizable reads, in the order issued. */
@@ -35,6 +35,15 @@ export function sendQueueName(destination: Destination): string {
     case 'single':
       return `${destination.op} ${destination.member ?? ''}`;
   }
+}
+
+/** What the subjects of a client begin with. A request that names a member bypasses the client's replica. */
+export function rootOf(
+  { cluster, replica }: { readonly cluster: string; readonly replica?: string | undefined },
+  destination: Destination,
+): string {
+  const namesMember = 'member' in destination && destination.member !== undefined;
+  return replica === undefined || namesMember ? cluster : replicaRoot(cluster, replica);
 }
 
 /** `chosen` is the member that this attempt at `anyMember` goes to, if one is known. */

@@ -12,7 +12,7 @@ const STALE_AFTER_MS = 30_000;
  */
 export function refreshMembers(state: ConnectionState, now_ms: number, principal = state.principal): void {
   const { members } = state;
-  if (members.refreshing || members.staleFrom_ms > now_ms) return;
+  if (state.replica !== undefined || members.refreshing || members.staleFrom_ms > now_ms) return;
   members.refreshing = true;
   const refreshAfter = (next_ms: number): void => {
     members.refreshing = false;

@@ -1,5 +1,5 @@
 /** Handles answers: an outcome settles its call, and anything else has it resent until its deadline. */
-import { asQuorateError, errorOf, needsLogin, type QuorateError } from '../../common/api/errors.js';
+import { asQuorateError, errorOf, isError, needsLogin, type QuorateError } from '../../common/api/errors.js';
 import { LinkError, type LinkMessage } from '../../transport/ports/link.js';
 import type { Answer } from '../../transport/ports/client-api.js';
 import { clusterSubject } from '../../transport/subjects.js';
@@ -7,11 +7,11 @@ import { decodeBatchAnswers } from '../../transport/wire/batch.js';
 import { decodeAnswer, headerNames, MESSAGE_BYTES_MAX } from '../../transport/wire/codec.js';
 import type { Attempt, Call, Succeeded } from './call.js';
 import { followReplacement } from './cluster-replacement.js';
-import { unbatchedDestination } from './destination.js';
+import { rootOf, unbatchedDestination } from './destination.js';
 import { refusalIn } from './large-request.js';
 import { logIn, mayLogInAgain } from './login.js';
 import { markSilent, nextMember } from './members.js';
-import { deniedError, isForeign, isOutcome, outcomeError, refusedUnsent } from './retry-policy.js';
+import { awaitsOutcome, deniedError, isForeign, isOutcome, outcomeError, refusedUnsent } from './retry-policy.js';
 import { backOff, noteAnswered, resetBackoff, stopAwaiting } from './send-queue.js';
 import {
   type ConnectionState,
@@ -42,9 +42,10 @@ export function receive(state: ConnectionState, attempt: Attempt, message: LinkM
       return 'done';
     }
     if (attempt.queue.destination.type === 'single') return receiveSingle(state, attempt, message.body);
-    const decoded = decodeBatchAnswers(message.body, (number) => state.calls.get(number)?.request.op);
-    for (const { number, answer } of decoded.answers) handleAnswer(state, attempt, state.calls.get(number), answer);
-    decoded.held?.forEach((number) => noteHeld(state, attempt, state.calls.get(number)));
+    const calls = callsByNumber(state, attempt);
+    const decoded = decodeBatchAnswers(message.body, (number) => calls.get(number)?.request.op);
+    for (const { number, answer } of decoded.answers) handleAnswer(state, attempt, calls.get(number), answer);
+    decoded.held?.forEach((number) => noteHeld(state, attempt, calls.get(number)));
     return decoded.done || attempt.calls.every((call) => call.settled) ? 'done' : 'more';
   } catch (error) {
     // An undecodable answer settles nothing: the calls are resent, and report this error if they time out.
@@ -52,6 +53,10 @@ export function receive(state: ConnectionState, attempt: Attempt, message: LinkM
     return 'done';
   }
 }
+
+/** By the numbers that the attempt's answers have. */
+const callsByNumber = (state: ConnectionState, { calls }: Attempt): { get(number: number): Call | undefined } =>
+  calls[0]?.passedId === undefined ? state.calls : new Map(calls.map((call) => [call.passedId?.number, call]));
 
 function noteHeld(state: ConnectionState, attempt: Attempt, call: Call | undefined): void {
   if (call?.attempt !== attempt) return;
@@ -91,7 +96,19 @@ function handleAnswer(state: ConnectionState, attempt: Attempt, call: Call | und
   if (answer.ok) accept(state, attempt, call, answer);
   else if (needsLogin(answer.error)) handleRefusedToken(state, attempt, call, answer.error);
   else if (isOutcome(answer.error)) fail(state, call, outcomeError(call, answer.error));
+  else if (isCutOff(state, attempt, answer.error)) handleCutOff(state, attempt, call, answer.error);
   else retry(state, attempt, call, answer.error);
+}
+
+const isCutOff = (state: ConnectionState, { queue }: Attempt, error: QuorateError): boolean =>
+  rootOf(state, queue.destination) !== state.cluster && isError(error, 'NoLeader');
+
+/** A replica has already waited through an election, and says whether it passed this attempt on. */
+function handleCutOff(state: ConnectionState, attempt: Attempt, call: Call, error: QuorateError): void {
+  if (!error.maybe_applied) call.possibleDeliveries--;
+  attempt.queue.unserved = false;
+  if (awaitsOutcome(call) || call.attempt !== attempt) retry(state, attempt, call, error);
+  else fail(state, call, outcomeError(call, error));
 }
 
 function accept(state: ConnectionState, attempt: Attempt, call: Call, answer: Succeeded): void {
@@ -112,7 +129,7 @@ function handleRefusedToken(state: ConnectionState, attempt: Attempt, call: Call
   if (login?.principal !== call.principal || !mayLogInAgain(login, call) || hasEmptyName(call))
     return fail(state, call, outcomeError(call, errorFor(call.principal, error)));
   if (call.attempt !== attempt) return;
-  call.possibleDeliveries--;
+  if (!error.maybe_applied) call.possibleDeliveries--;
   call.lastError = error;
   if (attempt.logins === login.completed) void logIn(state, login);
   if (!attempt.failureNoted) backOff(attempt.queue, state.clock.now_ms(), state.random);

@@ -1,5 +1,6 @@
 /** Sends the calls of one turn of the event loop in as few messages as possible, in the order issued. */
 import { NUL } from '../../common/base/bytes.js';
+import { isError } from '../../common/api/errors.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
 import { limits } from '../../common/limits.js';
 import { declarationOf } from '../../common/operations/registry.js';
@@ -8,7 +9,7 @@ import { type BatchRequest, encodeBatch } from '../../transport/wire/batch.js';
 import { encodeRequest, headerNames, MESSAGE_BYTES_MAX } from '../../transport/wire/codec.js';
 import { rangeRequest } from '../convert/requests.js';
 import type { Attempt, Call, SendQueue } from './call.js';
-import { subjectOf } from './destination.js';
+import { rootOf, subjectOf } from './destination.js';
 import { type Outgoing, sendLarge, wholeBytes } from './large-request.js';
 import { refreshMembers } from './member-discovery.js';
 import { nextMember } from './members.js';
@@ -63,7 +64,11 @@ function flushQueue(state: ConnectionState, queue: SendQueue, now_ms: number): v
       queue.waiting.push(call);
       continue;
     }
-    if (batch.length === most || (batch.length > 0 && bytes + call.bytes > bytes_max)) {
+    if (
+      batch.length === most ||
+      (batch.length > 0 && bytes + call.bytes > bytes_max) ||
+      !mayFollow(batch.at(-1), call)
+    ) {
       sendBatch(state, queue, batch, now_ms);
       batch = [];
       bytes = 0;
@@ -73,6 +78,13 @@ function flushQueue(state: ConnectionState, queue: SendQueue, now_ms: number): v
   }
   if (probed) awaitProbe(queue, now_ms);
   if (batch.length > 0) sendBatch(state, queue, batch, now_ms);
+}
+
+/** A batch has the id of one client, and each number once. */
+function mayFollow(last: Call | undefined, { passedId }: Call): boolean {
+  if (last === undefined) return true;
+  if (last.passedId === undefined || passedId === undefined) return last.passedId === passedId;
+  return last.passedId.client === passedId.client && last.passedId.number < passedId.number;
 }
 
 const isNewWrite = (call: Call): boolean => call.write && call.since < 0 && !call.settled;
@@ -106,12 +118,14 @@ function primer(state: ConnectionState, queue: SendQueue): Call {
     succeed: done,
     fail: (error) => {
       const denied = error.cause instanceof LinkError && error.cause.reason === 'denied' ? error.cause : undefined;
+      const isCutOff = state.replica !== undefined && !queue.unserved && isError(error, 'NoLeader');
       for (const call of [...queue.waiting]) {
         call.lastError = error;
         if (denied !== undefined && !call.settled) fail(state, call, deniedError(call, denied));
         else if (isContested(error) && !call.settled) fail(state, call, refusedUnsent(call, error));
+        else if (isCutOff && isNewWrite(call)) fail(state, call, refusedUnsent(call, error));
       }
-      backOff(queue, state.clock.now_ms(), state.random);
+      if (!isCutOff) backOff(queue, state.clock.now_ms(), state.random);
       done();
     },
   });
@@ -129,7 +143,7 @@ function sendBatch(state: ConnectionState, queue: SendQueue, calls: readonly Cal
   const attempt: Attempt = {
     queue,
     calls,
-    subject: subjectOf(state.cluster, queue.destination, member),
+    subject: subjectOf(rootOf(state, queue.destination), queue.destination, member),
     term: state.term,
     member,
     logins: state.login?.completed ?? 0,
@@ -199,7 +213,10 @@ function sharedToken(queue: SendQueue, calls: readonly Call[]): string | null {
 function encode(state: ConnectionState, queue: SendQueue, calls: readonly Call[], shared: string | null): Uint8Array {
   const [first] = calls;
   if (queue.destination.type === 'single' && first !== undefined) return encodeRequest(first.request, 'msgpack');
-  return encodeBatch({ client: state.client, requests: shared === null ? calls.map(withToken) : calls }, 'msgpack');
+  const passedId = first?.passedId;
+  const numbered = passedId === undefined ? calls : calls.map((call) => ({ ...call, ...call.passedId }));
+  const requests = shared === null ? numbered.map(withToken) : numbered;
+  return encodeBatch({ client: passedId?.client ?? state.client, requests }, 'msgpack');
 }
 
 const withToken = ({ number, since, request, principal }: Call): BatchRequest => ({

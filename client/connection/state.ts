@@ -49,6 +49,8 @@ export interface ConnectionState {
   readonly random: Random;
   /** What subjects begin with: the cluster's name, or the `userRoot` of a NATS user. */
   readonly cluster: string;
+  /** The replica that gets every request that names no member. */
+  readonly replica?: string | undefined;
   readonly login: Login | null;
   /** Of the calls and watchers that name none. */
   principal: Principal;
@@ -111,7 +113,7 @@ export interface ConnectionState {
 
 export type ConnectionParts = Pick<
   ConnectionState,
-  'clock' | 'random' | 'cluster' | 'timeout_ms' | 'watch_buffer_bytes' | 'wake' | 'scheduleSweep'
+  'clock' | 'random' | 'cluster' | 'replica' | 'timeout_ms' | 'watch_buffer_bytes' | 'wake' | 'scheduleSweep'
 > & { readonly credentials?: Credentials | undefined };
 
 const notConnected = (): Promise<never> => Promise.reject(new LinkError('disconnected', 'quorate: not connected yet'));
@@ -175,7 +177,7 @@ export function pinCluster(state: ConnectionState, cluster: ClusterId): bigint {
 export function noteAnswer(state: ConnectionState, header: Header, isCurrent: boolean): void {
   state.refused = null;
   if (header.raft_index > state.highestIndex) state.highestIndex = header.raft_index;
-  if (isCurrent) state.indexSeen_ms = state.clock.now_ms();
+  if (isCurrent && header.age_ms === undefined) state.indexSeen_ms = state.clock.now_ms();
   noteTerm(state, header);
 }
 

@@ -32,8 +32,10 @@ export function submit(state: ConnectionState, submission: Submission): Call {
   if (!(given_ms > 0)) throw badRequest(`client: timeoutMs is ${String(given_ms)}; it must be above 0`);
   const budget_ms = Math.min(given_ms, BUDGET_MAX_MS);
   const { attempted } = submission;
+  const passedId = submission.options?.passedId;
   const call: Call = {
     number: attempted?.number ?? ++state.lastNumber,
+    passedId,
     request: submission.request,
     write: submission.write,
     principal: submission.options?.principal ?? state.principal,
@@ -45,7 +47,7 @@ export function submit(state: ConnectionState, submission: Submission): Call {
     deadline_ms: state.clock.now_ms() + budget_ms,
     untilOutcome: submission.options?.[UNTIL_OUTCOME] === true,
     overdue_ms: Infinity,
-    since: attempted?.since ?? -1,
+    since: (passedId ?? attempted)?.since ?? -1,
     attempt: null,
     attempts: 0,
     possibleDeliveries: attempted === undefined ? 0 : 1,

@@ -1,5 +1,6 @@
 /** Converts the caller's connect options to those of the NATS link and of the connection. */
 import { badRequest } from '../../common/api/errors.js';
+import { isMemberName, MEMBER_NAME_RULE } from '../../common/api/members.js';
 import type { ConnectionOptions } from '../../transport/nats/link.js';
 import { checkName, isNatsUserName, userInbox, userRoot } from '../../transport/subjects.js';
 import type { ConnectOptions } from '../types.js';
@@ -33,6 +34,14 @@ export function subjectRootOf({ clusterName = DEFAULT_CLUSTER, natsUser, inboxPr
   if (inboxPrefix !== undefined && !`${inboxPrefix}.`.startsWith(`${inbox}.`))
     throw badRequest(`client: inboxPrefix is "${inboxPrefix}"; with natsUser it must be "${inbox}" or below that`);
   return userRoot(cluster, natsUser);
+}
+
+export function replicaOf({ replica, natsUser }: ConnectOptions): string | undefined {
+  if (replica === undefined) return undefined;
+  if (natsUser !== undefined)
+    throw badRequest('client: replica and natsUser are given; a replica passes on only a login with a password');
+  if (typeof replica === 'string' && isMemberName(replica)) return replica;
+  throw badRequest(`client: replica is ${JSON.stringify(replica)}; it must be ${MEMBER_NAME_RULE}`);
 }
 
 export function credentialsOf({ username, userPassword, natsUser }: ConnectOptions) {

@@ -35,6 +35,7 @@ export const toHeader = (header: Header): ResponseHeader => ({
   revision: header.revision,
   raftTerm: header.raft_term,
   raftIndex: header.raft_index,
+  ...(header.age_ms !== undefined && { ageMs: header.age_ms }),
 });
 
 export const toGrant = (header: ResponseHeader, { id, ttl_ms }: ResultBody<'lease.grant'>): GrantResponse => ({

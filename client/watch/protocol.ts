@@ -180,7 +180,8 @@ function receiveHeartbeat(
 ): void {
   markAll(stream, header, header.revision, heartbeat.behind, false);
   if (stream.unacknowledged_bytes > 0) acknowledge(stream);
-  stream.leaderless = heartbeat.leader ? 0 : stream.leaderless + 1;
+  const staysAtReplica = stream.connection.replica !== undefined && !stream.requireLeader;
+  stream.leaderless = heartbeat.leader || staysAtReplica ? 0 : stream.leaderless + 1;
   if (heartbeat.leader) stream.leaderSeen_ms = stream.received_ms;
   const { own, members } = stream.connection;
   if (stream.leaderless >= LEADERLESS_MAX) loseMember(stream, 'the member hears no leader');

@@ -1,5 +1,5 @@
 /** What becomes of a watcher that a member has refused or cancelled: it ends, or goes on after a login. */
-import { errorOf, isOverRate, needsLogin, QuorateError, refusalByText } from '../../common/api/errors.js';
+import { errorOf, errors, isOverRate, needsLogin, QuorateError, refusalByText } from '../../common/api/errors.js';
 import type { WatchResponse } from '../../common/api/watch-types.js';
 import { logIn, mayLogInAgain } from '../connection/login.js';
 import type { ConnectionState } from '../connection/state.js';
@@ -8,7 +8,7 @@ import { errorFor } from '../connection/tokens.js';
 import type { Subscription } from './subscription.js';
 import { CompactedWatchError } from './watcher.js';
 
-/** The pause after a login that no member has answered. */
+/** The pause after a login that no member has answered, and after a replica could not pass the watcher on. */
 const RETRY_MS = 200;
 
 export function handleCancel(
@@ -19,6 +19,10 @@ export function handleCancel(
 ): void {
   const { principal } = subscription;
   const error = errorFor(principal, errorIn(response));
+  if (connection.replica !== undefined && response.cancel_reason === errors.NoLeader.message) {
+    if (!response.created) subscription.disconnected(error.message);
+    return void setTimer(connection, createAgain, RETRY_MS);
+  }
   const { login } = connection;
   if (login?.principal !== principal || !needsLogin(error) || !mayLogInAgain(login, subscription))
     return subscription.end(error);

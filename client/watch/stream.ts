@@ -13,6 +13,7 @@ import type { LinkError, LinkStream } from '../../transport/ports/link.js';
 import { clusterSubject, memberSubject } from '../../transport/subjects.js';
 import { headerNames } from '../../transport/wire/codec.js';
 import { encodeOpening } from '../../transport/wire/watch-requests.js';
+import { rootOf } from '../connection/destination.js';
 import { openStream, refusalIn } from '../connection/large-request.js';
 import { refreshMembers } from '../connection/member-discovery.js';
 import { nextMember } from '../connection/members.js';
@@ -28,6 +29,8 @@ import { writeOrigins } from '../../transport/wire/origins.js';
 
 const WINDOW_BYTES = 8 * 1024 * 1024;
 const OPENING_MS = 1_500;
+/** A replica may have to pass a watcher on over a slow link. */
+const REPLICA_CREATING_MS = 15_000;
 const QUICK_OPENING_MS = 400;
 const QUICK_OPENINGS = 4;
 /** A heartbeat that is this late casts doubt on the NATS server. */
@@ -129,7 +132,7 @@ function openOverNats(stream: StreamState, opening: WatchOpening, principal: Pri
   refreshMembers(connection, connection.clock.now_ms(), principal);
   const subject =
     member === undefined
-      ? clusterSubject(connection.cluster, 'watch.create')
+      ? clusterSubject(rootOf(connection, { type: 'anyMember' }), 'watch.create')
       : memberSubject(connection.cluster, member, 'watch.create');
   const headers = new Map<string, string>([
     [headerNames.pieces, 'yes'],
@@ -198,7 +201,8 @@ function timeoutReason(stream: StreamState): string | null {
   const silence_ms = stream.session === null ? openingTimeout(stream) : SILENCE_MS;
   if (now - stream.received_ms > silence_ms) return 'nothing is heard from the member';
   const [first] = stream.creating.values();
-  return first !== undefined && now - first.sent_ms > OPENING_MS ? 'the member does not take a watcher' : null;
+  const creating_ms = stream.connection.replica === undefined ? OPENING_MS : REPLICA_CREATING_MS;
+  return first !== undefined && now - first.sent_ms > creating_ms ? 'the member does not take a watcher' : null;
 }
 
 function checkTimeout(stream: StreamState): void {

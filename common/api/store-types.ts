@@ -84,6 +84,8 @@ export interface Header {
   readonly revision: number;
   readonly raft_term: number;
   readonly raft_index: number;
+  /** Only from a replica's own copy: the answer may miss the changes of this many milliseconds. */
+  readonly age_ms?: number;
 }
 
 export interface KeyValue {

@@ -93,7 +93,7 @@ export function clusterClientOn(connection: Connection, client: Client, options:
     request: async (request, how) => {
       const { write, destination } = routeFrom(how.member, request);
       const call = { timeoutMs: how.timeout_ms, signal: how.signal, principal: how.principal, origin: how.origin };
-      return connection.request(request, write, destination, call, (answer) => answer);
+      return connection.request(request, write, destination, { ...call, passedId: how.id }, (answer) => answer);
     },
     hasLostLeader: () =>
       requestLeaderlessStatus(state).then(

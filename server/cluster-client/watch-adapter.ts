@@ -41,6 +41,11 @@ export class WatchAdapter implements Subscriber, ClusterWatch {
 
   /* ---- called by the etcd API ----------------------------------------------------------------------------------- */
 
+  get revision(): number | undefined {
+    const { upTo, initial } = this.subscription.position;
+    return initial === null ? (upTo ?? undefined) : undefined;
+  }
+
   pause(): void {
     this.subscription.detach();
   }
@@ -73,7 +78,9 @@ export class WatchAdapter implements Subscriber, ClusterWatch {
     this.listener.dropFragments();
   }
 
-  received({ header, wire: { revision, store_revision, events } }: SharedResponse): void {
+  received({ header, wire }: SharedResponse): void {
+    if (this.listener.response !== undefined) return this.listener.response(header, wire);
+    const { revision, store_revision, events } = wire;
     this.reportedRevision = Math.max(this.reportedRevision, revision, store_revision);
     this.subscription.raiseProgress(this.reportedRevision);
     this.listener.events(header, this.reportedRevision, events);

@@ -1,8 +1,8 @@
 /** The port through which the etcd API reaches the cluster. server/cluster-client/ implements it. */
-import type { Header } from '../../common/api/store-types.js';
+import type { Header, RequestId } from '../../common/api/store-types.js';
 import type { QuorateError } from '../../common/api/errors.js';
 import type { Principal } from '../../common/api/principal.js';
-import type { WatchCreate, WatchEvent } from '../../common/api/watch-types.js';
+import type { WatchCreate, WatchEvent, WatchResponse } from '../../common/api/watch-types.js';
 import type { Answer, Request } from '../ports/client-api.js';
 import type { Origin } from '../../common/api/origin.js';
 
@@ -14,6 +14,8 @@ export interface RequestOptions {
   /** The time budget over all attempts. */
   readonly timeout_ms: number;
   readonly signal?: AbortSignal | undefined;
+  /** The id that the caller gave its write. */
+  readonly id?: RequestId | undefined;
   /** Ask this member, by name. */
   readonly member?: string | undefined;
 }
@@ -31,6 +33,8 @@ export interface WatchListener {
    * events up to it.
    */
   events(header: Header, revision: number, events: readonly WatchEvent[]): void;
+  /** If present, it is called instead of `events`, with the fields that etcd's API lacks. */
+  response?(header: Header, response: WatchResponse): void;
   /** Everything up to `revision` was delivered. `requested`: this answers `requestProgress`. */
   progress(header: Header, revision: number, requested: boolean): void;
   ended(end: WatchEnd): void;
@@ -43,6 +47,8 @@ export interface WatchEnd {
 }
 
 export interface ClusterWatch {
+  /** Everything up to this revision was delivered. Undefined until the watcher has its initial state. */
+  readonly revision?: number | undefined;
   /** Stops delivery without buffering; `resume` continues from the same revision. */
   pause(): void;
   resume(): void;

@@ -34,7 +34,7 @@ import { NATS_SETTINGS, type NatsSettings } from './peers.js';
 import { LinkError } from '../ports/link.js';
 import type { ClientApi, ClientApiHandlers, ClientApiMeters, ServingMember } from '../ports/client-api.js';
 import type { Self } from '../ports/peers.js';
-import { checkName, probeSubject } from '../subjects.js';
+import { checkName, probeSubject, watchSubject } from '../subjects.js';
 import { formatClusterId } from '../wire/codec.js';
 import { atMost } from './waiting.js';
 import * as services from '../client-api/services.js';
@@ -90,7 +90,18 @@ export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
     const line = new ControlLine(settings.connection, `${cluster_name} ${name} line test`, prefix, clock);
     const feed = createFeed(cluster_name, link, (subject) => line.fits(subject));
     const credentials = new CredentialsCheck(link, settings.connection, `${cluster_name} ${name} credentials test`);
-    const receiver: Receiver = { self, handlers, handler, link, line, credentials, clock, misdirected: 0 };
+    const sessionSubject = (root: string, session: string): string => watchSubject(root, name, session);
+    const receiver: Receiver = {
+      self,
+      sessionSubject,
+      handlers,
+      handler,
+      link,
+      line,
+      credentials,
+      clock,
+      misdirected: 0,
+    };
     const running: RunningServices = new RunningServices(receiver, settings.version);
     this.opened = { self, handlers, handler, feed, receiver, running };
     await link.open();

@@ -33,17 +33,25 @@ import { headerIn, headersOf, toNatsHeaders } from './headers.js';
 import { NO_RESPONDERS, plainBytes } from './messages.js';
 import type { ProbedConnection } from './probed-connection.js';
 
-export interface Receiver {
-  readonly self: Self;
+/** A member or a replica. */
+export interface Responder {
+  readonly self: Pick<Self, 'cluster_name'>;
+  readonly sessionSubject: (root: string, session: string) => string;
   readonly handlers: ClientApiHandlers;
   readonly handler: RequestHandler;
   readonly link: ProbedConnection;
   readonly line: ControlLine;
-  readonly credentials: CredentialsCheck;
   readonly clock: Clock;
   /** Requests that were dropped for their reply subject. */
   misdirected: number;
 }
+
+export interface Receiver extends Responder {
+  readonly self: Self;
+  readonly credentials: CredentialsCheck;
+}
+
+type Served = Pick<Service, 'endpoints'> & { readonly plan: Pick<Service['plan'], 'term'> };
 
 /** As long as any session's name. */
 const SESSION_NAME = 'x'.repeat(24);
@@ -72,8 +80,17 @@ export function receiveAtService(receiver: Receiver, service: Service, message: 
   else receiveFromUser(receiver, service, message, asUser.user, subject);
 }
 
-const endpointAt = ({ cluster_name }: Self, subject: string, endpoints: readonly Endpoint[]): Endpoint | undefined =>
-  endpoints.find((endpoint) => clusterSubject(cluster_name, endpoint) === subject);
+/** A replica has no terms, and no subjects for NATS users. */
+export function receiveAtReplica(replica: Responder, endpoints: Service['endpoints'], message: Msg): void {
+  const target = { subject: message.subject, root: replica.self.cluster_name };
+  if (mayAnswer(replica, message)) serve(replica, { plan: { term: null }, endpoints }, message, target);
+}
+
+const endpointAt = (
+  { cluster_name }: Responder['self'],
+  subject: string,
+  endpoints: readonly Endpoint[],
+): Endpoint | undefined => endpoints.find((endpoint) => clusterSubject(cluster_name, endpoint) === subject);
 
 /**
  * [safety] The subject alone does not show who sent a message: another service can be made to send its answer to any
@@ -98,14 +115,14 @@ function receiveFromUser(receiver: Receiver, service: Service, message: Msg, use
   });
 }
 
-function serve(receiver: Receiver, { plan, endpoints }: Service, message: Msg, target: Target): void {
-  const { self, handler, line, link } = receiver;
+function serve(receiver: Responder, { plan, endpoints }: Served, message: Msg, target: Target): void {
+  const { self, handler, line, link, sessionSubject } = receiver;
   const { subject, root, sender } = target;
   const { reply = '' } = message;
   const request = toSessionMessage(receiver, message, root);
   const served = endpoints.get(subject);
   if (served === undefined) {
-    const sessions = watchSubject(self.cluster_name, self.member.name, '');
+    const sessions = sessionSubject(self.cluster_name, '');
     if (subject.startsWith(sessions)) return handler.receiveAtSession(subject.slice(sessions.length), request);
     // For NATS users the leader stands in for the members; see SHARED_FOR_USERS.
     const endpoint = plan.term === null ? undefined : endpointAt(self, subject, MEMBER_ENDPOINTS);
@@ -118,7 +135,7 @@ function serve(receiver: Receiver, { plan, endpoints }: Service, message: Msg, t
   tally.messages += 1;
   // A stream ends when NATS reports to its session that nobody listens, so its messages must name that session.
   const isStream = endpoint === 'watch.create' || endpoint === 'inspect.start';
-  if (isStream && !line.fits(reply, watchSubject(root, self.member.name, SESSION_NAME))) {
+  if (isStream && !line.fits(reply, sessionSubject(root, SESSION_NAME))) {
     const text = `a reply subject of ${reply.length} characters is too long for a stream, whose protocol lines`;
     const error = badRequest(`${text} also name its session and may have ${line.bytes_max} bytes (max_control_line)`);
     return replyError(request, error, encodingOf(request.body));
@@ -145,7 +162,7 @@ export function receiveDiscovery(receiver: Receiver, services: Iterable<Service>
  * Drops a request whose reply subject would make this node publish where the client itself may not, or write a line at
  * which the server closes the connection.
  */
-function mayAnswer(receiver: Receiver, { subject, reply = '' }: Msg): boolean {
+export function mayAnswer(receiver: Responder, { subject, reply = '' }: Msg): boolean {
   const { cluster_name } = receiver.self;
   const isAllowed =
     takesAnswers(cluster_name, reply) || (subject.startsWith('$SRV.INFO') && isDiscoveryInbox(cluster_name, reply));
@@ -155,12 +172,16 @@ function mayAnswer(receiver: Receiver, { subject, reply = '' }: Msg): boolean {
   return false;
 }
 
-function toSessionMessage({ self, link, line, clock }: Receiver, message: Msg, root: string): SessionMessage {
+function toSessionMessage(
+  { sessionSubject, link, line, clock }: Responder,
+  message: Msg,
+  root: string,
+): SessionMessage {
   const { reply = '' } = message;
   const imported = isImported(reply);
   let replied_ms = -Infinity;
   const withSession = (given: ReadonlyMap<string, string>, session: string) => {
-    const subject = watchSubject(root, self.member.name, session);
+    const subject = sessionSubject(root, session);
     const fits = line.fits(reply, subject);
     if (fits && !imported) return { reply: subject, ...(given.size > 0 && { headers: toNatsHeaders(given) }) };
     const headers = toNatsHeaders(new Map([...given, [headerNames.session, withoutCluster(subject)]]));

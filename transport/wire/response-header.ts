@@ -4,12 +4,15 @@ import { type ClusterId, memberId } from '../../common/raft-types.js';
 import type { Fields, Value } from '../../common/decoding/msgpack-decode.js';
 import { readId, readInteger, readMap } from '../../common/decoding/read-fields.js';
 
+const wholeAge = (age_ms: number): number => Math.min(Math.ceil(age_ms), Number.MAX_SAFE_INTEGER);
+
 export const writeHeader = (header: Header): Fields => ({
   cluster_id: header.cluster_id,
   member_id: header.member_id,
   revision: header.revision,
   raft_term: header.raft_term,
   raft_index: header.raft_index,
+  ...(header.age_ms !== undefined && { age_ms: wholeAge(header.age_ms) }),
 });
 
 export function difference(header: Header, shared: Header): Fields {
@@ -19,19 +22,22 @@ export function difference(header: Header, shared: Header): Fields {
   if (header.revision !== shared.revision) fields['revision'] = header.revision;
   if (header.raft_term !== shared.raft_term) fields['raft_term'] = header.raft_term;
   if (header.raft_index !== shared.raft_index) fields['raft_index'] = header.raft_index;
+  if (header.age_ms !== undefined) fields['age_ms'] = wholeAge(header.age_ms);
   return fields;
 }
 
-/** Missing fields are taken from `shared`. */
+/** Missing fields are taken from `shared`, except the age, which not every answer has. */
 export function readHeader(value: Value | undefined, shared: Header | null): Header {
   if (value === undefined && shared !== null) return shared;
   const header = readMap('header', value);
+  const age = 'age_ms' in header && { age_ms: readInteger('header', header, 'age_ms') };
   const own: Header = {
     cluster_id: readId('header', header, 'cluster_id', 'unsigned') as ClusterId,
     member_id: memberId(readId('header', header, 'member_id', 'unsigned')),
     revision: readInteger('header', header, 'revision'),
     raft_term: readInteger('header', header, 'raft_term'),
     raft_index: readInteger('header', header, 'raft_index'),
+    ...age,
   };
   if (shared === null) return own;
   return {
@@ -40,5 +46,6 @@ export function readHeader(value: Value | undefined, shared: Header | null): Hea
     revision: 'revision' in header ? own.revision : shared.revision,
     raft_term: 'raft_term' in header ? own.raft_term : shared.raft_term,
     raft_index: 'raft_index' in header ? own.raft_index : shared.raft_index,
+    ...age,
   };
 }

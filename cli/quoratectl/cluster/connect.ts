@@ -30,7 +30,7 @@ const STARTING_PART = 0.4;
 
 /** The client, and the recipes that commands use: they too are loaded only with it. */
 export interface Connection extends Client {
-  readonly absence?: Absence;
+  readonly absence?: Absence | undefined;
   /** The NATS server asks for no credentials. */
   readonly isOpenToAll?: boolean;
   /** The names of the members that can be found without a leader. */
@@ -60,13 +60,17 @@ export async function connectCluster(globals: Globals): Promise<Connection> {
   });
   if (globals.authJwtToken) connection.state.principal = principalOf(globals.authJwtToken);
   const client = clientOn(connection);
-  const absence = searchCluster({
-    cluster: globals.clusterName,
-    servers: shownServers(globals.servers),
-    timeout_ms: globals.commandTimeout * STARTING_PART,
-    request: (timeoutMs) => client.cluster.memberList({ linearizable: false, timeoutMs }),
-    dial: () => connectLink(accessOf(options), realClock, options.name),
-  });
+  // A replica also serves while no member answers.
+  const absence =
+    options.replica !== undefined
+      ? undefined
+      : searchCluster({
+          cluster: globals.clusterName,
+          servers: shownServers(globals.servers),
+          timeout_ms: globals.commandTimeout * STARTING_PART,
+          request: (timeoutMs) => client.cluster.memberList({ linearizable: false, timeoutMs }),
+          dial: () => connectLink(accessOf(options), realClock, options.name),
+        });
   return {
     ...client,
     absence,
@@ -79,12 +83,14 @@ export async function connectCluster(globals: Globals): Promise<Connection> {
     listLocks: (prefix) => listLocks(connection, prefix),
     campaign: (name, proposal, options) => campaign(client, name, proposal, options),
     observe: (name, signal) => observeLeader(client, name, signal),
-    close: () => Promise.all([absence.stop(), client.close()]).then(() => undefined),
+    close: () => Promise.all([absence?.stop(), client.close()]).then(() => undefined),
   };
 }
 
 export function checkedOptions(globals: Globals): ConnectOptions {
   const options = connectOptions(globals);
+  if (globals.replica && globals.asNatsUser)
+    throw badArguments('--replica and --as-nats-user are given; a replica passes on only the login of --user');
   const wrong = wrongAccess(accessOf(options), accessFlags);
   if (wrong.length > 0) throw badArguments(`${wrong.join('\n')}${inContext(globals)}`);
   return options;
@@ -134,6 +140,7 @@ export function connectOptions(globals: Globals): ConnectOptions {
   return {
     servers: servers.length === 0 ? [globals.servers] : servers,
     clusterName: globals.clusterName,
+    replica: given(globals.replica),
     timeoutMs: globals.commandTimeout,
     name: 'quoratectl',
     // Completion asks for no password, and goes without a user then.

@@ -44,8 +44,16 @@ export const pairFields = (prefix: '' | 'Prev', kv: KeyValue, hex: boolean): str
 ];
 
 /** A shape has the field names of etcd's message, so it serves both `-w json` and `-w protobuf`. */
-export const headerShape = ({ clusterId, memberId, revision, raftTerm }: ResponseHeader): Record<string, Json> =>
-  omitEmpty({ cluster_id: clusterId, member_id: memberId, revision, raft_term: raftTerm });
+export const headerShape = ({
+  clusterId,
+  memberId,
+  revision,
+  raftTerm,
+  ageMs,
+}: ResponseHeader): Record<string, Json> => ({
+  ...omitEmpty({ cluster_id: clusterId, member_id: memberId, revision, raft_term: raftTerm }),
+  ...(ageMs !== undefined && { age_ms: ageMs }),
+});
 
 export const pairShape = (kv: KeyValue): Json =>
   omitEmpty({

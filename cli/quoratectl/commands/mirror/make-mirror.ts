@@ -143,7 +143,7 @@ async function connectDestination(context: CommandContext, flags: MirrorFlags): 
 /** A destination with its own servers uses its own credentials. */
 function destinationOf(globals: Globals, flags: MirrorFlags): Globals {
   const clusterName = flags.destClusterName === '' ? globals.clusterName : flags.destClusterName;
-  const there = { ...globals, clusterName, commandTimeout: Math.max(globals.commandTimeout, TIMEOUT_MS) };
+  const there = { ...globals, clusterName, replica: '', commandTimeout: Math.max(globals.commandTimeout, TIMEOUT_MS) };
   if (flags.destServers === '') return there;
   return {
     ...there,
