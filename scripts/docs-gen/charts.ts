@@ -7,6 +7,7 @@ import { watchSessionMachine } from '../../machines/client/watch-session.machine
 import { lifecycleMachine } from '../../machines/node-lifecycle.machine.js';
 import { raftChart } from '../../machines/raft/raft.machine.js';
 import { writeBehindMachine } from '../../machines/write-behind.machine.js';
+import { replicaMachine } from '../../machines/replica/replica.machine.js';
 import { type Chart, drawStates } from './mermaid.js';
 import { changeMachine } from '../../machines/members/change.machine.js';
 
@@ -38,6 +39,11 @@ const charts: readonly Drawn[] = [
     source: 'machines/members/change.machine.ts',
     purpose: 'One membership change at the leader.',
     root: changeMachine.root,
+  },
+  {
+    source: 'machines/replica/replica.machine.ts',
+    purpose: 'A replica, which keeps a copy of some prefixes.',
+    root: replicaMachine.root,
   },
   {
     source: 'machines/client/connection.machine.ts',

@@ -1,0 +1,77 @@
+/** The life of a replica. Probes of the cluster move it, and its states decide whether it copies or watches. */
+import { assign, fromCallback, setup } from 'xstate';
+
+export interface ReplicaContext {
+  /** Why it is cut off or halted. */
+  readonly reason: string;
+  readonly needsCopy: boolean;
+  /** The cluster has lost revisions that the copy has. Their numbers will be used again for other changes. */
+  readonly hasDiverged: boolean;
+}
+
+export type ReplicaEvent =
+  /** The replica's own cluster has answered a linearizable probe. */
+  | { readonly type: 'reached' }
+  | { readonly type: 'copied' }
+  /** The next revision is compacted, or the copy is damaged. */
+  | { readonly type: 'outdated' }
+  /** The cluster is silent or refuses the replica, or the disk fails. */
+  | { readonly type: 'lost'; readonly reason: string }
+  | { readonly type: 'otherCluster' | 'wentBack'; readonly reason: string };
+
+const notProvided = fromCallback(() => {
+  throw new Error('replica: an actor is not provided');
+});
+
+const halt = {
+  otherCluster: { target: 'halted', actions: 'noteReason' },
+  wentBack: { target: 'halted', actions: ['noteReason', 'noteDiverged'] },
+} as const;
+const lost = { target: 'cutOff', actions: 'noteReason' } as const;
+
+export const replicaMachine = setup({
+  types: { context: {} as ReplicaContext, input: {} as { readonly hasCopy: boolean }, events: {} as ReplicaEvent },
+  actors: { copy: notProvided, follow: notProvided },
+  actions: {
+    noteReason: assign({ reason: ({ event }) => ('reason' in event ? event.reason : '') }),
+    noteDiverged: assign({ hasDiverged: true }),
+    noteOutdated: assign({ needsCopy: true }),
+    noteCopied: assign({ needsCopy: false }),
+  },
+  guards: {
+    needsCopy: ({ context }) => context.needsCopy,
+    sameHistory: ({ context }) => !context.hasDiverged,
+  },
+}).createMachine({
+  id: 'replica',
+  context: ({ input }) => ({
+    reason: 'the cluster has not answered yet',
+    needsCopy: !input.hasCopy,
+    hasDiverged: false,
+  }),
+  initial: 'cutOff',
+  on: { outdated: { actions: 'noteOutdated' }, copied: { actions: 'noteCopied' } },
+  states: {
+    cutOff: {
+      description: 'The replica cannot follow the cluster. It serves its copy, and passes no request on.',
+      on: { reached: [{ guard: 'needsCopy', target: 'copying' }, { target: 'following' }], lost, ...halt },
+    },
+    copying: {
+      description: 'The replica reads its prefixes at one revision. An earlier copy serves meanwhile.',
+      entry: 'noteReason',
+      invoke: { src: 'copy' },
+      on: { copied: { target: 'following', actions: 'noteCopied' }, lost, ...halt },
+    },
+    following: {
+      description: 'One watcher brings each change of the prefixes.',
+      entry: 'noteReason',
+      invoke: { src: 'follow' },
+      on: { outdated: { target: 'copying', actions: 'noteOutdated' }, lost, ...halt },
+    },
+    halted: {
+      description: 'Another cluster answers, or the revision went back. The replica serves as if it were cut off.',
+      // [safety] A revision that went back will pass the copy's again, with another history.
+      on: { reached: { guard: 'sameHistory', target: 'cutOff' }, wentBack: halt.wentBack },
+    },
+  },
+});
