@@ -1,0 +1,185 @@
+/** A replica's data directory under crashes, a full disk, damage and wrong settings, and its stored format. */
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import type { KeyValue } from '../../../common/api/store-types.js';
+import { CheckedEngineFactory } from '../../../store/engine/checked-engine.js';
+import { SocketLock } from '../../../store/engine/directory-lock.js';
+import { FileDisk } from '../../../store/engine/file-disk.js';
+import { drawId, FileIdentity } from '../../../store/identity.js';
+import type { ReplicaStore } from '../../../store/replica/replica-store.js';
+import { rocksIn } from '../engine/rocks.js';
+import { bytesOf, clusterOf, plain, rangeRequest } from '../kv-steps.js';
+import { CLUSTER, HELD, historyOf, memoryDirectory } from './replica-directory.js';
+
+const pair = (key: string, revision: number): KeyValue => ({
+  key: bytesOf(key),
+  value: bytesOf('v'),
+  create_revision: revision,
+  mod_revision: revision,
+  version: 1,
+  lease: 0n,
+});
+
+const putAt = (store: ReplicaStore, revision: number, ...keys: string[]) =>
+  store.apply([{ revision, events: keys.map((key) => ({ type: 'put', kv: pair(key, revision), cause: 'user' })) }], 0);
+
+async function copyAt(store: ReplicaStore, revision: number, ...keys: string[]): Promise<void> {
+  const copy = await store.beginCopy(CLUSTER, revision);
+  for (const key of keys) await copy.add([pair(key, revision)]);
+  await copy.finish();
+}
+
+async function shown(store: ReplicaStore): Promise<string> {
+  const { revision, kvs } = await store.kv.range(rangeRequest('c', HELD));
+  return [revision, ...kvs.map(({ key }) => plain(key))].join(' ');
+}
+
+async function withCopy() {
+  const directory = memoryDirectory();
+  const store = await directory.open();
+  await copyAt(store, 10, 'c1');
+  const restart: typeof directory.open = (given) => {
+    directory.engines.crash();
+    return directory.open(given);
+  };
+  return { ...directory, store, restart };
+}
+
+test('a crash at any step leaves a whole revision, and none before the one that was served', async () => {
+  const states = ['10 c1', '20 c2 c3', '25 c2 c3 c4 c5'];
+  const found = new Set<string>();
+  for (let steps = 0; found.size < states.length; steps++) {
+    assert.ok(steps < 100, [...found].join());
+    const { disk, engines, restart } = await withCopy();
+    let left = Infinity;
+    const step = () => (left-- > 0 ? Promise.resolve() : Promise.reject(new Error('killed')));
+    const rename = (from: string, to: string) => step().then(() => disk.rename(from, to));
+    const store = await restart({ disk: { ...disk, rename, syncDirectory: step } });
+    [left, engines.beforeWrite] = [steps, step];
+    await copyAt(store, 20, 'c2', 'c3')
+      .then(() => putAt(store, 25, 'c4', 'c5'))
+      .catch((error) => assert.match(String(error), /killed/));
+    const served = states.indexOf(await shown(store));
+    engines.beforeWrite = null;
+    const after = await shown(await restart());
+    assert.ok(served >= 0 && states.indexOf(after) >= served, after);
+    assert.equal((await engines.list('store')).length, 1);
+    found.add(after);
+  }
+});
+
+test('the old state serves during a copy, and a copy that lacks keys never serves', async () => {
+  const { store, engines } = await withCopy();
+  const first = await store.beginCopy(CLUSTER, 20);
+  const second = await store.beginCopy(CLUSTER, 20);
+  await assert.rejects(first.finish(), /has ended/);
+  await first.abort();
+  await second.add([pair('c3', 20)]);
+  await assert.rejects(second.add([pair('c2', 20)]), /in order/);
+  await assert.rejects(second.finish(), /lacks no key/);
+  await second.abort();
+  assert.deepEqual([await shown(store), await engines.list('store')], ['10 c1', ['1']]);
+});
+
+test('neither another cluster nor an older revision replaces the copy', async () => {
+  const store = await (await withCopy()).restart();
+  await assert.rejects(store.beginCopy(clusterOf(1n), 20), /same cluster/);
+  await assert.rejects(store.beginCopy(CLUSTER, 9), /not older/);
+});
+
+test('passed-on answers and the last contact outlast a crash', async () => {
+  const { store, disk, restart } = await withCopy();
+  disk.fail('write', 'ENOSPC');
+  await assert.rejects(store.noteAnswered(11), /ENOSPC/);
+  assert.equal(store.floor, 11);
+  disk.journal.length = 0;
+  store.noteContact(1_000_000);
+  await Promise.all([11, 14, 12].map((revision) => store.noteAnswered(revision)));
+  assert.equal(disk.journal.filter((line) => line.startsWith('rename')).length, 1);
+  const { floor, revision, contact_ms } = await restart();
+  assert.deepEqual([floor, revision, contact_ms], [14, 10, 1_000_000]);
+});
+
+test('after a failed write it shows only what is flushed, and writes nothing on top', async () => {
+  const { store, engines } = await withCopy();
+  engines.beforeWrite = () => Promise.reject(new Error('disk full'));
+  await assert.rejects(putAt(store, 12, 'c2'), /disk full/);
+  engines.beforeWrite = null;
+  await assert.rejects(putAt(store, 13, 'c3'), /disk full/);
+  assert.deepEqual([await shown(store), store.kv.unflushed(0).revision], ['10 c1', 10]);
+  await copyAt(store, 20, 'c2');
+  await putAt(store, 21, 'c3');
+  assert.equal(await shown(store), '21 c2 c3');
+});
+
+test('history is bounded, also across restarts, and its newest part stays', async () => {
+  const { store: first, open } = await withCopy();
+  await first.close();
+  for (let revision = 20; revision <= 60; revision += 10) {
+    const store = await open({ history_bytes: 1 });
+    await putAt(store, revision, `c${revision}`);
+    await store.close();
+  }
+  assert.equal((await open()).events_from, 40);
+});
+
+test('other prefixes need a new copy, and the old one stays until then', async () => {
+  const { restart } = await withCopy();
+  const prefixes = ['c', 'e'].map(bytesOf);
+  assert.equal((await restart({ prefixes })).has_copy, false);
+  assert.equal((await restart()).has_copy, true);
+  await copyAt(await restart({ prefixes }), 10, 'c1', 'e1');
+  assert.equal((await restart({ prefixes: prefixes.toReversed() })).has_copy, true);
+});
+
+test('a missing or discarded copy is not served, and its cluster is remembered', async () => {
+  const { engines, restart } = await withCopy();
+  engines.crash();
+  await engines.destroy('store/1');
+  const store = await restart();
+  assert.deepEqual([store.has_copy, store.cluster], [false, CLUSTER]);
+  await copyAt(store, 20, 'c2');
+  assert.equal(store.has_copy, true);
+  await store.discard('a record is missing');
+  assert.deepEqual([store.has_copy, (await restart()).has_copy], [false, false]);
+});
+
+test('a directory of another kind, cluster or format is refused, and so is a damaged replica.json', async () => {
+  const member = memoryDirectory();
+  await new FileIdentity(member.disk, member.lock, drawId).open('n1', 'kept');
+  await assert.rejects(member.open(), /belongs to a member/);
+  const { disk, lock, restart } = await withCopy();
+  await assert.rejects(new FileIdentity(disk, lock, drawId).open('n1', 'kept'), /belongs to a replica/);
+  await assert.rejects(restart({ cluster_name: 'other' }), /--cluster-name kept/);
+  const text = String(disk.files.get('replica.json'));
+  for (const [from, to, error] of [
+    ['store/1', 'store/3', /is damaged/],
+    ['{', '', /is damaged/],
+    ['"format": 1', '"format": 2', /newer build/],
+  ] as const) {
+    disk.files.set('replica.json', Buffer.from(text.replace(from, to)));
+    await assert.rejects(restart(), error);
+  }
+});
+
+test('the sample of format 1 opens, for one process at a time', async (t) => {
+  const path = await mkdtemp(join(tmpdir(), 'quorate-replica-'));
+  t.after(() => rm(path, { recursive: true }));
+  const sample = fileURLToPath(new URL('../../../../test/formats/replica-1/data.tgz', import.meta.url));
+  execFileSync('tar', ['-xzf', sample, '-C', path]);
+  const parts = { disk: new FileDisk(path), engines: new CheckedEngineFactory(rocksIn(path)) };
+  const open = () => memoryDirectory().open({ ...parts, lock: new SocketLock(path) });
+  const store = await open();
+  await assert.rejects(open(), /in use by another process/);
+  await store.kv.verify();
+  const { has_copy, cluster, floor, contact_ms, events_from } = store;
+  assert.deepEqual([has_copy, cluster, floor, contact_ms, events_from], [true, CLUSTER, 22, 1_000_000, 11]);
+  assert.equal(await shown(store), '20 c1 c2 c3');
+  assert.equal((await historyOf(store.kv, 11)).revisions[0]?.revision, 15);
+  await store.close();
+});
