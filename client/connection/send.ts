@@ -30,6 +30,8 @@ const ANY_MEMBER_ATTEMPT_MS = 300;
  * up. These cost a member little, so their first attempts follow each other quickly.
  */
 const CHEAP_OPERATIONS: ReadonlySet<string> = new Set(['cluster.list', 'maintenance.status', 'auth.renew']);
+/** These wait by nature. A second attempt at a lock would queue with a second lease. */
+const WAITING_OPERATIONS: ReadonlySet<string> = new Set(['lock.lock', 'election.campaign']);
 const QUICK_ATTEMPTS = 10;
 const QUICK_ATTEMPT_MS = 200;
 /** After "no responders", only this many bytes of calls are sent, as a probe. The other calls wait. */
@@ -253,6 +255,7 @@ function headers(
 
 /** How long an attempt may be silent: well under the budget, and longer each time. */
 function attemptTimeout(call: Call): number {
+  if (WAITING_OPERATIONS.has(call.request.op)) return call.budget_ms;
   const { attempt_ms } = declarationOf(call.request.op);
   if (attempt_ms !== undefined) return Math.min(attempt_ms, call.budget_ms / 2);
   const { destination } = call.queue;

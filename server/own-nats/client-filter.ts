@@ -6,7 +6,7 @@ import { createHash, timingSafeEqual } from 'node:crypto';
 import { Transform } from 'node:stream';
 import { APP_INBOX, DENIED_QUEUE } from './server-config.js';
 
-/** Of the user `app`: the one that clients give, which follows the peer key, and the one that the server takes. */
+/** Of one user: the one that clients give, which follows the peer key, and the one that the server takes. */
 export interface Passwords {
   readonly shared: () => string;
   readonly direct: string;
@@ -32,19 +32,22 @@ function reachesOthers(subject: string): boolean {
 
 const digest = (text: string): Buffer => createHash('sha256').update(text).digest();
 
-/** [safety] The server knows `app` by another password, so no client gets in beside this filter. */
-function login(json: string, { shared, direct }: Passwords): string {
+/** [safety] The server knows each user by another password, so no client gets in beside this filter. */
+function login(json: string, passwords: readonly Passwords[]): string {
   const given = JSON.parse(Buffer.from(json, 'latin1').toString()) as { readonly pass?: unknown };
-  const isRight = typeof given.pass === 'string' && timingSafeEqual(digest(given.pass), digest(shared()));
+  const { pass } = given;
+  const user = passwords.find(
+    ({ shared }) => typeof pass === 'string' && timingSafeEqual(digest(pass), digest(shared())),
+  );
   // [safety] Lines are sent as Latin-1, in which a character such as U+010A would become the end of the line.
-  return Buffer.from(JSON.stringify(isRight ? { ...given, pass: direct } : given)).toString('latin1');
+  return Buffer.from(JSON.stringify(user ? { ...given, pass: user.direct } : given)).toString('latin1');
 }
 
 /**
  * The words to send on, and how many bytes of a message follow them. Throws at what is not the NATS protocol.
  * [safety] Each line is written anew from its words, so the server cannot read it in another way.
  */
-function filterLine(line: string, passwords: Passwords): { words: readonly string[]; bytes?: number } {
+function filterLine(line: string, passwords: readonly Passwords[]): { words: readonly string[]; bytes?: number } {
   const [first = '', ...rest] = line.match(/[^ \t\r]+/g) ?? [];
   const [verb, subject = '', last = ''] = [first.toUpperCase(), rest[0], rest.at(-1)];
   if (/^H?PUB$/.test(verb) && /^\d{1,9}$/.test(last)) return { words: [verb, ...rest], bytes: +last + CRLF.length };
@@ -56,7 +59,7 @@ function filterLine(line: string, passwords: Passwords): { words: readonly strin
 }
 
 /** Turns the bytes of one client into those for the server. It holds back no more than one line. */
-export function clientFilter(passwords: Passwords): Transform {
+export function clientFilter(...passwords: readonly Passwords[]): Transform {
   let [line, message_bytes] = ['', 0];
   function* filter(chunk: Buffer): Generator<Buffer> {
     for (let at = 0; at < chunk.length;) {

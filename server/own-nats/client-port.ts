@@ -7,6 +7,7 @@ import { keepTlsCurrent, readTlsFiles, tlsOptions } from '../tls/tls-files.js';
 import { type ListenAddress, listenAt } from '../process/listen.js';
 import type { TlsProtocol } from '../tls/protocol.js';
 import { clientFilter, type Passwords } from './client-filter.js';
+import type { Secrets } from './secrets.js';
 import { hostAndPort } from '../options/own-nats-options.js';
 import type { ServerConfig } from './server-config.js';
 import { linkToServer } from './server-link.js';
@@ -15,8 +16,8 @@ const TLS_HANDSHAKE = 0x16;
 
 /** Throws ConfigError. A connection lasts as long as the server keeps it, which drops silent and slow clients. */
 export async function openClientPort(
-  { clients, direct, direct_password }: ServerConfig,
-  shared: Passwords['shared'],
+  { clients, direct, direct_password, replica_password }: ServerConfig,
+  secrets: Pick<Secrets, 'appPassword' | 'replicaPassword'>,
   logger: Logger,
   { protocol, onRenewed }: { readonly protocol: TlsProtocol; readonly onRenewed: () => void },
 ): Promise<Server> {
@@ -36,18 +37,31 @@ export async function openClientPort(
     keepTlsCurrent(tls, renew, logger);
   }
   const listener = createServer({ noDelay: true }, (client) =>
-    passOn(client, direct, { shared, direct: direct_password }, secureContext),
+    passOn(
+      client,
+      direct,
+      [
+        { shared: () => secrets.appPassword, direct: direct_password },
+        { shared: () => secrets.replicaPassword, direct: replica_password },
+      ],
+      secureContext,
+    ),
   );
   const url = `${clients.tls === null ? 'nats' : 'tls'}://${hostAndPort(clients)}`;
   await listenAt(listener, clients, `--listen-nats-urls: ${url}`);
   return listener.on('error', (error) => logger.warn('a NATS client cannot be accepted', { error }));
 }
 
-function passOn(socket: Socket, address: ListenAddress, passwords: Passwords, secureContext?: SecureContext): void {
+function passOn(
+  socket: Socket,
+  address: ListenAddress,
+  passwords: readonly Passwords[],
+  secureContext?: SecureContext,
+): void {
   let client = socket;
   let isShakingHands = false;
   const abort = (): void => [client, link].forEach((each) => each.destroy());
-  const filter = clientFilter(passwords).on('error', abort);
+  const filter = clientFilter(...passwords).on('error', abort);
   // NATS greets in plain text, and the client's first byte then shows whether it wants TLS.
   const begin = (first: Buffer): void => {
     socket.pause().unshift(first);

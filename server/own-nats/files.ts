@@ -26,6 +26,8 @@ export interface ClientAccess {
   readonly user: string;
   readonly password: string;
   readonly inbox_prefix: string;
+  /** The password of the user `replica`. Earlier versions have none. */
+  readonly replica_password?: string;
   /** The server itself, which takes only the password in `direct.json`. Earlier versions have none. */
   readonly direct_url?: string;
 }

@@ -70,7 +70,7 @@ export async function startOwnNats(setup: OwnNatsSetup): Promise<OwnNats> {
   const { protocol, routeTlsRead } = setup.plan;
   // The server reloads all of its files or none, so the clients' renewal may be what the peers' has waited for.
   const onRenewed = (): void => routing.reload();
-  const clientPort = await openClientPort(config, () => secrets.appPassword, logger, { protocol, onRenewed });
+  const clientPort = await openClientPort(config, secrets, logger, { protocol, onRenewed });
   logger.info('starting a NATS server', {
     ...program,
     peers: hostAndPort(config.listen),
@@ -137,6 +137,7 @@ async function layOut(setup: OwnNatsSetup, files: OwnNatsFiles, secrets: Secrets
     advertised,
     routeTls: plan.routeTls ?? files.tls,
     tlsLimits: tlsLimits(plan, natsVersion, logger),
+    replica_password: randomBytes(32).toString('hex'),
     node_password: randomBytes(32).toString('hex'),
     // It is kept, so that a running inspector gets in again after a restart.
     direct_password: readDirectPassword(files) ?? randomBytes(32).toString('hex'),
@@ -159,6 +160,7 @@ function configWriter(files: OwnNatsFiles, config: ServerConfig, secrets: Secret
       cluster_name,
       user: 'app',
       password: secrets.appPassword,
+      replica_password: secrets.replicaPassword,
       inbox_prefix: APP_INBOX,
       direct_url: localUrl(config.direct),
     };

@@ -39,6 +39,10 @@ export class Secrets {
     return this.#derive(this.#key ?? this.#placeholder, 'app').toString('hex');
   }
 
+  get replicaPassword(): string {
+    return this.#derive(this.#key ?? this.#placeholder, 'replica').toString('hex');
+  }
+
   /** Null while there is no key. */
   get routePassword(): string | null {
     return this.#key && this.#derive(this.#key, 'route password').toString('hex');

@@ -1,5 +1,6 @@
 /** The configuration file of a node's own NATS server. */
 import { resolve } from 'node:path';
+import { etcdApiInbox } from '../../transport/subjects.js';
 import { type ListenAddress, listenAddressOf } from '../process/listen.js';
 import { commonSettings, natsString as quoted } from '../nats-server/config.js';
 import { hostAndPort, type TlsFiles } from '../options/own-nats-options.js';
@@ -20,6 +21,7 @@ export interface ServerConfig {
   readonly tlsLimits: readonly string[];
   readonly node_password: string;
   readonly direct_password: string;
+  readonly replica_password: string;
 }
 
 export const APP_INBOX = '_INBOX.app';
@@ -35,9 +37,12 @@ const tlsBlock = (files: TlsFiles, limits: readonly string[]): string =>
     .join(', ')} }`;
 
 /** The users of docs/access.md. [safety] Also on loopback, nobody gets in without a password. */
-function users({ cluster_name: cluster, node_password, direct_password }: ServerConfig): string {
+function users({ cluster_name: cluster, node_password, direct_password, replica_password }: ServerConfig): string {
   const feed = [`${cluster}.events.>`, `${cluster}.beat`];
   const shared = [`_quorate.${cluster}.>`, `${cluster}.>`];
+  // [safety] Whoever subscribes here sees the logins of a replica's clients, so `app` may not.
+  const replicas = [`${cluster}.replica.>`, `${cluster}.replicas`];
+  const answers = ['_INBOX.>', `${etcdApiInbox(cluster)}.>`];
   return `authorization {
   users: [
     {
@@ -52,6 +57,13 @@ function users({ cluster_name: cluster, node_password, direct_password }: Server
       permissions: {
         publish: { allow: ${listed([`${cluster}.>`, '$SRV.INFO.quorate'])}, deny: ${listed(feed)} }
         subscribe: { allow: ${listed([`${APP_INBOX}.>`, ...feed])}, deny: ["${APP_INBOX}.> ${DENIED_QUEUE}"] }
+      }
+    }
+    {
+      user: "replica", password: ${quoted(replica_password)}
+      permissions: {
+        publish: { allow: ${listed([`${cluster}.>`, '$SRV.INFO.quorate', ...answers])}, deny: ${listed(feed)} }
+        subscribe: { allow: ${listed([`${APP_INBOX}.>`, ...replicas])}, deny: ["${APP_INBOX}.> ${DENIED_QUEUE}"] }
       }
     }
   ]

@@ -20,6 +20,8 @@ export interface ProbedOptions {
   readonly probe_subject: string;
   /** After this much silence the connection counts as lost, and is replaced. */
   readonly silence_ms: number;
+  /** How long it waits before it tries again to subscribe where NATS has refused that. */
+  readonly denied_wait_ms?: number;
   readonly clock: Clock;
   /** Subscribes on a connection that was just dialled; the one before, if there was one, is gone. */
   attach(connection: NatsConnection): void;
@@ -60,6 +62,16 @@ export class ProbedConnection {
       await this.close();
       throw error;
     }
+  }
+
+  /** Like `open`, but after a failure it resolves too, and keeps dialling. */
+  async openOrRetry(): Promise<void> {
+    await this.dial();
+    if (this.connection !== null) await flushed(this.connection).catch(() => undefined);
+  }
+
+  get isDenied(): boolean {
+    return this.denied;
   }
 
   get connected(): boolean {
@@ -141,7 +153,7 @@ export class ProbedConnection {
     if (this.closed || this.denied || this.dialling) return;
     this.denied = true;
     this.fallSilent();
-    this.dialAfter(REFUSED_WAIT_MS);
+    this.dialAfter(this.options.denied_wait_ms ?? REFUSED_WAIT_MS);
   }
 
   private fallSilent(): void {

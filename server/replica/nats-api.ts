@@ -1,0 +1,104 @@
+/** Serves a replica's NATS clients from its router. */
+import { createLogThrottle } from '../../actors/stats/log-throttle.js';
+import { asQuorateError, errorOf } from '../../common/api/errors.js';
+import type { ReplicaStatus } from '../../common/api/replica-status.js';
+import { toName } from '../../common/api/ranges.js';
+import type { Header } from '../../common/api/store-types.js';
+import type { Clock } from '../../common/base/clock.js';
+import { limits } from '../../common/limits.js';
+import { routeOf } from '../../common/operations/registry.js';
+import type { ClusterPort } from '../../transport/etcd-api/cluster-port.js';
+import { NatsReplicaApi, type ReplicaApiOptions } from '../../transport/nats/replica-api.js';
+import type { Answer, ClientApiHandlers, PendingRequest } from '../../transport/ports/client-api.js';
+import { encodeReplicaStatus } from '../../transport/wire/replica-status.js';
+import { errorText } from '../process/error-text.js';
+import { MergedStream, type WatchSource } from './nats-watches.js';
+
+interface NatsApiParts extends Omit<ReplicaApiOptions, 'handlers' | 'cluster' | 'status'> {
+  readonly router: Pick<ClusterPort, 'request' | 'watch'>;
+  readonly replica: {
+    readonly isConnected: boolean;
+    readonly age_ms: number | null;
+    header(): Header;
+    status(): ReplicaStatus;
+  };
+  readonly warn: (message: string) => void;
+}
+
+/** It also resolves if NATS cannot be reached, and then connects later. */
+export async function serveOverNats(parts: NatsApiParts): Promise<{ close(): Promise<void> }> {
+  const { router, replica, clock, warn } = parts;
+  const warnings = createLogThrottle(clock, (text) => warn(text));
+  const source: WatchSource = {
+    router,
+    clock,
+    streams: new Set(),
+    header: () => ({ ...replica.header(), age_ms: replica.age_ms ?? Infinity }),
+    isConnected: () => replica.isConnected,
+  };
+  const handlers: ClientApiHandlers = {
+    ...onlyForMembers,
+    received: requestsTo(router, clock),
+    watching: (stream, { create, window_bytes }, principal) => {
+      const merged = new MergedStream(source, stream, window_bytes);
+      if (source.streams.size <= limits.watch_sessions_max) merged.received({ type: 'create', create }, principal);
+      else {
+        stream.refuse(errorOf('RequestTooManyRequests'));
+        merged.gone();
+      }
+      return merged;
+    },
+    refused: (kind, reason) => warnings.note(kind, `NATS clients may not reach this replica: ${reason}`),
+    failed: (error) => warnings.note('failed', `a request over NATS failed: ${errorText(error)}`),
+  };
+  const api = new NatsReplicaApi({
+    ...parts,
+    handlers,
+    cluster: () => replica.header().cluster_id || null,
+    status: () => encodeReplicaStatus(replica.status()),
+  });
+  await api.open();
+  return {
+    close: () => {
+      for (const stream of source.streams) stream.end('the replica stops');
+      return api.close();
+    },
+  };
+}
+
+/** A replica has no subjects that lead to these. */
+const onlyForMembers = {
+  inspecting: () => ({ gone: () => undefined }),
+  drills: false,
+  drill: () => Promise.resolve(''),
+  stats: () => ({}),
+  link: () => undefined,
+};
+
+/** As at the leader, a linearizable read sees the writes that its client has sent before it. */
+function requestsTo(router: NatsApiParts['router'], clock: Clock): ClientApiHandlers['received'] {
+  /** Settles when the open writes of a client have their answers. */
+  const writes = new Map<string, Promise<unknown>>();
+  const run = async (pending: PendingRequest, after: Promise<unknown> | undefined): Promise<Answer> => {
+    const { request, principal, origin, id } = pending;
+    const deadline_ms = clock.now_ms() + pending.timeout_ms;
+    if (after !== undefined) await after;
+    const timeout_ms = Math.max(1, deadline_ms - clock.now_ms());
+    return router.request(request, { principal, origin, id: id ?? undefined, timeout_ms });
+  };
+  return (requests) => {
+    for (const pending of requests) {
+      const client = pending.batch?.orderedBy ? toName(pending.batch.orderedBy) : '';
+      const [route, earlier] = [routeOf(pending.request), writes.get(client)];
+      const answered = run(pending, route === 'readIndex' ? earlier : undefined).then(
+        (answer) => pending.answer(answer),
+        (error: unknown) => pending.answer({ ok: false, error: asQuorateError(error, 'Internal') }),
+      );
+      if (client === '' || route !== 'propose') continue;
+      const all: Promise<unknown> = Promise.all([earlier, answered]).then(
+        () => writes.get(client) === all && writes.delete(client),
+      );
+      writes.set(client, all);
+    }
+  };
+}
