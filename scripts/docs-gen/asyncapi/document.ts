@@ -8,7 +8,8 @@ import { answerMap, mapValues, named, schemaRef, sharedSchemas } from './schemas
 const parameters = {
   prefix: {
     description:
-      "The cluster's name. CLUSTER.member.NAME reaches one member. _quorate.CLUSTER.as.USER calls as a user.",
+      "The cluster's name. CLUSTER.member.NAME reaches one member, and CLUSTER.replica.NAME a replica. " +
+      '_quorate.CLUSTER.as.USER calls as a user.',
     default: 'quorate',
   },
   cluster: { description: "The cluster's name.", default: 'quorate' },

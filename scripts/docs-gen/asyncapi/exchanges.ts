@@ -1,4 +1,5 @@
 /** All that is sent over NATS for clients: the declared operations, and the messages that have their own codecs. */
+import { REPLICA_STATES, type ReplicaStatus } from '../../../common/api/replica-status.js';
 import type { WatchRequest, WatchResponse } from '../../../common/api/watch-types.js';
 import { field } from '../../../common/fields/field.js';
 import { keyValue } from '../../../common/fields/kv-response-codec.js';
@@ -139,6 +140,28 @@ const feed: readonly Exchange[] = [
   },
 ];
 
+const replicas: Exchange = {
+  name: 'replicas',
+  address: '{cluster}.replicas',
+  description: 'Every replica answers with its status. CLUSTER.replica.NAME.status asks one replica.',
+  request: requestMap({}),
+  answer: answerMap({
+    name: text.schema,
+    state: field.oneOf(REPLICA_STATES).schema,
+    reason: text.schema,
+    prefixes: field.list(text).schema,
+    cluster_id: text.schema,
+    has_copy: flag.schema,
+    serves_reads: flag.schema,
+    revision: integer.schema,
+    age_ms: { type: ['number', 'null'] },
+    stale_reads_ms: integer.schema,
+    keys: integer.schema,
+    db_size: integer.schema,
+    watchers: integer.schema,
+  } satisfies Record<keyof ReplicaStatus, JsonSchema>),
+};
+
 export const exchanges: readonly Exchange[] = [
   ...declarations.map(declared),
   ...watches,
@@ -153,5 +176,6 @@ export const exchanges: readonly Exchange[] = [
     address: '{cluster}.leaderless',
     description: 'A member answers with its status only if it has had no leader for several election timeouts.',
   },
+  replicas,
   ...feed,
 ];

@@ -59,9 +59,16 @@ export const sharedSchemas = {
   IdOrNumber: {
     oneOf: [schemaRef('Id'), { type: 'integer', minimum: Number.MIN_SAFE_INTEGER, maximum: Number.MAX_SAFE_INTEGER }],
   },
-  Header: answerMap(
-    propertiesOf({ cluster_id: uint64, member_id: uint64, revision: integer, raft_term: integer, raft_index: integer }),
-  ),
+  Header: answerMap({
+    ...propertiesOf({
+      cluster_id: uint64,
+      member_id: uint64,
+      revision: integer,
+      raft_term: integer,
+      raft_index: integer,
+    }),
+    ...presentIf('a replica answers from its copy', { age_ms: integer }),
+  }),
   Error: answerMap({
     ...propertiesOf({ code: field.oneOf(Object.keys(httpStatus)), message: text, maybe_applied: flag }),
     ...presentIf('the member knows more about the cause', { detail: text }),

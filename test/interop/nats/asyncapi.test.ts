@@ -162,6 +162,9 @@ test('members', async () => {
   await call('maintenance.traffic');
 });
 
-test('every message was checked, except those of a cluster without a leader, which are a status', () => {
-  assert.deepEqual([...client.unseen], ['leaderless.request', 'leaderless.answer']);
+test('every message was checked, except the statuses of a member without a leader and of a replica', () => {
+  assert.deepEqual(
+    [...client.unseen],
+    ['leaderless.request', 'leaderless.answer', 'replicas.request', 'replicas.answer'],
+  );
 });
