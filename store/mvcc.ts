@@ -135,6 +135,10 @@ export class MvccStore implements KvStore {
     return this.flush();
   }
 
+  get has_failed(): boolean {
+    return this.#failure !== null;
+  }
+
   /** Undefined unless the state is a replica's copy. */
   get copied_revision(): number | undefined {
     return this.#state?.base.copied_revision;

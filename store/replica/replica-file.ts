@@ -19,6 +19,8 @@ export interface ReplicaFile {
   readonly contact_ms: number;
   /** The replica may have given an answer of this revision. */
   readonly floor: number;
+  /** Why the replica no longer follows its cluster. */
+  readonly halted?: string;
   /** The revision of the replica's next compaction, and the bytes of the events after it. */
   readonly history: { readonly revision: number; readonly bytes: number };
 }

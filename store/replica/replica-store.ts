@@ -11,7 +11,7 @@ import type { DirectoryLock } from '../engine/directory-lock.js';
 import type { Disk, Engine, EngineFactory } from '../engine/ports.js';
 import { DamagedError, DirectoryError } from '../errors.js';
 import { MvccStore } from '../mvcc.js';
-import type { FlushResult, KvStore } from '../ports.js';
+import type { FlushResult, KvStore, SnapshotSink } from '../ports.js';
 import { StateDirectories } from '../snapshot/state-directories.js';
 import { makeQueue } from '../state/store-state.js';
 import { CopyWriter } from './copy-writer.js';
@@ -56,6 +56,7 @@ export class ReplicaStore {
   #saved: ReplicaFile;
   #unfinished: { readonly directory: string; readonly engine: Engine } | null = null;
   #closed = false;
+  #recovery: { readonly error: unknown; readonly retry_ms: number } | null = null;
 
   private constructor(
     private readonly options: ReplicaStoreOptions,
@@ -137,10 +138,21 @@ export class ReplicaStore {
     return this.#file.floor;
   }
 
+  /** Empty unless the replica has stopped following for good. */
+  get halted(): string {
+    return this.#file.halted ?? '';
+  }
+
+  noteHalted(halted: string): Promise<void> {
+    this.#file = { ...this.#file, halted };
+    return this.#save();
+  }
+
   /** The copy has all that the cluster had at this time. */
   noteContact(contact_ms: number): void {
     this.#file = { ...this.#file, contact_ms };
-    const isDue = (): boolean => Math.abs(this.contact_ms - this.#saved.contact_ms) >= CONTACT_SAVE_MS;
+    const isDue = (): boolean =>
+      this.contact_ms < this.#saved.contact_ms || this.contact_ms >= this.#saved.contact_ms + CONTACT_SAVE_MS;
     // An earlier time on the disk is safe.
     this.#save(isDue).catch(() => undefined);
   }
@@ -152,7 +164,7 @@ export class ReplicaStore {
     if (isDue()) await this.#save(isDue);
   }
 
-  /** Writes whole revisions in one synced batch. After a failure, reads go on and writes fail until the next copy. */
+  /** Writes whole revisions in one synced batch. After a failure, reads go on and writes fail until `recover`. */
   apply(revisions: EventBatch['revisions'], upTo: number): Promise<FlushResult> {
     return this.#inTurn(async () => {
       // The newest `history_bytes` of events always stay, for watchers that are behind.
@@ -184,10 +196,7 @@ export class ReplicaStore {
   beginCopy(cluster: ClusterId, revision: number): Promise<Copy> {
     return this.#inTurn(async () => {
       this.#requireSuccessor(cluster, revision);
-      await this.#dropUnfinished();
-      // After a failed switch, the file may name a directory that is about to be removed.
-      await this.#save();
-      await this.#directories.sweep(this.#store.directory);
+      await this.#removeOtherStates();
       const directory = await this.#directories.unused();
       const copy = (this.#unfinished = { directory, engine: await this.options.engines.open(directory) });
       const writer = new CopyWriter(copy.engine, revision);
@@ -201,7 +210,8 @@ export class ReplicaStore {
             await writer.finish(this.#store.unflushed(Infinity).index + 1);
             await copy.engine.close();
             this.#unfinished = null;
-            await this.#switchTo(directory, cluster, revision);
+            await this.#switchTo(directory, cluster);
+            this.#file = { ...this.#file, history: { revision, bytes: 0 } };
           }),
         abort: () => this.#inTurn(async () => (this.#unfinished === copy ? this.#dropUnfinished() : undefined)),
       };
@@ -214,7 +224,7 @@ export class ReplicaStore {
     invariant(follows, 'a new copy is of the same cluster, and is not older', { cluster, revision });
   }
 
-  async #switchTo(directory: string, cluster: ClusterId, revision: number): Promise<void> {
+  async #switchTo(directory: string, cluster: ClusterId): Promise<void> {
     const before = this.#file.copy;
     await this.options.disk.syncDirectory('store');
     try {
@@ -229,11 +239,47 @@ export class ReplicaStore {
         throw error;
       }
     }
-    this.#file = { ...this.#file, history: { revision, bytes: 0 } };
-    this.#raiseFloor(revision);
+    this.#raiseFloor(this.revision);
     this.lost = null;
     // The next copy or start tries again.
     await this.#directories.sweep(directory).catch(() => undefined);
+  }
+
+  /**
+   * Makes the store writable after a failed write, or throws. The flushed state moves to a new directory, with its
+   * history. Closing and opening it would need less space, but would end all reads if the disk were still full.
+   */
+  recover(): Promise<void> {
+    return this.#inTurn(async () => {
+      const { clock } = this.options;
+      if (!this.#store.has_failed || !this.has_copy || this.cluster === null) return;
+      const began_ms = clock.now_ms();
+      if (this.#recovery !== null && began_ms < this.#recovery.retry_ms) throw this.#recovery.error;
+      await this.#rewriteState(this.cluster).catch((error: unknown) => {
+        // An attempt may fill the disk, so attempts take a tenth of the time at most.
+        this.#recovery = { error, retry_ms: began_ms + 10 * (clock.now_ms() - began_ms) };
+        throw error;
+      });
+    });
+  }
+
+  async #rewriteState(cluster: ClusterId): Promise<void> {
+    await this.#removeOtherStates();
+    const source = await this.#store.snapshot(cluster, this.options.cluster_name);
+    let sink: SnapshotSink | undefined;
+    try {
+      sink = await this.#directories.receive();
+      for (let piece = await source.next(); piece !== null; piece = await source.next()) await sink.add(piece);
+      await this.#switchTo((await sink.finish()).stateDirectory, cluster);
+    } finally {
+      await Promise.allSettled([source.close(), sink?.abort()]);
+    }
+  }
+
+  async #removeOtherStates(): Promise<void> {
+    await this.#dropUnfinished();
+    // After a failed switch, the file may name one of them. On a full disk, they must go even if this fails.
+    await this.#save().finally(() => this.#directories.sweep(this.#store.directory));
   }
 
   async #dropUnfinished(): Promise<void> {

@@ -87,7 +87,10 @@ test('the old state serves during a copy, and a copy that lacks keys never serve
 });
 
 test('neither another cluster nor an older revision replaces the copy', async () => {
-  const store = await (await withCopy()).restart();
+  const { store: first, restart } = await withCopy();
+  await first.noteHalted('another cluster');
+  const store = await restart();
+  assert.equal(store.halted, 'another cluster');
   await assert.rejects(store.beginCopy(clusterOf(1n), 20), /same cluster/);
   await assert.rejects(store.beginCopy(CLUSTER, 9), /not older/);
 });
@@ -105,16 +108,18 @@ test('passed-on answers and the last contact outlast a crash', async () => {
   assert.deepEqual([floor, revision, contact_ms], [14, 10, 1_000_000]);
 });
 
-test('after a failed write it shows only what is flushed, and writes nothing on top', async () => {
-  const { store, engines } = await withCopy();
+test('after a failed write it shows only what is flushed, and writes nothing before it recovers', async () => {
+  const { store, engines, restart } = await withCopy();
   engines.beforeWrite = () => Promise.reject(new Error('disk full'));
   await assert.rejects(putAt(store, 12, 'c2'), /disk full/);
+  await assert.rejects(store.recover(), /disk full/);
   engines.beforeWrite = null;
   await assert.rejects(putAt(store, 13, 'c3'), /disk full/);
   assert.deepEqual([await shown(store), store.kv.unflushed(0).revision], ['10 c1', 10]);
-  await copyAt(store, 20, 'c2');
-  await putAt(store, 21, 'c3');
-  assert.equal(await shown(store), '21 c2 c3');
+  await store.recover();
+  await putAt(store, 12, 'c2');
+  const restarted = await restart();
+  assert.deepEqual([await shown(restarted), restarted.events_from], ['12 c1 c2', 11]);
 });
 
 test('history is bounded, also across restarts, and its newest part stays', async () => {
