@@ -180,10 +180,11 @@ function receiveHeartbeat(
 ): void {
   markAll(stream, header, header.revision, heartbeat.behind, false);
   if (stream.unacknowledged_bytes > 0) acknowledge(stream);
-  const staysAtReplica = stream.connection.replica !== undefined && !stream.requireLeader;
-  stream.leaderless = heartbeat.leader || staysAtReplica ? 0 : stream.leaderless + 1;
+  const { own, members, replica } = stream.connection;
+  if (replica !== undefined && !stream.requireLeader)
+    return stream.accepted.forEach((subscription) => subscription.noteReplica(replica, !heartbeat.leader));
+  stream.leaderless = heartbeat.leader ? 0 : stream.leaderless + 1;
   if (heartbeat.leader) stream.leaderSeen_ms = stream.received_ms;
-  const { own, members } = stream.connection;
   if (stream.leaderless >= LEADERLESS_MAX) loseMember(stream, 'the member hears no leader');
   else if (stream.session?.subject && own?.isReady() && !isSilent(members, own.name, stream.received_ms)) {
     stream.member = undefined;

@@ -65,6 +65,7 @@ export class Subscription {
   private progress: 'none' | 'requested' | 'due' = 'none';
   private progressFrom: number;
   private over = false;
+  private isCutOff = false;
   /** [safety] The position belongs to this cluster's history, and means nothing to a replacement. */
   private readonly replacements: number;
 
@@ -170,7 +171,16 @@ export class Subscription {
     this.subscriber.progress(header, this.position.upTo ?? 0, requested);
   }
 
+  /** It stays on the stream of a replica that is cut off, but its subscriber must know that events are late. */
+  noteReplica(replica: string, isCutOff: boolean): void {
+    if (isCutOff === this.isCutOff) return;
+    this.isCutOff = isCutOff;
+    if (isCutOff) this.subscriber.disconnected('the replica is cut off from the cluster');
+    else this.connected(replica);
+  }
+
   connected(member: string): void {
+    this.isCutOff = false;
     this.subscriber.connected(member);
     if (this.progress !== 'none') this.stream?.requestProgress();
   }
