@@ -31,14 +31,21 @@ export interface WatchPace {
   timer: unknown;
 }
 
+export type WatchedStore = Pick<
+  NodePorts['kv'],
+  'status' | 'history' | 'previous' | 'page' | 'unflushed' | 'unflushed_bytes' | 'auth' | 'leases' | 'hasAdmitted'
+>;
+
 export interface Hub {
-  readonly ports: NodePorts;
+  readonly ports: Pick<NodePorts, 'clock'> & { readonly kv: WatchedStore };
   readonly traffic: TrafficCounter;
-  readonly settings: NodeSettings;
+  readonly settings: Pick<NodeSettings, 'watch_progress_ms'>;
   readonly system: System;
   readonly rates: Rates;
   readonly cluster: ClusterId;
   readonly member: MemberId;
+  /** Set in a replica, which has no Raft of its own to describe. */
+  readonly header: ((revision: number) => Header) | undefined;
   readonly sessions: Map<WatchStream, Session>;
   /** Writes that are being delivered. */
   readonly backlog: Backlog;
@@ -121,4 +128,4 @@ export const indexNow = ({ flushed, ahead }: Hub): Index => Math.max(flushed, ah
 export const revisionNow = (hub: Hub): number => Math.max(hub.ports.kv.status.revision, hub.ahead.revision);
 
 export const headerNow = (hub: Hub, revision = revisionNow(hub)): Header =>
-  headerOf(hub.cluster, hub.member, revision, hub.term, indexNow(hub));
+  hub.header?.(revision) ?? headerOf(hub.cluster, hub.member, revision, hub.term, indexNow(hub));

@@ -15,7 +15,7 @@ import { isEmptyRange } from '../../common/base/bytes.js';
 import { indexOf, type Principal } from '../../common/api/principal.js';
 import { denial } from '../../machines/guard.js';
 import { isFetchingState } from '../raft/raft.js';
-import { post } from '../dispatch.js';
+import { postIfOpen } from '../dispatch.js';
 import { startReads, releaseLagging } from './catch-up.js';
 import { cancelWatcher, endSession, flushOrEnd, queueWatcher } from './sending.js';
 import { channelOf, type Hub } from './hub-state.js';
@@ -29,7 +29,7 @@ export function receiveRequest(hub: Hub, session: Session, request: WatchRequest
   if (session.waiting.length === 0 && index <= hub.flushed) return answer(hub, session, request, principal);
   if (session.waiting.length >= limits.watchers_per_session_max) return endSession(hub, session);
   session.waiting.push({ request, principal, index });
-  post(hub.system, 'state', { type: 'flushRequested' });
+  postIfOpen(hub.system, 'state', { type: 'flushRequested' });
 }
 
 /**
@@ -55,7 +55,7 @@ export function answerWaiting(hub: Hub): void {
     }
     needsFlush ||= session.waiting.length > 0;
   }
-  if (needsFlush) post(hub.system, 'state', { type: 'flushRequested' });
+  if (needsFlush) postIfOpen(hub.system, 'state', { type: 'flushRequested' });
 }
 
 function answer(hub: Hub, session: Session, request: WatchRequest, principal: Principal): void {

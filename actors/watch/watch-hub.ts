@@ -3,18 +3,15 @@ import { fromCallback } from 'xstate';
 import { errorOf, QuorateError } from '../../common/api/errors.js';
 import { unreachable } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
-import type { ClusterId, Term } from '../../common/raft-types.js';
+import type { MemberId, Term } from '../../common/raft-types.js';
 import { watchResponse } from '../../common/api/watch-types.js';
 import { advance, hasBegun } from '../../machines/watchers.js';
 import type { FlushResult } from '../../store/ports.js';
 import type { WatchOpening, WatchStream } from '../../transport/ports/client-api.js';
-import type { Self } from '../../transport/ports/peers.js';
-import type { RaftInput } from '../../machines/raft/context.js';
 import { isFetchingState } from '../raft/raft.js';
 import type { InboundHandlers } from '../inbound.js';
 import { post, postIfOpen, type System } from '../dispatch.js';
 import type { WatchHubMessage } from './messages.js';
-import type { NodePorts, NodeSettings } from '../ports.js';
 import { answerWaiting, receiveRequest, sendProgress } from './requests.js';
 import { Backlog, type Job } from './backlog.js';
 import { receiveHistory, releaseLagging, startReads } from './catch-up.js';
@@ -28,13 +25,11 @@ import { isJoining } from '../../common/api/members.js';
 import type { Principal } from '../../common/api/principal.js';
 import { sampleWatchers } from './watch-traffic.js';
 
-export interface WatchHubInput {
-  readonly ports: NodePorts;
-  readonly settings: NodeSettings;
-  readonly self: Self;
-  readonly inbound: InboundHandlers;
-  readonly cluster: ClusterId;
-  readonly raft: Pick<RaftInput, 'flushedIndex' | 'hardState'>;
+export interface WatchHubInput extends Pick<Hub, 'ports' | 'settings' | 'cluster'> {
+  readonly self: { readonly member: { readonly id: MemberId } };
+  readonly inbound: Pick<InboundHandlers, 'watching' | 'watches' | 'traffic' | 'rates'>;
+  readonly raft: { readonly flushedIndex: number; readonly hardState: { readonly commitIndex: number } };
+  readonly header?: Hub['header'];
 }
 
 export const watchHubActor = fromCallback<WatchHubMessage, WatchHubInput>((actor) => {
@@ -60,7 +55,7 @@ export const watchHubActor = fromCallback<WatchHubMessage, WatchHubInput>((actor
   };
 });
 
-function newHub({ ports, settings, self, cluster, raft, inbound }: WatchHubInput, system: System): Hub {
+function newHub({ ports, settings, self, cluster, raft, inbound, header }: WatchHubInput, system: System): Hub {
   const { flushedIndex: applied, hardState } = raft;
   const { revision } = ports.kv.status;
   return {
@@ -71,6 +66,7 @@ function newHub({ ports, settings, self, cluster, raft, inbound }: WatchHubInput
     rates: inbound.rates,
     cluster,
     member: self.member.id,
+    header,
     sessions: new Map(),
     backlog: new Backlog(() => ports.clock.soon(() => postIfOpen(system, 'watchHub', { type: 'continue' }))),
     plain: newChannel(revision),
@@ -86,7 +82,8 @@ function newHub({ ports, settings, self, cluster, raft, inbound }: WatchHubInput
     joiningResponse: false,
     ticked_ms: ports.clock.now_ms(),
     term: 0 as Term,
-    leader: false,
+    // Clients leave a member that has no leader, but must stay with a replica.
+    leader: header !== undefined,
     learner: false,
     joining: false,
     flushed: applied,

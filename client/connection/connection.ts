@@ -61,7 +61,8 @@ export async function openConnection(parts: ConnectionParts): Promise<Connection
   throw refusal;
 }
 
-async function dialled(parts: ConnectionParts): Promise<Connection> {
+/** Needs no cluster: the login waits until a member asks for it. */
+export async function dialled(parts: ConnectionParts): Promise<Connection> {
   let sending = false;
   let sweepScheduled = false;
   const wake = (): void => {

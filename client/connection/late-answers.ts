@@ -42,7 +42,7 @@ export function lateAnswerCheck(state: ConnectionState): (now_ms: number) => voi
   let suspected_ms = -Infinity;
   return (now_ms) => {
     for (const attempt of state.attempts.values()) {
-      const waited_ms = now_ms - attempt.sent_ms;
+      const waited_ms = now_ms - attempt.sent_ms - (state.slack_ms ?? 0);
       if (waited_ms < LATE_MS || isHeld(attempt)) continue;
       const subject = probeSubjectOf(state, attempt);
       if (subject !== undefined) {

@@ -71,6 +71,8 @@ export interface ConnectionState {
   search?: { readonly name: string; found: ReadonlySet<string> };
   /** Set for an etcd API, whose calls come from many clients and need no order. */
   unordered?: boolean;
+  /** Set by a replica, whose link may be slow: answers and heartbeats may take so much longer. */
+  slack_ms?: number;
   /** Errors go to other programs, so they do not need the caller's stack. */
   forwardsErrors?: boolean;
   publishing: boolean;
@@ -118,7 +120,7 @@ export type ConnectionParts = Pick<
 
 const notConnected = (): Promise<never> => Promise.reject(new LinkError('disconnected', 'quorate: not connected yet'));
 
-const undialled: ClientLink = {
+export const undialled: ClientLink = {
   max_payload: 0,
   connected: false,
   request: notConnected,

@@ -1,5 +1,4 @@
 /** Follows a key or a prefix: a read, then a watch, and another read after a compaction or a restore. */
-import { errorOf, isError } from '../../common/api/errors.js';
 import { pairBytes } from '../../common/api/sizes.js';
 import { clockOf } from '../clock.js';
 import { isForeign } from '../connection/retry-policy.js';
@@ -8,6 +7,7 @@ import { retryUntilDone } from '../connection/wait.js';
 import type { Bytes, Client, GetResponse, KeyValue } from '../types.js';
 import type { EventCause, Watcher, WatchResponse } from '../watch-types.js';
 import { all, type Decode, type Decoded, decodeEntry, isInvalid, keyText } from './codec.js';
+import { PagedRead } from './paged-read.js';
 import { getAfter } from './values.js';
 
 export interface Mirrored<T> {
@@ -58,11 +58,6 @@ interface Copy<T> {
 
 const emptyCopy = <T>(): Copy<T> => ({ held: new Map(), bytes: 0, clusterId: 0n });
 
-/** Few, since the size of the values is not known yet. */
-const FIRST_PAGE_KEYS = 32;
-const PAGE_KEYS_MAX = 16_384;
-const PAGE_BYTES = 2 * 1024 * 1024;
-
 /** Nothing is read ahead but the watcher's buffer, so a slow consumer costs no memory. */
 export async function* mirror<T>(client: Client, mirrored: Mirrored<T>): AsyncGenerator<Step<T>, void> {
   const { key, prefix, signal = new AbortController().signal, onWatcher } = mirrored;
@@ -94,10 +89,6 @@ export async function* mirror<T>(client: Client, mirrored: Mirrored<T>): AsyncGe
 
 const revisionOf = <T>(decoded: Decoded<T>): number => (isInvalid(decoded) ? decoded.revision : decoded.modRevision);
 
-/** The revision of the first page is compacted, or belongs to a cluster that was replaced. */
-const isRevisionGone = (error: unknown): boolean =>
-  isError(error, 'Compacted') || isError(error, 'FutureRev') || isForeign(error);
-
 /** Reads in pages, all at the revision of the first. Values that `known` has are not decoded again. */
 async function readAll<T>(
   client: Client,
@@ -107,10 +98,11 @@ async function readAll<T>(
   failsFast: boolean,
 ): Promise<{ readonly found: Copy<T>; readonly revision: number }> {
   let found = emptyCopy<T>();
-  let [revision, limit] = [0, FIRST_PAGE_KEYS];
-  let after: Uint8Array | undefined;
+  const read = new PagedRead();
   const get = (): Promise<GetResponse> =>
-    prefix ? getAfter(client.kv, key, after, { revision, limit, signal }) : client.kv.get(key, { signal });
+    prefix
+      ? getAfter(client.kv, key, read.after, { revision: read.revision, limit: read.limit, signal })
+      : client.kv.get(key, { signal });
   const decodeNew = (kv: KeyValue) => {
     const same = known.clusterId === found.clusterId ? known.held.get(keyText(kv.key))?.decoded : undefined;
     return same !== undefined && revisionOf(same) === kv.modRevision ? same : decodeEntry(decode, kv);
@@ -119,26 +111,21 @@ async function readAll<T>(
     let page: GetResponse;
     try {
       page = await (failsFast ? get() : retryUntilDone(clockOf(client), signal, get));
-      if (revision > 0 && page.header.clusterId !== found.clusterId) throw errorOf('ClusterIDMismatch');
+      read.advance(page.header.clusterId, page.header.revision, page);
     } catch (error) {
-      if (isRevisionGone(error)) [found, revision, after] = [emptyCopy(), 0, undefined];
-      else if (isError(error, 'AnswerTooLarge') && limit > 1) limit = Math.ceil(limit / 8);
-      else throw error;
+      read.recover(error);
+      if (read.revision === 0) found = emptyCopy();
       continue;
     }
     const { kvs, header, count, more } = page;
-    revision ||= header.revision;
     found.clusterId = header.clusterId;
     const sizes = kvs.map(pairBytes);
-    const bytes = sizes.reduce((sum, size) => sum + size, 0);
-    found.bytes += bytes;
+    found.bytes += sizes.reduce((sum, size) => sum + size, 0);
     checkSize?.(found.held.size + count, found.bytes);
     for (const [at, decoded] of (await all(kvs.map(decodeNew))).entries()) {
       found.held.set(decoded.key, { decoded, bytes: sizes[at] ?? 0 });
     }
-    if (!more) return { found, revision };
-    after = kvs.at(-1)?.key;
-    limit = Math.min(PAGE_KEYS_MAX, 4 * limit, Math.ceil((kvs.length * PAGE_BYTES) / bytes));
+    if (!more) return { found, revision: read.revision };
   }
 }
 

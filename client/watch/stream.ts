@@ -197,7 +197,7 @@ function openingTimeout({ connection, member, failures, received_ms, disconnecte
 
 function timeoutReason(stream: StreamState): string | null {
   if (stream.link === null) return null;
-  const now = stream.connection.clock.now_ms();
+  const now = stream.connection.clock.now_ms() - (stream.connection.slack_ms ?? 0);
   const silence_ms = stream.session === null ? openingTimeout(stream) : SILENCE_MS;
   if (now - stream.received_ms > silence_ms) return 'nothing is heard from the member';
   const [first] = stream.creating.values();

@@ -15,7 +15,11 @@ import type { CheckPermission } from './permissions.js';
 /** What a message or an event counts in the stream's window beside its keys and values. */
 const OVERHEAD_BYTES = 64;
 
-export function ownWatches(state: ConnectionState, node: OwnNode, name: string, check: CheckPermission): OwnMember {
+interface Watched extends Pick<OwnNode, 'watch'> {
+  status(): { readonly isReady: boolean } | null;
+}
+
+export function ownWatches(state: ConnectionState, node: Watched, name: string, check: CheckPermission): OwnMember {
   return {
     name,
     isReady: () => node.status()?.isReady === true,

@@ -1,0 +1,53 @@
+/** How old a replica's copy may be: the time since the start of the last probe that the copy has caught up with. */
+import { countingSleep } from '../../../client/clock.js';
+import type { Clock } from '../../../common/base/clock.js';
+import type { ReplicaStore } from '../../../store/replica/replica-store.js';
+
+const AWAITED_MAX = 64;
+/** The two clocks are not read at the same moment. */
+const JITTER_MS = 100;
+
+export class Age {
+  /** [safety] It also runs while the machine sleeps, and no change of the wall clock sets it back. */
+  readonly now_ms: () => number;
+  #current_ms = -Infinity;
+  #awaited: { readonly revision: number; readonly began_ms: number }[] = [];
+
+  constructor(
+    private readonly store: Pick<ReplicaStore, 'has_copy' | 'revision' | 'contact_ms' | 'noteContact'>,
+    private readonly clock: Pick<Clock, 'now_ms' | 'wall_ms'>,
+  ) {
+    this.now_ms = countingSleep(
+      () => clock.now_ms(),
+      () => clock.wall_ms(),
+    );
+    const age_ms = clock.wall_ms() - store.contact_ms;
+    // [safety] A contact in the future means that the clock was set back, by an unknown time.
+    if (store.contact_ms > 0 && age_ms >= 0) this.#current_ms = this.now_ms() - age_ms;
+  }
+
+  /** Null: unknown. */
+  get ms(): number | null {
+    return this.store.has_copy && this.#current_ms > -Infinity ? Math.ceil(this.now_ms() - this.#current_ms) : null;
+  }
+
+  noteProbe(revision: number, began_ms: number): void {
+    this.#awaited[Math.min(this.#awaited.length, AWAITED_MAX)] = { revision, began_ms };
+    this.noteWrite();
+  }
+
+  noteWrite(): void {
+    const reached = this.store.has_copy ? this.store.revision : 0;
+    for (const { revision, began_ms } of this.#awaited)
+      if (revision <= reached) this.#current_ms = Math.max(this.#current_ms, began_ms);
+    this.#awaited = this.#awaited.filter(({ revision }) => revision > reached);
+  }
+
+  /** Also while cut off, so that the stored time follows a wall clock that is set back. */
+  save(): void {
+    const { ms } = this;
+    if (ms === null) return;
+    const contact_ms = Math.max(0, Math.floor(this.clock.wall_ms() - ms));
+    if (Math.abs(contact_ms - this.store.contact_ms) > JITTER_MS) this.store.noteContact(contact_ms);
+  }
+}

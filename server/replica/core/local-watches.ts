@@ -1,0 +1,147 @@
+/** Runs the node's watch hub on a replica's store. Revisions stand where the hub expects log indexes. */
+import { type Actor, createActor } from 'xstate';
+import { Rates } from '../../../actors/rates/rates.js';
+import { TrafficCounter } from '../../../actors/traffic/traffic-counter.js';
+import type { WatchedStore } from '../../../actors/watch/hub-state.js';
+import { watchHubActor, type WatchHubInput } from '../../../actors/watch/watch-hub.js';
+import { errorOf } from '../../../common/api/errors.js';
+import { ANONYMOUS } from '../../../common/api/principal.js';
+import type { Header } from '../../../common/api/store-types.js';
+import type { WatchCreate } from '../../../common/api/watch-types.js';
+import type { Clock } from '../../../common/base/clock.js';
+import { limits } from '../../../common/limits.js';
+import type { Index, Revision } from '../../../common/raft-types.js';
+import type { FlushResult } from '../../../store/ports.js';
+import type { ReplicaStore } from '../../../store/replica/replica-store.js';
+import type { WatchListener, WatchOpening, WatchStream } from '../../../transport/ports/client-api.js';
+
+interface Parts {
+  readonly store: ReplicaStore;
+  readonly clock: Clock;
+  readonly watch_progress_ms?: number | undefined;
+  readonly header: (revision: number) => Header;
+  readonly isFollowing: () => boolean;
+  readonly failed: (error: unknown) => void;
+}
+
+const ignore = (): void => undefined;
+
+export class LocalWatches {
+  /** Started by the first stream, and again after a failure. */
+  #hub: Actor<typeof watchHubActor> | null = null;
+  readonly #inbound: WatchHubInput['inbound'];
+  #revision = 0;
+
+  constructor(private readonly parts: Parts) {
+    const { clock, store } = parts;
+    const rates = new Rates({ clock, kv: store.kv }, { note: ignore, tick: ignore });
+    this.#inbound = { watching: null, watches: null, traffic: new TrafficCounter(clock), rates };
+  }
+
+  get count(): number {
+    return this.#inbound.watches?.().watchers ?? 0;
+  }
+
+  open(stream: WatchStream, opening: WatchOpening): WatchListener {
+    if (!this.parts.store.has_copy) {
+      stream.refuse(errorOf('NoLeader'));
+      return { received: ignore, gone: ignore };
+    }
+    const hub = (this.#hub ??= this.#start());
+    const from = { stream, principal: ANONYMOUS };
+    const send: typeof hub.send = (message) => void (hub === this.#hub && hub.send(message));
+    send({ type: 'opened', ...from, opening: { ...opening, create: this.#afterAnswers(opening.create) } });
+    return {
+      received: (given) => {
+        const request = given.type === 'create' ? { ...given, create: this.#afterAnswers(given.create) } : given;
+        send({ type: 'received', ...from, request });
+      },
+      gone: () => send({ type: 'gone', stream }),
+    };
+  }
+
+  /** The hub takes a gap at either end for missed events, so empty revisions stand for the changes of other keys. */
+  written({ revision, events }: FlushResult): void {
+    const first = (this.#revision + 1) as Revision;
+    const all = events.filter((each) => each.revision >= first);
+    if (all[0]?.revision !== first) all.unshift({ revision: first, events: [] });
+    if (all.at(-1)?.revision !== revision) all.push({ revision, events: [] });
+    this.#publish(revision, all);
+  }
+
+  /** [safety] With no events, each watcher reads what it has missed from the new copy, and is cancelled as compacted. */
+  copied(): void {
+    this.#publish(this.parts.store.revision, []);
+  }
+
+  tick(now_ms: number): void {
+    this.#hub?.send({ type: 'tick', now_ms });
+  }
+
+  /** Ends all streams. Their clients open new ones. */
+  stop(): void {
+    this.#hub?.send({ type: 'drain' });
+    this.#hub?.stop();
+    this.#hub = null;
+  }
+
+  #publish(revision: number, events: FlushResult['events']): void {
+    this.#revision = revision;
+    this.#hub?.send({ type: 'flushed', flushed: { index: revision as Index, revision: revision as Revision, events } });
+  }
+
+  /** [safety] "Now" is not before an answer that was passed on. */
+  #afterAnswers(create: WatchCreate): WatchCreate {
+    const { floor, revision } = this.parts.store;
+    const needsState = create.start_revision === 0 || create.initial_state;
+    if (!needsState || floor <= revision) return { ...create, after_index: 0 };
+    if (this.parts.isFollowing()) return { ...create, after_index: floor };
+    // A long wait would hold up the other watchers of the stream.
+    return {
+      ...create,
+      after_index: 0,
+      start_revision: create.start_revision || floor + Number(!create.initial_state),
+    };
+  }
+
+  #start(): Actor<typeof watchHubActor> {
+    const { store, clock, header, failed, watch_progress_ms = limits.watch_progress_ms } = this.parts;
+    const { cluster_id, member_id } = header(0);
+    this.#revision = store.revision;
+    const input = {
+      ports: { clock, kv: watchedStore(store) },
+      settings: { watch_progress_ms },
+      cluster: cluster_id,
+      self: { member: { id: member_id } },
+      inbound: this.#inbound,
+      raft: { flushedIndex: store.revision, hardState: { commitIndex: 0 } },
+      header,
+    };
+    const hub = createActor(watchHubActor, { systemId: 'watchHub', input });
+    hub.subscribe({
+      error: (error) => {
+        this.#hub = null;
+        failed(error);
+      },
+    });
+    return hub.start();
+  }
+}
+
+/** [safety] The copy's own revision counts as compacted, because its deletes are not known. */
+function watchedStore(store: ReplicaStore): WatchedStore {
+  const { kv } = store;
+  return {
+    get status() {
+      return { ...kv.status, compact_revision: store.events_from };
+    },
+    history: (request) => kv.history(request),
+    previous: (events) => kv.previous(events),
+    page: (request) => kv.page(request),
+    unflushed: (after) => kv.unflushed(after),
+    unflushed_bytes: 0,
+    auth: kv.auth,
+    leases: kv.leases,
+    hasAdmitted: () => true,
+  };
+}
