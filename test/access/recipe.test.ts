@@ -1,47 +1,18 @@
 /** The recipe of docs/access.md, block by block as it is printed, each of our tools in it, and its way back in. */
 import assert from 'node:assert/strict';
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
-import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { connect } from 'nats';
-import { endChild } from '../../server/process/process-control.js';
-import { findNatsServer } from '../../server/nats-server/program.js';
 import { freePorts } from '../process/support/ports.js';
 import { whatIsMissing } from '../interop/etcd-process.js';
-import { makeRealDirectory } from '../process/support/real-directory.js';
+import { blocksOf, openShells, root } from './guide-shell.js';
 
-const root = fileURLToPath(new URL('../../..', import.meta.url));
 const [natsPort, etcdPort, pagePort, gatewayPort] = await freePorts(4);
-const document = readFileSync(join(root, 'docs/access.md'), 'utf8')
-  .replaceAll(':4222', `:${natsPort}`)
-  .replaceAll(':2379', `:${etcdPort}`);
-const blocks = (language: string): string[] =>
-  [...document.matchAll(/^```(\w+)\n([^]*?)^```$/gm)].flatMap(([, name, text = '']) =>
-    name === language ? [text] : [],
-  );
+const blocks = blocksOf('docs/access.md', { 4222: natsPort, 2379: etcdPort });
 
 test('three services share a cluster', { skip: whatIsMissing(), timeout: 240_000 }, async (t) => {
-  const cwd = makeRealDirectory('quorate-recipe-');
-  const PATH = [join(root, 'deploy/bin'), dirname(findNatsServer().path), process.env['PATH']].join(':');
-  const options = { cwd, env: { PATH, HOME: cwd } };
-  const children: ChildProcess[] = [];
-  t.after(async () => {
-    for (const child of children.reverse()) await endChild(child, 30_000);
-    rmSync(cwd, { recursive: true, force: true });
-  });
-  const shell = (script: string) => promisify(execFile)('bash', ['-ec', script], options);
-  const inShell = (script: string) => shell(`. ./secrets.env\n${script}`);
-  const start = (line: string, ready: RegExp): Promise<void> =>
-    new Promise((resolve, reject) => {
-      const child = spawn('bash', ['-ec', `. ./secrets.env; exec env ${line.trim()} 2>&1`], options);
-      children.push(child);
-      let output = '';
-      child.stdout.on('data', (text: Buffer) => ready.test((output += text.toString())) && resolve());
-      child.once('close', () => reject(new Error(output)));
-    });
+  const { cwd, shell, inShell, start } = openShells(t);
   const [secrets = '', nats = '', up = '', users = '', stock = '', check = '', inspect = '', wayBack = ''] =
     blocks('sh');
 

@@ -1,0 +1,77 @@
+/** docs/replicas.md, block by block as it is printed: a replica behind a leaf node, through an outage. */
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { pause } from '../../server/process/clock.js';
+import { whatIsMissing } from '../interop/etcd-process.js';
+import { freePorts } from '../process/support/ports.js';
+import { blocksOf, openShells } from './guide-shell.js';
+
+const free = await freePorts(5);
+const ports = Object.fromEntries([4222, 4223, 7422, 2379, 12379].map((port, index) => [port, free[index]]));
+const [access, guide] = [blocksOf('docs/access.md', ports), blocksOf('docs/replicas.md', ports)];
+const [secrets = '', nats = '', up = '', users = ''] = access('sh');
+const [replicaUser = '', leaf = '', replica = '', reads = '', list = ''] = guide('sh');
+const [firstConf = '', centralConf = '', leafConf = ''] = [...access('conf'), ...guide('conf')];
+const etcdctl = `etcdctl --endpoints http://127.0.0.1:${ports[12379]}`;
+const exportsOf = (script: string): string => script.match(/^export .*\n/gm)?.join('') ?? '';
+const [asRoot, atSite] = [exportsOf(users), exportsOf(reads)];
+
+async function eventually(output: () => string | Promise<string>, expected: RegExp): Promise<void> {
+  const deadline_ms = performance.now() + 60_000;
+  for (; ; await pause(200)) {
+    const text = await output();
+    if (expected.test(text) || performance.now() > deadline_ms) return assert.match(text, expected);
+  }
+}
+
+test('a shop reads its keys through an outage', { skip: whatIsMissing(), timeout: 400_000 }, async (t) => {
+  const { cwd, shell, inShell, start } = openShells(t);
+  const prints = (script: string, expected: RegExp) =>
+    eventually(async () => (await inShell(`exec 2>&1; set +e\n${script}\ntrue`)).stdout, expected);
+
+  await shell(secrets);
+  writeFileSync(join(cwd, 'nats.conf'), firstConf);
+  let central = await start(nats, /Server is ready/);
+  await start(`QUORATE_BCRYPT_COST=4 ${up}`, /^ready: /m);
+  // The services of that page play no part here.
+  await inShell(`${users.match(/^(export|.* add root|.* auth enable).*\n/gm)?.join('')}${replicaUser}`);
+  const [, listen, others = ''] = /^(.*\n)[^]*?users: \[([^]*)\]/.exec(firstConf) ?? [];
+  writeFileSync(join(cwd, 'nats.conf'), listen + centralConf.replace('# your other users', () => others));
+  writeFileSync(join(cwd, 'leaf.conf'), leafConf);
+  await central.stop();
+  central = await start(nats, /Server is ready/);
+  const site = await start(leaf, /Server is ready/);
+  const first = await start(replica, /^ready: replica shop-17/m);
+
+  await t.test('connected, it serves its prefixes, and forwards the rest as the caller', async () => {
+    await prints(reads, /^(\/shops\/17\/opens\n08:00\n){2}$/);
+    await prints(asRoot + list, /^shop-17 +following +\/common\/ \/shops\/17\/ +revision 2 +heard .* ago\n$/);
+    await prints(`${etcdctl} get /shops/18/opens`, /user name is empty/);
+    await prints(`${etcdctl} --user root:$ROOT_PASSWORD put /common/motto hello`, /^OK/);
+    assert.doesNotMatch(site.output() + central.output(), /Violation/);
+  });
+
+  await t.test('a client outside the site cannot read from it', async () => {
+    const read = 'quoratectl --replica shop-17 --command-timeout 1s get /shops/17/opens';
+    await prints(`${asRoot}unset QUORATECTL_USER QUORATECTL_PASSWORD; ${read}`, /^Error: /m);
+  });
+
+  await t.test('cut off, it serves reads, also after a restart, and the tools at the site say so', async () => {
+    await central.stop();
+    await prints(`${atSite}${list.trim()} -w json`, /"name":"shop-17".*"state":"cutOff"/);
+    await prints(`${etcdctl} put /common/motto lost`, /no leader/);
+    await first.stop();
+    await start(replica, /^ready: /m);
+    await prints(reads, /^(\/shops\/17\/opens\n08:00\n){2}$/);
+    await prints(`${atSite}quoratectl doctor`, /replica shop-17 is cut off.*\[replica-cut-off\]/);
+  });
+
+  await t.test('a watcher goes on when the link returns', async () => {
+    const watcher = await start(`${etcdctl} watch /common/motto --rev 3`, /hello/);
+    await start(nats, /Server is ready/);
+    await prints(`${asRoot}quoratectl put /common/motto again`, /^OK/m);
+    await eventually(() => watcher.output(), /hello\nPUT\n\/common\/motto\nagain\n/);
+  });
+});
