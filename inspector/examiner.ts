@@ -9,6 +9,7 @@ import { diagnose } from '../machines/doctor/diagnose.js';
 import type { Examination, Finding, LoggedWarning } from '../machines/doctor/examination.js';
 import { errorText } from '../server/process/error-text.js';
 import type { DiagnosisMessage } from './feed.js';
+import { KnownReplicas } from './known-replicas.js';
 
 /** Between the end of one examination and the start of the next. */
 const PAUSE_MS = 2_000;
@@ -18,6 +19,7 @@ type Outcome = Omit<DiagnosisMessage, 'kind' | 'age_ms'> & { readonly findings: 
 export class Examiner {
   private isWatched = false;
   private isExamining = false;
+  private readonly replicas = new KnownReplicas();
   private timer: unknown;
   private last: (Outcome & { readonly began_ms: number }) | null = null;
 
@@ -30,15 +32,17 @@ export class Examiner {
   watched(anybody: boolean): void {
     this.isWatched = anybody;
     this.clock.clearTimeout(this.timer);
-    if (!anybody) this.last = null;
-    else if (!this.isExamining) void this.run();
+    if (!anybody) {
+      this.last = null;
+      this.replicas.forget();
+    } else if (!this.isExamining) void this.run();
   }
 
   /** The last diagnosis, for a page that connects later. */
   known(): readonly DiagnosisMessage[] {
     if (this.last === null) return [];
-    const { diagnosis, error, isRedacted, began_ms } = this.last;
-    return [{ kind: 'diagnosis', diagnosis, error, isRedacted, age_ms: this.clock.now_ms() - began_ms }];
+    const { diagnosis, error, isRedacted, replicas, began_ms } = this.last;
+    return [{ kind: 'diagnosis', diagnosis, error, isRedacted, replicas, age_ms: this.clock.now_ms() - began_ms }];
   }
 
   /** [safety] These name key prefixes: only for a page that may read keys. */
@@ -49,10 +53,12 @@ export class Examiner {
   private async run(): Promise<void> {
     const began_ms = this.clock.now_ms();
     this.isExamining = true;
-    const outcome = await this.examine().then(outcomeOf).catch(failureOf);
+    const examined = this.examine();
+    const outcome = await examined.then(outcomeOf).catch(failureOf);
+    const answers = (await examined.catch(() => undefined))?.replicas ?? [];
     this.isExamining = false;
     if (!this.isWatched) return;
-    this.last = { ...outcome, began_ms };
+    this.last = { ...outcome, replicas: this.replicas.update(answers, began_ms), began_ms };
     for (const message of this.known()) this.broadcast(message);
     this.timer = this.clock.setTimeout(() => void this.run(), PAUSE_MS);
   }
@@ -75,7 +81,9 @@ function outcomeOf(examination: Examination): Outcome {
     end: examination.local.end && { ...examination.local.end, error: '' },
     warnings: withoutDetails(examination.local.warnings),
   };
-  const diagnosis = diagnose({ ...examination, answers, local, top: examination.top && namelessTop(examination.top) });
+  const replicas = examination.replicas?.map((replica) => ({ ...replica, prefixes: [], reason: '' }));
+  const top = examination.top && namelessTop(examination.top);
+  const diagnosis = diagnose({ ...examination, answers, local, replicas, top });
   const { findings } = diagnose(examination);
   const isRedacted = JSON.stringify(findings) !== JSON.stringify(diagnosis.findings);
   return { diagnosis, error: '', isRedacted, findings };

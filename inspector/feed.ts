@@ -1,5 +1,6 @@
 /** The messages from the inspector's server to its pages (`/feed`), and its responses to `/drill` and `/put`. */
 import type { InspectionFrame } from '../common/api/inspection.js';
+import type { ReplicaState } from '../common/api/replica-status.js';
 import type { Diagnosis } from '../machines/doctor/examination.js';
 
 export interface MemberShown {
@@ -12,6 +13,23 @@ export interface MemberShown {
   readonly drill: boolean;
 }
 
+export interface ReplicaShown {
+  readonly name: string;
+  readonly state: ReplicaState;
+  /** It did not answer the last examination, so all else is of an earlier one. */
+  readonly isSilent: boolean;
+  /** The state in words. */
+  readonly label: string;
+  readonly note: string;
+  readonly facts: Readonly<Record<string, string>>;
+}
+
+export interface ReplicasShown {
+  /** The chart that all replicas run, as JSON. */
+  readonly definition: string;
+  readonly all: readonly ReplicaShown[];
+}
+
 export interface DiagnosisMessage {
   readonly kind: 'diagnosis';
   /** Without key prefixes, as the feed has no login. Null: the examination failed. */
@@ -20,6 +38,7 @@ export interface DiagnosisMessage {
   readonly error: string;
   /** Prefixes were left out. The call `/keys/findings` has them. */
   readonly isRedacted: boolean;
+  readonly replicas?: ReplicasShown | undefined;
   /** Time since the examination began. */
   readonly age_ms: number;
 }

@@ -27,6 +27,7 @@ import { makeMirrorCommand } from './commands/mirror/make-mirror.js';
 import { memberCommand } from './commands/member/member.js';
 import { moveLeaderCommand } from './commands/move-leader.js';
 import { putCommand } from './commands/put.js';
+import { replicaCommand } from './commands/replica.js';
 import { defineCommand } from './command-context.js';
 import type { Run } from './command-context.js';
 import { snapshotCommand } from './commands/snapshot/snapshot.js';
@@ -66,6 +67,7 @@ export function buildProgram(): Command {
     archiveCommand(),
     versionCommand(),
     memberCommand(),
+    replicaCommand(),
     authCommand(),
     userCommand(),
     roleCommand(),

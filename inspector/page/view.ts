@@ -1,7 +1,7 @@
 /** The view: everything to draw for one point in time, rebuilt at most ten times a second. */
-import type { Caller, MemberShown, Trouble } from '../feed.js';
+import type { Caller, MemberShown, ReplicasShown, Trouble } from '../feed.js';
 import type { Freshness, FreshnessTracker } from './model/freshness.js';
-import { type Examined, type Health, healthOf } from './model/health.js';
+import { type Examined, type Health, healthOf, outdated_ms } from './model/health.js';
 import type { Member } from './model/member.js';
 import type { ListedMember } from './model/membership.js';
 import type { Missing, Recording } from './model/recording.js';
@@ -17,6 +17,8 @@ export interface View {
   readonly freshness: Freshness;
   /** Of the cluster now, whatever time is selected. Unknown for a file. */
   readonly health: Health;
+  /** As of the last examination, while that holds. */
+  readonly replicas: ReplicasShown | undefined;
   readonly cluster: string;
   readonly caller: Caller | undefined;
   readonly heard: readonly MemberShown[];
@@ -101,6 +103,7 @@ function lookAt(known: Known, version: number, before: View | undefined): View {
     file: known.file,
     freshness,
     health: healthOf(known.examined, freshness, known.eventLog.membershipAt(Infinity), now_ms, known.trouble),
+    replicas: known.examined && now_ms - known.examined.at_ms <= outdated_ms ? known.examined.replicas : undefined,
     cluster: known.cluster,
     caller: known.caller,
     heard: known.heard,

@@ -9,6 +9,7 @@ import { longLockWaits } from './lock-rules.js';
 import { busiestClient } from './load-rules.js';
 import { hasOneServer, memberRules } from './member-rules.js';
 import { loggedLines } from './node-rules.js';
+import { replicaFacts, replicaRules } from './replica-rules.js';
 import { largestPrefixes, resourceRules } from './resource-rules.js';
 import { bytes, counted, duration, listed, printable } from './words.js';
 
@@ -25,7 +26,7 @@ const rules = [
 export function diagnose(examination: Examination): Diagnosis {
   const view = viewOf(examination);
   const hasAnswers = view.answers.length > 0;
-  const all = hasAnswers ? rules.flatMap((rule) => rule(view)) : unreached(view);
+  const all = [...(hasAnswers ? rules : [unreached]), ...replicaRules].flatMap((rule) => rule(view));
   const findings = all.map(printableFinding).sort((a, b) => rankOf(b) - rankOf(a));
   const health = findings[0]?.severity ?? 'healthy';
   const facts = factsOf(view, findings).map(printable);
@@ -92,6 +93,7 @@ function factsOf(view: ClusterView, findings: readonly Finding[]): readonly stri
       `${bytes(status.db_size_in_use)}${quota} used`,
     setUp.join(', '),
     ...archiveFacts(view),
+    ...replicaFacts(view),
     ...(reports[0] && !findings.some(({ kind }) => kind === 'quota') ? largestPrefixes(reports[0].report) : []),
     ...(findings.some(isBusyClient) ? [] : busiestClient(view)),
     ...restrictionOf(view),

@@ -1,4 +1,5 @@
 /** What was found by asking NATS and the members, and the diagnosis that the rules make of it. */
+import type { ReplicaStatus } from '../../common/api/replica-status.js';
 import type { Usage } from '../../common/fields/usage.js';
 import type { Top } from '../../common/traffic/top.js';
 import type { ResultBody } from '../../common/operations/registry.js';
@@ -88,6 +89,8 @@ export interface Examination {
     readonly is_needed: boolean;
     readonly is_denied: boolean;
   }[];
+  /** The replicas that have answered. */
+  readonly replicas?: readonly ReplicaStatus[] | undefined;
   readonly local?: LocalNode | undefined;
 }
 

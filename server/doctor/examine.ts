@@ -3,6 +3,7 @@ import type { Examination } from '../../machines/doctor/examination.js';
 import { readAddress } from '../../transport/nats/server-urls.js';
 import type { ClientLink } from '../../transport/ports/link.js';
 import { clusterSubject } from '../../transport/subjects.js';
+import { discoverReplicas } from '../../transport/wire/replica-status.js';
 import { realClock, within } from '../process/clock.js';
 import { localNode } from './local-node.js';
 import { Questions } from './questions.js';
@@ -28,6 +29,8 @@ const PROBED = [
 const EXAMINATION_MS = 1_800;
 /** The share of the time for which service discovery is awaited if no member list says who there is. */
 const DISCOVERY_PART = 0.25;
+/** The same for replicas, which may be far away. Where there are none, NATS says so at once. */
+const REPLICAS_PART = 0.5;
 
 /** Never rejects, and leaves nothing open on the link. */
 export async function examine(link: ClientLink, options: ExamineOptions): Promise<Examination> {
@@ -41,12 +44,15 @@ export async function examine(link: ClientLink, options: ExamineOptions): Promis
   for (const { subject } of probed) probing.probe(subject);
   const survey = new Survey(link, options);
   const done = survey.run(timeout_ms * DISCOVERY_PART);
+  // A caller that may not ask the replicas can still examine the cluster.
+  const asked = discoverReplicas(link, options.cluster, timeout_ms * REPLICAS_PART).catch(() => []);
   await within(timeout_ms, done);
   // If this process was held up, answers may have arrived that it has not read yet.
   await new Promise<void>((resolve) => realClock.soon(resolve));
   survey.end();
   probing.end();
   await done;
+  const replicas = await asked;
   const found = survey.result();
   if (found.answers.length === 0 && !link.connected) {
     const reason = link.trouble?.message.replace(/^quorate: /, '') ?? 'the connection was lost';
@@ -62,7 +68,7 @@ export async function examine(link: ClientLink, options: ExamineOptions): Promis
     is_open: link.isOpenToAll === true,
   };
   const probes = probed.map((probe) => ({ ...probe, is_denied: probing.denied.has(probe.subject) }));
-  return { ...unconnected(options, null), nats, probes, ...found };
+  return { ...unconnected(options, null), nats, probes, replicas, ...found };
 }
 
 /** Adds what a data directory shows of its node, if one is given. */

@@ -11,6 +11,8 @@ import type { Clock } from '../../../common/base/clock.js';
 import { wrongAccess } from '../../../transport/nats/credentials.js';
 import { connectLink } from '../../../transport/nats/link.js';
 import { type ClientLink, LinkError } from '../../../transport/ports/link.js';
+import { discoverReplicas } from '../../../transport/wire/replica-status.js';
+import type { ReplicaStatus } from '../../../common/api/replica-status.js';
 import { withToken } from '../../../server/auth/as-root.js';
 import { realClock, within } from '../../../server/process/clock.js';
 import { isGone, runningMembers } from '../../../server/doctor/running-members.js';
@@ -85,6 +87,18 @@ export async function connectCluster(globals: Globals): Promise<Connection> {
     observe: (name, signal) => observeLeader(client, name, signal),
     close: () => Promise.all([absence?.stop(), client.close()]).then(() => undefined),
   };
+}
+
+/** Without a login, which a site that is cut off could not make. */
+export async function listReplicas(globals: Globals, within_ms: number): Promise<readonly ReplicaStatus[]> {
+  const link = await dial(checkedOptions(globals), globals.dialTimeout, realClock).catch((error: unknown) => {
+    throw noConnection(globals, error);
+  });
+  try {
+    return await discoverReplicas(link, globals.clusterName, within_ms);
+  } finally {
+    await link.close();
+  }
 }
 
 export function checkedOptions(globals: Globals): ConnectOptions {

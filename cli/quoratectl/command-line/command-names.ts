@@ -6,7 +6,7 @@ import { didYouMean, listed } from '../../../common/base/suggestions.js';
 const laterCommands = ['alarm', 'downgrade'];
 
 /** Commands that only their whole name selects, so that `lo` is `lock`, as in etcdctl. */
-const wholeNames = ['log', 'locks', 'top', 'usage'];
+const wholeNames = ['log', 'locks', 'replica', 'top', 'usage'];
 
 export function findSubcommand(parent: Command, word: string): Command | undefined {
   const exact = parent.commands.find((command) => command.name() === word || command.aliases().includes(word));

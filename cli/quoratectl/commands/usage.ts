@@ -4,7 +4,7 @@ import { toText } from '../../../common/base/bytes.js';
 import type { Usage } from '../../../common/fields/usage.js';
 import { clusterRows, scopeText, usageTable } from '../../../machines/usage-table.js';
 import { defineCommand, type Run } from '../command-context.js';
-import type { Output } from '../output/printer.js';
+import { alignedLines, type Output } from '../output/printer.js';
 import { requestEach } from './endpoint/each-member.js';
 import type { MemberUsage } from '../../../client/types.js';
 
@@ -33,15 +33,7 @@ const asOnWire = ({ isLeader, fileError, rows, ...rest }: MemberUsage): Usage =>
 const output: Output<readonly Usage[]> = {
   simple: (members) => {
     const { columns, rows } = usageTable(members);
-    const widths = columns.map((title, at) =>
-      rows.reduce((most, row) => Math.max(most, row[at]?.length ?? 0), title.length),
-    );
-    const line = (row: readonly string[]): string =>
-      row
-        .map((cell, at) => cell.padEnd(widths[at] ?? 0))
-        .join('  ')
-        .trimEnd();
-    return rows.length === 0 ? [] : [columns, ...rows].map(line);
+    return rows.length === 0 ? [] : alignedLines([columns, ...rows]);
   },
   table: (members) => {
     const { columns, rows } = usageTable(members);

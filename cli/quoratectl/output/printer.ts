@@ -74,3 +74,14 @@ export const tabular = <T>(table: (result: T) => Rows, separator = ', '): Output
   simple: (result) => table(result).rows.map((row) => row.join(separator)),
   table,
 });
+
+/** Rows as lines whose columns begin below each other. */
+export function alignedLines(rows: Rows['rows']): string[] {
+  const widths = rows[0]?.map((_, at) => rows.reduce((most, row) => Math.max(most, row[at]?.length ?? 0), 0)) ?? [];
+  return rows.map((row) =>
+    row
+      .map((cell, at) => cell.padEnd(widths[at] ?? 0))
+      .join('  ')
+      .trimEnd(),
+  );
+}

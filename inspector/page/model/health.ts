@@ -5,7 +5,7 @@ import { type Freshness, member_silent_ms } from './freshness.js';
 import type { ListedMember } from './membership.js';
 
 /** Two examinations of up to 3 s and the pause between them, with a margin. */
-const outdated_ms = 10_000;
+export const outdated_ms = 10_000;
 
 export interface Examined extends DiagnosisMessage {
   /** When the examination began, by the page's clock. */

@@ -11,6 +11,7 @@ import { EventList } from './event-list.js';
 import { MemberCard } from './member-card.js';
 import { MembershipPanel } from './membership.js';
 import { OpenedMessage } from './opened-message.js';
+import { Replicas } from './replicas.js';
 import { SequencePanel } from './sequence.js';
 import { Timeline } from './timeline.js';
 import { Lazy } from './lazy.js';
@@ -31,12 +32,16 @@ export function Page({ store }: { readonly store: PageStore }) {
       <div className="middle">
         <main>
           {isEmpty ? (
-            <Nobody />
+            <>
+              <Replicas view={view} />
+              <Nobody />
+            </>
           ) : (
             <>
               {view.file === null && <FirstPut store={store} view={view} names={current} />}
               <Cards store={store} view={view} names={current} />
               <MembershipPanel view={view} />
+              <Replicas view={view} />
               <Lazy>
                 <ActorsPanel store={store} view={view} names={names} />
               </Lazy>

@@ -105,3 +105,4 @@ test('undo names --lease when the old lease has ended', async (t) => {
 });
 
 test('lo still stands for lock', async () => assert.match((await runCtl(['help', 'lo'])).stdout, /^NAME:\n {2}lock /));
+test('r still stands for role', async () => assert.match((await runCtl(['help', 'r'])).stdout, /^NAME:\n {2}role /));

@@ -1,0 +1,49 @@
+/** `replica list`: the replicas that answer, and how old their copies are. */
+import type { Command } from 'commander';
+import type { ReplicaStatus } from '../../../common/api/replica-status.js';
+import { ageText, reasonText, stateText } from '../../../machines/doctor/replica-rules.js';
+import { printable } from '../../../machines/doctor/words.js';
+import { defineCommand, defineGroup, type Run } from '../command-context.js';
+import { wrongWords } from '../command-error.js';
+import { alignedLines, type Output } from '../output/printer.js';
+
+const ANSWERS_WITHIN_MS = 1_000;
+
+const description = `Needs no member and no login, so it also works at a site that is cut off.
+A replica that does not answer within 1 s is not listed. Over a slow link, give a longer --command-timeout.`;
+
+export const replicaCommand = (): Command =>
+  defineGroup('replica', 'Replica related commands').addCommand(
+    defineCommand('list', 'Lists the replicas that answer, with their state and age', list).summary(description),
+  );
+
+const list: Run<unknown> = async (context, words) => {
+  if (words.length > 0) throw wrongWords('replica list has an argument too many', 'none', 'replica list -w json');
+  const { globals, settings, terminal } = context;
+  const print = await context.printer(output);
+  const within_ms = settings.has('command-timeout') ? globals.commandTimeout : ANSWERS_WITHIN_MS;
+  const replicas = await (await import('../cluster/connect.js')).listReplicas(globals, within_ms);
+  print(replicas);
+  if (replicas.length === 0) terminal.complain(`No replica of cluster "${globals.clusterName}" answers.\n`);
+};
+
+const prefixText = (prefix: string): string => (/^[^\s"]+$/.test(prefix) ? prefix : JSON.stringify(prefix));
+
+const rowOf = (replica: ReplicaStatus, revisionLabel = ''): string[] =>
+  [
+    replica.name,
+    stateText(replica.state),
+    replica.prefixes.map(prefixText).join(' ') || '(all keys)',
+    `${revisionLabel}${replica.revision}`,
+    ageText(replica),
+    reasonText(replica),
+  ].map(printable);
+
+const output: Output<readonly ReplicaStatus[]> = {
+  simple: (replicas) => alignedLines(replicas.map((each) => rowOf(each, 'revision '))),
+  table: (replicas) => ({
+    titles: ['NAME', 'STATE', 'PREFIXES', 'REVISION', 'AGE', 'REASON'],
+    rows: replicas.map((each) => rowOf(each)),
+  }),
+  json: (replicas) => ({ replicas: replicas.map((each) => ({ ...each })) }),
+};

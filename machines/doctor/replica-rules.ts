@@ -1,0 +1,75 @@
+/** Judges the replicas that have answered. Members keep no list of replicas, so a silent one cannot be missed. */
+import type { ReplicaState, ReplicaStatus } from '../../common/api/replica-status.js';
+import { type ClusterView, highest, type Rule, warning } from './cluster-view.js';
+import { counted, duration, listed, namesOf } from './words.js';
+
+const BEHIND_MS = 30_000;
+const NAMED_MAX = 5;
+const REASON_LENGTH_MAX = 600;
+
+export const stateText = (state: ReplicaState): string => (state === 'cutOff' ? 'cut off' : state);
+
+export const ageText = ({ has_copy, age_ms }: ReplicaStatus): string =>
+  !has_copy ? 'no copy yet' : age_ms === null ? 'age unknown' : `heard ${duration(age_ms)} ago`;
+
+export const reasonText = ({ reason }: ReplicaStatus): string => reason.slice(0, REASON_LENGTH_MAX);
+
+/** Which reads it serves from its copy. */
+export function serviceText({ state, serves_reads, age_ms, stale_reads_ms }: ReplicaStatus): string {
+  if (!serves_reads) return 'serves no local reads';
+  if (state === 'following' || state === 'copying') return 'serves reads';
+  const left_ms = stale_reads_ms - (age_ms ?? Infinity);
+  return left_ms > 0 ? `serves default reads for another ${duration(left_ms)}` : 'serves only serializable reads';
+}
+
+function subjectOf(replicas: readonly ReplicaStatus[]): string {
+  if (replicas.length > NAMED_MAX) return `${replicas.length} replicas are`;
+  const names = listed(namesOf(replicas));
+  return replicas.length === 1 ? `replica ${names} is` : `replicas ${names} are`;
+}
+
+const evidenceOf = (replicas: readonly ReplicaStatus[]): string[] => [
+  ...replicas
+    .slice(0, NAMED_MAX)
+    .flatMap((each) => [
+      `${each.name}: revision ${each.revision}, ${ageText(each)}, ${serviceText(each)}`,
+      ...(each.reason === '' ? [] : [`${each.name} says: ${reasonText(each)}`]),
+    ]),
+  ...(replicas.length > NAMED_MAX ? ['quoratectl replica list shows the others'] : []),
+];
+
+const halted: Rule = ({ replicas = [] }) => {
+  const found = replicas.filter(({ state }) => state === 'halted');
+  if (found.length === 0) return [];
+  const remedy = [
+    'check that the cluster has the right data: it may have been restored, or founded again by mistake',
+    "if the cluster is right: the replica's log has the command that discards its copy",
+  ];
+  return [warning('replica-halted', `${subjectOf(found)} halted`, { evidence: evidenceOf(found), remedy })];
+};
+
+const cutOff: Rule = ({ replicas = [] }) => {
+  const found = replicas.filter(({ state }) => state === 'cutOff');
+  if (found.length === 0) return [];
+  const remedy = ["check the leaf node's link, the cluster's quorum, and the replica's login, permissions and disk"];
+  return [warning('replica-cut-off', `${subjectOf(found)} cut off`, { evidence: evidenceOf(found), remedy })];
+};
+
+const behind: Rule = ({ replicas = [] }) => {
+  const found = replicas.filter(
+    ({ state, has_copy, age_ms }) =>
+      (state === 'following' || state === 'copying') && has_copy && (age_ms ?? Infinity) >= BEHIND_MS,
+  );
+  if (found.length === 0) return [];
+  const remedy = ['wait while it catches up; if the age grows, give it a faster link or disk, or fewer prefixes'];
+  return [warning('replica-behind', `${subjectOf(found)} behind`, { evidence: evidenceOf(found), remedy })];
+};
+
+export const replicaRules: readonly Rule[] = [halted, cutOff, behind];
+
+export function replicaFacts({ replicas = [] }: ClusterView): readonly string[] {
+  const rank = ({ age_ms }: ReplicaStatus): number => age_ms ?? Infinity;
+  const oldest = highest(replicas, rank);
+  if (oldest === undefined) return [];
+  return [`${counted(replicas.length, 'replica')} answered; furthest behind: ${oldest.name}, ${ageText(oldest)}`];
+}
