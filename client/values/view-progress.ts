@@ -3,6 +3,7 @@ import { errorOf, type QuorateError } from '../../common/api/errors.js';
 import type { Clock } from '../../common/base/clock.js';
 import { setAwaitedTimeout } from '../clock.js';
 import { onTimeoutOrAbort, type WaitOptions } from '../connection/wait.js';
+import { REPLICA_CUT_OFF } from '../watch/subscription.js';
 import type { Watcher } from '../watch-types.js';
 
 const POLL_FIRST_MS = 5;
@@ -40,6 +41,8 @@ export class ViewProgress {
     this.watcher = watcher;
     this.doubt();
     watcher?.on('connected', () => void this.confirm()).on('disconnected', () => this.doubt());
+    // Its outage may last for days, so the view opens as a stale one.
+    watcher?.on('disconnected', (reason) => void (reason === REPLICA_CUT_OFF && this.open()));
   }
 
   advance(revision: number, clusterId: bigint): void {

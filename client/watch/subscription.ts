@@ -7,6 +7,8 @@ import type { ConnectionState } from '../connection/state.js';
 import { toWatchResponse } from '../convert/responses.js';
 import type { WatchResponse } from '../watch-types.js';
 
+export const REPLICA_CUT_OFF = 'the replica is cut off from the cluster';
+
 export interface WatchStream {
   readonly requireLeader: boolean;
   readonly hasCapacity: boolean;
@@ -175,7 +177,7 @@ export class Subscription {
   noteReplica(replica: string, isCutOff: boolean): void {
     if (isCutOff === this.isCutOff) return;
     this.isCutOff = isCutOff;
-    if (isCutOff) this.subscriber.disconnected('the replica is cut off from the cluster');
+    if (isCutOff) this.subscriber.disconnected(REPLICA_CUT_OFF);
     else this.connected(replica);
   }
 
