@@ -70,6 +70,15 @@ const commands: readonly (readonly [name: string, description: string, load: () 
     },
   ],
   [
+    'replica',
+    'keep a copy of some prefixes, and serve it also while the cluster cannot be reached',
+    async () => {
+      const { replicaOptions } = await import('../server/replica/options.js');
+      const { runReplica } = await import('../server/replica/command.js');
+      return { options: replicaOptions, run: runReplica };
+    },
+  ],
+  [
     'test-server',
     'serve the etcd API on a cluster in memory, whose time and faults a test controls',
     async () => {
@@ -114,7 +123,10 @@ function takeOptions(command: Command, { options, argument, run }: Program): voi
   for (const [flag, { help, kind, preset }] of Object.entries(options)) {
     const shown = preset === undefined ? '' : ` (default: ${JSON.stringify(preset)})`;
     const value = kind.alone === undefined ? '<value>' : '[value]';
-    command.option(`--${flag} ${value}`, `${help}: ${kind.takes}${shown}`);
+    const option = command.createOption(`--${flag} ${value}`, `${help}: ${kind.takes}${shown}`);
+    if (kind.repeats)
+      option.argParser((text, earlier?: string) => (earlier === undefined ? text : `${earlier},${text}`));
+    command.addOption(option);
   }
   command.action(async () => {
     const textOf = (option: Option): string | undefined => {

@@ -13,6 +13,8 @@ export interface Kind<T> {
   readonly secret?: (text: string) => boolean;
   /** The value of the flag when it is given alone. */
   readonly alone?: string;
+  /** The flag may be given several times, which is the same as one list with commas. */
+  readonly repeats?: true;
   readonly read: (text: string) => T | undefined;
 }
 

@@ -22,7 +22,8 @@ export async function linkNowOrLater(
 
 const isAbsence = (error: unknown): boolean => error instanceof LinkError && error.reason === 'disconnected';
 
-function linkLater(dial: Dial, clock: Clock, refused: (reason: LinkError) => void): ClientLink {
+/** Dials in the background. */
+export function linkLater(dial: Dial, clock: Clock, refused: (reason: LinkError) => void): ClientLink {
   let link: ClientLink | null = null;
   let trouble: LinkError | undefined;
   let closed = false;

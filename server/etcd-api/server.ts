@@ -4,6 +4,7 @@ import { createLogThrottle } from '../../actors/stats/log-throttle.js';
 import type { Logger } from '../../actors/ports.js';
 import { openClusterClient } from '../cluster-client/cluster-client.js';
 import type { ClusterClient } from '../cluster-client/cluster-client.js';
+import type { ClusterPort } from '../../transport/etcd-api/cluster-port.js';
 import { openEtcdServer } from '../../transport/etcd-api/server.js';
 import type { ConnectionOptions } from '../../transport/nats/credentials.js';
 import { connectLink } from '../../transport/nats/link.js';
@@ -41,7 +42,7 @@ export interface EtcdApiSettings {
   readonly started?: Promise<void>;
   readonly request_bytes_max: number;
   /** Answers HTTP requests that are no part of etcd's gateway. */
-  readonly otherwise: (cluster: ClusterClient) => HttpListener;
+  readonly otherwise: (cluster: ClusterPort) => HttpListener;
   readonly logger: Logger;
 }
 
@@ -57,7 +58,6 @@ export interface EtcdApi {
 export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi> {
   const { clusterName, own, logger } = settings;
   const member = own?.name ?? null;
-  const listeners = socketsOf(settings.listeners);
   const owner = member ?? 'gateway';
   const dial = () => connectLink(settings.access, realClock, `${clusterName} ${owner} etcd door`);
   const logRefusal = ({ message }: Error) => logger.warn('etcd clients are not answered', { reason: message });
@@ -68,12 +68,22 @@ export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi> {
   cluster.onReplaced(() =>
     logger.warn('cluster ID mismatch: a new cluster has this name and is used from now on', { cluster: clusterName }),
   );
+  return serveEtcdApi(cluster, settings);
+}
+
+/** Serves the API in front of `cluster`, which is closed with it. */
+export async function serveEtcdApi(
+  cluster: ClusterPort & Partial<Pick<ClusterClient, 'close'>>,
+  settings: Omit<EtcdApiSettings, 'access' | 'clusterName' | 'wrap'>,
+): Promise<EtcdApi> {
+  const { own, logger } = settings;
+  const listeners = socketsOf(settings.listeners);
   const refusals = createLogThrottle<TlsRefusal>(realClock, (refusal, times) =>
     logger.warn('the TLS handshake of an etcd client failed', { event: REJECTED, ...refusal, times }),
   );
   const api = openEtcdServer({
     cluster,
-    member,
+    member: own?.name ?? null,
     isLearner: settings.isLearner,
     hasCertifiedUsers: own !== null && listeners.some(({ namesUser }) => namesUser),
     version: etcdVersion,
@@ -98,7 +108,7 @@ export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi> {
     const closed = servers.filter(({ listening }) => listening).map((server) => once(server, 'close'));
     api.close(GRACE_MS);
     await within(GRACE_MS, Promise.all(closed));
-    await cluster.close();
+    await cluster.close?.();
   };
   let ended: Promise<void> | undefined;
   const close = (): Promise<void> => (ended ??= end());

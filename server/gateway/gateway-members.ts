@@ -1,5 +1,5 @@
 /** Rewrites the member list at a gateway, so that clients that dial its URLs reach the gateway again. */
-import type { ClusterClient } from '../cluster-client/cluster-client.js';
+import type { ClusterPort } from '../../transport/etcd-api/cluster-port.js';
 import type { Result } from '../../transport/ports/client-api.js';
 import type { EtcdApiValues } from '../options/etcd-api-options.js';
 import { advertisedUrls } from '../options/listeners.js';
@@ -24,7 +24,7 @@ export function gatewayUrls(values: EtcdApiValues): GatewayUrls {
  * Every started member is listed with the gateway's URLs, under its own id and name, so commands can still name it.
  * URLs that the nodes advertise themselves are kept, unless the gateway was given others.
  */
-export const nameGateway = (cluster: ClusterClient, { urls, given }: GatewayUrls): ClusterClient => ({
+export const nameGateway = <Cluster extends ClusterPort>(cluster: Cluster, { urls, given }: GatewayUrls): Cluster => ({
   ...cluster,
   request: async (request, how) => {
     const answered = await cluster.request(request, how);

@@ -24,11 +24,13 @@ export interface Exposition {
   text(): Promise<string>;
 }
 
+export const createExposition = (look: () => View): Exposition => expositionOf(allMetrics, look);
+
 /** `look` is called once for each scrape. */
-export function createExposition(look: () => View): Exposition {
+export function expositionOf<V>(metrics: readonly Metric<V>[], look: () => V): Exposition {
   const registry = new Registry();
-  let view: View | null = null;
-  for (const metric of allMetrics) registry.registerMetric(asMetric(metric, () => view));
+  let view: V | null = null;
+  for (const metric of metrics) registry.registerMetric(asMetric(metric, () => view));
   collectDefaultMetrics({ register: registry });
   return {
     contentType: registry.contentType,
@@ -40,7 +42,7 @@ export function createExposition(look: () => View): Exposition {
 }
 
 /** As much of a metric as a registry asks for: nothing is kept between two scrapes. */
-function asMetric({ name, help, type, read }: Metric, view: () => View | null): PromMetric {
+function asMetric<V>({ name, help, type, read }: Metric<V>, view: () => V | null): PromMetric {
   const get = () => {
     const now = view();
     const samples = now === null ? [] : read(now);

@@ -74,6 +74,14 @@ export function createHealth(node: CheckedNode, settings: NodeSettings, readines
       ...readiness,
     },
   };
+  return healthOf(checks, (excluded, serializable) => wrongOverall(node, excluded, serializable, read));
+}
+
+/** Runs checks and counts their results. `overall` is the check behind /health. */
+export function healthOf(
+  checks: Readonly<Record<HealthKind, Checks>>,
+  overall: (excluded: ReadonlySet<string>, serializable: boolean) => Promise<string | null>,
+): Health {
   const countOf = (type: HealthKind) => (name: string) => ({ type, name, last: 0, success: 0, error: 0 });
   const rows: CheckCount[] = [
     ...Object.keys(checks.livez).map(countOf('livez')),
@@ -95,7 +103,7 @@ export function createHealth(node: CheckedNode, settings: NodeSettings, readines
       return { ok, text: lines.join('') };
     },
     overall: async (excluded, serializable) => {
-      const reason = await wrongOverall(node, excluded, serializable, read);
+      const reason = await overall(excluded, serializable);
       if (reason === null) counts.success++;
       else counts.failures++;
       return reason === null ? { health: 'true', reason: '' } : { health: 'false', reason };

@@ -34,20 +34,20 @@ export interface Sample {
   readonly value: number;
 }
 
-export interface Metric {
+export interface Metric<V = View> {
   readonly name: string;
   readonly type: 'counter' | 'gauge' | 'histogram' | 'summary';
   readonly help: string;
   readonly labels: readonly string[];
-  readonly read: (view: View) => readonly Sample[];
+  readonly read: (view: V) => readonly Sample[];
 }
 
 /** Null: there is no value at the moment. */
-type Read = (view: View) => number | null;
+type Read<V = View> = (view: V) => number | null;
 
 const single =
   (type: 'counter' | 'gauge') =>
-  (name: string, help: string, read: Read): Metric => ({
+  <V = View>(name: string, help: string, read: Read<V>): Metric<V> => ({
     name,
     type,
     help,
@@ -64,12 +64,12 @@ type Labels<L extends string> = Readonly<Record<L, string>>;
 
 const several =
   (type: Exclude<Metric['type'], 'histogram'>) =>
-  <L extends string>(
+  <L extends string, V = View>(
     name: string,
     help: string,
     labels: readonly L[],
-    read: (view: View) => Iterable<readonly [labels: Labels<L>, value: number]>,
-  ): Metric => ({
+    read: (view: V) => Iterable<readonly [labels: Labels<L>, value: number]>,
+  ): Metric<V> => ({
     name,
     type,
     help,
@@ -81,12 +81,12 @@ export const gauges = several('gauge');
 /** Prometheus reserves the label `quantile` for this type. */
 export const summary = several('summary');
 
-export const histograms = <L extends string>(
+export const histograms = <L extends string, V = View>(
   name: string,
   help: string,
   labels: readonly L[],
-  read: (view: View) => Iterable<readonly [labels: Labels<L>, buckets: Buckets]>,
-): Metric => ({
+  read: (view: V) => Iterable<readonly [labels: Labels<L>, buckets: Buckets]>,
+): Metric<V> => ({
   name,
   type: 'histogram',
   help,

@@ -24,7 +24,8 @@ export const failed = (status: number, text: string, headers: Readonly<Record<st
 export const notFound = failed(404, '404 page not found');
 
 export interface Pages extends Versions {
-  readonly node: CheckedNode;
+  /** A replica has none. */
+  readonly node?: CheckedNode;
   readonly health: Health;
   readonly exposition: Exposition;
 }
@@ -66,7 +67,7 @@ async function pageOf(pages: Pages, method: string, url: string): Promise<Page> 
     case 'health':
       return healthPage(pages.health, searchParams);
     case 'version':
-      return versionPage(pages, pages.node.stats() !== null);
+      return versionPage(pages, pages.node?.stats() !== null);
     default:
       return checkPage(pages.health, first as HealthKind, second, searchParams);
   }

@@ -63,13 +63,15 @@ function openStream(
     call.end(statusOf(errorOf('InvalidClientAPIVersion')));
     return { ...noopListener, received: () => undefined };
   }
-  const { principal, remaining_ms, requireLeader, signal, connection } = new GrpcCaller(call, logins);
+  const caller = new GrpcCaller(call, logins);
+  const { principal, remaining_ms, requireLeader, signal, connection } = caller;
   const listener = method({
     principal,
     remaining_ms,
     requireLeader,
     signal,
     connection,
+    reportAge: (age_ms) => caller.reportAge(age_ms),
     send: (message) => {
       if (message instanceof Uint8Array) return call.send(message);
       return isLong(message)
@@ -107,6 +109,10 @@ class GrpcCaller implements Caller {
 
   get signal(): AbortSignal {
     return this.call.signal;
+  }
+
+  reportAge(age_ms: number): void {
+    this.call.respondWith('quorate-age-ms', String(age_ms));
   }
 }
 

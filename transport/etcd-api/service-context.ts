@@ -71,7 +71,8 @@ export function createServiceContext(options: ServiceContextOptions): ServiceCon
       throw refusalOfRequest(request, principal, error);
     }
     if (caller !== undefined) noteSeen(caller.connection, answered.header);
-    const { revision, cluster_id } = answered.header;
+    const { revision, cluster_id, age_ms } = answered.header;
+    if (age_ms !== undefined) caller?.reportAge?.(age_ms);
     // A cluster that was replaced by a new one counts anew.
     if (revision >= latest.header.revision || cluster_id !== latest.header.cluster_id) latest.header = answered.header;
     return answered;

@@ -10,6 +10,7 @@ import {
   DEADLINE_EXCEEDED,
   OK,
   RESPONSE_HEADERS,
+  responseHeadersWith,
   Status,
   StatusError,
   statusOf,
@@ -39,6 +40,7 @@ export class Call<Peer> implements GrpcCall<Peer>, StreamHandler, Expiring {
   private readonly started_ms: number;
   private state: 'open' | 'ended' | 'aborted' = 'open';
   private hasResponded = false;
+  private headers: Uint8Array = RESPONSE_HEADERS;
   private isPaused = false;
   private readonly reader: MessageReader;
   /** A method that takes one message runs only once the client has finished. Until then the message waits here. */
@@ -78,6 +80,10 @@ export class Call<Peer> implements GrpcCall<Peer>, StreamHandler, Expiring {
 
   metadata(name: string): string | undefined {
     return metadataOf(this.stream.head, name);
+  }
+
+  respondWith(name: string, value: string): void {
+    this.headers = responseHeadersWith(name, value);
   }
 
   send(message: Uint8Array): boolean {
@@ -188,7 +194,7 @@ export class Call<Peer> implements GrpcCall<Peer>, StreamHandler, Expiring {
   }
 
   private beginMessage(length: number): boolean {
-    if (!this.hasResponded) this.stream.respond(RESPONSE_HEADERS);
+    if (!this.hasResponded) this.stream.respond(this.headers);
     this.hasResponded = true;
     if (this.state === 'open') {
       this.meters.sent++;

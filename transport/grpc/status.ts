@@ -73,6 +73,8 @@ function statusFields({ code, message }: GrpcStatus): Fields {
 }
 
 export const RESPONSE_HEADERS = encodeHeaders(headFields(200));
+export const responseHeadersWith = (name: string, value: string): Uint8Array =>
+  encodeHeaders([...headFields(200), [name, value]]);
 const OK_TRAILERS = encodeHeaders(statusFields(OK));
 
 export const trailersOf = (status: GrpcStatus): Uint8Array =>

@@ -13,6 +13,8 @@ export interface GrpcCall<Peer> {
   readonly signal: AbortSignal;
   /** The first value of that name, a character for each byte. Values of `-bin` names are decoded from base64. */
   metadata(name: string): string | undefined;
+  /** Gives the response its one item of metadata. After the first message this has no effect. */
+  respondWith(name: string, value: string): void;
   /** Sends a message, whose bytes must not change afterwards. After false, wait for `drained`. */
   send(message: Uint8Array): boolean;
   /** Sends one message that consists of these parts, without joining them first. */

@@ -24,11 +24,14 @@ export interface GatewayProcess {
 }
 
 /** With these flags, beside where it listens. Rejects, with its stderr, if it exits instead. */
-export async function startGateway(flags: Readonly<Record<string, string>>): Promise<GatewayProcess> {
+export async function startGateway(
+  flags: Readonly<Record<string, string>>,
+  command = ['gateway'],
+): Promise<GatewayProcess> {
   const [port = 0] = await freePorts(1);
   const url = `http://127.0.0.1:${port}`;
   const given = Object.entries({ 'listen-client-urls': url, 'log-format': 'json', ...flags });
-  const words = ['gateway', ...given.map(([flag, text]) => `--${flag}=${text}`)];
+  const words = [...command, ...given.map(([flag, text]) => `--${flag}=${text}`)];
   const child = spawn(process.execPath, [program, ...words], { stdio: ['ignore', 'pipe', 'pipe'] });
   const said: string[] = [];
   createInterface({ input: child.stderr }).on('line', (line) => said.push(line));
@@ -37,7 +40,7 @@ export async function startGateway(flags: Readonly<Record<string, string>>): Pro
   );
   const ready = await Promise.race([
     new Promise<string>((resolve) => createInterface({ input: child.stdout }).once('line', resolve)),
-    ended.then(({ code }) => Promise.reject(new Error(`quorate gateway ended with ${code}: ${said.join('\n')}`))),
+    ended.then(({ code }) => Promise.reject(new Error(`quorate ${words[0]} ended with ${code}: ${said.join('\n')}`))),
   ]);
   return {
     pid: child.pid as number,

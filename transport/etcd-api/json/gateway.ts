@@ -219,6 +219,9 @@ function callerOf({ logins }: Gateway, connection: Connection, request: HttpRequ
     requireLeader: headerOf(request, 'grpc-metadata-hasleader') === 'true',
     signal: controller.signal,
     connection,
+    reportAge: (age_ms) => {
+      if (!response.headersSent) response.setHeader('Grpc-Metadata-Quorate-Age-Ms', String(age_ms));
+    },
   };
 }
 

@@ -30,14 +30,15 @@ async function readSerializably(context: ServiceContext, request: Read, caller: 
   const { seen_index } = caller.connection;
   try {
     const answered = await context.request(request, caller);
-    if (answered.header.raft_index >= seen_index) return answered;
+    // A replica has no log index, and keeps this promise by revisions.
+    if (answered.header.age_ms !== undefined || answered.header.raft_index >= seen_index) return answered;
   } catch (error) {
     if (!(error instanceof QuorateError) || error.message !== errors.FutureRev.message) throw error;
   }
   return context.request(linearizable(request), caller);
 }
 
-function linearizable({ op, body }: Read): Read {
+export function linearizable({ op, body }: Read): Read {
   if (op === 'kv.range') return { op, body: { ...body, serializable: false } };
   return { op, body: { ...body, success: body.success.map(withoutStale), failure: body.failure.map(withoutStale) } };
 }

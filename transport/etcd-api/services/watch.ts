@@ -169,6 +169,7 @@ class Listener implements WatchListener {
 
 function begin(stream: Stream, watcher: WatcherRecord, header: Header, revision: number): void {
   watcher.begun = true;
+  if (header.age_ms !== undefined) stream.streaming.reportAge?.(header.age_ms);
   watcher.turn.run(() => sendResponse(stream, header, revision, { watch_id: watcher.id, created: true }));
   watcher.turn.end();
   if (watcher.cancelled !== null) endCancelled(stream, watcher, watcher.cancelled);

@@ -1,0 +1,66 @@
+/** [safety] A replica has no users. It serves keys of a cluster with auth only if a flag says that this is meant. */
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { needsLogin } from '../../common/api/errors.js';
+import { ANONYMOUS } from '../../common/api/principal.js';
+import { textOfFile } from '../../common/base/file-text.js';
+import { limits } from '../../common/limits.js';
+import type { ClusterPort } from '../../transport/etcd-api/cluster-port.js';
+import { ConfigError, required } from '../config/config.js';
+import { withoutLineEnd } from '../config/spellings.js';
+import { pause } from '../process/clock.js';
+import { errorText } from '../process/error-text.js';
+import { replicaOptions, type ReplicaValues } from './options.js';
+import type { LocalCopy } from './router/local-copy.js';
+
+const CHECK_MS = 500;
+const LIST = { op: 'cluster.list', body: { linearizable: false } } as const;
+const ALL_FLAGS = '--user, --password-file and --allow-anonymous-reads';
+/** In the data directory: the cluster had auth enabled. A replica that starts cut off could not ask. */
+const MARK = 'auth-enabled';
+
+const refusal = (why: string, flags: string): ConfigError =>
+  new ConfigError(
+    `${why}, but a replica has no users: whoever reaches it reads its prefixes. If that is meant, give ${flags}`,
+  );
+
+/** Returns the login with which the replica copies. Throws a ConfigError if the replica may not start. */
+export function checkedLogin(values: ReplicaValues, directory: string) {
+  const { user, 'password-file': given, 'allow-anonymous-reads': isAllowed } = values;
+  const mark = join(directory, MARK);
+  if (user === undefined && given === undefined) {
+    if (isAllowed || !existsSync(mark)) return undefined;
+    throw refusal('the cluster had auth enabled', `${ALL_FLAGS}. If auth is now disabled, delete ${mark}`);
+  }
+  const username = required('user', user, replicaOptions.user.kind);
+  const file = required('password-file', given, replicaOptions['password-file'].kind);
+  if (!isAllowed) throw refusal('--user copies keys that auth protects', '--allow-anonymous-reads');
+  const password = readPassword(file);
+  writeMark(directory);
+  return { username, password };
+}
+
+function readPassword(file: string): string {
+  try {
+    const password = withoutLineEnd(textOfFile(readFileSync(file)));
+    if (password === '') throw new Error('it is empty');
+    return password;
+  } catch (error) {
+    throw new ConfigError(`--password-file: ${JSON.stringify(file)} gives no password: ${errorText(error)}`);
+  }
+}
+
+function writeMark(directory: string): void {
+  if (!existsSync(join(directory, MARK))) writeFileSync(join(directory, MARK), '', { flush: true });
+}
+
+/** Rejects once the cluster has auth enabled. A replica without a login then stops following. */
+export async function refuseAuth(copy: LocalCopy, cluster: ClusterPort, directory: string): Promise<never> {
+  const asksForLogin = (): Promise<boolean> =>
+    cluster
+      .request(LIST, { principal: ANONYMOUS, timeout_ms: limits.request_timeout_ms })
+      .then(() => false, needsLogin);
+  while (copy.status().state === 'following' || !(await asksForLogin())) await pause(CHECK_MS);
+  writeMark(directory);
+  throw refusal('the cluster has auth enabled', ALL_FLAGS);
+}

@@ -1,0 +1,130 @@
+/** `quorate replica`: a gateway with a copy of some prefixes on its disk. */
+import type { Logger } from '../../actors/ports.js';
+import { fromText } from '../../common/base/bytes.js';
+import { SocketLock } from '../../store/engine/directory-lock.js';
+import { ReplicaStore } from '../../store/replica/replica-store.js';
+import { connectLink } from '../../transport/nats/link.js';
+import type { ClientLink } from '../../transport/ports/link.js';
+import { openClusterClient } from '../cluster-client/cluster-client.js';
+import { type Given, required, resolveOptions } from '../config/config.js';
+import { quoted } from '../config/spellings.js';
+import { linkLater, linkNowOrLater } from '../etcd-api/late-link.js';
+import { type EtcdApi, serveEtcdApi } from '../etcd-api/server.js';
+import { nameGateway } from '../gateway/gateway-members.js';
+import { listen } from '../metrics/listener.js';
+import { defaultDirectory, prepareDirectory } from '../options/data-directory.js';
+import { advertisedUrls, etcdApiListeners, httpSettings, metricsTls } from '../options/listeners.js';
+import { natsAccess } from '../options/nats-options.js';
+import { warnOfEmptyConfig, warnOfUnprotectedAccess, warnOfVariables } from '../options/startup-warnings.js';
+import { realClock, within } from '../process/clock.js';
+import { exitCodes } from '../process/exit-codes.js';
+import { openLogger } from '../process/logger.js';
+import { onStop, surviveHangup } from '../process/process-control.js';
+import { notifyReady } from '../process/systemd.js';
+import { composeStorage } from '../serve/container.js';
+import { loadRocksdb } from '../serve/rocksdb-package.js';
+import { checkedLogin, refuseAuth } from './auth-guard.js';
+import { Replica } from './core/replica.js';
+import { serveOverNats } from './nats-api.js';
+import { replicaOptions, type ReplicaValues } from './options.js';
+import { replicaPages } from './pages.js';
+import { Router } from './router/router.js';
+
+/** How long a start waits for a silent NATS server before the copy is served without it. */
+const FIRST_DIAL_MS = 1_000;
+
+interface Closable {
+  close(): Promise<void> | void;
+}
+
+interface Setup {
+  readonly name: string;
+  readonly values: ReplicaValues;
+  readonly logger: Logger;
+  /** Has a part closed at the end, before the parts that were opened earlier. */
+  readonly keep: <Part extends Closable>(part: Part) => Part;
+}
+
+/** Runs until it is stopped, and returns the exit code. */
+export async function runReplica(given: Given): Promise<number> {
+  surviveHangup();
+  const values = resolveOptions(replicaOptions, given);
+  const name = required('name', values.name, replicaOptions.name.kind);
+  const logger = openLogger(name, values['log-level'], values['log-format']);
+  warnOfEmptyConfig(values['config-file'], Object.keys(replicaOptions), logger);
+  warnOfVariables(given.environment, Object.keys(replicaOptions), logger);
+  if (values['stale-reads'] !== undefined)
+    logger.warn('--stale-reads: while this replica is cut off, its linearizable reads may return old values');
+  if (values['allow-anonymous-reads'])
+    logger.warn('--allow-anonymous-reads: whoever reaches this replica reads its prefixes');
+  const parts: Closable[] = [];
+  const keep: Setup['keep'] = (part) => {
+    parts.unshift(part);
+    return part;
+  };
+  try {
+    await serveUntilStopped({ name, values, logger, keep });
+    return exitCodes.stopped;
+  } finally {
+    for (const part of parts) await part.close();
+  }
+}
+
+async function serveUntilStopped(setup: Setup): Promise<void> {
+  const { name, values, logger, keep } = setup;
+  const stopped = new Promise<string>(onStop);
+  const [cluster_name, clock] = [values['cluster-name'], realClock];
+  const access = { ...natsAccess(values, values.servers), inbox_prefix: values['inbox-prefix'] };
+  const directory = prepareDirectory(values['data-dir'] ?? defaultDirectory(name), (text) => logger.warn(text));
+  const prefixes = (values.prefix ?? []).map(fromText);
+  const storage = composeStorage(directory, await loadRocksdb(values['rocksdb-package']));
+  const lock = new SocketLock(directory);
+  const store = keep(await ReplicaStore.open({ ...storage, lock, clock, cluster_name, prefixes }));
+  const login = checkedLogin(values, directory);
+  const dial = () => connectLink(access, clock, `${cluster_name} replica ${name}`);
+  const link = await openLink(dial, store.has_copy, logger);
+  const cluster = keep(await openClusterClient(link, cluster_name, null));
+  const stale_reads_ms = values['stale-reads'] ?? 0;
+  const afresh = `stop this replica, run mv ${quoted(directory)} ${quoted(`${directory}.old`)}, and start it again`;
+  const replica = keep(
+    await Replica.start({ name, store, link, cluster_name, prefixes, login, stale_reads_ms, afresh, clock, logger }),
+  );
+  const router = new Router(replica, store, cluster, prefixes);
+  await openPorts(setup, replica, router);
+  const request_bytes_max = values['max-request-bytes'];
+  const warn: Logger['warn'] = (...line) => logger.warn(...line);
+  keep(
+    await serveOverNats({ cluster_name, name, connection: access, clock, request_bytes_max, router, replica, warn }),
+  );
+  void replica.ready.then(() => {
+    process.stdout.write(`ready: replica ${name} of ${cluster_name}, revision ${store.revision}\n`);
+    return notifyReady(logger);
+  });
+  const guards = values['allow-anonymous-reads'] ? [] : [refuseAuth(replica, cluster, directory)];
+  logger.info('stopping', { why: await Promise.race([stopped, ...guards]) });
+}
+
+/** A copy is served even if no NATS server answers, or none lets the replica in. */
+async function openLink(dial: () => Promise<ClientLink>, hasCopy: boolean, logger: Logger): Promise<ClientLink> {
+  const refused = ({ message }: Error) => logger.error('NATS refuses this replica', { reason: message });
+  if (!hasCopy) return linkNowOrLater(dial, realClock, refused);
+  let attempt: Promise<ClientLink> | undefined;
+  const link = linkLater(() => (attempt = dial()), realClock, refused);
+  await within(FIRST_DIAL_MS, Promise.allSettled([attempt]));
+  return link;
+}
+
+/** The ports of the etcd API and of the metrics. */
+async function openPorts({ values, logger, keep }: Setup, replica: Replica, router: Router): Promise<void> {
+  const [listeners, http] = [etcdApiListeners(values), httpSettings(values)];
+  let grpc: EtcdApi['meters'] = [];
+  const pages = replicaPages(() => ({ ...replica.status(), counts: router.counts, grpc }));
+  keep(await listen(values['listen-metrics-urls'] ?? [], metricsTls(values, listeners), http, logger)).answer(pages);
+  if (listeners === null) return;
+  warnOfUnprotectedAccess(listeners, logger);
+  // Clients that take their endpoints from the member list must stay at the replica.
+  const named = nameGateway(router, { urls: advertisedUrls(values), given: true });
+  const request_bytes_max = values['max-request-bytes'];
+  const settings = { listeners, http, own: null, request_bytes_max, otherwise: () => pages, logger };
+  grpc = keep(await serveEtcdApi(named, settings)).meters;
+}

@@ -1,0 +1,59 @@
+/** The status and the member list of a replica that answers for itself. Clients need both before they read. */
+import { errorOf } from '../../../common/api/errors.js';
+import type { ReplicaStatus } from '../../../common/api/replica-status.js';
+import type { Header } from '../../../common/api/store-types.js';
+import { crc32 } from '../../../transport/wire/crc32.js';
+import { fromText } from '../../../common/base/bytes.js';
+import { declarationOf, type Request, type Result } from '../../../common/operations/registry.js';
+import { STORAGE_VERSION } from '../../../common/operations/status.js';
+import type { MemberId } from '../../../common/raft-types.js';
+import type { Answered } from '../../../transport/etcd-api/cluster-port.js';
+import { version } from '../../process/version.js';
+import type { LocalCopy } from './local-copy.js';
+
+/** An unknown age is reported as the highest, so that it passes no client's limit. */
+export const withAge = (header: Header, age_ms: number | null): Header => ({
+  ...header,
+  age_ms: Math.ceil(age_ms ?? Number.MAX_SAFE_INTEGER),
+});
+
+/** Why the replica is not connected, or null. */
+export const disconnection = ({ state, reason }: ReplicaStatus): string | null =>
+  state === 'cutOff' || state === 'halted'
+    ? `this replica is ${state === 'halted' ? state : 'cut off'}: ${reason}`
+    : null;
+
+/** Why the copy answers no such read now, or null. */
+export function obstacleToReads(status: ReplicaStatus, serializable: boolean): string | null {
+  const { has_copy, serves_reads, age_ms, stale_reads_ms } = status;
+  if (!has_copy) return 'this replica has no copy yet';
+  if (!serves_reads) return 'the copy is older than an answer that this replica has passed on';
+  const isFreshEnough = serializable || (age_ms !== null && age_ms < stale_reads_ms);
+  return isFreshEnough ? null : disconnection(status);
+}
+
+/** Throws for a request that only the cluster can answer. */
+export function ownAnswer(copy: LocalCopy, { op }: Request): Answered {
+  // The client goes on without a token, and logs in when the cluster asks for one.
+  if (op === 'auth.authenticate') throw errorOf('AuthNotEnabled');
+  if (op !== 'maintenance.status' && op !== 'cluster.list') throw errorOf('NoLeader');
+  const status = copy.status();
+  const { name, revision, db_size, age_ms } = status;
+  const own = copy.header();
+  const id = own.member_id || (BigInt(crc32(fromText(name)) + 1) as MemberId);
+  const header = withAge({ ...own, member_id: id }, age_ms);
+  const trouble = disconnection(status);
+  // Calls that require a leader work for as long as default reads do.
+  const hasLeader = trouble === null || obstacleToReads(status, false) === null;
+  const fields =
+    op === 'cluster.list'
+      ? { members: [{ id, name, state: 'voter' }] }
+      : {
+          ...{ name, version, storage_version: STORAGE_VERSION, role: 'replica', revision },
+          ...{ db_size, db_size_in_use: db_size, raft_term: header.raft_term, leader: hasLeader ? id : 0n },
+          errors: trouble === null ? [] : [trouble],
+        };
+  // The decoder gives the other fields their defaults.
+  const body = declarationOf(op).response.readResponse(fields, revision);
+  return { ok: true, header, result: { op, body } as Result };
+}
