@@ -136,8 +136,8 @@ export class MergedStream implements WatchListener {
       response: (_header, response) => this.deliver(watcher, { ...response, watch_ids: ids }),
       progress: (_header, revision, requested) => {
         if (!requested) return this.deliver(watcher, watchResponse(ids, revision));
-        this.awaited?.delete(watcher);
-        this.answerProgress();
+        // A passed-on watcher shows its revision only after this call.
+        if (this.awaited?.delete(watcher)) this.source.clock.soon(() => this.answerProgress());
       },
       ended: ({ compact_revision, error }) =>
         this.remove(watcher, compact_revision > 0 ? { compact_revision } : { cancel_reason: error.message }),
