@@ -252,7 +252,7 @@ export class ReplicaStore {
   recover(): Promise<void> {
     return this.#inTurn(async () => {
       const { clock } = this.options;
-      if (!this.#store.has_failed || !this.has_copy || this.cluster === null) return;
+      if (!this.#store.has_failed || !this.has_copy || this.cluster === null) return this.#save();
       const began_ms = clock.now_ms();
       if (this.#recovery !== null && began_ms < this.#recovery.retry_ms) throw this.#recovery.error;
       await this.#rewriteState(this.cluster).catch((error: unknown) => {

@@ -100,6 +100,8 @@ test('passed-on answers and the last contact outlast a crash', async () => {
   disk.fail('write', 'ENOSPC');
   await assert.rejects(store.noteAnswered(11), /ENOSPC/);
   assert.equal(store.floor, 11);
+  disk.fail('write', 'ENOSPC');
+  await assert.rejects(store.recover(), /ENOSPC/);
   disk.journal.length = 0;
   store.noteContact(1_000_000);
   await Promise.all([11, 14, 12].map((revision) => store.noteAnswered(revision)));
