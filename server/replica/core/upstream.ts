@@ -40,6 +40,8 @@ export class Upstream {
   async header(): Promise<Header> {
     // A cluster that went back would make the read wait for the index that was seen.
     this.connection.state.highestIndex = 0;
+    // Probes are shared already, so this one need not wait for earlier answers to fill a batch.
+    for (const queue of this.connection.state.queues.values()) queue.unanswered = [];
     return (await this.range({ keys_only: true, limit: 1 })).header;
   }
 
