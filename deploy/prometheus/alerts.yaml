@@ -168,3 +168,11 @@ groups:
           runbook: docs/troubleshooting.md#archive-gap
           summary: 'each archive directory of {{ $labels.job }} has a gap'
           description: Run `quoratectl doctor` to see whether the directories together have all revisions.
+      - alert: QuorateReplicaStale
+        expr: quorate_replica_age_seconds{job="quorate-replica"} > 60
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/troubleshooting.md#replica-cut-off
+          summary: 'the copy of replica {{ $labels.instance }} is out of date'
+          description: The replica is cut off, halted or behind. Its log and its page /health say why.

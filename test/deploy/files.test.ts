@@ -11,6 +11,7 @@ import { resolveOptions } from '../../server/config/config.js';
 import { etcdApiListeners } from '../../server/options/listeners.js';
 import { exitCodes } from '../../server/process/exit-codes.js';
 import { version } from '../../server/process/version.js';
+import { replicaMetrics } from '../../server/replica/pages.js';
 import { createExposition, allMetrics } from '../../server/metrics/exposition.js';
 import { findNatsServer } from '../../server/nats-server/program.js';
 import { nodeSettings, serveOptions } from '../../server/options/node-options.js';
@@ -170,7 +171,7 @@ describe('alerts and dashboard', () => {
   /** The name and the labels of every metric that this build exports. */
   const exported = (async () => {
     const known = new Map<string, readonly string[]>();
-    for (const { name, type, labels } of allMetrics) {
+    for (const { name, type, labels } of [...allMetrics, ...replicaMetrics]) {
       if (type !== 'histogram') known.set(name, labels);
       else for (const part of ['bucket', 'sum', 'count']) known.set(`${name}_${part}`, [...labels, 'le']);
     }
@@ -230,7 +231,7 @@ describe('alerts and dashboard', () => {
     for (const { alert, expr, labels, annotations } of rules) {
       await checkQuery(expr, alert);
       // An etcd in the same Prometheus has metrics of the same names.
-      assert.doesNotMatch(expr, /\b(etcd|os|quorate)_\w+\b(?!\{job="quorate")/, alert);
+      assert.doesNotMatch(expr, /\b(etcd|os|quorate)_\w+\b(?!\{job="quorate(-replica)?")/, alert);
       assert.match(labels.severity, /^(warning|critical)$/, alert);
       assert.ok(annotations.summary.length > 10 && annotations.description.length > 10, alert);
     }

@@ -15,15 +15,22 @@ const client = await cluster.connect();
 const offline = { servers: `nats://127.0.0.1:${(await freePorts(1)).join()}` };
 for (const key of ['/a/1', '/b/1', '/other']) await client.kv.put(key, 'one');
 
+const connected = new Set<string>();
+
 async function start(flags: Record<string, string> = {}): Promise<GatewayProcess> {
   const own = { ...gatewayBefore(cluster), name: 'shop', 'data-dir': join(cluster.directory, 'shop'), ...flags };
   const replica = await startGateway(own, ['replica', '--prefix', '/a/', '--prefix', '/b/']);
   cluster.beforeStop(() => replica.stop());
+  if (!('servers' in flags)) connected.add(replica.url);
   return replica;
 }
 
 async function call({ url }: GatewayProcess, path: string, body: object, headers: Record<string, string> = {}) {
-  const response = await fetch(`${url}/v3/${path}`, { method: 'POST', body: JSON.stringify(body), headers });
+  const post = () => fetch(`${url}/v3/${path}`, { method: 'POST', body: JSON.stringify(body), headers });
+  let response = await post();
+  // On a busy machine, a connected replica may count as cut off for a moment.
+  if (response.status === 503 && connected.has(url))
+    await until(`${path} is served`, async () => (response = await post()).status !== 503);
   const json = (await response.json()) as {
     message?: string;
     token?: string;
@@ -61,7 +68,11 @@ test('connected, it answers its prefixes, passes the rest on, and is no member',
     members?.map(({ clientURLs }) => clientURLs),
     [[replica.url]],
   );
-  assert.match(await page(replica, '/health'), /^200/);
+  await until('it is healthy', async () => (await page(replica, '/health')).startsWith('200'));
+  const { header } = await client.kv.put('/other', 'last');
+  await until('it has caught up', async () =>
+    (await page(replica, '/readyz?verbose')).includes(`revision ${header.revision},`),
+  );
   assert.deepEqual(await replica.terminate(), { code: 0, signal: null });
   await assert.rejects(start({ 'peer-key-file': 'key' }), /ended with 2/);
 });
@@ -100,6 +111,7 @@ test("within --stale-reads, etcd's clients connect and read as usual, and learn 
 test('with auth it runs only if anonymous reads are allowed, and lends its login to nobody', async () => {
   const unaware = await start();
   await following(unaware);
+  await call(unaware, 'auth/role/add', { name: 'root' });
   await call(unaware, 'auth/user/add', { name: 'root', password: 'secret' });
   await call(unaware, 'auth/user/grant', { user: 'root', role: 'root' });
   await client.auth.enable();
