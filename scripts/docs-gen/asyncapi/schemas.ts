@@ -40,7 +40,8 @@ function complete({ presentIf: condition, ...schema }: JsonSchema, side: 'reques
   }
   if (type === field.bytes.schema.type) return schemaRef('Bytes');
   if (type === uint64.schema.type) return schemaRef(side === 'request' ? 'IdOrNumber' : 'Id');
-  if (type?.includes('null')) return { oneOf: [complete({ ...schema, type: 'object' }, side), { type: 'null' }] };
+  if (type?.includes('null') && type.includes('object'))
+    return { oneOf: [complete({ ...schema, type: 'object' }, side), { type: 'null' }] };
   if (title !== undefined) return schemaRef(title);
   if (items !== undefined) return { type, items: complete(items, side) };
   if (properties !== undefined) return side === 'request' ? requestMap(properties) : answerMap(properties);

@@ -82,7 +82,10 @@ export class Router implements ClusterPort {
         unlessAborted(this.cluster.contend(name, lease, value, { ...by, signal }), signal),
       );
       // [safety] The key's header is from before the wait. Local reads must show what the previous holder wrote.
-      await this.#passOn({ op: 'kv.range', body: probe(false) }, { ...by, timeout_ms: limits.request_timeout_ms });
+      await this.#passOn(
+        { op: 'kv.range', body: { ...probe(false), key: key.key } },
+        { ...by, timeout_ms: limits.request_timeout_ms },
+      );
       return key;
     } catch (error) {
       throw this.copy.isConnected ? error : unknownOutcome();
