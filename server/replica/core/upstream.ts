@@ -36,13 +36,16 @@ export class Upstream {
     }));
   }
 
-  /** A linearizable read of the header alone, which needs no right. */
+  /**
+   * The header of a linearizable read. [safety] It reads a key that the replica may read, because a member answers a
+   * denied header probe with its flushed revision, which may be old.
+   */
   async header(): Promise<Header> {
     // A cluster that went back would make the read wait for the index that was seen.
     this.connection.state.highestIndex = 0;
     // Probes are shared already, so this one need not wait for earlier answers to fill a batch.
     for (const queue of this.connection.state.queues.values()) queue.unanswered = [];
-    return (await this.range({ keys_only: true, limit: 1 })).header;
+    return (await this.range({ key: this.ranges[0]?.key ?? NUL, keys_only: true, limit: 1 })).header;
   }
 
   async checkRights(): Promise<void> {
