@@ -80,6 +80,7 @@ async function serveUntilStopped(setup: Setup): Promise<void> {
   const storage = composeStorage(directory, await loadRocksdb(values['rocksdb-package']));
   const lock = new SocketLock(directory);
   const store = keep(await ReplicaStore.open({ ...storage, lock, clock, cluster_name, prefixes }));
+  if (store.lost !== null) logger.warn(`the replica needs a new copy: ${store.lost}`);
   const login = checkedLogin(values, directory);
   const dial = () => connectLink(access, clock, `${cluster_name} replica ${name}`);
   const link = await openLink(dial, store.has_copy, logger);
