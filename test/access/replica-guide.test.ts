@@ -47,7 +47,7 @@ test('a shop reads its keys through an outage', { skip: whatIsMissing(), timeout
 
   await t.test('connected, it serves its prefixes, and forwards the rest as the caller', async () => {
     await prints(reads, /^(\/shops\/17\/opens\n08:00\n){2}$/);
-    await prints(asRoot + list, /^shop-17 +following +\/common\/ \/shops\/17\/ +revision 2 +heard .* ago\n$/);
+    await prints(asRoot + list, /^shop-17 +following +\/shops\/17\/ \/common\/ +revision 2 +heard .* ago\n$/);
     await prints(`${etcdctl} get /shops/18/opens`, /user name is empty/);
     await prints(`${etcdctl} --user root:$ROOT_PASSWORD put /common/motto hello`, /^OK/);
     assert.doesNotMatch(site.output() + central.output(), /Violation/);
