@@ -40,7 +40,7 @@ const tlsBlock = (files: TlsFiles, limits: readonly string[]): string =>
 function users({ cluster_name: cluster, node_password, direct_password, replica_password }: ServerConfig): string {
   const feed = [`${cluster}.events.>`, `${cluster}.beat`];
   const shared = [`_quorate.${cluster}.>`, `${cluster}.>`];
-  // [safety] Whoever subscribes here sees the logins of a replica's clients, so `app` may not.
+  // [safety] A subscriber here sees the logins of a replica's clients, so `app` may not.
   const replicas = [`${cluster}.replica.>`, `${cluster}.replicas`];
   const answers = ['_INBOX.>', `${etcdApiInbox(cluster)}.>`];
   return `authorization {

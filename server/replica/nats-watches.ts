@@ -40,7 +40,7 @@ interface Watcher {
 
 export class MergedStream implements WatchListener {
   private readonly watchers = new Map<number, Watcher>();
-  /** Responses that wait for room in the window. Their watchers are paused, so each has at most one here. */
+  /** Responses that wait while the window is full. Their watchers are paused, so each has at most one here. */
   private readonly outbox: WatchResponse[] = [];
   private readonly paused = new Set<Watcher>();
   /** The bytes of each message, by its number. */

@@ -1,6 +1,6 @@
 /**
  * A replica's client API on NATS: the members' endpoints below its own root, and its status. It is no NATS service, so
- * whoever looks for members does not find it.
+ * a search for members does not find it.
  */
 import { randomBytes } from 'node:crypto';
 import { type Msg, type NatsConnection, nuid } from 'nats';

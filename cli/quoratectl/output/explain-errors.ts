@@ -10,8 +10,11 @@ type Meaning = (globals: Globals) => string;
 const meanings: ReadonlyMap<string, Meaning> = new Map<string, Meaning>([
   [
     errors.NoLeader.message,
-    ({ clusterName }) =>
-      `most members of cluster "${clusterName}" are down, or they are choosing a leader; quoratectl doctor shows which`,
+    ({ clusterName, replica }) =>
+      replica
+        ? `replica "${replica}" does not follow the cluster; quoratectl replica list shows why`
+        : `most members of cluster "${clusterName}" are down, or they are choosing a leader; ` +
+          'quoratectl doctor shows which',
   ],
   [
     errors.Timeout.message,
