@@ -286,7 +286,7 @@ export interface Maintenance {
   /** The hash of a member's revisions up to `revision`; 0 or none is the latest. */
   hashKv(member?: string, revision?: number, options?: CallOptions): Promise<HashKvResponse>;
   /** The rules of a member's `--limits-file`, with their use. */
-  usage(member?: string, options?: CallOptions): Promise<MemberUsage>;
+  usage(member: string, options?: CallOptions): Promise<MemberUsage>;
   /** Releases the free space in a member's files, and resolves when that is done. The member serves meanwhile. */
   defragment(member?: string, options?: CallOptions): Promise<{ readonly header: ResponseHeader }>;
   /**

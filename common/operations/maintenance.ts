@@ -99,7 +99,7 @@ export const maintenanceOperations = [
   operation('maintenance.usage', {
     request: {},
     response: usage,
-    servedBy: 'member',
+    servedBy: 'named',
     route: 'local',
     effect: 'read',
     needs: 'user',

@@ -87,7 +87,7 @@ test('a user learns only of the prefixes that the user may read', async () => {
   await client.auth.enable();
   const ann = await cluster.connect({ username: 'ann', userPassword: 'secret', timeoutMs: 60_000 });
   assert.deepEqual(
-    (await ann.maintenance.usage()).rows.map(({ scope }) => toText(scope)),
+    (await ann.maintenance.usage('n1')).rows.map(({ scope }) => toText(scope)),
     ['/b/'],
   );
   await assert.rejects(ann.kv.put('/t/a/other', ''), /permission denied/);
