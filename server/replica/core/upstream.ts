@@ -45,7 +45,7 @@ export class Upstream {
     this.connection.state.highestIndex = 0;
     // Probes are shared already, so this one need not wait for earlier answers to fill a batch.
     for (const queue of this.connection.state.queues.values()) queue.unanswered = [];
-    return (await this.range({ key: this.ranges[0]?.key ?? NUL, keys_only: true, limit: 1 })).header;
+    return (await this.range({ key: this.ranges[0]?.key ?? NUL, count_only: true })).header;
   }
 
   async checkRights(): Promise<void> {

@@ -219,6 +219,7 @@ test('it needs only the right to read, and is cut off while it lacks that', asyn
   await grant('/a/').then(() => grant('/b/'));
   await run(auth.enable());
   const { replica, becomes, get } = await start('following', { login: { username: 'edge', password: 'pw' } });
+  for (const value of ['1', '2', '3']) assert.equal(await put('/a/k', value).then(() => get('/a/k')), value);
   await run(auth.roleRevokePermission('edge', '/b/', { prefix: true }));
   await put('/b/k');
   await becomes('cutOff');
