@@ -111,6 +111,7 @@ export const layers: readonly Layer[] = [
     prefix: 'server/',
     imports: serverAndBelow,
     packages: {
+      xstate: /\/replica\/core\//,
       'node:': all,
       tsyringe: all,
       'reflect-metadata': all,

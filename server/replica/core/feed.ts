@@ -15,7 +15,7 @@ interface Batch {
 }
 
 /** The watcher's member may learn of the probe's revision a moment after the probe, so it is asked again. */
-const ASK_AGAIN_MS = [4, 16];
+const REPEAT_AFTER_MS = [4, 16];
 /** The pause before a member that is behind is asked again. */
 const BEHIND_MS = 2;
 
@@ -70,11 +70,11 @@ export class Feed implements Subscriber {
   }
 
   /** Asks for progress beside a probe, which saves a second round trip. */
-  askAhead(): void {
+  requestProgressAhead(): void {
     const { clock, slack_ms = 0 } = this.upstream.connection.state;
-    const ask = (): void => this.#subscription.requestProgress();
-    ask();
-    for (const delay_ms of ASK_AGAIN_MS) if (delay_ms < slack_ms / 4) clock.setTimeout(ask, delay_ms);
+    const request = (): void => this.#subscription.requestProgress();
+    request();
+    for (const delay_ms of REPEAT_AFTER_MS) if (delay_ms < slack_ms / 4) clock.setTimeout(request, delay_ms);
   }
 
   close(): void {

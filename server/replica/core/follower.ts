@@ -151,7 +151,7 @@ export class Follower {
   async #probe(): Promise<number> {
     const [known, began_ms] = [this.options.store.floor, this.age.now_ms()];
     const asked = this.upstream.header();
-    if (this.#readsWait) this.#feed?.askAhead();
+    if (this.#readsWait) this.#feed?.requestProgressAhead();
     this.#readsWait = false;
     const header = await asked;
     this.#requireSameHistory(header, known);

@@ -69,7 +69,7 @@ export class LocalWatches {
     this.#publish(revision, all);
   }
 
-  /** [safety] With no events, each watcher reads what it has missed from the new copy, and is cancelled as compacted. */
+  /** [safety] Each watcher looks in the new copy for what it has missed, and is cancelled as compacted. */
   copied(): void {
     this.#publish(this.parts.store.revision, []);
   }

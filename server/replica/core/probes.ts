@@ -19,7 +19,7 @@ export class Probes {
 
   constructor(
     private readonly clock: Clock,
-    private readonly ask: () => Promise<number>,
+    private readonly request: () => Promise<number>,
   ) {
     this.#stalled_ms = stallMeter(clock, STALL_MS);
   }
@@ -66,7 +66,7 @@ export class Probes {
     if (this.#open.size >= OPEN_MAX) await Promise.race(this.#open).catch(() => undefined);
     this.#next = null;
     this.#silentSince_ms = Math.min(this.#silentSince_ms, clock.now_ms());
-    const asked = this.ask();
+    const asked = this.request();
     this.#open.add(asked);
     const revision = await asked.finally(() => this.#open.delete(asked));
     this.#silentSince_ms = this.#open.size === 0 ? Infinity : clock.now_ms();

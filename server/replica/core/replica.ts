@@ -53,7 +53,7 @@ export class Replica {
   readonly #watches: LocalWatches;
   readonly #streams: StreamPool;
   readonly #subscribers = new Set<() => void>();
-  /** Called when the state or the revision changes. */
+  /** Called at each tick, and when the state or the revision changes. */
   readonly #waiters = new Set<() => void>();
   #timer: unknown;
 

@@ -76,7 +76,7 @@ function faultyHost(
   return { link, clock: { ...clock, wall_ms: () => clock.wall_ms() + faults.clock_ms } };
 }
 
-/** The values, joined. */
+/** The values, joined by commas. */
 async function get(replica: Replica, key: string, options?: GetOptions): Promise<string> {
   const answer = await replica.read({ op: 'kv.range', body: rangeRequest(key, options) }, { timeout_ms: 30_000 });
   if (answer === null) return 'passed on';
