@@ -37,7 +37,7 @@ export const replicaOptions = {
   ...gatewayOptions,
   'advertise-client-urls': {
     ...gatewayOptions['advertise-client-urls'],
-    help: 'where etcd clients reach this replica: its member list shows only these URLs (default: --listen-client-urls)',
+    help: 'where etcd clients reach this replica: its member list has only these URLs (default: --listen-client-urls)',
   },
 } satisfies Options;
 

@@ -2,6 +2,7 @@
 import { onAbort } from '../../../client/connection/abort-signals.js';
 import { routeFrom } from '../../../client/connection/routing.js';
 import { unlessAborted } from '../../../client/connection/wait.js';
+import { isHeaderProbe } from '../../../common/api/default-requests.js';
 import { asQuorateError, errorOf, withoutDetail } from '../../../common/api/errors.js';
 import { MEMBER } from '../../../common/api/principal.js';
 import { limits } from '../../../common/limits.js';
@@ -121,6 +122,9 @@ export class Router implements ClusterPort {
     // [safety] The member that answered a serializable read may be behind this replica.
     if (answered.header.revision < floor && isRangeOrTxn(request) && routeOf(request) === 'local')
       return this.#passOn(linearizable(request), how);
+    // [safety] The cluster's revision went back, and the replica has not halted yet. A probe shows no key.
+    const showsKeys = request.op === 'kv.txn' || (request.op === 'kv.range' && !isHeaderProbe(request.body));
+    if (answered.header.revision < floor && showsKeys && routeOf(request) === 'readIndex') throw errorOf('NoLeader');
     // [safety] From here on, no local read is older than this answer.
     await this.copy.noteAnswer(answered.header).catch(() => {
       throw routeFrom(undefined, request).write ? unknownOutcome() : errorOf('NoLeader');

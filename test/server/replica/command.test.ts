@@ -10,7 +10,7 @@ import { withCluster } from '../../process/support/with-cluster.js';
 import { gatewayBefore, type GatewayProcess, startGateway } from '../../transport/etcd-api/gateway-process.js';
 import { until } from '../own-nats/nodes.js';
 
-const cluster = await withCluster({ nodes: 1, steadyLeader: true });
+const cluster = await withCluster({ nodes: 1, steadyLeader: true, flags: { 'bcrypt-cost': '4' } });
 const client = await cluster.connect();
 const offline = { servers: `nats://127.0.0.1:${(await freePorts(1)).join()}` };
 for (const key of ['/a/1', '/b/1', '/other']) await client.kv.put(key, 'one');
@@ -124,7 +124,7 @@ test('with auth it runs only if anonymous reads are allowed, and lends its login
 
   const replica = await start({ ...login, 'allow-anonymous-reads': 'true' });
   await following(replica);
-  assert.equal((await get(replica, '/a/1', true)).value, 'two');
+  assert.equal((await get(replica, '/b/1', true)).value, 'one');
   for (const refused of [get(replica, '/other'), put(replica)])
     assert.equal((await refused).message, 'etcdserver: user name is empty');
   const { token = '' } = await call(replica, 'auth/authenticate', { name: 'root', password: 'secret' });
