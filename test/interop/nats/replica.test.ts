@@ -1,0 +1,174 @@
+/** A real replica serves plain NATS clients, the TypeScript client and quoratectl. The tests build on each other. */
+import assert from 'node:assert/strict';
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { writeFile } from 'node:fs/promises';
+import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { connect, headers } from 'nats';
+import { connect as connectClient, createMutex, openSession, openView, type Watcher } from '../../../client/index.js';
+import { toText } from '../../../common/base/bytes.js';
+import { pause, realClock } from '../../../server/process/clock.js';
+import { connectLink } from '../../../transport/nats/link.js';
+import { discoverMembers } from '../../../transport/wire/member-info.js';
+import { discoverReplicas } from '../../../transport/wire/replica-status.js';
+import { endWithThisProcess } from '../../process/support/processes.js';
+import { withCluster } from '../../process/support/with-cluster.js';
+import { type Body, errorsOf } from './described-client.js';
+
+const program = (name: string): string => fileURLToPath(new URL(`../../../../deploy/bin/${name}`, import.meta.url));
+const cluster = await withCluster({ nodes: 1, steadyLeader: true, flags: () => ({ 'bcrypt-cost': '4' }) });
+const access = ['--servers', cluster.servers.join(), '--cluster-name', 'test'];
+const root = { username: 'root', userPassword: 'secret', timeoutMs: 60_000 };
+const direct = await cluster.connect(root);
+await direct.kv.put('in/a', '1');
+await writeFile(`${cluster.directory}/password`, 'secret', { mode: 0o600 });
+const flags = [
+  ...['--name', 'shop.1', '--prefix', 'in/', '--data-dir', `${cluster.directory}/replica`],
+  ...['--user', 'shop', '--password-file', `${cluster.directory}/password`, '--allow-anonymous-reads'],
+];
+const replica = spawn(program('quorate'), ['replica', ...access, ...flags], { stdio: ['ignore', 'pipe', 'inherit'] });
+const exited = once(endWithThisProcess(replica), 'exit');
+cluster.beforeStop(() => replica.kill('SIGKILL') && exited);
+await Promise.race([once(replica.stdout, 'data'), exited]);
+const client = await cluster.connect({ ...root, replica: 'shop.1' });
+const nats = await connect({ servers: [...cluster.servers] });
+cluster.beforeStop(() => nats.close());
+const AT = 'test.replica.shop~1';
+
+async function request(subject: string, body: Body = {}, given: Record<string, string> = {}): Promise<Body> {
+  const all = headers();
+  for (const [name, value] of Object.entries({ 'Quorate-Timeout-Ms': '60000', ...given })) all.set(name, value);
+  return (await nats.request(subject, JSON.stringify(body), { headers: all, timeout: 60_000 })).json<Body>();
+}
+
+async function untilState(state: string): Promise<void> {
+  while ((await request(`${AT}.status`))['state'] !== state) await pause(50);
+}
+
+async function keysOf(watcher: Watcher, count: number): Promise<readonly unknown[]> {
+  const keys = [];
+  for await (const { events } of watcher) if (keys.push(...events.map(({ kv }) => toText(kv.key))) >= count) break;
+  return keys;
+}
+
+test('only answers from the copy have an age, also within one batch', async () => {
+  await untilState('following');
+  const [inside, outside] = await Promise.all([client.kv.get('in/a'), client.kv.get('out/a')]);
+  assert.deepEqual([inside.count, typeof inside.header.ageMs, outside.header.ageMs], [1, 'number', undefined]);
+  assert.deepEqual(errorsOf('kv.range.answer', await request(`${AT}.kv.range`, { key: 'in/a' })), []);
+});
+
+test('it is found as a replica, and not as a member', async (t) => {
+  const link = await connectLink({ servers: cluster.servers }, realClock);
+  t.after(() => link.close());
+  assert.deepEqual(errorsOf('replicas.answer', await request('test.replicas')), []);
+  while ((await discoverReplicas(link, 'test', 200))[0]?.name !== 'shop.1');
+  assert.deepEqual(await discoverReplicas(link, 'other', 60_000), []);
+  const members: unknown[] = [];
+  await assert.rejects(discoverMembers(link, 200, ({ member }) => (members.push(member), 'more')));
+  assert.ok(members.every((name) => name === 'n1'));
+});
+
+test('a write that is retried at the replica and at the cluster is applied once', async () => {
+  const since = String((await direct.kv.get('in/once')).header.raftIndex);
+  const put = (at: string, id: string) =>
+    request(`${at}.kv.put`, { key: 'in/once' }, { 'Quorate-Request': `${id.repeat(32)}-1`, 'Quorate-Since': since });
+  const answers = [...(await Promise.all([put(AT, 'a'), put(AT, 'a'), put(AT, 'b')])), await put('test', 'a')];
+  for (const answer of answers) assert.equal(answer['error'], undefined);
+  assert.equal((await client.kv.get('in/once')).kvs[0]?.version, 2);
+});
+
+test('a read sees the writes that its client sent before it', async () => {
+  const puts = Array.from({ length: 200 }, (_, n) => client.text.put('in/order', String(n)));
+  assert.equal(await client.text.get('in/order'), '199');
+  await Promise.all(puts);
+});
+
+test('one stream carries local and passed-on watchers, with a revision larger than its window', async () => {
+  for (let n = 10; n < 22; n++) await client.kv.put(`in/big/${n}`, 'x'.repeat(1_100_000));
+  assert.equal((await keysOf(client.watch('in/big/', { prefix: true, initialState: true }), 12)).length, 12);
+  const startRevision = (await client.kv.delete('in/big/', { prefix: true })).header.revision;
+  const inside = keysOf(client.watch('in/big/', { prefix: true, startRevision, prevKv: true }), 13);
+  const outside = keysOf(client.watch('out/w', { startRevision }), 1);
+  await Promise.all([direct.kv.put('in/big/last', ''), direct.kv.put('out/w', '')]);
+  assert.deepEqual([(await inside).slice(11), await outside], [['in/big/21', 'in/big/last'], ['out/w']]);
+});
+
+test('locks pass from holder to waiter, inside and outside its prefixes', async () => {
+  await using first = await openSession(client);
+  await using second = await openSession(client);
+  for (const name of ['in/lock', 'out/lock']) {
+    const held = await createMutex(first, name).acquire();
+    const waiting = createMutex(second, name).acquire();
+    await keysOf(direct.watch(name, { prefix: true, initialState: true }), 2);
+    const plain = request(`${AT}.lock.lock`, { name, ttl: 600 });
+    await held.release();
+    await (await waiting).release();
+    assert.ok(Number((await plain)['rev']) > (await waiting).fencingToken);
+  }
+});
+
+test('a wrong name or a NATS user is refused, and an absent replica is named', async () => {
+  const { servers } = cluster;
+  await assert.rejects(connectClient({ servers, replica: 'a.>' }), /replica is "a.>"/);
+  await assert.rejects(connectClient({ servers, replica: 'a', natsUser: 'b' }), /replica and natsUser/);
+  const lost = await cluster.connect({ replica: 'nobody', timeoutMs: 500 });
+  while (
+    !(await lost.kv.get('in/a').then(() => assert.fail('answered'), String)).includes('no replica named "nobody"')
+  );
+});
+
+test("what is passed on has the caller's login, and not the replica's", async () => {
+  await direct.auth.userAdd('root', 'secret');
+  await direct.auth.userGrantRole('root', 'root');
+  for (const name of ['guest', 'shop']) await direct.auth.userAdd(name, 'secret');
+  await direct.auth.roleAdd('shop');
+  await request('test.auth.rolegrantpermission', {
+    name: 'shop',
+    perm: { type: 'readwrite', key: 'in/', range_end: 'in0' },
+  });
+  await direct.auth.userGrantRole('shop', 'shop');
+  await direct.auth.enable();
+  await untilState('following');
+  const guest = await cluster.connect({ ...root, username: 'guest', replica: 'shop.1' });
+  await assert.rejects(guest.kv.put('in/a', '2'), /permission denied/);
+  await assert.rejects(keysOf(guest.watch('out/w'), 1), /permission denied/);
+  assert.match(JSON.stringify(await request(`${AT}.kv.range`, { key: 'out/w' })), /user name is empty/);
+  await client.kv.put('in/a', '2');
+  assert.equal(await client.text.get('in/a'), '2');
+});
+
+test('its reads are linearizable with a user who may read only its prefixes', async () => {
+  for (let n = 0; n < 50; n++) {
+    await (n % 2 === 0 ? direct : client).text.put('in/a', String(n));
+    assert.equal(await client.text.get('in/a'), String(n));
+  }
+});
+
+test('while it is cut off, clients connect and read, writes are refused, and watchers wait', async () => {
+  await using view = await openView(client, 'in/a');
+  while (view.stale) await pause(50);
+  await cluster.kill('n1', 'SIGKILL');
+  await untilState('cutOff');
+  const late = await cluster.connect({ ...root, replica: 'shop.1', timeoutMs: 3_600_000 });
+  const { header, count } = await late.kv.get('in/a', { serializable: true });
+  assert.equal(count, 1);
+  const keys = ['out/after', 'in/after'];
+  const watched = keys.map((key) => keysOf(late.watch(key, { startRevision: header.revision + 1 }), 1));
+  const refusal = { message: 'etcdserver: no leader', maybe_applied: false };
+  await assert.rejects(late.kv.put('in/refused', ''), refusal);
+  await assert.rejects(late.kv.get('in/a'), refusal);
+  await assert.rejects(request('test.kv.range', { key: 'in/a', serializable: true }), { code: '503' });
+  while (!view.stale) await pause(50);
+  const get = ['--replica', 'shop.1', 'get', 'in/a', '--consistency', 's', '-w', 'json', '--dial-timeout', '60s'];
+  assert.match((await promisify(execFile)(program('quoratectl'), [...access, ...get])).stdout, /"age_ms":\d+/);
+
+  await cluster.start('n1');
+  await untilState('following');
+  for (const key of keys) await late.kv.put(key, '');
+  assert.deepEqual((await Promise.all(watched)).flat(), keys);
+  while (view.stale || !view.has('in/after')) await pause(50);
+  assert.equal((await late.kv.get('in/refused')).count, 0);
+});

@@ -1,0 +1,40 @@
+/** A node's own NATS server has a user for replicas, whose subjects other clients cannot read. */
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { connect as connectNats } from 'nats';
+import { connect } from '../../../client/index.js';
+import { endChild } from '../../../server/process/process-control.js';
+import { OwnNodes, startAll } from './nodes.js';
+
+const program = fileURLToPath(new URL('../../../../deploy/bin/quorate', import.meta.url));
+
+test('the user `replica` serves the user `app`, which cannot take its place', async (t) => {
+  const nodes = new OwnNodes(t);
+  const n1 = await nodes.add('n1');
+  await startAll(n1);
+  const { url, cluster_name, user, password, replica_password, inbox_prefix } = n1.access();
+  const flags = [
+    ...['--name', 'shop', '--data-dir', `${nodes.directory}/shop`, '--servers', url, '--cluster-name', cluster_name],
+    ...['--nats-user', 'replica', '--inbox-prefix', inbox_prefix],
+  ];
+  const env = { ...process.env, QUORATE_NATS_PASSWORD: replica_password };
+  const replica = spawn(program, ['replica', ...flags], { env, stdio: ['ignore', 'pipe', 'inherit'] });
+  try {
+    await Promise.race([once(replica.stdout, 'data'), once(replica, 'exit')]);
+    const access = { servers: url, clusterName: cluster_name, user, password, inboxPrefix: inbox_prefix };
+    await using client = await connect({ ...access, replica: 'shop', timeoutMs: 60_000 });
+    await client.kv.put('a', '1');
+    assert.equal(await client.text.get('a'), '1');
+  } finally {
+    await endChild(replica, 5_000);
+  }
+
+  await assert.rejects(connectNats({ servers: url, user: 'replica', pass: password }), /Authorization/);
+  const app = await connectNats({ servers: url, user, pass: password });
+  t.after(() => app.close());
+  const refusal = await new Promise((callback) => app.subscribe(`${cluster_name}.replica.>`, { callback }));
+  assert.match(String(refusal), /Permissions Violation/);
+});
