@@ -12,6 +12,7 @@ const listed = [
   // No user can run all of these.
   ['server/nats-options.test', 'root reads everything'],
   ['process/faults/disk-full.test', 'mounting a small file system is not permitted'],
+  ['process/edge/disk-full.test', 'mounting a small file system is not permitted'],
   ['cli/doctor/space.test', 'mounting a small file system is not permitted'],
   // Many containers have none.
   ['process/programs/as-installed.test', 'no IPv6'],

@@ -3,7 +3,7 @@
  * checker.
  */
 import { compare, connect, op, QuorateError } from '../../../client/index.js';
-import type { Client, KeyValue, OpResponse } from '../../../client/index.js';
+import type { Client, ConnectOptions, KeyValue, OpResponse } from '../../../client/index.js';
 import { pause } from '../../../server/process/clock.js';
 import type { Chance } from '../../../test-kit/testing/simulated/random.js';
 import type { Recorded } from '../../simulation/checks/checker.js';
@@ -60,6 +60,8 @@ export interface ClientsPlan {
   readonly servers: readonly string[];
   readonly clusterName: string;
   readonly connections: number;
+  /** The first connections have these options of their own. */
+  readonly places?: readonly Partial<ConnectOptions>[];
   /** Callers on each connection. */
   readonly callers: number;
   readonly pause_ms: number;
@@ -77,7 +79,9 @@ export async function startChaosClients(plan: ClientsPlan, chance: Chance): Prom
   };
   const { servers, clusterName } = plan;
   const links = await Promise.all(
-    Array.from({ length: plan.connections }, () => connect({ servers, clusterName, timeoutMs: 5_000 })),
+    Array.from({ length: plan.connections }, (_, link) =>
+      connect({ servers, clusterName, timeoutMs: 5_000, ...plan.places?.[link] }),
+    ),
   );
   const names: string[] = [];
   const running = links.flatMap((client, link) =>

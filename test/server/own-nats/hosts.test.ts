@@ -1,4 +1,4 @@
-/** Nodes with NATS servers of their own on three hosts, with a partition and a slow link. */
+/** Starts the tests that need several hosts, each in a network namespace of its own. */
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -14,10 +14,16 @@ const trial = [
 ].join(' && ');
 const skip = spawnSync('unshare', ['-rn', 'sh', '-c', trial], { env }).status !== 0 && 'no network namespaces';
 
-test('a cluster on three hosts outlasts a partition and a slow link', { skip }, async () => {
-  const inside = fileURLToPath(new URL('three-hosts.js', import.meta.url));
+async function runInside(file: string): Promise<void> {
+  const inside = fileURLToPath(new URL(file, import.meta.url));
   const child = spawn('unshare', ['-rn', process.execPath, '--test-reporter=spec', inside], { env });
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (output += String(text)));
   assert.deepEqual(await once(child, 'close'), [0, null], output);
-});
+}
+
+test('a cluster on three hosts outlasts a partition and a slow link', { skip }, () => runInside('three-hosts.js'));
+
+test('a replica outlasts a slow link and a pulled cable', { skip }, () =>
+  runInside('../../process/edge/real-cable.js'),
+);

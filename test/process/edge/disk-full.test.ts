@@ -1,0 +1,36 @@
+/** A replica whose disk fills up. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { mkdirSync } from 'node:fs';
+import { test } from 'node:test';
+import { fill, startSites } from './sites.js';
+
+test('on a full disk it serves the whole revisions that it has, and with space it catches up', async (t) => {
+  const sites = await startSites({ nodes: 1 });
+  t.after(sites.stop);
+  const center = await sites.connect();
+  const replica = await sites.replica('shop');
+  const mount = (options: string): boolean =>
+    spawnSync('mount', ['-t', 'tmpfs', '-o', options, 'tmpfs', replica.directory]).status === 0;
+  mkdirSync(replica.directory);
+  if (!mount('size=4m,mode=700')) return t.skip('mounting a small file system is not permitted here');
+  try {
+    await center.kv.put('key', 'before');
+    await replica.start();
+    await fill(center, 'stock', 1_500, 5_000);
+    await center.kv.put('key', 'after');
+    await replica.logged(/no space left on device/i);
+    assert.equal(await replica.get('key', { serializable: true }), 'before');
+    assert.equal((await replica.count('stock')) % 100, 0);
+    assert.notEqual(await replica.get('key').catch(String), 'before');
+    assert.ok(mount('remount,size=1g'));
+    await replica.follows('key', 'after');
+    await replica.kill();
+    await replica.start();
+    await replica.follows('key', 'after');
+    assert.equal(await replica.count('stock'), 1_500);
+  } finally {
+    await replica.kill();
+    spawnSync('umount', ['-l', replica.directory]);
+  }
+});

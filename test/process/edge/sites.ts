@@ -1,0 +1,63 @@
+/** Two sites: a cluster at a NATS server, and replicas at a leaf node of that server. */
+import { randomBytes } from 'node:crypto';
+import { type Client, connect, type ConnectOptions, op } from '../../../client/index.js';
+import { startTestCluster, type TestClusterOptions } from '../support/cluster.js';
+import { startNatsServer } from '../support/nats-server.js';
+import { freePorts } from '../support/ports.js';
+import { shortLivedFlags } from '../support/with-cluster.js';
+import { SiteLink } from './link.js';
+import { ReplicaProcess } from './replica-process.js';
+
+export type Sites = Awaited<ReturnType<typeof startSites>>;
+
+export async function startSites({ runtimeFlags = shortLivedFlags, ...options }: TestClusterOptions) {
+  const [hubPort = 0, linkPort = 0] = await freePorts(2);
+  // A leaf node that learned the hub's address would go around the link.
+  const hub = await startNatsServer({
+    config: `leafnodes { listen: "127.0.0.1:${hubPort}", advertise: "127.0.0.1:${linkPort}" }`,
+  });
+  const link = new SiteLink();
+  await link.listen(linkPort, hubPort);
+  const leaf = await startNatsServer({ config: `leafnodes { remotes: [{ url: "nats://127.0.0.1:${linkPort}" }] }` });
+  const cluster = await startTestCluster({ ...options, runtimeFlags, servers: [hub.url] });
+  const { clusterName } = cluster;
+  const clients: Client[] = [];
+  const replicas: ReplicaProcess[] = [];
+  return {
+    cluster,
+    link,
+    leaf,
+    /** A replica that is not started yet. */
+    replica: async (name: string, ...own: string[]): Promise<ReplicaProcess> => {
+      const [port] = await freePorts(1);
+      const flags = [`--name=${name}`, `--cluster-name=${clusterName}`, `--servers=${leaf.url}`, ...own];
+      const replica = new ReplicaProcess(`http://127.0.0.1:${port}`, cluster.dataDirectory(name), flags, runtimeFlags);
+      replicas.push(replica);
+      return replica;
+    },
+    /** A client of a replica connects to the leaf node, any other to the hub. */
+    connect: async (own: Partial<ConnectOptions> = {}): Promise<Client> => {
+      const servers = [own.replica === undefined ? hub.url : leaf.url];
+      const client = await connect({ servers, clusterName, timeoutMs: 30_000, ...own });
+      clients.push(client);
+      return client;
+    },
+    stop: async (): Promise<void> => {
+      await Promise.allSettled(clients.map((client) => client.close()));
+      await Promise.all(replicas.map((replica) => replica.kill()));
+      link.cut();
+      await Promise.all([cluster.stop(), hub.stop(), leaf.stop()]);
+    },
+  };
+}
+
+/** Puts a hundred keys in each revision. The values are random, because NATS and the store may compress them. */
+export async function fill({ kv }: Client, folder: string, keys: number, value_bytes: number): Promise<void> {
+  for (let at = 0; at < keys; at += 100) {
+    const puts = Array.from({ length: 100 }, (_, key) => op.put(`${folder}/${at + key}`, randomBytes(value_bytes)));
+    await kv
+      .txn()
+      .then(...puts)
+      .commit();
+  }
+}
