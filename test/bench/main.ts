@@ -3,7 +3,8 @@
  *
  *   --only put,get,… --skip big    parts: put, get, get-serializable, mixed, txn, range, delay, idle, watch, stalled,
  *                                  leases, election, bulk, big, real; only if --only names them: kubernetes, start,
- *                                  join, backup, rewind, auth, hop, limits, archive, soak; none measures nothing
+ *                                  join, backup, rewind, auth, hop, limits, archive, replica, soak;
+ *                                  none measures nothing
  *   --systems quorate,etcd-api,etcd,jetstream   --callers 1,10,100,1000   --rounds 1   --connections N
  *   --seconds 5 (of a case; warm-ups and the other timed parts go by it)
  *   --leases 100000 (with `--only leases`: so many, and what they cost the puts beside them)
@@ -47,6 +48,7 @@ import { benchCalls, callsMethod } from './real-work/calls.js';
 import { benchControlPlane, controlPlaneMethod } from './real-work/control-plane.js';
 import { versionOf } from './real-work/rounds.js';
 import { roundsAsMarkdown } from './real-work/table.js';
+import { benchReplica } from './replica/replica.js';
 import { asMarkdown } from './report.js';
 import { benchSecondHop } from './second-hop.js';
 import type { Cluster, System } from './system.js';
@@ -127,6 +129,7 @@ function save(...remarks: readonly string[]): string {
     (report.hop ?? '') +
     (report.rewind ?? '') +
     (report.limits ?? '') +
+    (report.replica ?? '') +
     (report.archive ?? '') +
     (report.soak ?? '');
   mkdirSync(directory, { recursive: true });
@@ -216,6 +219,7 @@ if (options.join_keys > 0) await part('join', async () => ({ join: await benchJo
 if (options.auth_cases.length > 0) await part('auth', async () => ({ auth: await benchAuth(options) }));
 if (options.archive) await part('archive', async () => ({ archive: await benchArchive(options) }));
 if (options.limits) await part('limits', async () => ({ limits: await benchLimits(options) }));
+if (options.replica_keys > 0) await part('replica', async () => ({ replica: await benchReplica(options) }));
 if (options.hop_cases.length > 0) await part('hop', async () => ({ hop: await benchSecondHop(options) }));
 if (options.soak_minutes > 0) await part('soak', async () => ({ soak: await soak(options.soak_minutes) }));
 process.stdout.write(`${save()}\n${file}.json\n`);

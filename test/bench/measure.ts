@@ -32,7 +32,7 @@ export async function measure(
   return { ...percentiles(taken_ms), errors, seconds: plan.seconds, load_cores: await cores };
 }
 
-function percentiles(taken_ms: number[]) {
+export function percentiles(taken_ms: number[]) {
   const sorted = Float64Array.from(taken_ms).sort();
   const at_us = (share: number) => Math.round((sorted[Math.floor(share * (sorted.length - 1))] ?? 0) * 1_000);
   return { count: sorted.length, p50_us: at_us(0.5), p90_us: at_us(0.9), p99_us: at_us(0.99), max_us: at_us(1) };

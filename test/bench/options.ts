@@ -41,6 +41,7 @@ export interface BenchOptions {
   readonly limits: boolean;
   readonly archive: boolean;
   readonly rewind_keys: number;
+  readonly replica_keys: number;
   /** Empty unless `--only` names `hop`. */
   readonly hop_cases: readonly Case[];
   readonly real: boolean;
@@ -95,6 +96,7 @@ export function readOptions(): BenchOptions {
           'auth',
           'hop',
           'limits',
+          'replica',
           'archive',
           'soak',
           'kubernetes',
@@ -125,6 +127,7 @@ export function readOptions(): BenchOptions {
     bulk_keys: chosen.includes('bulk') ? Math.ceil(whole('keys', values.keys) / 4) : 0,
     start_keys: only?.includes('start') ? whole('keys', values.keys) : 0,
     rewind_keys: only?.includes('rewind') ? whole('keys', values.keys) : 0,
+    replica_keys: only?.includes('replica') ? whole('keys', values.keys) : 0,
     join_keys: only?.includes('join') ? whole('keys', values.keys) : 0,
     backup_keys: only?.includes('backup') ? values.keys.split(',').map((text) => whole('keys', text)) : [],
     auth_cases: only?.includes('auth') ? [...casesOf('get'), ...casesOf('put')] : [],

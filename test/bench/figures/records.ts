@@ -16,6 +16,7 @@ export interface Run extends Report {
   readonly auth?: string;
   readonly hop?: string;
   readonly limits?: string;
+  readonly replica?: string;
   readonly archive?: string;
   readonly rewind?: string;
   readonly soak?: string;
@@ -67,6 +68,7 @@ export const parts: Readonly<Record<string, { title: string; details?: (run: Run
   hop: { title: 'With their own NATS servers', details: (run) => run.hop },
   archive: { title: 'Writing the archive', details: (run) => run.archive },
   limits: { title: 'Limits by prefix and user', details: (run) => run.limits },
+  replica: { title: 'Replicas', details: (run) => run.replica },
 };
 
 /** A part that ran without a figure that the docs show gets no record, but a line in `incomplete`. */
