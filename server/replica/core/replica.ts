@@ -168,7 +168,8 @@ export class Replica {
     const { store, stale_reads_ms } = this.options;
     const { floor } = store;
     const serializable = request.op === 'kv.range' ? request.body.serializable : isSerializable(request.body);
-    const isCurrent = (serializable && store.revision >= floor) || (await this.#catchUp(serializable, patience));
+    const isCurrent =
+      (serializable && store.revision >= floor) || (await this.#catchUp(serializable ? floor : 'current', patience));
     const { age_ms, isConnected } = this;
     if (isConnected && !(isCurrent && store.has_copy)) return null;
     if (!store.has_copy) throw cutOff('has no copy');
@@ -185,6 +186,17 @@ export class Replica {
       if (this.isConnected) return null;
       throw cutOff('cannot read this revision');
     }
+  }
+
+  /**
+   * Lets the copy reach the revision of an answer that is not yet passed on. Throws if the link fails first: with that
+   * answer given, the replica could serve no read during the outage. A copy that is behind already is not waited for.
+   */
+  async awaitCopy(revision: number, patience: Patience): Promise<void> {
+    const { store } = this.options;
+    if (store.revision >= revision || store.revision < store.floor) return;
+    this.#follower.want(revision);
+    if (!(await this.#catchUp(revision, patience)) && !this.isConnected) throw cutOff('cannot reach this revision');
   }
 
   /** [safety] Await it before an answer of the cluster that shows or changes keys is passed on. */
@@ -226,13 +238,13 @@ export class Replica {
     return { op, body: kv.rangeCached(body, 0 as Index)?.result ?? (await kv.range(body)) };
   }
 
-  /** Waits for the revision that a read needs. False: the replica does not follow, or is far behind. */
-  async #catchUp(serializable: boolean, patience: Patience): Promise<boolean> {
+  /** Waits for a revision. False: the replica does not follow, or is far behind. */
+  async #catchUp(wanted: number | 'current', patience: Patience): Promise<boolean> {
     const { store, clock } = this.options;
     const follower = this.#follower;
     if (follower.state !== 'following') return false;
     let [needed, until_ms] = [Infinity, Infinity];
-    const known = (serializable ? Promise.resolve(store.floor) : follower.currentRevision()).then(
+    const known = (wanted === 'current' ? follower.currentRevision() : Promise.resolve(wanted)).then(
       // Longer than it takes to notice a dead link.
       (revision) => ([needed, until_ms] = [revision, clock.now_ms() + 1.5 * follower.probes.patience_ms]),
       () => (until_ms = clock.now_ms() + follower.probes.patience_ms),

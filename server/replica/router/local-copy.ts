@@ -8,7 +8,7 @@ import type { Replica } from '../core/replica.js';
 
 export type LocalCopy = Pick<
   Replica,
-  'status' | 'subscribe' | 'isConnected' | 'header' | 'read' | 'noteAnswer' | 'canWatch' | 'watch'
+  'status' | 'subscribe' | 'isConnected' | 'header' | 'read' | 'awaitCopy' | 'noteAnswer' | 'canWatch' | 'watch'
 >;
 
 export type Holds = (range: KeyRange) => boolean;

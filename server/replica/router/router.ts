@@ -125,10 +125,13 @@ export class Router implements ClusterPort {
     // [safety] The cluster's revision went back, and the replica has not halted yet. A probe shows no key.
     const showsKeys = request.op === 'kv.txn' || (request.op === 'kv.range' && !isHeaderProbe(request.body));
     if (answered.header.revision < floor && showsKeys && routeOf(request) === 'readIndex') throw errorOf('NoLeader');
-    // [safety] From here on, no local read is older than this answer.
-    await this.copy.noteAnswer(answered.header).catch(() => {
+    try {
+      await this.copy.awaitCopy(answered.header.revision, how);
+      // [safety] From here on, no local read is older than this answer.
+      await this.copy.noteAnswer(answered.header);
+    } catch {
       throw routeFrom(undefined, request).write ? unknownOutcome() : errorOf('NoLeader');
-    });
+    }
     return answered;
   }
 

@@ -89,6 +89,22 @@ test('no read is older than an answer that was passed on, also after a restart',
   assert.equal(await get('/a/lock', LOCAL), 'v');
 });
 
+test('an answer waits for the copy, and fails if the link fails first', async (t) => {
+  const { put, start, faults, until } = await edge(t);
+  const { replica, becomes } = await start();
+  const patience = { timeout_ms: 60_000 };
+  faults.delay_ms = 100;
+  const revision = await put('/other');
+  let reached = 0;
+  void replica.awaitCopy(revision, patience).then(() => (reached = replica.status().revision));
+  await until(() => reached > 0);
+  assert.equal(reached, revision);
+  faults.isDown = true;
+  const failed = assert.rejects(replica.awaitCopy(await put('/other'), patience), /cut off/);
+  await becomes('cutOff');
+  await failed;
+});
+
 test('a watch from now begins after passed-on answers, and has no gap after an outage', async (t) => {
   const { put, start, faults, until } = await edge(t);
   const { replica, becomes, get } = await start();

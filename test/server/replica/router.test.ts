@@ -11,6 +11,7 @@ import { type LocalCopy, rangeCheck } from '../../../server/replica/router/local
 import { Router } from '../../../server/replica/router/router.js';
 import type { Answered, ClusterPort, WatchListener } from '../../../transport/etcd-api/cluster-port.js';
 
+const UNREACHED = 99;
 const how = { principal: ANONYMOUS, timeout_ms: 1_000 };
 const range = (key: string, end = '') => ({ key: fromText(key), range_end: fromText(end) });
 const at = (revision: number) => ({ revision }) as Header;
@@ -26,6 +27,7 @@ function routed(cluster: Partial<ClusterPort>) {
   const copy = {
     isConnected: true as boolean,
     subscribe: (subscriber) => void (changed = subscriber),
+    awaitCopy: (revision) => (revision === UNREACHED ? Promise.reject(errorOf('NoLeader')) : Promise.resolve()),
     noteAnswer: ({ revision }) => Promise.resolve().then(() => void (store.floor = Math.max(store.floor, revision))),
     canWatch: ({ start_revision }) => start_revision === 0 || start_revision >= store.events_from,
     watch: ({ start_revision }) => {
@@ -61,6 +63,12 @@ test('a write raises the floor, and a new watcher begins after it; a member list
   await router.request(put, how);
   watch(0);
   assert.deepEqual([store.floor, seen], [12, ['local from 13']]);
+});
+
+test('an answer whose revision the copy does not reach is not given, and raises no floor', async () => {
+  const { router, store } = routed({ request: () => answer(UNREACHED) });
+  await assert.rejects(router.request(put, how), { maybe_applied: true });
+  assert.equal(store.floor, 10);
 });
 
 test('a lock raises the floor to the revision at which it was won', async () => {
