@@ -56,11 +56,11 @@ function writeMark(directory: string): void {
 
 /** Rejects once the cluster has auth enabled. A replica without a login then stops following. */
 export async function refuseAuth(copy: LocalCopy, cluster: ClusterPort, directory: string): Promise<never> {
-  const asksForLogin = (): Promise<boolean> =>
+  const requiresLogin = (): Promise<boolean> =>
     cluster
       .request(LIST, { principal: ANONYMOUS, timeout_ms: limits.request_timeout_ms })
       .then(() => false, needsLogin);
-  while (copy.status().state === 'following' || !(await asksForLogin())) await pause(CHECK_MS);
+  while (copy.status().state === 'following' || !(await requiresLogin())) await pause(CHECK_MS);
   writeMark(directory);
   throw refusal('the cluster has auth enabled', ALL_FLAGS);
 }
