@@ -8,7 +8,7 @@ import { shortLivedFlags } from '../support/with-cluster.js';
 import { SiteLink } from './link.js';
 import { ReplicaProcess } from './replica-process.js';
 
-type Sites = Awaited<ReturnType<typeof startSites>>;
+export type Sites = Awaited<ReturnType<typeof startSites>>;
 
 export async function startSites({ runtimeFlags = shortLivedFlags, ...options }: TestClusterOptions) {
   const [hubPort = 0, linkPort = 0] = await freePorts(2);
