@@ -17,5 +17,9 @@ export async function measureIdle(pids: readonly number[], seconds: number): Pro
 /** Summed over threads: the figure for a whole process comes in steps of 10 ms, too coarse for an idle one. */
 export const processor_ms = (pids: readonly number[]): number =>
   pids
-    .flatMap((pid) => readdirSync(`/proc/${pid}/task`).map((thread) => `/proc/${pid}/task/${thread}/schedstat`))
-    .reduce((sum, file) => sum + Number.parseInt(readFileSync(file, 'utf8'), 10) / 1e6, 0);
+    .flatMap((pid) => readdirSync(`/proc/${pid}/task`).map((thread) => thread_ms(pid, Number(thread))))
+    .reduce((sum, each) => sum + each, 0);
+
+/** The main thread has the ID of its process. */
+export const thread_ms = (pid: number, thread = pid): number =>
+  Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8'), 10) / 1e6;

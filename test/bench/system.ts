@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import type { Operation } from './cases.js';
 import type { Results, Task, Target } from './tasks.js';
 
-export type SystemName = 'Quorate' | "Quorate by etcd's client" | 'etcd' | 'JetStream KV';
+export type SystemName = 'Quorate' | "Quorate by etcd's client" | 'etcd' | 'JetStream KV' | 'floor';
 
 export interface Cluster {
   readonly target: Target;

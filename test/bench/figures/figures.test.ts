@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Column } from '../real-work/rounds.js';
+import { excerptAsMarkdown } from '../real-work/table.js';
 import { figurePages, readRecorded } from './pages.js';
 import { recordsOf, type Run } from './records.js';
 
@@ -37,6 +38,24 @@ test('a run of one part changes its own figures on every page, and names their v
       '| Kubernetes, 1,000 pods: mean time of a request, ms | 777 | 500 | 1.55 | ≤ 1.2 | no |',
     ],
   );
+});
+
+test('a system that skips a case has an empty cell, and its other figures stay in their rows', () => {
+  const measured = {
+    etcd: { get: 1, put: 2 },
+    Quorate: { get: 3, put: 4, lone: 5, other: 6 },
+    floor: { put: 3, lone: 1 },
+  };
+  const columns = Object.entries(measured).map(([label, values]) => {
+    const samples = Object.entries(values).map(([work, value]) => ({ work, figure: 'ms', value }));
+    return { label, isEtcd: label === 'etcd', rounds: [{ samples }] };
+  });
+  assert.deepEqual(excerptAsMarkdown(columns, ['get', 'put', 'lone']).split('\n').slice(2, 6), [
+    '| get | ms | 1.00 | 3.00 (3.00 ×) |  |',
+    '| put | ms | 2.00 | 4.00 (2.00 ×) | 3.00 (1.50 ×) |',
+    '| lone | ms |  | 5.00 | 1.00 |',
+    '',
+  ]);
 });
 
 test('a figure with failed requests meets no goal', () => {

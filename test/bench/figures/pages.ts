@@ -60,6 +60,7 @@ function headlineTable(records: Records): string {
 
 function appendix(records: Records): string {
   const paragraphs = Object.entries(parts).flatMap(([name, { title }]) => {
+    if (!(name in records)) return [`## ${title}`, `The part \`${name}\` has not been measured yet.`];
     const { versions, method, machine, date, details } = recordOf(records, name);
     const own = goals.filter((goal) => partOf(goal) === name);
     const rows = own.filter((goal) => !hasBound(goal)).map((goal) => cellsOf(records, goal).slice(0, 4));
@@ -79,7 +80,11 @@ export function figurePages(records: Records): readonly { page: string; is: stri
   const warm = goals.filter((goal) => !isEveryday(goal) && hasBound(goal));
   const pages: Record<string, Record<string, string>> = {
     'README.md': { headlines: headlineTable(records) },
-    'docs/performance.md': { everyday: goalTable(records, goals.filter(isEveryday)), warm: goalTable(records, warm) },
+    'docs/performance.md': {
+      everyday: goalTable(records, goals.filter(isEveryday)),
+      warm: goalTable(records, warm),
+      floor: required(records['real']?.excerpt, 'the floor', 'real').join('\n'),
+    },
     'docs/reference/benchmark-results.md': { parts: appendix(records) },
   };
   return Object.entries(pages).map(([page, blocks]) => {

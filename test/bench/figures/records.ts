@@ -5,8 +5,8 @@ import type { Operation } from '../cases.js';
 import { goals, partOf } from '../goals.js';
 import { type Join, joinAsMarkdown } from '../join.js';
 import { machineInWords } from '../machine.js';
-import { waitingCallers } from '../real-work/calls.js';
-import { roundsAsMarkdown } from '../real-work/table.js';
+import { floorWorks, waitingCallers } from '../real-work/calls.js';
+import { excerptAsMarkdown, roundsAsMarkdown } from '../real-work/table.js';
 import { bigTable, compare, type Comparison, electionTable, type Report, throughputTable } from '../report.js';
 import type { Row } from '../throughput.js';
 
@@ -31,6 +31,8 @@ export interface PartRecord {
   readonly figures: Readonly<Record<string, Comparison>>;
   /** Lines of Markdown for the appendix. */
   readonly details: readonly string[];
+  /** Lines of Markdown for docs/performance.md. */
+  readonly excerpt?: readonly string[];
 }
 
 export type Records = Readonly<Record<string, PartRecord>>;
@@ -42,9 +44,19 @@ const isInReal = ({ operation, system, callers }: Row): boolean =>
 const rowsOf = (operation: Operation) => (run: Run) =>
   throughputTable(run.rows.filter((row) => row.operation === operation && !isInReal(row)));
 
+interface Part {
+  readonly title: string;
+  readonly details?: (run: Run) => string | undefined;
+  readonly excerpt?: (run: Run) => string;
+}
+
 /** By their names for `--only`, in the order of the appendix. */
-export const parts: Readonly<Record<string, { title: string; details?: (run: Run) => string | undefined }>> = {
-  real: { title: 'Everyday load', details: (run) => roundsAsMarkdown(run.real) },
+export const parts: Readonly<Record<string, Part>> = {
+  real: {
+    title: 'Everyday load',
+    details: (run) => roundsAsMarkdown(run.real),
+    excerpt: (run) => excerptAsMarkdown(run.real, floorWorks),
+  },
   kubernetes: { title: 'Kubernetes', details: (run) => roundsAsMarkdown(run.kubernetes) },
   put: { title: 'Puts', details: rowsOf('put') },
   get: { title: 'Linearizable gets', details: rowsOf('get') },
@@ -88,11 +100,12 @@ export function recordsOf(
     }
     const details = part.details?.(run)?.trim();
     if (!details && Object.keys(figures).length === 0) continue;
+    const excerpt = part.excerpt && { excerpt: part.excerpt(run).trim().split('\n') };
     const gap = wanted.find(({ work, keys = run.keys }) => figures[work]?.etcd === undefined || keys !== run.keys);
     if (gap) {
       const work = gap.work.replace('KEYS', String(gap.keys));
       incomplete.push(`${name} is not recorded: it needs Quorate's and etcd's figure for "${work}"`);
-    } else records[name] = { ...describe(name), ...setting, figures, details: details?.split('\n') ?? [] };
+    } else records[name] = { ...describe(name), ...setting, figures, details: details?.split('\n') ?? [], ...excerpt };
   }
   return { records, incomplete };
 }

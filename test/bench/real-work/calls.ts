@@ -1,7 +1,7 @@
 /** The part `real`: calls at a fixed rate, as programs send them, and then callers that wait for each answer. */
 import { log } from '../attempts.js';
 import type { Plan } from '../cases.js';
-import { processor_ms } from '../idle.js';
+import { processor_ms, thread_ms } from '../idle.js';
 import type { BenchOptions } from '../options.js';
 import { type Cluster, perform, type System } from '../system.js';
 import type { LoadTask, SteadyTask } from '../tasks.js';
@@ -15,6 +15,9 @@ interface SteadyCase {
 const FIRST_SECONDS = 6;
 const AGING = { operation: 'mixed', rate: 500 } as const;
 
+/** At this rate, most puts are answered before the next one arrives. */
+const lonePuts: SteadyCase = { work: '200 puts a second', task: { rate: 200 } };
+
 const steadyCases: readonly SteadyCase[] = [
   { work: '2,000 mixed requests a second', task: { operation: 'mixed', rate: 2_000, seconds: FIRST_SECONDS } },
   { work: '50 puts a second', task: { rate: 50 } },
@@ -22,6 +25,9 @@ const steadyCases: readonly SteadyCase[] = [
   { work: '300 puts a second of 10 kB', task: { rate: 300, value_bytes: 10_000 } },
   { work: '500 puts a second, watched with `prev_kv`', task: { rate: 500, watched: true } },
 ];
+
+/** The cases that docs/performance.md shows beside the floor. */
+export const floorWorks = ['50 puts a second', '500 puts a second', lonePuts.work];
 
 export const waitingCallers = [1, 10, 100];
 
@@ -48,13 +54,17 @@ async function oneRound({ label, system }: Contender, cluster: Cluster, options:
     const [median, p99] = [p50_us / 1_000, p99_us / 1_000];
     failedCalls += errors;
     log(`${label}: ${work}: median ${median}, p99 ${p99}, processor ${processor.toFixed(2)} ms; ${errors} failed`);
-    return { median, p99, processor, rate: count / seconds, hasFailures: errors > 0 };
+    return { count, median, p99, processor, rate: count / seconds, hasFailures: errors > 0 };
   };
 
   if (age_seconds > 0) await run('aging', steadyTask(plan, { ...AGING, seconds: age_seconds }));
   const samples: Sample[] = [];
+  const isFloor = system.name === 'floor';
   for (const { work, task } of steadyCases) {
+    if (isFloor && task.watched) continue;
     const { median, p99, processor, hasFailures } = await run(work, steadyTask(plan, task));
+    // The floor has no gets, so the mixed case only warms it up like the others.
+    if (isFloor && task.operation === 'mixed') continue;
     samples.push(
       { work, figure: 'median, ms', value: median, hasFailures },
       { work, figure: 'p99, ms', value: p99, hasFailures },
@@ -67,5 +77,24 @@ async function oneRound({ label, system }: Contender, cluster: Cluster, options:
     const { rate, hasFailures } = await run(work, { mode: 'load', operation: 'put', callers, ...waiting });
     samples.push({ work, figure: 'puts a second', value: rate, hasFailures });
   }
+  if (system.name !== 'etcd')
+    samples.push(...(await mainThreads(cluster, () => run(lonePuts.work, steadyTask(plan, lonePuts.task)))));
   return { samples, failedCalls };
+}
+
+async function mainThreads(cluster: Cluster, put: () => Promise<{ count: number }>): Promise<Sample[]> {
+  const leader = await cluster.leader();
+  const followers = cluster.members.filter((member) => member !== leader);
+  const mean_us = (members: readonly string[]): number =>
+    members.reduce((sum, member) => sum + 1_000 * thread_ms(cluster.pid(member)), 0) / members.length;
+  const roles = [
+    { role: 'the leader', members: [leader], before_us: mean_us([leader]) },
+    { role: 'a follower', members: followers, before_us: mean_us(followers) },
+  ];
+  const { count } = await put();
+  return roles.map(({ role, members, before_us }) => ({
+    work: lonePuts.work,
+    figure: `main thread of ${role}, µs a put`,
+    value: (mean_us(members) - before_us) / count,
+  }));
 }

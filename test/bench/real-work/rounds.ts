@@ -1,9 +1,10 @@
-/** Rounds on fresh clusters: etcd, and Quorate by etcd's client on each version of Node.js, one at a time. */
+/** Rounds on fresh clusters: etcd, Quorate by etcd's client on each version of Node.js, and the floor, one at a time. */
 import { execFileSync } from 'node:child_process';
 import { attempt, log } from '../attempts.js';
 import { findEtcdApi } from '../etcd-api.js';
 import type { BenchOptions } from '../options.js';
 import type { Cluster, System } from '../system.js';
+import { startFloor } from './floor.js';
 
 export interface Contender {
   /** With its version, as the head of its column. */
@@ -37,25 +38,33 @@ export const versionOf = (program: string): string =>
   /\d+\.\d+\.\d+/.exec(execFileSync(program, ['--version'], { encoding: 'utf8' }))?.[0] ?? 'of unknown version';
 
 /** Empty where etcd's Go client cannot be built, or `--systems` leaves out Quorate's etcd API. */
-async function findContenders(systems: readonly System[], nodePrograms: readonly string[]): Promise<Contender[]> {
-  if (!systems.some(({ name }) => name === "Quorate by etcd's client")) return [];
+async function findContenders(
+  systems: readonly System[],
+  nodePrograms: readonly string[],
+  withFloor: boolean,
+): Promise<Contender[]> {
+  const etcdApi = systems.find(({ name }) => name === "Quorate by etcd's client");
+  if (etcdApi === undefined) return [];
   const etcd = systems.find(({ name }) => name === 'etcd');
   const found = etcd ? [{ label: `etcd ${versionOf('etcd')}`, system: etcd }] : [];
   for (const program of nodePrograms) {
     const system = await findEtcdApi(program);
     if (system) found.push({ label: `Quorate, Node.js ${versionOf(program)}`, system });
   }
-  return found;
+  if (!withFloor) return found;
+  const [program = process.execPath] = nodePrograms;
+  const floor: System = { ...etcdApi, name: 'floor', operations: ['put'], start: () => startFloor(program) };
+  return [...found, { label: floor.name, system: floor }];
 }
 
 /** The system that goes first in one round goes last in the next. A round that fails costs only its own figures. */
 export async function onFreshClusters(
-  name: string,
+  name: 'real' | 'kubernetes',
   systems: readonly System[],
   options: BenchOptions,
   work: (contender: Contender, cluster: Cluster) => Promise<Round>,
 ): Promise<readonly Column[]> {
-  const found = await findContenders(systems, options.nodePrograms);
+  const found = await findContenders(systems, options.nodePrograms, name === 'real');
   if (found.length === 0) log(`${name} needs the system etcd-api, and etcd's Go client: left out`);
   const turns = found.map((contender) => ({ contender, rounds: [] as Round[] }));
   for (let round = 0; round < options.rounds; round++) {
