@@ -1,4 +1,5 @@
 /** Converts between stored bytes and typed values. Nothing here throws or rejects: a failure is a `Problem`. */
+import { after, type Eventually } from '../../common/base/eventually.js';
 import { toText } from '../../common/base/bytes.js';
 import type { KeyValue } from '../base-types.js';
 import { InvalidValueError, type Problem } from './errors.js';
@@ -8,12 +9,7 @@ import type { Entry } from './types.js';
 
 export type Outcome<T> = { readonly value: T } | Problem;
 
-/** A promise only if the validator is asynchronous. */
-export type Eventually<T> = T | Promise<T>;
-
-const after = <A, B>(first: Eventually<A>, next: (value: A) => B): Eventually<B> =>
-  first instanceof Promise ? first.then(next) : next(first);
-
+/** Returns a promise only if the validator is asynchronous. */
 export type Decode<T> = (bytes: Uint8Array, key: string) => Eventually<Outcome<T>>;
 
 export interface Codec<T> {

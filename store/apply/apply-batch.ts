@@ -1,4 +1,5 @@
 /** Applies a batch of committed entries to the overlay, and collects their changes for the next flush. */
+import { after, type Eventually } from '../../common/base/eventually.js';
 import { decodeCommand } from '../../common/formats/codec.js';
 import type { Command, CommandResult } from '../../common/operations/commands.js';
 import { limits } from '../../common/limits.js';
@@ -42,9 +43,11 @@ export async function applyBatch(
   for (const entry of entries) {
     const { fetch_count } = state;
     const answer = new AnswerReader(state, isAwaited(entry.index));
-    await state.pace(RECORD_WORK + (entry.kind === 'command' ? workOfBytes(entry.data.length) : 0));
-    const step =
-      entry.kind === 'command' ? await applyCommand(state, entry.index, decodeCommand(entry.data), answer) : NO_COMMAND;
+    const turn = state.pace(RECORD_WORK + (entry.kind === 'command' ? workOfBytes(entry.data.length) : 0));
+    if (turn !== undefined) await turn;
+    let step =
+      entry.kind === 'command' ? applyCommand(state, entry.index, decodeCommand(entry.data), answer) : NO_COMMAND;
+    if (step instanceof Promise) step = await step;
     // [safety] `pending` is read only now: a flush may have replaced it meanwhile.
     applied.push(commit(state, entry, step, pending(), observer));
     answers_bytes += answer.read_bytes;
@@ -91,19 +94,20 @@ function commit(
 }
 
 /** [safety] Checks for a duplicate request before anything reads the state. */
-async function applyCommand(state: StoreState, index: number, command: Command, answer: AnswerReader): Promise<Step> {
+function applyCommand(state: StoreState, index: number, command: Command, answer: AnswerReader): Eventually<Step> {
   const { overlay, requests, pace } = state;
   const { request, operation } = command;
   const digest = request === null ? 0 : digestOf(operation, command.principal);
   const known = request === null ? null : requests.lookup(request, digest, index, overlay.revision as Revision);
   if (known !== null) return { result: known, record: null };
-  const executed = await execute({ state, pace, share: UNCOUNTED, answer }, command);
-  const result = answer.isGivenUp ? truncated(executed) : executed;
-  // The client logs in, and sends the same id again.
-  const needsLogin = result.type === 'error' && (result.error === 'InvalidAuthToken' || result.error === 'UserEmpty');
-  // A negative number, which only earlier versions logged, cannot be recorded.
-  if (request === null || request.number < 0 || needsLogin) return { result, executed, command, record: null };
-  const client = clientName(request.client);
-  const record = { index, client, number: request.number, digest, result: recordResult(result) };
-  return { result, executed, command, record };
+  return after(execute({ state, pace, share: UNCOUNTED, answer }, command), (executed): Step => {
+    const result = answer.isGivenUp ? truncated(executed) : executed;
+    // The client logs in, and sends the same id again.
+    const needsLogin = result.type === 'error' && (result.error === 'InvalidAuthToken' || result.error === 'UserEmpty');
+    // A negative number, which only earlier versions logged, cannot be recorded.
+    if (request === null || request.number < 0 || needsLogin) return { result, executed, command, record: null };
+    const client = clientName(request.client);
+    const record = { index, client, number: request.number, digest, result: recordResult(result) };
+    return { result, executed, command, record };
+  });
 }

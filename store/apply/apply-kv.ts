@@ -1,4 +1,5 @@
 /** Applies puts, deletes, transactions and compactions to the overlay. */
+import { after, type Eventually, mapInOrder } from '../../common/base/eventually.js';
 import type {
   DeleteRequest,
   DeleteResult,
@@ -40,7 +41,7 @@ export function applyCompact(overlay: StateOverlay, revision: number): CommandRe
 
 /* ---- one operation -------------------------------------------------------------------------------------------- */
 
-export const applyPut = (applying: Applying, put: PutRequest): Promise<PutResult> | ErrorName =>
+export const applyPut = (applying: Applying, put: PutRequest): Eventually<PutResult> | ErrorName =>
   checkPut(applying, put) ?? executePut(applying, put);
 
 function checkPut({ state }: Applying, put: PutRequest): ErrorName | null {
@@ -50,27 +51,29 @@ function checkPut({ state }: Applying, put: PutRequest): ErrorName | null {
   return keepsOld && locateOne(state, toLatin1(put.key), Infinity) === undefined ? 'KeyNotFound' : null;
 }
 
-async function executePut(applying: Applying, put: PutRequest): Promise<PutResult> {
+/** Only a put that keeps or returns the old pair reads it. */
+function executePut(applying: Applying, put: PutRequest): Eventually<PutResult> {
   const { state, answer } = applying;
-  const { overlay } = state;
   const key = toLatin1(put.key);
   const located = locateOne(state, key, Infinity, true);
-  const before = located?.record ?? located?.metadata;
   const keepsOld = put.ignore_value || put.ignore_lease;
-  // `old` is missing only if this transaction deleted the key (a gap in B-12); the kept value or lease is then empty.
-  const [old] = keepsOld && located ? await readRecords(applying, [located], true) : [];
-  const [prev_kv = null] = put.prev_kv && located ? await answer.previous([located]) : [];
-  const main = overlay.revision + 1;
-  const lease = makeOwnLease(state, put);
-  overlay.put(key, {
-    key: put.key,
-    create_revision: before?.create_revision ?? main,
-    mod_revision: main,
-    version: (before?.version ?? 0) + 1,
-    value: put.ignore_value ? (old?.value ?? EMPTY) : put.value,
-    lease: put.ignore_lease ? (old?.lease ?? 0n) : put.lease,
-  });
-  return { revision: main as Revision, prev_kv, lease };
+  return after(keepsOld && located ? readRecords(applying, [located], true) : [], ([old]) =>
+    after(put.prev_kv && located ? answer.previous([located]) : [], ([prev_kv = null]) => {
+      const before = located?.record ?? located?.metadata;
+      const main = state.overlay.revision + 1;
+      const lease = makeOwnLease(state, put);
+      // `old` is missing only if this transaction deleted the key (a gap in B-12); what is kept is then empty.
+      state.overlay.put(key, {
+        key: put.key,
+        create_revision: before?.create_revision ?? main,
+        mod_revision: main,
+        version: (before?.version ?? 0) + 1,
+        value: put.ignore_value ? (old?.value ?? EMPTY) : put.value,
+        lease: put.ignore_lease ? (old?.lease ?? 0n) : put.lease,
+      });
+      return { revision: main as Revision, prev_kv, lease };
+    }),
+  );
 }
 
 export async function applyDelete(applying: Applying, request: DeleteRequest): Promise<DeleteResult> {
@@ -100,19 +103,20 @@ interface Path {
 
 type Step = Exclude<TxnOperation, { txn: TxnRequest }> | { readonly path: Path };
 
-export async function applyTxn(applying: Applying, txn: TxnRequest): Promise<TxnResult | ErrorName> {
-  const path = await choosePath(applying, txn);
-  return checkPath(applying, path) ?? (await executePath(applying, path));
-}
+export const applyTxn = (applying: Applying, txn: TxnRequest): Eventually<TxnResult | ErrorName> =>
+  after<Path, TxnResult | ErrorName>(
+    choosePath(applying, txn),
+    (path) => checkPath(applying, path) ?? executePath(applying, path),
+  );
 
-async function choosePath(applying: Applying, txn: TxnRequest): Promise<Path> {
-  await applying.pace(RECORD_WORK);
-  const succeeded = await allHold(applying, txn.compare, applying.state.overlay.revision);
-  const steps: Step[] = [];
-  for (const step of succeeded ? txn.success : txn.failure) {
-    steps.push('txn' in step ? { path: await choosePath(applying, step.txn) } : step);
-  }
-  return { succeeded, steps };
+function choosePath(applying: Applying, txn: TxnRequest): Eventually<Path> {
+  const { state, pace } = applying;
+  const choose = (step: TxnOperation): Eventually<Step> =>
+    'txn' in step ? after(choosePath(applying, step.txn), (path) => ({ path })) : step;
+  const holds = after(pace(RECORD_WORK), () => allHold(applying, txn.compare, state.overlay.revision));
+  return after(holds, (succeeded) =>
+    after(mapInOrder(succeeded ? txn.success : txn.failure, choose), (steps) => ({ succeeded, steps })),
+  );
 }
 
 /** All checks run here, on the state before the transaction, so a failed transaction has no effect (B-14). */
@@ -131,14 +135,15 @@ function checkStep(applying: Applying, step: Step): ErrorName | null {
 }
 
 /** In the order of the list, depth first (B-16); later operations see what earlier ones did (B-06). */
-async function executePath(applying: Applying, path: Path): Promise<TxnResult> {
-  const responses: OperationResult[] = [];
-  for (const step of path.steps) {
-    await applying.pace(2 * RECORD_WORK);
-    if ('path' in step) responses.push({ txn: await executePath(applying, step.path) });
-    else if ('put' in step) responses.push({ put: await executePut(applying, step.put) });
-    else if ('delete' in step) responses.push({ delete: await applyDelete(applying, step.delete) });
-    else responses.push({ range: await applying.answer.range(step.range) });
-  }
-  return { revision: applying.state.overlay.visibleRevision as Revision, succeeded: path.succeeded, responses };
+function executePath(applying: Applying, { succeeded, steps }: Path): Eventually<TxnResult> {
+  const { state, pace } = applying;
+  const results = mapInOrder(steps, (step) => after(pace(2 * RECORD_WORK), () => executeStep(applying, step)));
+  return after(results, (responses) => ({ revision: state.overlay.visibleRevision as Revision, succeeded, responses }));
+}
+
+function executeStep(applying: Applying, step: Step): Eventually<OperationResult> {
+  if ('path' in step) return after(executePath(applying, step.path), (txn) => ({ txn }));
+  if ('put' in step) return after(executePut(applying, step.put), (put) => ({ put }));
+  if ('delete' in step) return applyDelete(applying, step.delete).then((result) => ({ delete: result }));
+  return applying.answer.range(step.range).then((range) => ({ range }));
 }

@@ -2,6 +2,7 @@
  * The state machine: the handler of each logged command.
  * [safety] A handler's changes depend only on the command and the replicated state: no flag, no clock, no randomness.
  */
+import { after, type Eventually } from '../../common/base/eventually.js';
 import {
   type Command,
   type CommandBody,
@@ -23,7 +24,7 @@ import { applyCheckpoint, applyGrant, applyRevoke } from './apply-lease.js';
 type Handler<Type extends CommandType> = (
   applying: Applying,
   command: CommandBody<Type>,
-) => CommandResponse<Type> | ErrorName | Promise<CommandResponse<Type> | ErrorName>;
+) => Eventually<CommandResponse<Type> | ErrorName>;
 
 const onAccounts =
   <Body>(change: (accounts: WritableAccounts, body: Body) => ErrorName | null) =>
@@ -67,12 +68,16 @@ function takeNotes({ state }: Applying, author: Command['principal'], wasEnabled
  * The leader logs a refusal with the command, so that every member reaches the same result. [safety] Rights are checked
  * here, in the order of the log.
  */
-export async function execute(applying: Applying, { refused, operation, principal }: Command): Promise<CommandResult> {
+export function execute(applying: Applying, { refused, operation, principal }: Command): Eventually<CommandResult> {
   const { type } = operation;
   const wasEnabled = applying.state.auth.enabled;
   const denied = deny(applying.state, principal ?? ANONYMOUS, commandOf(type).needs, operation);
-  const body = denied ?? refused ?? (await (handlers[type] as Handler<CommandType>)(applying, operation));
-  if (applying.state.auth.isInUse) takeNotes(applying, principal, wasEnabled);
-  if (typeof body !== 'string') return { type, body } as CommandResult;
-  return { type: 'error', error: body, revision: applying.state.overlay.revision as Revision };
+  return after(
+    denied ?? refused ?? (handlers[type] as Handler<CommandType>)(applying, operation),
+    (body): CommandResult => {
+      if (applying.state.auth.isInUse) takeNotes(applying, principal, wasEnabled);
+      if (typeof body !== 'string') return { type, body } as CommandResult;
+      return { type: 'error', error: body, revision: applying.state.overlay.revision as Revision };
+    },
+  );
 }

@@ -1,4 +1,5 @@
 /** The comparisons of a transaction (B-11, B-19), on the state before it. */
+import { after, type Eventually, everyInOrder } from '../../common/base/eventually.js';
 import { compareBytes, EMPTY } from '../../common/base/bytes.js';
 import type { Compare, CompareResult, KeyValue } from '../../common/api/store-types.js';
 import { unreachable } from '../../common/base/invariant.js';
@@ -22,38 +23,41 @@ const withoutKeeping = (share: Share): Share => ({
   reserve: (bytes) => share.reserve(bytes),
 });
 
-export async function allHold(given: Reading, compares: readonly Compare[], revision: number): Promise<boolean> {
+export function allHold(given: Reading, compares: readonly Compare[], revision: number): Eventually<boolean> {
   const reading = given.share === UNCOUNTED ? given : { ...given, share: withoutKeeping(given.share) };
-  for (const [n, compare] of compares.entries()) {
-    if (n > 0) await reading.pace(RECORD_WORK);
-    if (!(await holds(reading, compare, revision))) return false;
-  }
-  return true;
+  return everyInOrder(compares, (compare, n) =>
+    after(n > 0 ? reading.pace(RECORD_WORK) : undefined, () => holds(reading, compare, revision)),
+  );
 }
 
-/** Holds for every key in its range; where there is none, a missing key compares as zeros, and never by value. */
-async function holds(reading: Reading, compare: Compare, revision: number): Promise<boolean> {
+/** Whether it holds for every key in its range. */
+function holds(reading: Reading, compare: Compare, revision: number): Eventually<boolean> {
   const range = keyRange(compare.key, compare.range_end);
   const withMetadata = compare.target !== 'mod' && compare.target !== 'value';
-  let isEmpty = true;
-  if (range.single) {
-    const located = locateOne(reading.state, range.from, revision, withMetadata);
-    if (located !== undefined) return holdsForAll(reading, compare, [located]);
-  } else {
-    for await (const some of scanKeys(reading, range, { revision, withMetadata })) {
-      if (!(await holdsForAll(reading, compare, some))) return false;
-      isEmpty = false;
-    }
-  }
-  return !isEmpty || (compare.target !== 'value' && isOf(compare.result, signOf(compare, ZEROS)));
+  if (!range.single) return holdsForScan(reading, compare, scanKeys(reading, range, { revision, withMetadata }));
+  const located = locateOne(reading.state, range.from, revision, withMetadata);
+  return located === undefined ? holdsForMissing(compare) : holdsForAll(reading, compare, [located]);
 }
 
-async function holdsForAll(reading: Reading, compare: Compare, located: readonly Located[]): Promise<boolean> {
+async function holdsForScan(reading: Reading, compare: Compare, scan: ReturnType<typeof scanKeys>): Promise<boolean> {
+  let isEmpty = true;
+  for await (const some of scan) {
+    if (!(await holdsForAll(reading, compare, some))) return false;
+    isEmpty = false;
+  }
+  return !isEmpty || holdsForMissing(compare);
+}
+
+/** A missing key compares as zeros, and never by value. */
+const holdsForMissing = (compare: Compare): boolean =>
+  compare.target !== 'value' && isOf(compare.result, signOf(compare, ZEROS));
+
+function holdsForAll(reading: Reading, compare: Compare, located: readonly Located[]): Eventually<boolean> {
   const { target, result, mod_revision } = compare;
   if (target === 'mod') return located.every(({ location }) => isOf(result, location.main - mod_revision));
   let all = true;
-  await visitRecords(reading, located, target === 'value', (kv) => (all &&= isOf(result, signOf(compare, kv))));
-  return all;
+  const visit = (kv: KeyValue): boolean => (all &&= isOf(result, signOf(compare, kv)));
+  return visitRecords(reading, located, target === 'value', visit).then(() => all);
 }
 
 /** The sign of stored − given. */

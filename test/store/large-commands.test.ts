@@ -230,3 +230,13 @@ test('each entry of a batch reports its own changes of leases, and no later one'
     [0, 0, 1],
   );
 });
+
+test('a put and a compare-and-swap of a key that is not in memory wait for nothing', async () => {
+  const { store, driver, reopen } = await filled(2);
+  await reopen();
+  const revision = store.applied_revision;
+  const unchanged = compare(keyOf(1), 'mod', 'equal', { mod_revision: revision });
+  const applied = driver.apply(put(keyOf(0), 'w'), txn([unchanged], [{ put: putRequest(keyOf(1), 'w') }]));
+  assert.equal(store.applied_revision, revision + 2);
+  await applied;
+});
