@@ -5,6 +5,8 @@ import type { System } from '../dispatch.js';
 /** More than Raft's bound on uncommitted bytes allows, so only a bug in a sender reaches it. */
 const ITEMS_MAX = 1_000_000;
 
+const RESOLVED = Promise.resolve();
+
 export interface GroupCommitOptions<Item, Written> {
   /** The most items that may wait for a write. */
   readonly items_max?: number;
@@ -39,8 +41,8 @@ export const groupCommitActor = <Item, Written>({
       const items = size < ready.length ? ready.slice(0, size) : ready;
       if (items !== ready) waiting = ready.slice(size);
       writing = items;
-      // Deferred, so that messages emitted with the write are sent before it takes the processor.
-      Promise.resolve(items)
+      // Messages emitted with the write leave in the next microtask. The write begins one microtask later.
+      RESOLVED.then(() => items)
         .then(write)
         .then(
           (outcome) => self.send({ type: 'written', outcome }),

@@ -11,9 +11,8 @@ type Persist = EffectOf<'persist'>;
 
 export const logWriterActor = (log: LogStore, vitals: RuntimeStats) =>
   groupCommitActor<LogJob, void>({
-    write: async (jobs) => {
-      for (const step of stepsOf(jobs)) await timed(vitals, 'log', () => run(log, step));
-    },
+    groupSize,
+    write: (jobs) => timed(vitals, 'log', () => run(log, jobs)),
     written: (system, jobs) => {
       // [safety] Messages that depend on the write are sent only here, after it is durable.
       const envelopes = jobs.flatMap((job): readonly Envelope[] => (job.type === 'persist' ? job.messages : []));
@@ -28,32 +27,17 @@ export const logWriterActor = (log: LogStore, vitals: RuntimeStats) =>
     },
   });
 
-type Step = readonly Persist[] | Exclude<LogJob, Persist>;
-
-/** Jobs in order, with neighbouring writes taken together. */
-function stepsOf(jobs: readonly LogJob[]): readonly Step[] {
-  const steps: Step[] = [];
-  let writes: Persist[] = [];
-  for (const job of jobs) {
-    if (job.type === 'persist') {
-      if (writes.length === 0) steps.push(writes);
-      writes.push(job);
-    } else {
-      steps.push(job);
-      writes = [];
-    }
-  }
-  return steps;
+/** Neighbouring `persist` jobs are one group. Any other job is a group of its own. */
+function groupSize(waiting: readonly LogJob[]): number {
+  const other = waiting.findIndex((job) => job.type !== 'persist');
+  return other === -1 ? waiting.length : Math.max(1, other);
 }
 
-async function run(log: LogStore, step: Step): Promise<void> {
-  if ('length' in step) {
-    const last = step.at(-1);
-    if (last) await log.write({ hardState: last.hardState, entries: merged(step) });
-    return;
-  }
-  if (step.type === 'trimLog') return log.trim(step.lastIncluded);
-  return log.install(step.mark, step.stateDirectory, step.cluster);
+function run(log: LogStore, group: readonly LogJob[]): Promise<void> {
+  const last = group.at(-1) as LogJob;
+  if (last.type === 'trimLog') return log.trim(last.lastIncluded);
+  if (last.type === 'install') return log.install(last.mark, last.stateDirectory, last.cluster);
+  return log.write({ hardState: last.hardState, entries: merged(group as readonly Persist[]) });
 }
 
 /** The entries of several writes as one: a later one replaces what an earlier one has from its first index on. */

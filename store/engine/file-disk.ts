@@ -4,7 +4,6 @@ import { type FileHandle, mkdir, open, readdir, readFile, rename, rm, stat } fro
 import { constants, write } from 'node:fs';
 import { platform } from 'node:os';
 import { dirname, resolve } from 'node:path';
-import { promisify } from 'node:util';
 import { inject, Lifecycle, scoped } from 'tsyringe';
 import { DATA_DIRECTORY, type Disk, type DiskFile } from './ports.js';
 
@@ -88,7 +87,6 @@ export class FileDisk implements Disk {
 
 /** Linux alone: elsewhere O_DSYNC does not reach through the drive's own cache, and fdatasync does. */
 const WRITES_THROUGH = platform() === 'linux';
-const writeTo = promisify(write);
 
 class HandleFile implements DiskFile {
   /** The file once more, opened so that a write returns when it is durable: one trip to the disk in place of two. */
@@ -100,25 +98,26 @@ class HandleFile implements DiskFile {
     public size: number,
   ) {}
 
-  async write(bytes: Uint8Array, at: number): Promise<void> {
-    await this.#writeBy(this.handle, bytes, at);
+  write(bytes: Uint8Array, at: number): Promise<void> {
+    return this.#writeBy(this.handle, bytes, at);
   }
 
-  async writeSynced(bytes: Uint8Array, at: number): Promise<void> {
-    if (WRITES_THROUGH) {
-      this.#through ??= await open(this.fullPath, constants.O_WRONLY | constants.O_DSYNC);
-      return this.#writeBy(this.#through, bytes, at);
-    }
-    await this.write(bytes, at);
-    await this.sync();
+  writeSynced(bytes: Uint8Array, at: number): Promise<void> {
+    if (!WRITES_THROUGH) return this.write(bytes, at).then(() => this.sync());
+    if (this.#through !== null) return this.#writeBy(this.#through, bytes, at);
+    const opened = open(this.fullPath, constants.O_WRONLY | constants.O_DSYNC);
+    return opened.then((handle) => this.#writeBy((this.#through = handle), bytes, at));
   }
 
-  async #writeBy(handle: FileHandle, bytes: Uint8Array, at: number): Promise<void> {
-    for (let done = 0; done < bytes.length;) {
-      const { bytesWritten } = await writeTo(handle.fd, bytes, done, bytes.length - done, at + done);
-      done += bytesWritten;
-    }
-    this.size = Math.max(this.size, at + bytes.length);
+  #writeBy(handle: FileHandle, bytes: Uint8Array, at: number): Promise<void> {
+    return new Promise((resolve, reject) =>
+      write(handle.fd, bytes, 0, bytes.length, at, (error, written) => {
+        if (error !== null) return reject(error);
+        if (written < bytes.length) return resolve(this.#writeBy(handle, bytes.subarray(written), at + written));
+        this.size = Math.max(this.size, at + written);
+        resolve();
+      }),
+    );
   }
 
   /** Writes real zeros: a sparse file would cost each later sync a metadata update. */

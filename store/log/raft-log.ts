@@ -20,7 +20,9 @@ export class RaftLog implements LogStore {
   #position = 0;
   #file: DiskFile | null = null;
   #failure: DiskError | null = null;
-  #turn: Promise<unknown> = Promise.resolve();
+  /** The operations that run or wait. */
+  #operations = 0;
+  readonly #waiting: (() => void)[] = [];
   written_bytes = 0;
 
   constructor(
@@ -126,7 +128,8 @@ export class RaftLog implements LogStore {
 
   /** [safety] Appends an empty batch, so that a flipped bit in the last real one is damage, not a torn tail. */
   async close(): Promise<void> {
-    await this.#turn;
+    // Waits for earlier operations. Their callers get their failure.
+    await this.#inTurn('close', () => Promise.resolve()).catch(() => undefined);
     if (this.#failure === null && this.#file !== null) await this.#inTurn('close', () => this.#append([]));
     const file = this.#file;
     this.#file = null;
@@ -134,24 +137,24 @@ export class RaftLog implements LogStore {
   }
 
   /**
-   * Runs operations one at a time. [safety] After a failed write or sync nothing is known about the file: every later
-   * call fails with the same error, and no sync is tried again.
+   * Runs operations one at a time. The log writer orders its own, so they begin at once.
+   * [safety] After a failed write or sync nothing is known about the file: every later call fails with the same error,
+   * and no sync is tried again.
    */
-  #inTurn<T>(what: string, work: () => Promise<T>): Promise<T> {
-    const turn = this.#turn.then(async () => {
-      if (this.#failure !== null) throw this.#failure;
-      try {
-        return await work();
-      } catch (error) {
-        if (!(error instanceof Error) || isBugOrBadData(error)) throw error;
-        this.#failure = new DiskError(`raft log: ${what} failed: ${error.message}; nothing more can be kept`, {
-          cause: error,
-        });
-        throw this.#failure;
-      }
-    });
-    this.#turn = turn.catch(() => undefined);
-    return turn;
+  async #inTurn<T>(what: string, work: () => Promise<T>): Promise<T> {
+    if (this.#operations++ > 0) await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    try {
+      if (this.#failure === null) return await work();
+    } catch (error) {
+      if (!(error instanceof Error) || isBugOrBadData(error)) throw error;
+      this.#failure = new DiskError(`raft log: ${what} failed: ${error.message}; nothing more can be kept`, {
+        cause: error,
+      });
+    } finally {
+      this.#operations--;
+      this.#waiting.shift()?.();
+    }
+    throw this.#failure;
   }
 
   /** [safety] One synced write; the view changes only when it has succeeded. */

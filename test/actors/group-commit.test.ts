@@ -88,3 +88,9 @@ test('what comes at once is bounded too, also where nothing is under way', () =>
   assert.equal(actor.getSnapshot().status, 'error');
   assert.match(String(errors[0]), /more than 2 items/);
 });
+
+test('a message that is sent just after the items were added leaves before the write begins', async () => {
+  const { writes, add } = gather();
+  add('a');
+  assert.equal(await Promise.resolve().then(() => writes.length), 0);
+});

@@ -136,4 +136,12 @@ describe('a disk that fails', () => {
     await written;
     assert.equal(log.last, 1);
   });
+
+  test('overlapping calls run in order, also after a refused one, and closing waits for them', async () => {
+    const disk = memoryDisk();
+    const { log } = await openLog(disk);
+    const write = (at: number) => log.write({ hardState: hardState(1), entries: [entry(at, 1)] });
+    await Promise.all([write(1), assert.rejects(write(9), /entries follow the log/), write(2), write(3), log.close()]);
+    assert.equal((await openLog(disk)).log.last, 3);
+  });
 });
