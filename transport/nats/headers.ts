@@ -4,7 +4,7 @@
  */
 import type { Msg, MsgHdrs } from 'nats';
 import { badRequest } from '../../common/api/errors.js';
-import { fromText } from '../../common/base/bytes.js';
+import { Slab } from '../../common/base/slab.js';
 
 /** A token, a trace and a request id are a fraction of it. */
 const HEADERS_BYTES_MAX = 8 * 1024;
@@ -28,12 +28,18 @@ export function headersOf(message: Msg): MsgHdrs | undefined {
   }
 }
 
-/** The value of one header, '' when there is none. */
-export function headerIn(headers: MsgHdrs | undefined, name: string): string {
-  const values = headers?.values(name) ?? [];
-  if (values.length > 1) throw badRequest(`header ${name} is given ${values.length} times; it must be given once`);
-  return values[0] ?? '';
+/** Looks up one header's value, '' when there is none. The first lookup parses the headers, and may throw. */
+export function headerReader(message: Msg): (name: string) => string {
+  let headers: ReadonlyMap<string, readonly string[]> | undefined;
+  return (name) => {
+    const values = (headers ??= new Map(headersOf(message))).get(name) ?? [];
+    if (values.length > 1) throw badRequest(`header ${name} is given ${values.length} times; it must be given once`);
+    return values[0] ?? '';
+  };
 }
+
+const slab = new Slab();
+const toUtf8 = new TextEncoder();
 
 /** Every NATS package sends what `encode` returns, so this serves whichever of them made the connection. */
 class OutgoingHeaders extends Map<string, string> {
@@ -43,7 +49,9 @@ class OutgoingHeaders extends Map<string, string> {
       if (/[\r\n]/.test(value)) throw new Error(`the value of header ${name} has a line break; it must be one line`);
       text += `${name}: ${value.trim()}\r\n`;
     }
-    return fromText(`${text}\r\n`);
+    text += '\r\n';
+    const ascii = slab.carve(text.length);
+    return toUtf8.encodeInto(text, ascii).read === text.length ? ascii : toUtf8.encode(text);
   }
 }
 

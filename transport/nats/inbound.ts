@@ -29,7 +29,7 @@ import {
 import { encodingOf, headerNames, messageBytes } from '../wire/codec.js';
 import type { ControlLine } from './control-line.js';
 import type { CredentialsCheck } from './credentials-check.js';
-import { headerIn, headersOf, toNatsHeaders } from './headers.js';
+import { headerReader, toNatsHeaders } from './headers.js';
 import { NO_RESPONDERS, plainBytes } from './messages.js';
 import type { ProbedConnection } from './probed-connection.js';
 
@@ -179,6 +179,7 @@ function toSessionMessage(
 ): SessionMessage {
   const { reply = '' } = message;
   const imported = isImported(reply);
+  const header = headerReader(message);
   let replied_ms = -Infinity;
   const withSession = (given: ReadonlyMap<string, string>, session: string) => {
     const subject = sessionSubject(root, session);
@@ -191,9 +192,9 @@ function toSessionMessage(
   };
   return {
     // A client has one inbox per connection, and appends a token per request.
-    inbox: (imported && connectionOf(message)) || reply.slice(0, reply.lastIndexOf('.')),
+    inbox: (imported && connectionOf(header)) || reply.slice(0, reply.lastIndexOf('.')),
     body: plainBytes(message.data),
-    header: (name) => headerIn(headersOf(message), name),
+    header,
     reply: (body, given, session) => {
       // The bound may have fallen since the request came.
       if (reply === '' || !line.fits(reply)) return false;
@@ -204,9 +205,9 @@ function toSessionMessage(
 }
 
 /** Empty if the client does not name it. Malformed headers are refused later, with an answer. */
-function connectionOf(message: Msg): string {
+function connectionOf(header: SessionMessage['header']): string {
   try {
-    return headerIn(headersOf(message), headerNames.connection);
+    return header(headerNames.connection);
   } catch {
     return '';
   }

@@ -42,7 +42,8 @@ export function toLinkMessage(message: Msg, requested: string): LinkMessage {
   const body = plainBytes(message.data);
   const { subject, reply } = message;
   if (headers === undefined) return { body, headers: NO_HEADERS, subject, reply };
-  const map = new Map(headers.keys().map((name): [string, string] => [name, headers.get(name)]));
+  const map = new Map<string, string>();
+  for (const [name, values] of headers) map.set(name, values[0] ?? '');
   const session = map.get(headerNames.session);
   const [cluster] = requested.split('.', 1);
   return { body, headers: map, subject, reply: session === undefined ? reply : `${cluster}.${session}` };
