@@ -23,7 +23,7 @@ const PEER_VERSION = 1;
  */
 const encoder = new Encoder({ useBigInt64: true, maxDepth: 256 });
 
-/** Commands live as long as the log has them; frames are sent and forgotten. */
+/** Commands live as long as the log has them; encoded entries are sent and forgotten. */
 const [kept, transient] = [new Slab(), new Slab()];
 
 /**
@@ -145,10 +145,17 @@ const takeNumber = (bytes: Uint8Array, at: number, what: string): number =>
 
 /* ---- peer messages ----------------------------------------------------------------------------------------------- */
 
-/** The payload of one frame. */
-export function encodePeerMessages(messages: readonly PeerMessage[]): Uint8Array {
-  const tuples = messages.map((message) => messageToTuple(message, encodeEntry));
-  return transient.copy(encoder.encodeSharedRef([PEER_VERSION, tuples]));
+/**
+ * The payload of one frame. The caller must copy it at once: the next encoding overwrites it.
+ * Frames that share the map `encoded` encode each entry only once.
+ */
+export function encodePeerMessages(messages: readonly PeerMessage[], encoded?: Map<Entry, Uint8Array>): Uint8Array {
+  const encodeOnce = (entry: Entry): Uint8Array => {
+    const bytes = encoded?.get(entry) ?? encodeEntry(entry);
+    encoded?.set(entry, bytes);
+    return bytes;
+  };
+  return encoder.encodeSharedRef([PEER_VERSION, messages.map((message) => messageToTuple(message, encodeOnce))]);
 }
 
 /** Entries are views of `bytes` and keep them alive. */

@@ -63,7 +63,7 @@ function forgeries(key: Uint8Array | null): readonly Captured[] {
         sealPull(gate, to.id, { question: 1, id: '0000000000000000', number: 0 }),
         sealPiece(gate, to.id, { question: 1, bytes: randomBytes(100) }),
       ].map((frame) => Uint8Array.of(1, ...frame));
-      const pieces = pack(sealMessages(gate, to.id, messages), 100).toReversed();
+      const pieces = pack(Uint8Array.of(1, ...sealMessages(gate, to.id, messages)), 100).toReversed();
       const bootstrap = Uint8Array.of(1, ...sealBootstrap(gate, to.name, { type: 'born', members: [from] }));
       return [
         ...CHANNELS.flatMap((channel) =>

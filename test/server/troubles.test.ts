@@ -94,7 +94,7 @@ test('the claimed sender of a frame is read with or without a key, and only if i
       'messages',
       memberId(1n),
       Uint8Array.of(),
-    );
+    ).subarray(1);
   const signed = frameOf('n3', new Uint8Array(32));
   assert.deepEqual([signed, frameOf('n3', null), frameOf('a\nb', null)].map(claimedSender), ['n3', 'n3', undefined]);
   for (let at = 0; at < signed.length; at++) {

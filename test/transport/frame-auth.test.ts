@@ -11,7 +11,7 @@ import {
   type Round,
 } from '../../common/raft-types.js';
 import { createFrameAuth, setMembership, openFrame } from '../../transport/peers/frame-auth.js';
-import { sealBootstrap, sealMessages } from './sealing.js';
+import { sealBootstrap, sealMessages, sealPull } from './sealing.js';
 import { createFrameAssembler, createFramePacker } from '../../transport/peers/pieces.js';
 import { addPiece, cutIntoPieces } from '../../transport/wire/pieces.js';
 
@@ -24,8 +24,10 @@ function gateOf(member: typeof alice, key: Uint8Array | null, epoch = 1) {
   return gate;
 }
 
-const packerOf = (stream: bigint, key: Uint8Array | null = null, epoch = 1) =>
-  createFramePacker(memberId(stream), epoch as Epoch, key);
+function packerOf(stream: bigint, key: Uint8Array | null = null, epoch = 1) {
+  const pack = createFramePacker(memberId(stream), epoch as Epoch, key);
+  return (frame: Uint8Array, max_payload: number) => pack(Uint8Array.from([1, ...frame]), max_payload);
+}
 
 const message: PeerMessage = {
   type: 'heartbeat',
@@ -71,6 +73,19 @@ test('[safety] what comes in the own name is not accepted: another process sends
   const frame = sealMessages(gateOf(bob, null), bob.id, [{ ...message, from: bob.id }]);
   const opened = openFrame(gateOf(bob, null), frame);
   assert.ok(opened.kind === 'dropped' && opened.reason === 'not for me');
+});
+
+test("[safety] a frame names its kind, the receiver's latest epoch and the current cluster", () => {
+  const [sender, receiver] = [gateOf(alice, null), gateOf(bob, null, 2)];
+  const answer: PeerMessage = { type: 'heartbeatResponse', from: alice.id, term: term(2), round: 1 as Round };
+  const send = () => openFrame(receiver, sealMessages(sender, bob.id, [answer]));
+  assert.deepEqual(send(), { kind: 'messages', messages: [], dropped: 1 });
+  openFrame(sender, sealMessages(receiver, alice.id, []));
+  assert.deepEqual(send(), { kind: 'messages', messages: [answer], dropped: 0 });
+  assert.equal(openFrame(receiver, sealPull(sender, bob.id, { question: 1, id: 'a', number: 0 })).kind, 'pull');
+  assert.equal(send().kind, 'messages');
+  setMembership(sender, 6n as ClusterId, { voters: [alice], learners: [bob] });
+  assert.deepEqual(send(), { kind: 'dropped', reason: 'foreign cluster', from: 'alice' });
 });
 
 test('a member that is not in the cluster yet is answered by name, if it is a name', () => {

@@ -4,13 +4,15 @@ import type { Value } from '../../common/decoding/msgpack-decode.js';
 import type { MemberId, PeerMessage } from '../../common/raft-types.js';
 import { type FrameAuth, seal } from '../../transport/peers/frame-auth.js';
 import type { PullRequest, PullResponse } from '../../transport/peers/payloads.js';
+import { frameIn } from '../../transport/peers/pieces.js';
 import type { BootstrapMessage } from '../../transport/ports/peers.js';
 import { pack } from '../../transport/wire/msgpack-encode.js';
 
 export const sealMessages = (auth: FrameAuth, to: MemberId, messages: readonly PeerMessage[]) =>
-  seal(auth, 'messages', to, encodePeerMessages(messages));
+  frameIn(seal(auth, 'messages', to, encodePeerMessages(messages)));
 export const sealBootstrap = (auth: FrameAuth, to: string, message: BootstrapMessage) =>
-  seal(auth, 'birth', to, pack(message as Value));
-export const sealPull = (auth: FrameAuth, to: MemberId, pull: PullRequest) => seal(auth, 'pull', to, pack({ ...pull }));
+  frameIn(seal(auth, 'birth', to, pack(message as Value)));
+export const sealPull = (auth: FrameAuth, to: MemberId, pull: PullRequest) =>
+  frameIn(seal(auth, 'pull', to, pack({ ...pull })));
 export const sealPiece = (auth: FrameAuth, to: MemberId, piece: PullResponse) =>
-  seal(auth, 'piece', to, pack({ ...piece }));
+  frameIn(seal(auth, 'piece', to, pack({ ...piece })));

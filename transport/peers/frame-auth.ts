@@ -23,7 +23,7 @@ import {
 import { MalformedError, unpack, type Value } from '../../common/decoding/msgpack-decode.js';
 import { isMemberName, type MembershipMessage } from '../../common/api/members.js';
 import { pack } from '../wire/msgpack-encode.js';
-import { allocateFrame } from './frame-bytes.js';
+import { allocateWhole, frameIn } from './pieces.js';
 
 const VERSION = 1;
 const SIGNED = 0x80;
@@ -57,6 +57,8 @@ export interface FrameAuth {
   members: ReadonlySet<MemberId>;
   /** The highest epoch seen of each identity. */
   readonly epochs: Map<MemberId, Epoch>;
+  /** The last head that was sent to each member. */
+  readonly heads: Map<MemberId | string, { kind: FrameKind; toEpoch: Epoch; bytes: Uint8Array }>;
 }
 
 /** `key`: the cluster's secret; null: frames are not authenticated. */
@@ -66,29 +68,39 @@ export const createFrameAuth = (self: Self, key: Uint8Array | null): FrameAuth =
   cluster: 0n as ClusterId,
   members: new Set(),
   epochs: new Map(),
+  heads: new Map(),
 });
 
 export function setMembership(auth: FrameAuth, cluster: ClusterId, configuration: Configuration): void {
   auth.cluster = cluster;
+  auth.heads.clear();
   auth.members = new Set([...configuration.voters, ...configuration.learners].map((member) => member.id));
 }
 
-/** Adds the head and the signature to an outgoing body. */
-export function seal(auth: FrameAuth, kind: FrameKind, to: MemberId | string, body: Uint8Array): Uint8Array {
-  const { self } = auth;
+function headFor(auth: FrameAuth, kind: FrameKind, to: MemberId | string): Uint8Array {
+  const { self, heads } = auth;
   const toEpoch = typeof to === 'string' ? UNKNOWN : (auth.epochs.get(to) ?? UNKNOWN);
-  const bootstrap = kind === 'birth';
-  const cluster = bootstrap ? 0n : auth.cluster;
-  const head = pack([kind, cluster, self.cluster_name, self.member.id, self.member.name, to, self.epoch, toEpoch]);
+  const last = heads.get(to);
+  if (last?.kind === kind && last.toEpoch === toEpoch) return last.bytes;
+  const cluster = kind === 'birth' ? 0n : auth.cluster;
+  const bytes = pack([kind, cluster, self.cluster_name, self.member.id, self.member.name, to, self.epoch, toEpoch]);
+  if (typeof to !== 'string' && auth.members.has(to)) heads.set(to, { kind, toEpoch, bytes: bytes.slice() });
+  return bytes;
+}
+
+/** Adds the head and the signature to an outgoing body. Returns the message that carries the whole frame. */
+export function seal(auth: FrameAuth, kind: FrameKind, to: MemberId | string, body: Uint8Array): Uint8Array {
+  const head = headFor(auth, kind, to);
   const signed = auth.key === null ? 0 : SIGNATURE_BYTES;
-  const frame = allocateFrame(PREFIX_BYTES + head.length + body.length + signed);
+  const whole = allocateWhole(PREFIX_BYTES + head.length + body.length + signed);
+  const frame = frameIn(whole);
   frame[0] = VERSION | (signed > 0 ? SIGNED : 0);
   frame[1] = head.length >> 8;
   frame[2] = head.length & 0xff;
   frame.set(head, PREFIX_BYTES);
   frame.set(body, PREFIX_BYTES + head.length);
   if (auth.key !== null) signInPlace(auth.key, frame);
-  return frame;
+  return whole;
 }
 
 export type Opened =

@@ -4,7 +4,6 @@
  * that neither forged nor repeated ones disturb what is being put together.
  */
 import type { Epoch, MemberId } from '../../common/raft-types.js';
-import { allocateFrame } from './frame-bytes.js';
 import { keyOf, SIGNATURE_BYTES, signedContent, type SigningKey, signInPlace } from './signature.js';
 import { addPiece, type Assembly, cutIntoPieces, type Piece } from '../wire/pieces.js';
 
@@ -14,17 +13,27 @@ const PIECE = 2;
 /** Kind, sender, its epoch and the frame's number in it; number, total and checksum of the piece. */
 const HEAD_BYTES = 1 + 8 + 8 + 4 + 4 + 4 + 4;
 
-/** The messages in which a frame travels where none may be longer than `max_payload`. */
-export type FramePacker = (frame: Uint8Array, max_payload: number) => readonly Uint8Array[];
+/** The message for a whole frame, which the caller must fill completely: small messages come from a pool. */
+export function allocateWhole(frame_bytes: number): Uint8Array {
+  const { buffer, byteOffset, length } = Buffer.allocUnsafe(1 + frame_bytes);
+  const whole = new Uint8Array(buffer, byteOffset, length);
+  whole[0] = WHOLE;
+  return whole;
+}
+
+export const frameIn = (whole: Uint8Array): Uint8Array => whole.subarray(1);
+
+/** Returns the message of a whole frame, or its pieces if it is longer than `max_payload`. */
+export type FramePacker = (whole: Uint8Array, max_payload: number) => readonly Uint8Array[];
 
 export function createFramePacker(stream: MemberId, epoch: Epoch, secret: Uint8Array | null): FramePacker {
   const key = keyOf(secret);
   const signature_bytes = key === null ? 0 : SIGNATURE_BYTES;
   let frames = 0;
-  return (frame, max_payload) => {
-    if (frame.length + 1 <= max_payload) return [wholeMessage(frame)];
+  return (whole, max_payload) => {
+    if (whole.length <= max_payload) return [whole];
     frames++;
-    return cutIntoPieces(frame, max_payload - HEAD_BYTES - signature_bytes).map((piece) => {
+    return cutIntoPieces(frameIn(whole), max_payload - HEAD_BYTES - signature_bytes).map((piece) => {
       const message = new Uint8Array(HEAD_BYTES + piece.bytes.length + signature_bytes);
       const head = new DataView(message.buffer);
       head.setUint8(0, PIECE);
@@ -39,13 +48,6 @@ export function createFramePacker(stream: MemberId, epoch: Epoch, secret: Uint8A
       return message;
     });
   };
-}
-
-function wholeMessage(frame: Uint8Array): Uint8Array {
-  const message = allocateFrame(1 + frame.length);
-  message[0] = WHOLE;
-  message.set(frame, 1);
-  return message;
 }
 
 export interface FrameAssembler {
@@ -96,7 +98,7 @@ export function createFrameAssembler(
 
   return {
     add: (message) => {
-      if (message[0] === WHOLE) return { frame: message.subarray(1) };
+      if (message[0] === WHOLE) return { frame: frameIn(message) };
       const piece = readPiece(key, message);
       if (typeof piece === 'string') return { dropped: piece };
       const before = streams.get(piece.stream);

@@ -5,7 +5,15 @@ import type { Clock } from '../../common/base/clock.js';
 import { encodePeerMessages } from '../../common/formats/codec.js';
 import type { Value } from '../../common/decoding/msgpack-decode.js';
 import { limits } from '../../common/limits.js';
-import type { ClusterId, Configuration, Epoch, MemberId, PeerMessage, SnapshotOffer } from '../../common/raft-types.js';
+import type {
+  ClusterId,
+  Configuration,
+  Entry,
+  Epoch,
+  MemberId,
+  PeerMessage,
+  SnapshotOffer,
+} from '../../common/raft-types.js';
 import { LinkError } from '../ports/link.js';
 import type {
   BootstrapMessage,
@@ -17,7 +25,7 @@ import type {
 } from '../ports/peers.js';
 import { checkName, type JoinRoute } from '../subjects.js';
 import { pack } from '../wire/msgpack-encode.js';
-import { createFrameAssembler, createFramePacker, type FramePacker } from './pieces.js';
+import { createFrameAssembler, createFramePacker, frameIn, type FramePacker } from './pieces.js';
 import {
   createFrameAuth,
   type FrameAuth,
@@ -50,6 +58,8 @@ interface Running {
 export abstract class PeerProtocol implements PeerTransport {
   private running: Running | null = null;
   private isolatedUntil_ms = 0;
+  /** The subjects of each member, filled as they are used. */
+  private subjects = new Map<MemberId | string, Partial<Record<Route, string>>>();
 
   /** `key`: null skips the signatures. */
   constructor(
@@ -88,6 +98,7 @@ export abstract class PeerProtocol implements PeerTransport {
 
   join(cluster: ClusterId, configuration: Configuration): void {
     setMembership(this.opened.auth, cluster, configuration);
+    this.subjects = new Map([...this.opened.auth.members].map((id) => [id, {}]));
   }
 
   epochOf(member: MemberId): Epoch {
@@ -95,8 +106,14 @@ export abstract class PeerProtocol implements PeerTransport {
   }
 
   send(envelopes: Parameters<PeerTransport['send']>[0]): void {
+    const encoded = new Map<Entry, Uint8Array>();
     for (const { to, channel, messages } of groupByReceiver(envelopes))
-      this.sendFrame(to, channel, seal(this.opened.auth, 'messages', to, encodePeerMessages(messages)), messages);
+      this.sendFrame(
+        to,
+        channel,
+        seal(this.opened.auth, 'messages', to, encodePeerMessages(messages, encoded)),
+        messages,
+      );
   }
 
   probeMember(to: MemberId, number: number): void {
@@ -192,15 +209,16 @@ export abstract class PeerProtocol implements PeerTransport {
   private sendFrame(
     to: MemberId | string,
     route: Route,
-    frame: Uint8Array,
+    whole: Uint8Array,
     messages: readonly PeerMessage[] = [],
     probe?: number,
   ): void {
     if (this.isIsolated) return;
     const { self, counter, pack } = this.opened;
-    const subject = frameSubject(self.cluster_name, to, route);
-    const left = this.publish(self, subject, route, (most) => pack(frame, most), probe);
-    if (typeof to !== 'string') counter.sent(to, frame.length, messages, left);
+    const known = this.subjects.get(to) ?? {};
+    const subject = (known[route] ??= frameSubject(self.cluster_name, to, route));
+    const left = this.publish(self, subject, route, (most) => pack(whole, most), probe);
+    if (typeof to !== 'string') counter.sent(to, frameIn(whole).length, messages, left);
   }
 
   private get isIsolated(): boolean {
