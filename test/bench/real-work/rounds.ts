@@ -1,4 +1,4 @@
-/** Rounds on fresh clusters: etcd, Quorate by etcd's client on each version of Node.js, and the floor, one at a time. */
+/** Rounds on fresh clusters: etcd, Quorate by etcd's client on each Node.js, and the floor, one at a time. */
 import { execFileSync } from 'node:child_process';
 import { attempt, log } from '../attempts.js';
 import { findEtcdApi } from '../etcd-api.js';
