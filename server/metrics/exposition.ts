@@ -1,5 +1,6 @@
 /** A node's metrics in Prometheus's format: our own, and prom-client's process metrics. */
 import { collectDefaultMetrics, type Metric as PromMetric, Registry } from 'prom-client';
+import { lagMetrics, resetLags } from './event-loop-lag.js';
 import { grpcMetrics } from './grpc-metrics.js';
 import { networkMetrics } from './network-metrics.js';
 import type { Metric, View } from './metric.js';
@@ -19,6 +20,9 @@ export const allMetrics: readonly Metric[] = [
   ...limitMetrics,
 ];
 
+/** prom-client's timer for the event loop cannot be switched off, only made slow. */
+const UNUSED_TIMER_MS = 86_400_000;
+
 export interface Exposition {
   readonly contentType: string;
   text(): Promise<string>;
@@ -31,12 +35,19 @@ export function expositionOf<V>(metrics: readonly Metric<V>[], look: () => V): E
   const registry = new Registry();
   let view: V | null = null;
   for (const metric of metrics) registry.registerMetric(asMetric(metric, () => view));
-  collectDefaultMetrics({ register: registry });
+  collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: UNUSED_TIMER_MS });
+  for (const metric of lagMetrics) {
+    registry.removeSingleMetric(metric.name);
+    registry.registerMetric(asMetric(metric, () => view));
+  }
   return {
     contentType: registry.contentType,
     text: () => {
       view = look();
-      return registry.metrics();
+      const text = registry.metrics();
+      // The registry has read every metric by now.
+      resetLags();
+      return text;
     },
   };
 }

@@ -4,6 +4,7 @@ import { newCounts } from '../../actors/stats/metric-counters.js';
 import type { Counts, RuntimeStats } from '../../actors/ports.js';
 import { count, type Buckets } from '../../common/base/histogram.js';
 import { every } from '../process/clock.js';
+import { noteLag } from './event-loop-lag.js';
 
 const WINDOW_MS = 30_000;
 /** About 30 KB each, and true to 1 %. */
@@ -39,6 +40,7 @@ export function openRuntimeStats(): RuntimeStats {
     counts,
     noteDelay: (late_ms) => {
       delays.record(late_ms);
+      noteLag(late_ms);
       writes.log.discountStall(late_ms);
       writes.store.discountStall(late_ms);
     },

@@ -2,6 +2,7 @@
 import { REPLICA_STATES, type ReplicaStatus } from '../../common/api/replica-status.js';
 import { STORAGE_VERSION } from '../../common/operations/status.js';
 import type { HttpListener } from '../../transport/etcd-api/json/http-types.js';
+import { sampleLags } from '../metrics/event-loop-lag.js';
 import { expositionOf } from '../metrics/exposition.js';
 import { grpcMetrics } from '../metrics/grpc-metrics.js';
 import { type Health, healthOf } from '../metrics/health.js';
@@ -43,6 +44,7 @@ export const replicaMetrics: readonly Metric<ReplicaView>[] = [
 ];
 
 export function replicaPages(look: () => ReplicaView): HttpListener {
+  sampleLags();
   const exposition = expositionOf([...replicaMetrics, ...grpcMetrics], look);
   const pages = { health: replicaHealth(look), exposition, version: etcdVersion, storageVersion: STORAGE_VERSION };
   return (request, response) => {

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createActor } from 'xstate';
 import { realClock } from '../../server/process/clock.js';
+import { expositionOf } from '../../server/metrics/exposition.js';
 import { openRuntimeStats } from '../../server/metrics/runtime.js';
 import { tickerActor } from '../../actors/tick-sender.js';
 
@@ -36,6 +37,19 @@ test('a stall of the event loop is not held against the disk', (t) => {
   now_ms += 1_350;
   vitals.noteDelay(1_300);
   assert.equal(vitals.read().log_sync_under_way_ms, 50);
+});
+
+test("Node.js's lag gauges show the delays of the ticks since the last scrape", async () => {
+  const [vitals, exposition] = [openRuntimeStats(), expositionOf([], () => ({}))];
+  const scrape = async () =>
+    [...(await exposition.text()).matchAll(/^nodejs_eventloop_lag_(\w+)_seconds (.*)/gm)]
+      .map(([, name, value]) => `${name} ${Math.round(Number(value) * 10) / 10}`)
+      .join(', ');
+  await scrape();
+  vitals.noteDelay(100);
+  vitals.noteDelay(500);
+  assert.equal(await scrape(), 'min 0.1, max 0.5, mean 0.3, stddev 0.2, p50 0.1, p90 0.5, p99 0.5');
+  assert.equal(await scrape(), 'min 0, max 0, mean 0, stddev 0, p50 0, p90 0, p99 0');
 });
 
 test('an event loop that stood still shows', async () => {
