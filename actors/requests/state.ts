@@ -38,10 +38,10 @@ export const requestsWaiting = ({ writes, reads, transfers }: RequestsState): nu
   writesWaiting(writes) + readsWaiting(reads) + transfers.waiting.size;
 
 export function statusOf({ cluster, system, memberState }: RequestsState): NodeStatus | null {
-  const { role, joining, draining, raftStatus, serving } = memberState;
+  const { role, joining, draining, raftStatus, serving, term } = memberState;
   const commit = raftNow(system)?.context.hardState.commitIndex;
   if (commit === undefined) return null;
   const isVoter = role !== 'learner' && role !== 'removed' && !joining && !draining;
   const isReady = isVoter && (raftStatus?.leader ?? null) !== null && !isFetchingState(system);
-  return { cluster, commit, isReady, isLeader: serving !== null && !draining };
+  return { cluster, term, commit, isReady, isLeader: serving !== null && !draining };
 }

@@ -14,6 +14,8 @@ import { probeSubjectOf, repeatAttempt, repeatSentTo } from './receive.js';
 import { type ConnectionState, noteTerm } from './state.js';
 
 const LATE_MS = 10;
+/** A node notices a dead leader itself. Its probes only have to find lost messages and a frozen NATS server. */
+const LATE_AT_NODE_MS = 50;
 const PAUSE_MAX_MS = 100;
 /** A probe without an answer for this long casts doubt on the NATS server. */
 export const PROBE_TIMEOUT_MS = 250;
@@ -44,6 +46,8 @@ export function lateAnswerCheck(state: ConnectionState): (now_ms: number) => voi
     for (const attempt of state.attempts.values()) {
       const waited_ms = now_ms - attempt.sent_ms - (state.slack_ms ?? 0);
       if (waited_ms < LATE_MS || isHeld(attempt)) continue;
+      const leaderTerm = attempt.queue.destination.type === 'leader' ? state.leaderTerm?.() : undefined;
+      if (leaderTerm === attempt.term && waited_ms < LATE_AT_NODE_MS) continue;
       const subject = probeSubjectOf(state, attempt);
       if (subject !== undefined) {
         const probes = bySubject.get(subject) ?? { open: [], last_ms: -Infinity };

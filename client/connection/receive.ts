@@ -177,7 +177,7 @@ export function endAttempt(state: ConnectionState, attempt: Attempt, error: unkn
     sendAgain(state, call);
   }
   if (reason === 'noResponders') repeatSentTo(state, attempt.subject, attempt.sent_ms);
-  if (!state.closed) state.wake();
+  if (state.calls.size > 0) state.wake();
 }
 
 /** A message that left at `sent_ms` found nobody on this subject, so the member with the earlier ones may be gone. */

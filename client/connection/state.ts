@@ -67,6 +67,8 @@ export interface ConnectionState {
   readonly members: KnownMembers;
   /** Set for the etcd API of a node. */
   own?: OwnMember;
+  /** Set for the etcd API of a node: the term of that node's leader, while it has one. */
+  leaderTerm?: () => number | undefined;
   /** Set by `connect`: the cluster's name, and the clusters that service discovery has shown while it was silent. */
   search?: { readonly name: string; found: ReadonlySet<string> };
   /** Set for an etcd API, whose calls come from many clients and need no order. */

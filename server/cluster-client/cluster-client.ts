@@ -46,6 +46,10 @@ export async function openClusterClient(
   state.members.preferred = own.name;
   state.staysWithCluster = true;
   state.own = ownWatches(state, own.node, own.name, checkPermission);
+  state.leaderTerm = () => {
+    const status = own.node.status();
+    return status?.isReady ? status.term : undefined;
+  };
   const overNats = certifiedCallers(own.node, state.clock);
   const request = ownCalls({ ...own, connection, checkPermission, overNats });
   /** The steps of a lock are calls and watches of its caller. */
@@ -64,6 +68,7 @@ export async function openClusterClient(
   return {
     ...remote,
     request,
+    hasLeader: () => own.node.status()?.isReady === true,
     watch: (create, principal, listener) => remote.watch(create, overNats(principal), listener),
     contend: (name, lease, value, by) => contend(clientOf(by), name, lease, value, by.signal),
   };

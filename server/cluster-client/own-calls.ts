@@ -8,7 +8,7 @@ import type { Principal } from '../../common/api/principal.js';
 import { routeOf } from '../../common/operations/registry.js';
 import { TransientMap } from '../../common/base/transient-map.js';
 import type { Answered, RequestOptions } from '../../transport/etcd-api/cluster-port.js';
-import type { Answer, PendingRequest, Request } from '../../transport/ports/client-api.js';
+import type { Answer, Request } from '../../transport/ports/client-api.js';
 import type { OwnNode } from '../../transport/ports/own-node.js';
 import { UNTIL_OUTCOME } from '../../client/connection/call.js';
 import type { Connection } from '../../client/connection/connection.js';
@@ -41,8 +41,11 @@ interface OwnOptions extends RequestOptions {
   readonly untilOutcome?: boolean | undefined;
 }
 
-/** What became of a call at the node. Null: it was not passed to the node. */
-type Attempt = { readonly answer: Answer; readonly first?: RequestId } | null;
+/** What became of a call at the node. */
+interface Attempt {
+  readonly answer: Answer;
+  readonly first?: RequestId;
+}
 
 export function ownCalls(parts: Omit<Calls, 'open' | 'shown' | 'missedIndex'>) {
   const calls: Calls = { ...parts, open: new TransientMap(), shown: { index: 0, at_ms: -Infinity }, missedIndex: 0 };
@@ -55,27 +58,40 @@ export function ownCalls(parts: Omit<Calls, 'open' | 'shown' | 'missedIndex'>) {
   return (request: Request, options: OwnOptions) => call(calls, request, options);
 }
 
-async function call(calls: Calls, request: Request, options: OwnOptions): Promise<Answered> {
-  const { connection } = calls;
-  const { state } = connection;
+function call(calls: Calls, request: Request, options: OwnOptions): Promise<Answered> {
+  const { state } = calls.connection;
   const deadline_ms = state.clock.now_ms() + options.timeout_ms;
   const route = routeOf(request);
   const needsLeader = route === 'propose' || route === 'delegate' || route === 'leaderRead';
-  const attempt = options.signal?.aborted ? null : await (needsLeader ? atLeader : atMember)(calls, request, options);
-  if (attempt?.answer.ok === true) {
-    noteAnswer(state, attempt.answer.header, route !== 'local');
-    return attempt.answer;
-  }
-  const timeoutMs = options.untilOutcome === true ? options.timeout_ms : deadline_ms - state.clock.now_ms();
-  if (attempt !== null) {
-    const { error } = attempt.answer;
-    const othersMayServe = !isOutcome(error) || isError(error, 'NotSupportedForLearner');
-    // As in etcd, a request to hand over leadership is not forwarded.
-    if (!othersMayServe || route === 'transfer' || timeoutMs <= 0) throw error;
-  }
+  const atNode = options.signal?.aborted ? null : (needsLeader ? atLeader : atMember)(calls, request, options);
+  if (atNode === null) return forward(calls, request, options, options.timeout_ms);
+  return atNode.then((attempt) => {
+    if (attempt?.answer.ok === true) {
+      noteAnswer(state, attempt.answer.header, route !== 'local');
+      return attempt.answer;
+    }
+    const left_ms = options.untilOutcome === true ? options.timeout_ms : deadline_ms - state.clock.now_ms();
+    if (attempt !== null) {
+      const { error } = attempt.answer;
+      const othersMayServe = !isOutcome(error) || isError(error, 'NotSupportedForLearner');
+      // As in etcd, a request to hand over leadership is not forwarded.
+      if (!othersMayServe || route === 'transfer' || left_ms <= 0) throw error;
+    }
+    return forward(calls, request, options, left_ms, attempt?.first);
+  });
+}
+
+function forward(
+  calls: Calls,
+  request: Request,
+  options: OwnOptions,
+  left_ms: number,
+  first?: RequestId,
+): Promise<Answered> {
+  const { connection } = calls;
   const { write, destination } = routeFrom(options.member, request);
   const rest = {
-    timeoutMs: Math.max(1, timeoutMs),
+    timeoutMs: Math.max(1, left_ms),
     signal: options.signal,
     principal: calls.overNats(options.principal),
     origin: options.origin,
@@ -83,70 +99,67 @@ async function call(calls: Calls, request: Request, options: OwnOptions): Promis
   };
   const note = (answer: Answered): Answered => {
     const index = answer.header.raft_index;
-    if (index > calls.shown.index) calls.shown = { index, at_ms: state.clock.now_ms() };
+    if (index > calls.shown.index) calls.shown = { index, at_ms: connection.state.clock.now_ms() };
     return answer;
   };
-  return connection.request(request, write, destination, rest, note, attempt?.first);
+  return connection.request(request, write, destination, rest, note, first);
 }
 
-async function atMember(calls: Calls, request: Request, options: RequestOptions): Promise<Attempt> {
+/** Null: the call is not for this node. */
+function atMember(calls: Calls, request: Request, options: RequestOptions): Promise<Attempt> | null {
   const { node, name, connection } = calls;
   const { principal, origin, member = name } = options;
   if (member !== name || node.status() === null) return null;
   const route = routeOf(request);
   const limit_ms = route === 'transfer' ? options.timeout_ms : Math.min(options.timeout_ms, READ_TIMEOUT_MS);
   const read: ReadAfter = (after_index, within_ms = limit_ms) =>
-    new Promise((answer) => {
+    new Promise((resolve) => {
+      const answer = (given: Answer): void => resolve({ answer: given });
       const timeout_ms = Math.min(within_ms, limit_ms);
       node.request({ request, principal, origin, id: null, timeout_ms, term: null, after_index, answer });
     });
-  return { answer: await (route === 'local' ? readLocally(calls, read) : read(connection.state.highestIndex)) };
+  return route === 'local' ? readLocally(calls, read) : read(connection.state.highestIndex);
 }
 
-type ReadAfter = (index: number, within_ms?: number) => Promise<Answer>;
+type ReadAfter = (index: number, within_ms?: number) => Promise<Attempt>;
 
 /**
  * As in etcd, a client reads its own writes at the same member, even with a serializable read. But a node without a
  * quorum never catches up, so reads wait only just after such a write, and not again while the node stays behind. They
  * then get the state that it has; the caller knows what its own client has seen.
  */
-async function readLocally(calls: Calls, read: ReadAfter): Promise<Answer> {
+async function readLocally(calls: Calls, read: ReadAfter): Promise<Attempt> {
   const { index, at_ms } = calls.shown;
   const left_ms = at_ms + READ_TIMEOUT_MS - calls.connection.state.clock.now_ms();
   if (left_ms > 0 && (calls.node.status()?.commit ?? 0) >= calls.missedIndex) {
-    const answer = await read(index, left_ms);
-    if (answer.ok || !isError(answer.error, 'Timeout')) return answer;
+    const { answer } = await read(index, left_ms);
+    if (answer.ok || !isError(answer.error, 'Timeout')) return { answer };
     calls.missedIndex = index;
   }
   return read(0);
 }
 
-async function atLeader(calls: Calls, request: Request, options: RequestOptions): Promise<Attempt> {
+/** Null: the node does not lead, or the call is forbidden. NATS then refuses it in its own words. */
+function atLeader(calls: Calls, request: Request, options: RequestOptions): Promise<Attempt | null> | null {
   const { node, name, connection, open } = calls;
   const { state } = connection;
-  if (node.status()?.isLeader !== true) return null;
-  const { write, destination } = routeFrom(options.member, request);
-  // A forbidden call goes to NATS, which refuses it in its own words.
-  if ((await calls.checkPermission(subjectOf(state.cluster, destination, name))) !== null) return null;
   const status = node.status();
   if (status?.isLeader !== true) return null;
+  const { write, destination } = routeFrom(options.member, request);
+  const verdict = calls.checkPermission(subjectOf(state.cluster, destination, name));
+  if (verdict instanceof Promise)
+    return verdict.then((refusal) => (refusal === null ? atLeader(calls, request, options) : null));
+  if (verdict !== null) return null;
   pinCluster(state, status.cluster);
   // [safety] A retry over NATS has the same id and the same `since`, so it is applied once.
   const first: RequestId = { client: state.client, number: ++state.lastNumber, since: status.commit };
   const { principal, origin, timeout_ms } = options;
-  const answer = await new Promise<Answer>((resolve) => {
-    const pending: PendingRequest = {
-      request,
-      principal,
-      origin,
-      id: write ? first : null,
-      timeout_ms,
-      term: null,
-      answer: resolve,
+  return new Promise((resolve) => {
+    const answer = (given: Answer): void => {
+      open.delete(first.number);
+      resolve({ answer: given, first });
     };
-    open.set(first.number, resolve);
-    node.request(pending);
+    open.set(first.number, answer);
+    node.request({ request, principal, origin, id: write ? first : null, timeout_ms, term: null, answer });
   });
-  open.delete(first.number);
-  return { answer, first };
 }

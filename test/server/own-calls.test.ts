@@ -5,7 +5,9 @@ import { openClusterClient } from '../../server/cluster-client/cluster-client.js
 import { defaultRange } from '../../common/api/default-requests.js';
 import { errorOf } from '../../common/api/errors.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
-import { type ClusterId, index, memberId } from '../../common/raft-types.js';
+import { type ClusterId, index, memberId, term } from '../../common/raft-types.js';
+import { createServiceContext } from '../../transport/etcd-api/service-context.js';
+import type { Caller } from '../../transport/etcd-api/service-types.js';
 import type { PendingRequest, Request } from '../../transport/ports/client-api.js';
 import { LinkError } from '../../transport/ports/link.js';
 import type { NodeStatus } from '../../transport/ports/own-node.js';
@@ -13,12 +15,18 @@ import { headerNames } from '../../transport/wire/codec.js';
 import { bytesOf } from '../store/kv-steps.js';
 import { follow } from '../client/client-of.js';
 import { manualClock, turn } from '../client/manual-clock.js';
-import { noAnswer, okAnswer, scriptedLink } from '../client/scripted-link.js';
+import { noAnswer, okAnswer, scriptedLink, TERM } from '../client/scripted-link.js';
 
 const range: Request = { op: 'kv.range', body: defaultRange(bytesOf('a')) };
 const write: Request = { op: 'kv.compact', body: { revision: 1, physical: false } };
 const move: Request = { op: 'maintenance.moveleader', body: { target: memberId(2n) } };
-const leading: NodeStatus = { cluster: 0xc0ffeen as ClusterId, commit: index(40), isReady: true, isLeader: true };
+const leading: NodeStatus = {
+  cluster: 0xc0ffeen as ClusterId,
+  term: term(TERM),
+  commit: index(40),
+  isReady: true,
+  isLeader: true,
+};
 
 async function apiOf(status: NodeStatus | null) {
   const [link, clock] = [scriptedLink(), manualClock()];
@@ -66,6 +74,39 @@ test('a follower serves reads, and a node that does not run yet serves nothing',
   const starting = await apiOf(null);
   assert.equal((await starting.call(range)).pending, undefined);
   assert.equal(starting.link.sent.length, 1);
+});
+
+test('a follower probes for a late answer after 50 ms, or as soon as its node loses that leader', async () => {
+  for (const [change, wait_ms] of [
+    [{}, 30],
+    [{ isReady: false }, 10],
+    [{ term: term(TERM + 1) }, 10],
+  ] as const) {
+    const follower = { ...leading, isLeader: false };
+    const { link, clock, own, call } = await apiOf(follower);
+    await call(write);
+    link.sent[0]?.answerAll();
+    await clock.pass(30);
+    assert.deepEqual([link.sent.length, link.probed.length], [2, 0]);
+    own.status = { ...follower, ...change };
+    await clock.pass(wait_ms);
+    assert.ok(link.probed.length > 0, JSON.stringify(change));
+  }
+});
+
+test('a call that requires a leader asks for the status only if its node knows none', async () => {
+  for (const isReady of [true, false]) {
+    const { api, clock, own } = await apiOf({ ...leading, isLeader: false, isReady });
+    const context = createServiceContext({ cluster: api, clock, member: 'n1', version: '', message_bytes_max: 0 });
+    own.received.length = 0;
+    const caller = { principal: ANONYMOUS, remaining_ms: 5_000, requireLeader: true, connection: {} } as Caller;
+    follow(context.request(range, caller));
+    await turn();
+    assert.deepEqual(
+      own.received.map(({ request }) => request.op),
+      [isReady ? 'kv.range' : 'maintenance.status'],
+    );
+  }
 });
 
 test('[safety] a write goes on over NATS with its id, first index and cluster, and stays in doubt', async () => {

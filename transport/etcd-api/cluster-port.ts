@@ -75,6 +75,8 @@ export interface Contender {
 export interface ClusterPort {
   /** Rejects with a QuorateError. */
   request(request: Request, options: RequestOptions): Promise<Answered>;
+  /** True if the server's own node knows a leader. Otherwise only a request for the status can tell. */
+  hasLeader?(): boolean;
   /**
    * Whether some member had a leader and has been without one for longer than an election takes. A member that has
    * restarted since does not count: it is waiting for the others to start.

@@ -113,8 +113,8 @@ export function createServiceContext(options: ServiceContextOptions): ServiceCon
     request: (request, caller, budget_ms = limits.request_timeout_ms) => {
       const timeout_ms = Math.max(1, Math.min(budget_ms, caller.remaining_ms));
       if (member !== null && own === null && !learning) void learnMember();
-      if (caller.requireLeader) return checkLeader(timeout_ms).then(() => send(request, timeout_ms, caller));
-      return send(request, timeout_ms, caller);
+      if (!caller.requireLeader || cluster.hasLeader?.()) return send(request, timeout_ms, caller);
+      return checkLeader(timeout_ms).then(() => send(request, timeout_ms, caller));
     },
     header: (header, revision = header.revision) => ({
       cluster_id: clusterId(header.cluster_id),

@@ -80,6 +80,14 @@ const OK_TRAILERS = encodeHeaders(statusFields(OK));
 export const trailersOf = (status: GrpcStatus): Uint8Array =>
   status === OK ? OK_TRAILERS : encodeHeaders(statusFields(status));
 
+/** The calls of a flood are refused with the same block. */
+let last: (GrpcStatus & { readonly httpStatus: number; readonly block: Uint8Array }) | undefined;
+
 /** A response without messages is one block. Clients apply their retry policy only to such a response. */
-export const trailersOnly = (status: GrpcStatus, httpStatus = 200): Uint8Array =>
-  encodeHeaders([...headFields(httpStatus), ...statusFields(status)]);
+export function trailersOnly({ code, message }: GrpcStatus, httpStatus = 200): Uint8Array {
+  if (last?.code !== code || last.message !== message || last.httpStatus !== httpStatus) {
+    const block = encodeHeaders([...headFields(httpStatus), ...statusFields({ code, message })]);
+    last = { code, message, httpStatus, block };
+  }
+  return last.block;
+}

@@ -1,10 +1,11 @@
 /** The port through which a node's etcd API reaches that node. Everything passes as objects. */
 import type { UserPrincipal } from '../../common/api/principal.js';
-import type { ClusterId, Index } from '../../common/raft-types.js';
+import type { ClusterId, Index, Term } from '../../common/raft-types.js';
 import type { ClientApiHandlers, PendingRequest } from './client-api.js';
 
 export interface NodeStatus {
   readonly cluster: ClusterId;
+  readonly term: Term;
   readonly commit: Index;
   /** It is a voter, knows a leader, and has a state to serve from. */
   readonly isReady: boolean;

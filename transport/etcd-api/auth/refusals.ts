@@ -11,8 +11,11 @@ import {
 import type { Principal } from '../../../common/api/principal.js';
 import type { Request } from '../../ports/client-api.js';
 
+/** Shared, because making an error for each call of a flood is slow. */
+const OVER_RATE = errorOf('RequestTooManyRequests');
+
 export function refusalFor(principal: Principal, error: unknown): unknown {
-  if (isOverRate(error)) return errorOf('RequestTooManyRequests');
+  if (isOverRate(error)) return OVER_RATE;
   if (error instanceof QuorateError && isError(withoutDetail(error), 'NoSpace')) return withoutDetail(error);
   if (!needsLogin(error)) return error;
   // [safety] etcd's clients would log in and send the write again under a new id, so it could be applied twice.
