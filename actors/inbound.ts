@@ -5,6 +5,7 @@ import type { Principal } from '../common/api/principal.js';
 import type { ClientApiHandlers, PendingRequest } from '../transport/ports/client-api.js';
 import type { NodeStatus, OwnNode } from '../transport/ports/own-node.js';
 import type { PeerHandlers } from '../transport/ports/peers.js';
+import { ApplyDemand } from './apply/apply-demand.js';
 import type { Archiver } from './archive/archiver.js';
 import { serviceStatsOf, type NodeStats } from './stats/node-stats.js';
 import { post, type System } from './dispatch.js';
@@ -47,6 +48,7 @@ export interface InboundHandlers {
   observed: (() => Observed) | null;
   /** Absent without `--archive`. It outlasts the actors, because the node closes it after them. */
   archive?: Archiver | undefined;
+  readonly demand: ApplyDemand;
   readonly nats: NatsTrouble;
   readonly traffic: TrafficCounter;
   readonly rates: Rates;
@@ -94,6 +96,7 @@ export const newInboundHandlers = (
       { quiet_ms: 60_000, kinds_max: 16 },
     ),
   ),
+  demand: new ApplyDemand(),
   nats: new NatsTrouble(clock, logger),
   traffic: new TrafficCounter(clock),
   misdirected: createLogThrottle<Misdirected>(

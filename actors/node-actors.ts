@@ -4,7 +4,7 @@ import type { ClusterId, Configuration } from '../common/raft-types.js';
 import type { RaftInput } from '../machines/raft/context.js';
 import type { Self } from '../transport/ports/peers.js';
 import { backupActor } from './backup/backup.js';
-import { applyActor, type AwaitedEntries, createFlushBarrier } from './apply/apply.js';
+import { applyActor, createFlushBarrier } from './apply/apply.js';
 import { tickerActor } from './tick-sender.js';
 import { backupScheduleActor } from './backup/schedule.js';
 import { compactorActor } from './apply/compactor.js';
@@ -35,15 +35,19 @@ export interface NodeActorsInput {
   readonly raft: RaftInput;
 }
 
-export function nodeActorsMachine(ports: NodePorts, raft: typeof raftActor, change: typeof changeMachine) {
+export function nodeActorsMachine(
+  ports: NodePorts,
+  { demand }: InboundHandlers,
+  raft: typeof raftActor,
+  change: typeof changeMachine,
+) {
   const barrier = createFlushBarrier();
-  const awaited: AwaitedEntries = { has: () => false };
   return setup({
     types: { context: {} as NodeActorsInput, input: {} as NodeActorsInput },
     actors: {
       raft,
       log: logWriterActor(ports.log, ports.vitals),
-      apply: applyActor(ports, barrier, awaited),
+      apply: applyActor(ports, barrier, demand),
       state: stateWriterActor(ports.kv, barrier, ports.vitals),
       backup: backupActor,
       requests: requestsActor,
@@ -63,6 +67,7 @@ export function nodeActorsMachine(ports: NodePorts, raft: typeof raftActor, chan
   }).createMachine({
     id: 'rooms',
     context: ({ input }) => input,
+    entry: () => demand.reset(),
     // Raft emits effects as it starts, so their receivers start before it. The ticker starts last.
     invoke: [
       { src: 'log', systemId: 'log' },
@@ -74,7 +79,6 @@ export function nodeActorsMachine(ports: NodePorts, raft: typeof raftActor, chan
         systemId: 'requests',
         input: ({ context }) => ({
           ...context,
-          awaited,
           applied: context.raft.flushedIndex,
           committed: context.raft.hardState.commitIndex,
         }),
@@ -98,7 +102,7 @@ export function nodeActorsMachine(ports: NodePorts, raft: typeof raftActor, chan
       {
         src: 'beat',
         systemId: 'beat',
-        input: ({ context }) => ({ ...context.ports, settings: context.settings, barrier }),
+        input: ({ context }) => ({ ...context.ports, settings: context.settings, barrier, demand }),
       },
     ],
   });

@@ -52,7 +52,8 @@ export function startNode(
   const serving = new Promise<void>((resolve) => (leaderKnown = resolve));
   const inbound = newInboundHandlers(ports, leaderKnown);
   const consensus = withDirectSteps(raft, () => inbound.isInspected?.() ?? false);
-  const lifecycle = lifecycleMachine<Recovered, NodeActorsInput>(nodeActorsMachine(ports, consensus, change)).provide({
+  const actors = nodeActorsMachine(ports, inbound, consensus, change);
+  const lifecycle = lifecycleMachine<Recovered, NodeActorsInput>(actors).provide({
     guards: {
       isRepairable: ({ context }) => context.failure?.error instanceof DamagedStateError,
     },

@@ -2,6 +2,7 @@
 import { fromCallback } from 'xstate';
 import type { Clock } from '../common/base/clock.js';
 import type { FlushBarrier } from './apply/apply.js';
+import type { ApplyDemand } from './apply/apply-demand.js';
 import { post } from './dispatch.js';
 import type { Tick } from './tick.js';
 import type { NodeSettings, RuntimeStats } from './ports.js';
@@ -11,6 +12,7 @@ export interface TickerInput {
   readonly vitals: Pick<RuntimeStats, 'noteDelay'>;
   readonly settings: Pick<NodeSettings, 'tick_ms' | 'event_feed' | 'backup_schedule'>;
   readonly barrier: Pick<FlushBarrier, 'hasUnflushed'>;
+  readonly demand: ApplyDemand;
 }
 
 /** Actors that are in no hurry get one tick in this many. */
@@ -35,11 +37,17 @@ function receiversOf({ settings }: TickerInput, number: number, isFlushDue: bool
 }
 
 export const tickerActor = fromCallback<Tick, TickerInput>(({ input, system }) => {
-  const { clock, vitals, settings, barrier } = input;
+  const { clock, vitals, settings, barrier, demand } = input;
   let timer: unknown;
   let ticks = 0;
   let flush_tick = -Infinity;
   let stopped = false;
+
+  /**
+   * A flush costs as much as several puts, so only the first after a pause is prompt. The member's status and the event
+   * feed show what is flushed; other readers request their flush.
+   */
+  const mayFlush = (): boolean => ticks - flush_tick >= SLOW_TICKS || settings.event_feed;
 
   /** Ticks missed in a stall are not made up for. Messages that arrived during it are handled first. */
   const arm = (): void => {
@@ -47,6 +55,7 @@ export const tickerActor = fromCallback<Tick, TickerInput>(({ input, system }) =
     timer = clock.setTimeout(() => {
       // Measured here because a timer of its own would wake an idle node more often than all its work does.
       vitals.noteDelay(clock.now_ms() - due_ms);
+      demand.beforeTick(system, mayFlush());
       clock.soon(sendTick);
     }, settings.tick_ms);
   };
@@ -54,9 +63,7 @@ export const tickerActor = fromCallback<Tick, TickerInput>(({ input, system }) =
     if (stopped) return;
     arm();
     const tick: Tick = { type: 'tick', now_ms: clock.now_ms() };
-    // A flush costs as much as several puts, so only the first after a pause is prompt. The member's status and the
-    // event feed show what is flushed; other readers request their flush.
-    const isFlushDue = (ticks - flush_tick >= SLOW_TICKS || settings.event_feed) && barrier.hasUnflushed();
+    const isFlushDue = mayFlush() && barrier.hasUnflushed();
     if (isFlushDue) flush_tick = ticks;
     for (const address of receiversOf(input, ticks++, isFlushDue)) {
       if (address !== false && !stopped) post(system, address, tick);

@@ -1,10 +1,11 @@
 /** The actor that applies committed entries to the store and releases their answers. The state writer flushes them. */
 import { limits } from '../../common/limits.js';
-import type { Entry, Index, SnapshotMark } from '../../common/raft-types.js';
+import type { Entry, SnapshotMark } from '../../common/raft-types.js';
 import type { AppliedEntry, FlushResult } from '../../store/ports.js';
 import { countApplied, timed } from '../stats/metric-counters.js';
 import { groupCommitActor } from '../log/group-commit.js';
 import { post } from '../dispatch.js';
+import type { ApplyDemand } from './apply-demand.js';
 import type { ApplyJob } from './messages.js';
 import type { NodePorts } from '../ports.js';
 
@@ -49,11 +50,6 @@ export function createFlushBarrier(): FlushBarrier {
   };
 }
 
-/** Shared with the requests actor, which sets `has`: whether a request at this member waits for that entry's result. */
-export interface AwaitedEntries {
-  has: (index: Index) => boolean;
-}
-
 /** The result of one group of jobs. */
 export interface Applied {
   readonly applied: readonly AppliedEntry[];
@@ -79,10 +75,13 @@ function groupSize(waiting: readonly ApplyJob[]): number {
 export const applyActor = (
   { kv, snapshots, vitals }: Pick<NodePorts, 'kv' | 'snapshots' | 'vitals'>,
   barrier: FlushBarrier,
-  awaited: AwaitedEntries,
-) =>
-  groupCommitActor<ApplyJob, Applied>({
+  demand: ApplyDemand,
+) => {
+  let lastTerm = 0;
+  return groupCommitActor<ApplyJob, Applied>({
     groupSize,
+    // Readers wait for deferred entries, so those must not have to wait for a slow disk.
+    defers: (jobs) => demand.defers(jobs, kv.unflushed_bytes < limits.unflushed_bytes_before_flush),
     write: async (jobs) => {
       const [first] = jobs;
       if (first?.type === 'switch') {
@@ -98,7 +97,7 @@ export const applyActor = (
       const isBacklog = entries.length >= limits.apply_lag_entries_max;
       const unflushed_max = isBacklog ? limits.unflushed_bytes_before_flush : limits.unflushed_bytes_max;
       while (kv.unflushed_bytes > unflushed_max) await barrier.nextFlush();
-      const applied = await timed(vitals, 'apply', () => kv.apply(entries, awaited.has));
+      const applied = await timed(vitals, 'apply', () => kv.apply(entries, demand.isAwaited));
       return { applied, switched: null, left: entries.slice(applied.length) };
     },
     leftOver: ({ left }) => (left.length === 0 ? [] : [{ type: 'apply', entries: left }]),
@@ -111,11 +110,16 @@ export const applyActor = (
       }
       const last = applied.at(-1);
       if (last === undefined) return;
+      demand.applied = last.index;
       countApplied(vitals.counts, applied);
       // Answers do not wait for the flush. The lease ticker comes first, so it knows a lease before its first renewal.
       const leases = applied.flatMap((entry) => entry.leases);
-      post(system, 'leaseTicker', { type: 'applied', term: last.term, leases });
-      post(system, 'watchHub', { type: 'applied', index: last.index });
+      // It starts its timers at the first entry of a term.
+      if (leases.length > 0 || last.term !== lastTerm) {
+        post(system, 'leaseTicker', { type: 'applied', term: last.term, leases });
+      }
+      lastTerm = last.term;
+      if (demand.isWatched()) post(system, 'watchHub', { type: 'applied', index: last.index });
       post(system, 'requests', { type: 'applied', entries: applied });
       // A flush takes all that is applied, so notify the writer of the first unflushed batch, or at the size limit.
       if (barrier.isFlushScheduled && kv.unflushed_bytes < limits.unflushed_bytes_before_flush) return;
@@ -123,3 +127,4 @@ export const applyActor = (
       post(system, 'state', { type: 'applied', unflushed_bytes: kv.unflushed_bytes });
     },
   });
+};

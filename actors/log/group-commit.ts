@@ -12,6 +12,8 @@ export interface GroupCommitOptions<Item, Written> {
   readonly items_max?: number;
   /** How many of the waiting items the next write takes, at least one. Default: all. */
   readonly groupSize?: (waiting: readonly Item[]) => number;
+  /** Whether items that find no write under way wait for a later `add`, which may be empty. Default: never. */
+  readonly defers?: (items: readonly Item[]) => boolean;
   readonly write: (items: readonly Item[]) => Promise<Written>;
   /** Called after each write, before the next one begins. */
   readonly written: (system: System, items: readonly Item[], outcome: Written) => void;
@@ -28,6 +30,7 @@ type GroupCommitMessage<Item, Written> =
 export const groupCommitActor = <Item, Written>({
   items_max = ITEMS_MAX,
   groupSize = (waiting) => waiting.length,
+  defers,
   write,
   written,
   leftOver,
@@ -39,7 +42,7 @@ export const groupCommitActor = <Item, Written>({
     const begin = (ready: readonly Item[]): void => {
       const size = groupSize(ready);
       const items = size < ready.length ? ready.slice(0, size) : ready;
-      if (items !== ready) waiting = ready.slice(size);
+      waiting = ready.slice(size);
       writing = items;
       // Messages emitted with the write leave in the next microtask. The write begins one microtask later.
       RESOLVED.then(() => items)
@@ -56,8 +59,8 @@ export const groupCommitActor = <Item, Written>({
           if (waiting.length + message.items.length > items_max) {
             throw new Error(`gather: more than ${items_max} items wait to be written`);
           }
-          if (writing === null) return begin(message.items);
           waiting = waiting.length === 0 ? message.items : [...waiting, ...message.items];
+          if (writing === null && defers?.(message.items) !== true && waiting.length > 0) begin(waiting);
           return;
         case 'written': {
           const [items, next] = [writing ?? [], leftOver?.(message.outcome).concat(waiting) ?? waiting];

@@ -79,14 +79,18 @@ export function addRead(
   group: Group,
 ): void {
   const read: PendingRead = { pending, deadline_ms: now_ms + pending.timeout_ms, after: group.last, index: index(0) };
+  const current = Math.max(reads.applied, reads.of.inbound.demand.ask(reads.of.system));
   if (route === 'readIndex') return void reads.gathered.push(read);
-  serveWhenReached(reads, read, localIndex(reads, pending));
-  if (read.index > reads.applied) postIfOpen(reads.of.system, 'peers', { type: 'waiting' });
+  serveWhenReached(reads, read, localIndex(reads, pending, current));
+  if (read.index > current) postIfOpen(reads.of.system, 'peers', { type: 'waiting' });
 }
 
 /** [safety] No read is older than this member's earlier answers, or than the index that the client has seen. */
-const localIndex = ({ answered, applied }: Reads, { request: { op }, after_index = 0 }: PendingRequest): Index =>
-  index(withoutState.has(op) ? 0 : Math.max(answered, after_index, ofKeys.has(op) ? applied : 0));
+const localIndex = (
+  { answered }: Reads,
+  { request: { op }, after_index = 0 }: PendingRequest,
+  current: number,
+): Index => index(withoutState.has(op) ? 0 : Math.max(answered, after_index, ofKeys.has(op) ? current : 0));
 
 /**
  * A read index costs every member as much as dozens of the reads that share it, so only one is requested at a time.
@@ -205,10 +209,11 @@ function tryToServe(reads: Reads, read: PendingRead): boolean {
   return true;
 }
 
-const headerOnly = ({ applied, of }: Reads) => ({
-  index: applied,
-  result: { revision: of.ports.kv.status.revision, kvs: [], more: false, count: 0 },
-});
+/** [safety] Of the applied state: the flushed one may be older than the read index. */
+function headerOnly({ of }: Reads) {
+  const { index: at, revision } = of.ports.kv.unflushed(Infinity);
+  return { index: at, result: { revision, kvs: [], more: false, count: 0 } };
+}
 
 function answerAt(reads: Reads, read: PendingRead, at: Index, result: Result): void {
   countRead(reads.of.ports.vitals.counts, result);

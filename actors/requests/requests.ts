@@ -5,7 +5,6 @@ import { errorOf } from '../../common/api/errors.js';
 import { unreachable } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
 import { requestError } from './responses.js';
-import type { AwaitedEntries } from '../apply/apply.js';
 import { raftNow } from '../raft/raft.js';
 import { committedConfiguration } from '../members/state.js';
 import { nodeStatsOf } from '../stats/node-stats.js';
@@ -51,9 +50,7 @@ import { isJoining } from '../../common/api/members.js';
 import type { EffectOf } from '../../common/raft-types.js';
 import { openAuthLog } from '../auth/auth-log.js';
 
-type ActorInput = RequestsInput & { readonly awaited: AwaitedEntries };
-
-export const requestsActor = fromCallback<RequestsMessage, ActorInput>((actor) => {
+export const requestsActor = fromCallback<RequestsMessage, RequestsInput>((actor) => {
   const { input, receive } = actor;
   const system: System = actor.system;
   const memberState = initialState();
@@ -100,7 +97,8 @@ export const requestsActor = fromCallback<RequestsMessage, ActorInput>((actor) =
   input.inbound.formatNeeded = () => formatNeeded(state);
   // Auth cannot be enabled without a peer key.
   input.inbound.knowsRights = () => !tokens.canSign || (isAdmitted(reads) && reads.applied >= input.committed);
-  input.awaited.has = (index) => writes.appended.get(index) !== undefined;
+  input.inbound.demand.isIdleFollower = () => isIdleFollower(state);
+  input.inbound.demand.isAwaited = (index) => writes.appended.get(index) !== undefined;
   input.inbound.stats = () =>
     nodeStatsOf({
       ...input,
@@ -120,6 +118,15 @@ export const requestsActor = fromCallback<RequestsMessage, ActorInput>((actor) =
   });
   return () => detach(state);
 });
+
+/** The archive records the time at which an entry is applied, and the inspector shows it. */
+function isIdleFollower(state: RequestsState): boolean {
+  const { memberState, inbound, settings } = state;
+  if (memberState.role === 'leader' || (memberState.raftStatus?.leader ?? null) === null) return false;
+  if (settings.apply_at_once === true || inbound.archive !== undefined || inbound.isInspected?.() === true)
+    return false;
+  return !memberState.draining && requestsWaiting(state) === 0;
+}
 
 function detach(state: RequestsState): void {
   state.roundDelay.cancel();
@@ -183,6 +190,7 @@ function handle(state: RequestsState, message: RequestsMessage): void {
       return tick(state, message.now_ms);
     case 'drain':
       memberState.draining = true;
+      state.inbound.demand.ask(state.system);
       state.rateGate.check(true);
       return state.ports.clientApi.noteLeader(false);
     case 'stateUpdated':
@@ -197,6 +205,7 @@ function handle(state: RequestsState, message: RequestsMessage): void {
 
 function handleRaftStatus(state: RequestsState, raftStatus: EffectOf<'reportStatus'>): void {
   const { memberState, inbound, ports } = state;
+  inbound.demand.ask(state.system);
   if (updateLeader(memberState, raftStatus, state.settings.election_ticks)) ports.vitals.counts.leader_changes++;
   memberState.joining = isJoining(raftStatus, state.self.member.id);
   inbound.isLearner = raftStatus.role === 'learner' && !memberState.joining;

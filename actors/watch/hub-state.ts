@@ -4,6 +4,7 @@ import type { ClusterId, Index, MemberId, Term } from '../../common/raft-types.j
 import type { RevisionEvents } from '../../common/api/watch-types.js';
 import { makeRangeIndex, type RangeIndex } from '../../machines/range-index.js';
 import type { WatchStream } from '../../transport/ports/client-api.js';
+import type { ApplyDemand } from '../apply/apply-demand.js';
 import { headerOf } from '../status/header.js';
 import type { System } from '../dispatch.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
@@ -46,6 +47,8 @@ export interface Hub {
   readonly member: MemberId;
   /** Set in a replica, which has no Raft of its own to describe. */
   readonly header: ((revision: number) => Header) | undefined;
+  /** Absent in a replica. */
+  readonly demand: ApplyDemand | undefined;
   readonly sessions: Map<WatchStream, Session>;
   /** Writes that are being delivered. */
   readonly backlog: Backlog;
@@ -71,7 +74,7 @@ export interface Hub {
   leader: boolean;
   learner: boolean;
   joining: boolean;
-  /** `flushed` is the last flushed index; `applied` is the last index applied in memory. */
+  /** `flushed` is the last flushed index; `applied` is the last index applied in memory while it had streams. */
   flushed: number;
   applied: number;
   /** The commit index at the start. This member may have answered up to it before, even if its state is lost. */

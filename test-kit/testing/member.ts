@@ -158,7 +158,7 @@ export class Member extends Host {
 
   #start(): void {
     this.#ports = this.#newPorts();
-    const node = startNode(this.#ports, this.parts.settings);
+    const node = startNode(this.#ports, { ...this.parts.settings, apply_at_once: true });
     this.node = node;
     void node.closed.then((ending) => {
       if (this.node !== node) return;

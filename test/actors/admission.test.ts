@@ -29,7 +29,7 @@ async function startLeader(t: TestContext) {
   await ports.log.open();
   const actor = createActor(requestsActor, {
     systemId: 'requests',
-    input: { ...testInput(ports), awaited: { has: () => true } },
+    input: testInput(ports),
   }).start();
   t.after(() => actor.stop());
   const configuration = { voters: [memberOf(1n, 'n1'), memberOf(2n, 'n2')], learners: [memberOf(3n, 'n3')] };

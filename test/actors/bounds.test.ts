@@ -22,7 +22,7 @@ const nothing = (): undefined => undefined;
 /** The requests actor alone. */
 function startRequests(ports: NodePorts, more: Partial<NodeSettings> = {}) {
   const input = testInput(ports, testSettings({ request_bytes_max: 1_000, txn_ops_max: 1, ...more }));
-  const actor = createActor(requestsActor, { input: { ...input, awaited: { has: () => true } } });
+  const actor = createActor(requestsActor, { input });
   actor.start();
   return actor;
 }
