@@ -5,6 +5,7 @@ import { createActor } from 'xstate';
 import { realClock } from '../../server/process/clock.js';
 import { expositionOf } from '../../server/metrics/exposition.js';
 import { openRuntimeStats } from '../../server/metrics/runtime.js';
+import { ApplyDemand } from '../../actors/apply/apply-demand.js';
 import { tickerActor } from '../../actors/tick-sender.js';
 
 const blockFor = (duration_ms: number): void => {
