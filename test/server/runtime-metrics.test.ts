@@ -59,7 +59,8 @@ test('an event loop that stood still shows', async () => {
   const system = { get: () => ({ send: () => ticked() }) };
   const settings = { tick_ms: 50, event_feed: false };
   const barrier = { hasUnflushed: () => false };
-  const ticker = createActor(tickerActor, { input: { clock: realClock, vitals, settings, barrier } });
+  const input = { clock: realClock, vitals, settings, barrier, demand: new ApplyDemand() };
+  const ticker = createActor(tickerActor, { input });
   Object.assign(ticker.system, system);
   ticker.start();
   blockFor(200);
