@@ -65,10 +65,6 @@ async function connectWith(this: NodeTransport, _proposed: Proposed, options: Co
   };
   const { socket, greeting } = await dialler.dial(abandoned.signal);
   this.socket = socket;
-  // nats.js makes two promises and a callback for each write, only to ignore its error. The socket reports that too.
-  this.send = (bytes) => {
-    if (!this.isClosed) socket.write(bytes);
-  };
   this.yields.push(greeting);
   this.connected = true;
   this.setupHandlers();
