@@ -45,7 +45,7 @@ export class ApplyDemand {
   }
 
   /** Has the deferred entries applied. [safety] A reader of keys must wait for the index that this returns. */
-  ask(system: System): Index {
+  request(system: System): Index {
     this.#promptTicks = PROMPT_TICKS;
     this.#release(system);
     return index(Math.max(this.applied, this.#lastDeferred));

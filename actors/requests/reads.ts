@@ -79,7 +79,7 @@ export function addRead(
   group: Group,
 ): void {
   const read: PendingRead = { pending, deadline_ms: now_ms + pending.timeout_ms, after: group.last, index: index(0) };
-  const current = Math.max(reads.applied, reads.of.inbound.demand.ask(reads.of.system));
+  const current = Math.max(reads.applied, reads.of.inbound.demand.request(reads.of.system));
   if (route === 'readIndex') return void reads.gathered.push(read);
   serveWhenReached(reads, read, localIndex(reads, pending, current));
   if (read.index > current) postIfOpen(reads.of.system, 'peers', { type: 'waiting' });

@@ -190,7 +190,7 @@ function handle(state: RequestsState, message: RequestsMessage): void {
       return tick(state, message.now_ms);
     case 'drain':
       memberState.draining = true;
-      state.inbound.demand.ask(state.system);
+      state.inbound.demand.request(state.system);
       state.rateGate.check(true);
       return state.ports.clientApi.noteLeader(false);
     case 'stateUpdated':
@@ -205,7 +205,7 @@ function handle(state: RequestsState, message: RequestsMessage): void {
 
 function handleRaftStatus(state: RequestsState, raftStatus: EffectOf<'reportStatus'>): void {
   const { memberState, inbound, ports } = state;
-  inbound.demand.ask(state.system);
+  inbound.demand.request(state.system);
   if (updateLeader(memberState, raftStatus, state.settings.election_ticks)) ports.vitals.counts.leader_changes++;
   memberState.joining = isJoining(raftStatus, state.self.member.id);
   inbound.isLearner = raftStatus.role === 'learner' && !memberState.joining;

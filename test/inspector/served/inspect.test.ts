@@ -75,7 +75,7 @@ test('every actor is reported, a put can be followed through them, and its value
   const messages = (each: ReturnType<typeof look>) =>
     each.events.flatMap((event) => (event.type === '@xstate.event' ? [event.event.type] : []));
   const route = [
-    'received',
+    'arrived',
     'propose',
     'confirmAppended',
     'send',
