@@ -35,12 +35,10 @@ export interface NodeActorsInput {
   readonly raft: RaftInput;
 }
 
-export function nodeActorsMachine(
-  ports: NodePorts,
-  { demand }: InboundHandlers,
-  raft: typeof raftActor,
-  change: typeof changeMachine,
-) {
+type Raft = typeof raftActor;
+type Change = typeof changeMachine;
+
+export function nodeActorsMachine(ports: NodePorts, { demand }: InboundHandlers, raft: Raft, change: Change) {
   const barrier = createFlushBarrier();
   return setup({
     types: { context: {} as NodeActorsInput, input: {} as NodeActorsInput },

@@ -4,7 +4,6 @@ import type { ClusterId, Index, MemberId, Term } from '../../common/raft-types.j
 import type { RevisionEvents } from '../../common/api/watch-types.js';
 import { makeRangeIndex, type RangeIndex } from '../../machines/range-index.js';
 import type { WatchStream } from '../../transport/ports/client-api.js';
-import type { ApplyDemand } from '../apply/apply-demand.js';
 import { headerOf } from '../status/header.js';
 import type { System } from '../dispatch.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
@@ -47,8 +46,8 @@ export interface Hub {
   readonly member: MemberId;
   /** Set in a replica, which has no Raft of its own to describe. */
   readonly header: ((revision: number) => Header) | undefined;
-  /** Absent in a replica. */
-  readonly demand: ApplyDemand | undefined;
+  /** The hub's part of `ApplyDemand`. Absent in a replica. */
+  readonly demand: { isWatched: () => boolean; request(system: System): Index } | undefined;
   readonly sessions: Map<WatchStream, Session>;
   /** Writes that are being delivered. */
   readonly backlog: Backlog;
