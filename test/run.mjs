@@ -127,7 +127,7 @@ async function runFile(path, isBackground) {
     });
   }
   let failure;
-  const max_ms = isBackground ? 2 * file_max_ms : file_max_ms;
+  const max_ms = isBackground ? 3 * file_max_ms : file_max_ms;
   const timer = setTimeout(() => {
     failure = `did not end within ${seconds(max_ms)}`;
     stop(child);

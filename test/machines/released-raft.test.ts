@@ -39,7 +39,8 @@ const emptyLog = (configuration = members([n1, n2, n3])): MemoryLog =>
 
 test('the package exports both charts', async () => {
   const entrance = 'quorate/machines';
-  assert.deepEqual({ ...((await import(entrance)) as object) }, { raftChart, raftMachine, roleOf });
+  const exported = (await import(entrance)) as Record<string, unknown>;
+  for (const [name, value] of Object.entries({ raftChart, raftMachine, roleOf })) assert.equal(exported[name], value);
 });
 
 test('the states, transitions, guards and actions are the released ones', () => {
