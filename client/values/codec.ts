@@ -58,9 +58,7 @@ export function jsonCodec<T>(schema?: Schema<unknown, T>): Codec<T> {
 export function validating<T>(decode: Decode<unknown>, schema: Schema<unknown, T> | undefined): Decode<T> {
   if (schema === undefined) return decode as Decode<T>;
   return (bytes, key) =>
-    after(decode(bytes, key), (outcome) =>
-      'value' in outcome ? validate(schema, outcome.value) : outcome,
-    ) as ReturnType<Decode<T>>;
+    after(decode(bytes, key), (outcome) => ('value' in outcome ? validate(schema, outcome.value) : outcome));
 }
 
 function validate<T>(schema: Schema<unknown, T>, value: unknown): Eventually<Outcome<T>> {
