@@ -1,5 +1,6 @@
 /** The client's watch API, and the pool of streams that its watchers share. */
 import { rangeBytes } from '../common/api/sizes.js';
+import { EMPTY } from '../common/base/bytes.js';
 import type { WatchCreate } from '../common/api/watch-types.js';
 import type { Connection } from './connection/connection.js';
 import { wholeBytes } from './connection/large-request.js';
@@ -7,6 +8,7 @@ import { toCreate } from './convert/watch-requests.js';
 import type { Namespace } from './namespace.js';
 import type { Bytes } from './types.js';
 import type { Watcher, WatchOptions } from './watch-types.js';
+import { READ_BEFORE, type ReadBefore } from './watch/history-guard.js';
 import { openWatchStream } from './watch/stream.js';
 import type { WatchStream } from './watch/subscription.js';
 import { makeWatcher } from './watch/watcher.js';
@@ -57,19 +59,20 @@ export function watchesOf(
 ): WatchApi {
   return {
     watch: (key, given, namespace) => {
-      const options = given ?? {};
+      const options: WatchOptions & { readonly [READ_BEFORE]?: ReadBefore } = given ?? {};
       const create = toCreate(key, options);
       const within = namespace === undefined ? create : { ...create, ranges: create.ranges.map(namespace.range) };
       const takeStream = () => streams.take(within, options.requireLeader === true);
-      return makeWatcher(
-        { ...within, origin },
-        takeStream,
-        connection.state,
-        principal,
-        options.signal,
-        namespace?.response,
-      );
+      const before = withFullKey(options[READ_BEFORE], namespace);
+      const parts = { create: { ...within, origin }, takeStream, connection: connection.state, principal };
+      return makeWatcher({ ...parts, before, view: namespace?.response }, options.signal);
     },
     close: () => streams.close(),
   };
+}
+
+function withFullKey(before: ReadBefore | undefined, namespace: Namespace | undefined): ReadBefore | undefined {
+  if (before?.newest === undefined || namespace === undefined) return before;
+  const { key } = namespace.range({ key: before.newest.key, range_end: EMPTY });
+  return { ...before, newest: { ...before.newest, key } };
 }

@@ -1,5 +1,5 @@
 /** Detects that the cluster was replaced by a new one of the same name, and resets the connection. */
-import { errorOf } from '../../common/api/errors.js';
+import { errors, QuorateError } from '../../common/api/errors.js';
 import { forgetMembers } from './members.js';
 import { replacedError } from './retry-policy.js';
 import { type ConnectionState, fail } from './state.js';
@@ -29,15 +29,23 @@ export function checkReplaced(state: ConnectionState, now_ms: number): boolean {
 
 /** [safety] No request, revision, log index, lease or token of the old cluster reaches the new one. */
 function resetConnection(state: ConnectionState): void {
-  state.replacements++;
   state.refused = null;
   state.clusterId = null;
   state.clusterHeader = '';
   if (state.login !== null) state.login.principal.token = '';
-  state.highestIndex = 0;
-  state.term = 0;
-  state.indexSeen_ms = -Infinity;
   for (const call of state.calls.values()) fail(state, call, replacedError(call));
   forgetMembers(state.members);
-  for (const listener of state.onCutOff) listener(errorOf('ClusterIDMismatch'));
+  forgetHistory(state);
+}
+
+/** Ends all watchers and leases. `divergence` says how the history went back, if the cluster itself is the same. */
+export function forgetHistory(state: ConnectionState, divergence?: string): void {
+  state.replacements++;
+  state.highestIndex = 0;
+  state.highestRevision = 0;
+  state.term = 0;
+  state.indexSeen_ms = -Infinity;
+  const { code, message } = errors.ClusterIDMismatch;
+  const options = divergence === undefined ? undefined : { cause: new QuorateError(code, `quorate: ${divergence}`) };
+  for (const listener of state.onCutOff) listener(new QuorateError(code, message, false, options));
 }

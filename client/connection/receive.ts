@@ -24,6 +24,7 @@ import {
   succeed,
 } from './state.js';
 import { errorFor } from './tokens.js';
+import { doubtHistory } from './went-back.js';
 
 /** The longest pause allowed between the parts of a large answer or request. */
 const NEXT_PART_MS = 1_000;
@@ -118,7 +119,9 @@ function accept(state: ConnectionState, attempt: Attempt, call: Call, answer: Su
     followReplacement(state);
     return;
   }
-  noteAnswer(state, answer.header, call.queue.destination.type === 'leader' || call === call.queue.primer);
+  const isFromLeader = call.queue.destination.type === 'leader';
+  if (isFromLeader && answer.header.raft_index < call.since) doubtHistory(state);
+  noteAnswer(state, answer.header, isFromLeader || call === call.queue.primer);
   resetBackoff(attempt.queue);
   succeed(state, call, answer);
 }

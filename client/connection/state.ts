@@ -93,13 +93,16 @@ export interface ConnectionState {
   refused: { readonly since_ms: number; readonly last_ms: number } | null;
   /** [safety] Never follow a replacement. Set for a client inside a member, which belongs to one cluster. */
   staysWithCluster: boolean;
-  /** How often the cluster was replaced. Work begun with an earlier cluster must end. */
+  /** How often the cluster was replaced, or its history went back. Work begun before must end. */
   replacements: number;
   /** Called when watchers and leases cannot go on: the cluster was replaced, or the link has ended. */
   readonly onCutOff: Set<(error: QuorateError) => void>;
   /** The highest log index any answer showed, and when the leader last showed one. */
   highestIndex: number;
   indexSeen_ms: number;
+  highestRevision: number;
+  /** `highestRevision` is being compared with the cluster's revision. */
+  isCheckingHistory: boolean;
   /** The highest term any answer showed. */
   term: number;
   held_bytes: number;
@@ -163,6 +166,8 @@ export const newConnectionState = ({ credentials, ...parts }: ConnectionParts): 
   onCutOff: new Set(),
   highestIndex: 0,
   indexSeen_ms: -Infinity,
+  highestRevision: 0,
+  isCheckingHistory: false,
   term: 0,
   held_bytes: 0,
   inFlight: 0,
@@ -181,6 +186,7 @@ export function pinCluster(state: ConnectionState, cluster: ClusterId): bigint {
 export function noteAnswer(state: ConnectionState, header: Header, isCurrent: boolean): void {
   state.refused = null;
   if (header.raft_index > state.highestIndex) state.highestIndex = header.raft_index;
+  if (header.revision > state.highestRevision) state.highestRevision = header.revision;
   if (isCurrent && header.age_ms === undefined) state.indexSeen_ms = state.clock.now_ms();
   noteTerm(state, header);
 }

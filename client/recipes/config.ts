@@ -99,8 +99,12 @@ export async function openConfig<T>(
     }
   };
   const follow = async (): Promise<void> => {
-    for await (const { changes, clusterId } of steps) {
+    let clusterOfSteps = start?.clusterId;
+    for await (const { changes, clusterId, isNewHistory } of steps) {
       if (signal.aborted) return;
+      // A history that went back has kept its cluster id.
+      if (isNewHistory && clusterId === clusterOfSteps) clusterOfGood = undefined;
+      clusterOfSteps = clusterId;
       // Each change counts: a good value may arrive together with the bad one that replaces it.
       for (const { now } of changes) {
         if (now === undefined || isInvalid(now)) passOver(now);

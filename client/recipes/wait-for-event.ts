@@ -2,11 +2,12 @@
 import type { Bytes, Client } from '../types.js';
 import type { WatchOptions } from '../watch-types.js';
 import { canceledError } from '../connection/wait.js';
+import { READ_BEFORE } from '../watch/history-guard.js';
 import { isCompacted } from '../watch/watcher.js';
 
 /**
- * True when the key is deleted at `startRevision` or later. False when the watch ends without an event, as after a
- * compaction: the caller must then read again, which fails if the client was closed.
+ * The key must exist just before `startRevision`. True when it is deleted. False when the watch ends without an event,
+ * as after a compaction: the caller must then read again, which fails if the client was closed.
  */
 export function awaitDeletion(
   client: Client,
@@ -14,7 +15,8 @@ export function awaitDeletion(
   startRevision: number,
   signal: AbortSignal,
 ): Promise<boolean> {
-  return firstEvent(client, key, { startRevision, filters: ['noput'], signal });
+  const before = { [READ_BEFORE]: { count: 1 } };
+  return firstEvent(client, key, { startRevision, filters: ['noput'], signal, ...before });
 }
 
 /** The same for a put, to the key or to any that begins with it. */

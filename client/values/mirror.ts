@@ -2,6 +2,7 @@
 import { pairBytes } from '../../common/api/sizes.js';
 import { clockOf } from '../clock.js';
 import { isForeign } from '../connection/retry-policy.js';
+import { READ_BEFORE } from '../watch/history-guard.js';
 import { isCompacted } from '../watch/watcher.js';
 import { retryUntilDone } from '../connection/wait.js';
 import type { Bytes, Client, GetResponse, KeyValue } from '../types.js';
@@ -41,7 +42,9 @@ export interface Step<T> {
   readonly revision: number;
   /** Revisions of different clusters cannot be compared. */
   readonly clusterId: bigint;
-  /** May be empty. The first step in each cluster has one for each key. */
+  /** The cluster was replaced or its history went back: earlier steps' revisions mean nothing from here on. */
+  readonly isNewHistory: boolean;
+  /** May be empty. The first step of each history has one for each key. */
   readonly changes: readonly Change<T>[];
 }
 
@@ -53,10 +56,14 @@ interface Held<T> {
 interface Copy<T> {
   readonly held: Map<string, Held<T>>;
   bytes: number;
+  /** 0 if its history is abandoned. */
   clusterId: bigint;
+  /** Of the read: the number of its keys, and the one that was changed last. */
+  count: number;
+  newest?: KeyValue;
 }
 
-const emptyCopy = <T>(): Copy<T> => ({ held: new Map(), bytes: 0, clusterId: 0n });
+const emptyCopy = <T>(): Copy<T> => ({ held: new Map(), bytes: 0, clusterId: 0n, count: 0 });
 
 /** Nothing is read ahead but the watcher's buffer, so a slow consumer costs no memory. */
 export async function* mirror<T>(client: Client, mirrored: Mirrored<T>): AsyncGenerator<Step<T>, void> {
@@ -66,9 +73,11 @@ export async function* mirror<T>(client: Client, mirrored: Mirrored<T>): AsyncGe
     for (let isFirst = true; !signal.aborted; isFirst = false) {
       const { found, revision } = await readAll(client, mirrored, copy, signal, isFirst && mirrored.failsFast === true);
       const changes = differences(copy, found, revision);
+      const isNewHistory = found.clusterId !== copy.clusterId;
       copy = found;
-      yield { revision, clusterId: copy.clusterId, changes };
-      const watcher = client.watch(key, { prefix, startRevision: revision + 1, signal });
+      yield { revision, clusterId: copy.clusterId, isNewHistory, changes };
+      const before = { [READ_BEFORE]: { count: copy.count, newest: copy.newest } };
+      const watcher = client.watch(key, { prefix, startRevision: revision + 1, signal, ...before });
       onWatcher?.(watcher);
       try {
         // The cluster may have been replaced since the read. A failure comes from the iterator.
@@ -76,7 +85,8 @@ export async function* mirror<T>(client: Client, mirrored: Mirrored<T>): AsyncGe
         if (begun !== undefined && begun.clusterId !== copy.clusterId) continue;
         for await (const response of watcher) yield await follow(copy, response, mirrored);
       } catch (error) {
-        if (!isCompacted(error) && !isForeign(error)) throw error;
+        if (isForeign(error)) copy.clusterId = 0n;
+        else if (!isCompacted(error)) throw error;
       } finally {
         onWatcher?.(undefined);
         void watcher.cancel();
@@ -119,6 +129,8 @@ async function readAll<T>(
     }
     const { kvs, header, count, more } = page;
     found.clusterId = header.clusterId;
+    for (const kv of kvs) if (kv.modRevision > (found.newest?.modRevision ?? 0)) found.newest = kv;
+    found.count += kvs.length;
     const sizes = kvs.map(pairBytes);
     found.bytes += sizes.reduce((sum, size) => sum + size, 0);
     checkSize?.(found.held.size + count, found.bytes);
@@ -157,5 +169,5 @@ async function follow<T>(copy: Copy<T>, { header, events }: WatchResponse, mirro
     return { key, revision: kv.modRevision, before: before?.decoded, now, cause };
   });
   mirrored.checkSize?.(held.size, copy.bytes);
-  return { revision: header.revision, clusterId: copy.clusterId, changes };
+  return { revision: header.revision, clusterId: copy.clusterId, isNewHistory: false, changes };
 }

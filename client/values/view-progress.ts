@@ -45,8 +45,8 @@ export class ViewProgress {
     watcher?.on('disconnected', (reason) => void (reason === REPLICA_CUT_OFF && this.open()));
   }
 
-  advance(revision: number, clusterId: bigint): void {
-    if (clusterId !== this.clusterId) {
+  advance(revision: number, clusterId: bigint, isNewHistory: boolean): void {
+    if (isNewHistory) {
       // The restore may have undone the writes that these wait for.
       for (const waiter of this.waiters)
         if (waiter.clusterId === this.clusterId) waiter.end(errorOf('ClusterIDMismatch'));

@@ -185,11 +185,11 @@ class LiveView<T> extends Map<string, T> implements Omit<View<T>, keyof Closing 
 
   async follow(steps: AsyncIterable<Step<T>>): Promise<void> {
     try {
-      for await (const { revision, clusterId, changes } of steps) {
+      for await (const { revision, clusterId, isNewHistory, changes } of steps) {
         if (this.#ended.signal.aborted) return;
         // No await from here to the listeners: readers see all of a step, or none of it.
         const applied = changes.map((change) => this.#apply(change));
-        this.#progress.advance(revision, clusterId);
+        this.#progress.advance(revision, clusterId, isNewHistory);
         for (const change of applied)
           if (change.type === 'invalid') void this.#notify(this.#options.onInvalid, change.error);
         if (applied.length > 0) for (const listener of [...this.#listeners]) void this.#notify(listener, applied);

@@ -21,6 +21,7 @@ import type { OwnMember } from '../connection/own-member.js';
 import type { ConnectionState } from '../connection/state.js';
 import { setTimer } from '../connection/timers.js';
 import { tokenToSend } from '../connection/tokens.js';
+import { doubtHistory } from '../connection/went-back.js';
 import { checkMember } from './member-check.js';
 import { receive, receiveEncoded, refused, sendCreate, endAll, detach, loseMember, sendRequest } from './protocol.js';
 import { newStream, type StreamState } from './stream-state.js';
@@ -207,7 +208,10 @@ function timeoutReason(stream: StreamState): string | null {
 
 function checkTimeout(stream: StreamState): void {
   const reason = timeoutReason(stream);
-  if (reason !== null) loseMember(stream, reason);
+  if (reason === null) return;
+  // A member holds a new watcher back until it has the client's log index, which may be of an abandoned history.
+  if (stream.creating.size > 0) doubtHistory(stream.connection);
+  loseMember(stream, reason);
 }
 
 function handleLinkError(stream: StreamState, error: LinkError): void {

@@ -7,11 +7,13 @@ import { brandClass } from '../../common/base/copies.js';
 import { onAbort } from '../connection/abort-signals.js';
 import { closedClient } from '../connection/retry-policy.js';
 import type { ConnectionState } from '../connection/state.js';
+import { checksHistory } from '../connection/went-back.js';
 import { toHeader } from '../convert/responses.js';
 import { type Closing, disposable } from '../disposable.js';
 import type { ResponseHeader } from '../types.js';
 import type { CompactedError, Watcher, WatcherEvents, WatchResponse } from '../watch-types.js';
 import { type BufferOwner, WatchBuffer } from './buffer.js';
+import { HistoryGuard, type ReadBefore } from './history-guard.js';
 import { type WatchStream, type SharedResponse, type Subscriber, Subscription } from './subscription.js';
 
 /** Ends a watch whose next revision was compacted. Read the state anew, and watch from `compactRevision` or later. */
@@ -26,8 +28,24 @@ export class CompactedWatchError extends QuorateError implements CompactedError 
   }
 }
 
-/** Transforms responses for the caller, as a namespace does. */
-type View = (response: WatchResponse) => WatchResponse;
+interface WatcherParts {
+  readonly create: WatchCreate;
+  readonly takeStream: () => WatchStream;
+  readonly connection: ConnectionState;
+  readonly principal: Principal;
+  readonly before: ReadBefore | undefined;
+  /** Transforms responses for the caller, as a namespace does. */
+  readonly view: ((response: WatchResponse) => WatchResponse) | undefined;
+}
+
+/** The responses that wait for the check of the history, and the position before them. */
+interface Unchecked {
+  readonly position: number;
+  readonly responses: WatchResponse[];
+}
+
+/** With more, the watcher leaves its stream until the check has ended. */
+const UNCHECKED_MAX = 16;
 
 const DATA = ['response', 'put', 'delete'] as const;
 
@@ -47,13 +65,15 @@ class WatcherState implements Subscriber, BufferOwner {
   private refuse: (error: Error) => void = () => undefined;
   unhook: (() => void) | undefined;
 
-  constructor(
-    create: WatchCreate,
-    takeStream: () => WatchStream,
-    connection: ConnectionState,
-    principal: Principal,
-    private readonly view: View | undefined,
-  ) {
+  unchecked: Unchecked | null = null;
+  private readonly guard: HistoryGuard | undefined;
+  private readonly view: WatcherParts['view'];
+  private phase: 'new' | 'connected' | 'disconnected' = 'new';
+  private checks = 0;
+
+  constructor({ create, takeStream, connection, principal, before, view }: WatcherParts) {
+    this.view = view;
+    if (checksHistory(connection)) this.guard = new HistoryGuard(create, connection, principal, before);
     this.subscription = new Subscription(this, create, takeStream, connection, principal);
     this.buffer = new WatchBuffer(connection.watch_buffer_bytes, this);
     this.begun = new Promise((resolve, reject) => ([this.begin, this.refuse] = [resolve, reject]));
@@ -61,7 +81,12 @@ class WatcherState implements Subscriber, BufferOwner {
     this.begun.catch(() => undefined);
   }
 
+  get position(): number {
+    return this.unchecked?.position ?? this.subscription.position.upTo ?? 0;
+  }
+
   created(header: Header, revision: number): void {
+    this.guard?.noteCreated(this.position, revision);
     this.begin(toHeader({ ...header, revision }));
   }
 
@@ -78,7 +103,7 @@ class WatcherState implements Subscriber, BufferOwner {
     const last = response.toPublic();
     const whole = fragments === null ? last : { ...last, events: [...fragments, last].flatMap(({ events }) => events) };
     this.fragments = null;
-    this.deliver(this.view === undefined ? whole : this.view(whole));
+    this.deliver(whole);
   }
 
   progress(header: Header, revision: number): void {
@@ -86,23 +111,50 @@ class WatcherState implements Subscriber, BufferOwner {
   }
 
   connected(member: string): void {
+    const { phase, position } = this;
+    this.phase = 'connected';
+    if (phase === 'disconnected' && this.guard !== undefined) return void this.resumeAfterCheck(this.guard, member);
+    // The watcher has left its stream by itself, for lack of a reader. Its events need not wait.
+    if (phase === 'connected') void this.guard?.check(position);
     this.emitter.emit('connected', member);
   }
 
+  /** [safety] The member may have another history by now, so its events are held back. */
+  private async resumeAfterCheck(guard: HistoryGuard, member: string): Promise<void> {
+    this.unchecked ??= { position: this.position, responses: [] };
+    const { position, responses } = this.unchecked;
+    const check = ++this.checks;
+    await guard.check(position);
+    if (this.over || check !== this.checks) return;
+    this.unchecked = null;
+    if (this.phase === 'connected') this.emitter.emit('connected', member);
+    for (const response of responses) if (!this.over) this.deliver(response);
+    if (!this.buffer.isFull) this.subscription.attach();
+  }
+
   disconnected(reason: string): void {
+    this.phase = 'disconnected';
     this.emitter.emit('disconnected', reason);
   }
 
   ended(error: Error | null): void {
     this.over = true;
     this.unhook?.();
+    this.guard?.stop();
     this.refuse(error ?? errorOf('WatchCanceled'));
     this.buffer.end(error);
     if (error !== null) this.emitter.emit('error', error);
     this.emitter.emit('end');
   }
 
-  private deliver(response: WatchResponse): void {
+  private deliver(whole: WatchResponse): void {
+    if (this.unchecked !== null) {
+      this.unchecked.responses.push(whole);
+      if (this.unchecked.responses.length >= UNCHECKED_MAX) this.subscription.detach();
+      return;
+    }
+    this.guard?.noteResponse(whole);
+    const response = this.view === undefined ? whole : this.view(whole);
     if (this.listened) {
       emitResponse(this.emitter, response);
       if (!this.iterated) {
@@ -115,7 +167,7 @@ class WatcherState implements Subscriber, BufferOwner {
   }
 
   taken(): void {
-    if (this.buffer.isHalfEmpty) this.subscription.attach();
+    if (this.buffer.isHalfEmpty && this.unchecked === null) this.subscription.attach();
   }
 
   left(): void {
@@ -138,15 +190,9 @@ function emitResponse(emitter: Emitter<WatcherEvents>, response: WatchResponse):
   for (const event of response.events) emitter.emit(event.type, event);
 }
 
-export function makeWatcher(
-  create: WatchCreate,
-  takeStream: () => WatchStream,
-  connection: ConnectionState,
-  principal: Principal,
-  signal: AbortSignal | undefined,
-  view?: View,
-): Watcher {
-  const state = new WatcherState(create, takeStream, connection, principal, view);
+export function makeWatcher(parts: WatcherParts, signal: AbortSignal | undefined): Watcher {
+  const { connection } = parts;
+  const state = new WatcherState(parts);
   const abort = (): void => state.subscription.end(connection.closed ? (connection.closedBy ?? closedClient()) : null);
   if (connection.closed || signal?.aborted === true) connection.clock.soon(abort);
   else {
@@ -162,8 +208,8 @@ function watcherOf(state: WatcherState): Watcher {
   const methods: Omit<Watcher, keyof Closing> = {
     created: state.begun,
     get revision() {
-      const { initial, upTo } = subscription.position;
-      return buffer.isEmpty && initial === null ? Math.max(buffer.delivered, upTo ?? 0) : buffer.delivered;
+      const { initial } = subscription.position;
+      return buffer.isEmpty && initial === null ? Math.max(buffer.delivered, state.position) : buffer.delivered;
     },
     on: (event, listener) => {
       emitter.on(event, listener);

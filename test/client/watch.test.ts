@@ -5,8 +5,10 @@ import { fromText } from '../../common/base/bytes.js';
 import { revision } from '../../common/raft-types.js';
 import { type WatchEvent, watchResponse } from '../../common/api/watch-types.js';
 import type { CompactedError, WatchOptions, WatchResponse } from '../../client/index.js';
+import type { Answer, Request } from '../../transport/ports/client-api.js';
 import { benchOf } from './client-of.js';
 import { turn } from './manual-clock.js';
+import { okAnswer } from './scripted-link.js';
 
 const VALUE = new Uint8Array(1_000);
 
@@ -17,6 +19,15 @@ const putAt = (at: number): WatchEvent => {
     prev_kv: null,
   };
 };
+
+/** Answers the reads with which a watcher compares its last event when it resumes. */
+const findsPutAt =
+  (at: number) =>
+  (request: Request): Answer => {
+    const answer = okAnswer(request);
+    const body = { revision: revision(5), kvs: [putAt(at).event.kv], more: false, count: 1 };
+    return answer.ok && request.op === 'kv.range' ? { ...answer, result: { op: 'kv.range', body } } : answer;
+  };
 
 async function next(reader: AsyncIterator<WatchResponse>): Promise<WatchResponse | undefined> {
   const { value } = (await reader.next()) as IteratorResult<WatchResponse, undefined>;
@@ -174,6 +185,7 @@ test('[safety] B-43 a response in parts is one; where the last of them is lost, 
   link.opened[0]?.send({ number: 9, heartbeat: null, responses: [] });
   await clock.pass(1_000);
   assert.equal(link.opened[1]?.create.start_revision, 3);
+  link.onSent = (message) => message.answerAll(findsPutAt(2));
   link.opened[1]?.send({ number: 1, heartbeat: null, responses: [watchResponse([1], 3, { created: true })] });
   link.opened[1]?.send({ number: 2, heartbeat: null, responses: [partOf(3, true)] });
   link.opened[1]?.send({ number: 3, heartbeat: null, responses: [partOf(3, false)] });

@@ -1,0 +1,81 @@
+/** A data directory is put back from a copy: clients that can tell end their work, or start over. */
+import assert from 'node:assert/strict';
+import { cpSync, rmSync } from 'node:fs';
+import { test } from 'node:test';
+import { setTimeout as pause } from 'node:timers/promises';
+import { type Client, createMutex, openConfig, openSession, openView, type Watcher } from '../../../client/index.js';
+import { SiteLink } from '../edge/link.js';
+import { freePorts } from '../support/ports.js';
+import { withCluster } from '../support/with-cluster.js';
+
+const MISMATCH = 'etcdserver: cluster ID mismatch';
+const cluster = await withCluster({ nodes: 1, flags: { 'heartbeat-interval': '20', 'election-timeout': '200' } });
+const [name = ''] = cluster.names;
+const directory = cluster.dataDirectory(name);
+const link = new SiteLink();
+const [port = 0] = await freePorts(1);
+await link.listen(port, Number(new URL(cluster.servers[0] ?? '').port));
+const connectOverLink = () => cluster.connect({ servers: `nats://127.0.0.1:${port}`, timeoutMs: 30_000 });
+
+async function restart(meanwhile: () => void): Promise<void> {
+  await cluster.kill(name, 'SIGTERM');
+  meanwhile();
+  await cluster.start(name);
+}
+
+function putBack(): void {
+  rmSync(directory, { recursive: true });
+  cpSync(`${directory}.copy`, directory, { recursive: true });
+}
+
+async function putAll(client: Client, pairs: Record<string, string>): Promise<void> {
+  for (const [key, value] of Object.entries(pairs)) await client.kv.put(key, value);
+}
+
+function follow(watcher: Watcher) {
+  const seen = { keys: [] as string[], error: '' };
+  watcher.on('put', ({ kv }) => seen.keys.push(Buffer.from(kv.key).toString()));
+  watcher.on('error', ({ message }) => (seen.error = message));
+  return seen;
+}
+
+test('[safety] watchers, views and locks notice a history that went back', { timeout: 120_000 }, async (t) => {
+  const until = async (isSo: () => boolean): Promise<void> => {
+    while (!isSo()) await pause(20, undefined, { signal: t.signal });
+  };
+  // A finding ends all work of its client, so each has a client of its own.
+  const [writer, holder] = [await cluster.connect({ timeoutMs: 30_000 }), await connectOverLink()];
+  const session = await openSession(holder, { ttlMs: 600_000 });
+  const unread = await cluster.connect({ timeoutMs: 30_000 });
+  const plainSession = await openSession(unread, { ttlMs: 600_000 });
+  const busy = follow((await connectOverLink()).watch('v/', { prefix: true }));
+  const idle = (await connectOverLink()).watch('idle');
+  const idleSeen = follow(idle);
+  await idle.created;
+  await restart(() => cpSync(directory, `${directory}.copy`, { recursive: true }));
+
+  await putAll(writer, { 'v/a': 'abandoned', 'v/b': '1' });
+  const held = await createMutex(session, 'lock').acquire();
+  const { signal } = held;
+  const plain = createMutex(plainSession, 'plain');
+  const last = await plain.lock();
+  const view = await openView((await connectOverLink()).namespace('v/'), '', { as: 'text' });
+  const config = await openConfig(await connectOverLink(), 'v/b', String);
+  await until(() => busy.keys.length === 2 && idle.revision >= last);
+  assert.deepEqual([busy.error, idleSeen.error, plain.held], ['', '', true], 'a plain restart ends nothing');
+
+  link.cut();
+  await restart(putBack);
+  await unread.lease.keepAliveOnce(plainSession.lease);
+  assert.equal((await plainSession.lost).message, MISMATCH);
+  assert.equal(plain.held, false);
+
+  const later = await cluster.connect({ timeoutMs: 30_000 });
+  await putAll(later, { 'v/a': 'real', 'v/b': '2', idle: 'real', x: '', y: '', 'v/c': 'real' });
+  link.mend();
+  await until(() => busy.error !== '' && idleSeen.error !== '' && signal.aborted);
+  assert.deepEqual([busy.error, idleSeen.error], [MISMATCH, MISMATCH]);
+  assert.deepEqual(busy.keys, ['v/a', 'v/b'], 'no event of the other history is delivered');
+  await until(() => view.has('c') && config.current === '2');
+  assert.deepEqual(Object.fromEntries(view), { a: 'real', b: '2', c: 'real' });
+});
