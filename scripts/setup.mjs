@@ -4,8 +4,6 @@
  */
 import { spawnSync } from 'node:child_process';
 import {
-  accessSync,
-  constants,
   existsSync,
   lstatSync,
   mkdirSync,
@@ -17,9 +15,10 @@ import {
   unlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { delimiter, dirname, join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { bindPrebuilds } from './bind-locally.mjs';
+import { findManager, installByHand, installSystemPackages, which } from './system-packages.mjs';
 import { hasCurrentCopy, makeCopy } from '../deploy/nats-package/into-clone.mjs';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
@@ -31,15 +30,6 @@ const pageStamp = join(root, 'dist', '.page-built');
 const bindingFolder = join(root, 'node_modules', 'rocksdb');
 const sourceFolders = JSON.parse(readFileSync(join(root, 'tsconfig.json'), 'utf8')).include;
 
-/** How each package manager gets a program, and what it calls the package. */
-const managers = [
-  { program: 'apt-get', before: ['update'], install: ['install', '-y', '--no-install-recommends'] },
-  { program: 'dnf', install: ['install', '-y'] },
-  { program: 'apk', install: ['add', '--no-cache'] },
-  { program: 'pacman', install: ['-Sy', '--noconfirm', '--needed'] },
-  { program: 'zypper', install: ['--non-interactive', 'install'] },
-  { program: 'brew', install: ['install'], asUser: true },
-];
 const compilers = {
   'apt-get': ['build-essential', 'python3'],
   dnf: ['gcc-c++', 'make', 'python3'],
@@ -49,17 +39,17 @@ const compilers = {
   brew: ['python3'],
 };
 
-function main() {
+async function main() {
   checkNode();
   installPackages();
   if (process.argv.includes('--package')) return preparePackage();
-  checkStorageBinding();
+  await checkStorageBinding();
   if (process.argv.includes('--dependencies')) return;
   if (process.argv.includes('--built')) {
     buildPage();
     return writeFileSync(builtStamp, '');
   }
-  installNatsServer();
+  await installNatsServer();
   build();
   buildPage();
 }
@@ -122,7 +112,10 @@ function installPackages() {
   report('installing packages (npm ci)');
   // No install scripts: the packages with one bring their binaries along, and may compile needlessly. "global" and
   // "dry run" are not inherited from the calling npm: this installs into this folder.
-  npm(['ci', '--include=dev', '--ignore-scripts', '--no-audit', '--no-fund', '--no-global', '--no-dry-run']);
+  const flags = ['--include=dev', '--ignore-scripts', '--no-global', '--no-dry-run'];
+  // npm would warn of packages that only a newer Node loads, and of outdated ones that only tests use.
+  const quiet = ['--no-audit', '--no-fund', '--loglevel=error'];
+  npm(['ci', ...flags, ...quiet]);
   if (!existsSync(installedStamp))
     fail('npm ci left no node_modules/.package-lock.json: is this really npm 7 or newer?');
 }
@@ -131,7 +124,7 @@ function installPackages() {
  * RocksDB's first package comes compiled for x64 (Linux, macOS, Windows) and arm64 (macOS), its second one for arm64 on
  * Linux too. Where neither has a binary, it is compiled here, once.
  */
-function checkStorageBinding() {
+async function checkStorageBinding() {
   // The ready-made binaries clash with newer Nodes' symbols; see bind-locally.mjs.
   if (process.platform === 'linux') bindPrebuilds(bindingFolder);
   if (bindingLoads()) return;
@@ -144,10 +137,11 @@ function checkStorageBinding() {
     );
   }
   report('RocksDB has no ready-made binary for this machine: compiling it, which takes a while');
-  const manager = managers.find((candidate) => which(candidate.program));
-  if (!which('make') || !which('g++') || !which('python3')) {
-    const packages = compilers[manager?.program];
-    if (manager && !installSystemPackages(manager, packages)) fail(installByHand(manager, packages));
+  const manager = findManager();
+  if (manager !== undefined && !['make', 'g++', 'python3'].every(which)) {
+    const packages = compilers[manager.program];
+    const areInstalled = await installSystemPackages(manager, packages);
+    if (!areInstalled) fail(installByHand(manager, packages));
   }
   npm(['rebuild', 'rocksdb', '--foreground-scripts']);
   if (!bindingLoads()) {
@@ -170,55 +164,22 @@ function loads(script) {
   return spawnSync(process.execPath, ['-e', script], { cwd: root, stdio: 'ignore' }).status === 0;
 }
 
-function installNatsServer() {
+/** A copy in the clone comes first: it needs no root, and changes nothing in the system. */
+async function installNatsServer() {
   if (process.env.QUORATE_SETUP_NATS === 'no' || hasCurrentCopy() || which('nats-server')) return;
-  const manager = managers.find((candidate) => which(candidate.program));
-  if (manager && elevated([], manager)) {
-    report(`installing the NATS server (${manager.program})`);
-    if (installSystemPackages(manager, ['nats-server'])) {
-      // Debian's package starts a server of its own on port 4222. Quorate starts the one that it needs.
-      if (existsSync('/run/systemd/system'))
-        runQuietly(elevated(['systemctl', 'disable', '--now', 'nats-server'], manager));
-      if (which('nats-server')) return;
-      report(`${manager.program} installed nats-server, but it is not on PATH.`);
-    }
-  }
   if (makeCopy(which, report)) return;
   const withGo = 'Or install Go (https://go.dev/dl), with which it is built here without root.';
-  if (manager) fail(`${installByHand(manager, ['nats-server'])}\n${withGo}`);
-  fail(
-    'nats-server is not on PATH, and no known package manager is here ' +
-      `(${managers.map((candidate) => candidate.program).join(', ')}).\n` +
-      'Install the NATS server, 2.9 or newer, so that `nats-server -v` works: ' +
-      `https://github.com/nats-io/nats-server/releases\n${withGo}`,
-  );
-}
-
-const installCommands = (manager, packages) => [
-  ...(manager.before ? [[manager.program, ...manager.before]] : []),
-  [manager.program, ...manager.install, ...packages],
-];
-
-/** False if it has failed, or takes rights that cannot be had. */
-function installSystemPackages(manager, packages) {
-  return installCommands(manager, packages).every((command) => {
-    const whole = elevated(command, manager);
-    return whole && spawnSync(whole[0], whole.slice(1), { stdio: toStderr, env: unattended }).status === 0;
-  });
-}
-
-function installByHand(manager, packages) {
-  const lines = installCommands(manager, packages).map((each) => `  ${manager.asUser ? '' : 'sudo '}${each.join(' ')}`);
-  return `${packages.join(', ')} could not be installed from here. Please run:\n${lines.join('\n')}`;
-}
-
-/** The command with the rights that it needs, or undefined when they cannot be had without asking. */
-function elevated(command, manager) {
-  if (manager.asUser || process.getuid?.() === 0) return command;
-  if (which('sudo') && spawnSync('sudo', ['-n', 'true'], { stdio: 'ignore' }).status === 0) {
-    return ['sudo', '-n', ...command];
+  const manager = findManager();
+  if (manager === undefined) {
+    fail(
+      'nats-server is not on PATH, and no known package manager is here.\n' +
+        'Install the NATS server, 2.9 or newer, so that `nats-server -v` works: ' +
+        `https://github.com/nats-io/nats-server/releases\n${withGo}`,
+    );
   }
-  return undefined;
+  const isInstalled = await installSystemPackages(manager, ['nats-server']);
+  if (!isInstalled) fail(`${installByHand(manager, ['nats-server'])}\n${withGo}`);
+  if (!which('nats-server')) fail(`${manager.program} installed nats-server, but it is not on PATH.\n${withGo}`);
 }
 
 function isBuilt(stamp) {
@@ -264,29 +225,11 @@ function newestSource(folders, endings) {
 }
 
 const toStderr = ['ignore', 2, 2];
-const unattended = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' };
 
 function npm(args) {
   const [program, ...before] = process.env.npm_execpath ? [process.execPath, process.env.npm_execpath] : ['npm'];
   const done = spawnSync(program, [...before, ...args], { cwd: root, stdio: toStderr });
   if (done.status !== 0) fail(`npm ${args.join(' ')} failed${done.error ? `: ${done.error.message}` : ''}.`);
-}
-
-function runQuietly(command) {
-  if (command !== undefined) spawnSync(command[0], command.slice(1), { stdio: 'ignore' });
-}
-
-function which(program) {
-  // Debian keeps servers in sbin, which is on the administrator's PATH only.
-  const folders = [...(process.env.PATH ?? '').split(delimiter), '/usr/sbin', '/usr/local/sbin', '/usr/local/bin'];
-  return folders.some((folder) => {
-    try {
-      accessSync(join(folder, program), constants.X_OK);
-      return statSync(join(folder, program)).isFile();
-    } catch {
-      return false; // not in this folder
-    }
-  });
 }
 
 function modified(path) {
@@ -302,4 +245,4 @@ function fail(what) {
   process.exit(1);
 }
 
-main();
+await main();

@@ -1,4 +1,4 @@
-/** Gets a clone a NATS server of its own, without root: built with Go, or unpacked from the system's package. */
+/** Gets a clone a NATS server of its own, without root: unpacked from the system's package, or built with Go. */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, statSync, utimesSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -14,9 +14,10 @@ export function hasCurrentCopy() {
   return existsSync(copy);
 }
 
+/** Unpacking takes seconds. Building takes a minute or more, and fills Go's caches in the home directory. */
 const ways = [
-  { program: 'go', doing: 'building the NATS server, which takes a minute', get: build },
   { program: 'apt-get', doing: "unpacking the system's package of the NATS server", get: unpack },
+  { program: 'go', doing: 'building the NATS server, which takes a minute', get: build },
 ];
 
 /** Tries each way whose program `isInstalled`. False if none has worked. */

@@ -24,7 +24,12 @@ let root = '';
 
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'quorate-setup-'));
-  for (const name of ['scripts/setup.mjs', 'scripts/bind-locally.mjs', 'deploy/nats-package'])
+  for (const name of [
+    'scripts/setup.mjs',
+    'scripts/system-packages.mjs',
+    'scripts/bind-locally.mjs',
+    'deploy/nats-package',
+  ])
     cpSync(join(project, name), join(root, name), { recursive: true });
   for (const name of ['package.json', 'package-lock.json', 'machines/source.ts']) write(name, '{}', -60);
   write('tsconfig.json', '{"include":["machines"]}', -60);
@@ -154,11 +159,19 @@ test('npm install in a clone does not compile RocksDB on Linux with arm64', () =
   assert.deepEqual([rebuildOn('arm64'), rebuildOn('riscv64')], ['', 'compiles']);
 });
 
-/** A user without root who has only these scripts: the system's own programs are hidden. */
-function setUpWithoutRoot(scripts: Readonly<Record<string, string>>) {
+interface Machine {
+  /** Each writes its call to `calls`. The system's own programs are hidden. */
+  readonly scripts: Readonly<Record<string, string>>;
+  readonly isRoot?: boolean;
+  /** What is typed at the terminal. Without it there is no terminal. */
+  readonly typed?: string;
+}
+
+function setUpOn({ scripts, isRoot = false, typed }: Machine) {
   rmSync(join(root, 'bin'), { recursive: true });
+  write('calls', '');
   for (const [name, script] of Object.entries(scripts)) {
-    write(`bin/${name}`, `#!/bin/sh\nPATH=/usr/bin:/bin\n${script}\n`);
+    write(`bin/${name}`, `#!/bin/sh\nPATH=/usr/bin:/bin\necho ${name} "$@" >>${root}/calls\n${script}\n`);
     chmodSync(join(root, 'bin', name), 0o755);
   }
   write(
@@ -167,15 +180,22 @@ function setUpWithoutRoot(scripts: Readonly<Record<string, string>>) {
     const { accessSync } = fs;
     fs.accessSync = (path, mode) => accessSync(path.startsWith('/usr/') ? '' : path, mode);
     require('node:module').syncBuiltinESMExports();
-    process.getuid = () => 1000;`,
+    process.getuid = () => ${isRoot ? 0 : 1000};
+    process.stdin.isTTY = process.stderr.isTTY = ${typed !== undefined};`,
   );
   const { status, stderr } = spawnSync(process.execPath, ['--require', './machine.cjs', 'scripts/setup.mjs'], {
     cwd: root,
     encoding: 'utf8',
     env: { PATH: join(root, 'bin') },
+    input: typed ?? 'y\n',
   });
   const copy = join(root, '.cache', 'nats-server');
-  return { status, stderr, copy: existsSync(copy) ? execFileSync(copy, { encoding: 'utf8' }).trim() : undefined };
+  return {
+    status,
+    stderr,
+    copy: existsSync(copy) ? execFileSync(copy, { encoding: 'utf8' }).trim() : undefined,
+    systemChanges: readFileSync(join(root, 'calls'), 'utf8').match(/^(sudo|systemctl|\S+ install).*/gm) ?? [],
+  };
 }
 
 const makeServer = (path: string, says: string) => `printf '#!/bin/sh\\necho ${says}' >${path}; chmod +x ${path}`;
@@ -184,23 +204,51 @@ const debian = {
   // Its lists of packages are empty.
   'apt-get': 'case "$*" in *Lists=*download*) touch server.deb;; *Lists=*update) ;; *) exit 100;; esac',
   dpkg: `mkdir -p usr/sbin; ${makeServer('usr/sbin/nats-server', 'unpacked')}`,
+  sudo: '',
+  systemctl: '',
 };
+const fedora = { dnf: makeServer('bin/nats-server', 'installed'), sudo: makeServer('bin/nats-server', 'installed') };
 
-test('without root the NATS server is built once, and again for a new pin', () => {
-  assert.equal(setUpWithoutRoot({ go, ...debian }).copy, 'built');
-  assert.deepEqual(setUpWithoutRoot(debian), { status: 0, stderr: '', copy: 'built' });
+test('the NATS server is copied into the clone once, and again for a new pin', () => {
+  assert.equal(setUpOn({ scripts: { go } }).copy, 'built');
+  assert.deepEqual(setUpOn({ scripts: debian }), { status: 0, stderr: '', copy: 'built', systemChanges: [] });
   utimesSync(join(root, '.cache', 'nats-server'), 0, 0);
-  assert.equal(setUpWithoutRoot(debian).copy, 'unpacked');
+  assert.equal(setUpOn({ scripts: debian }).copy, 'unpacked');
 });
 
-test("where Go fails, the system's package is unpacked", () => {
-  const { status, stderr, copy } = setUpWithoutRoot({ go: 'exit 1', ...debian });
-  assert.match(stderr, /takes Go 1\.\d+/);
-  assert.deepEqual([status, copy], [0, 'unpacked']);
+for (const isRoot of [false, true]) {
+  test(`the system stays as it is for ${isRoot ? 'root' : 'a user with sudo'}`, () => {
+    const { status, copy, systemChanges } = setUpOn({ scripts: { go, ...debian }, isRoot, typed: 'y\n' });
+    assert.deepEqual([status, copy, systemChanges], [0, 'unpacked', []]);
+  });
+}
+
+test("where the system's package cannot be had, Go builds the server", () => {
+  const { status, copy, systemChanges } = setUpOn({ scripts: { ...debian, go, 'apt-get': 'exit 100' }, isRoot: true });
+  assert.deepEqual([status, copy, systemChanges], [0, 'built', []]);
 });
 
 test('where every way fails, it says what to install, and keeps no server that does not run', () => {
-  const { status, stderr, copy } = setUpWithoutRoot({ ...debian, dpkg: 'mkdir -p usr/bin; touch usr/bin/nats-server' });
+  const dpkg = 'mkdir -p usr/bin; touch usr/bin/nats-server';
+  const { status, stderr, copy, systemChanges } = setUpOn({ scripts: { ...debian, dpkg, go: 'exit 1' } });
+  assert.match(stderr, /takes Go 1\.\d+/);
   assert.match(stderr, /Please run:\n.*\n {2}sudo apt-get install .*nats-server\nOr install Go/);
-  assert.deepEqual([status, copy], [1, undefined]);
+  assert.deepEqual([status, copy, systemChanges], [1, undefined, []]);
+});
+
+test('at a terminal, the package manager runs only after a yes', () => {
+  for (const isRoot of [false, true]) {
+    for (const typed of ['', '\n', 'no\n']) {
+      const { status, systemChanges } = setUpOn({ scripts: fedora, isRoot, typed });
+      assert.deepEqual([status, systemChanges], [1, []]);
+    }
+  }
+  const { status, stderr, systemChanges } = setUpOn({ scripts: fedora, typed: 'y\n' });
+  assert.match(stderr, /\n {2}sudo dnf install -y nats-server\n.*\[y\/N\]/);
+  assert.deepEqual([status, systemChanges], [0, ['sudo dnf install -y nats-server']]);
+});
+
+test('without a terminal, only root uses the package manager', () => {
+  assert.deepEqual(setUpOn({ scripts: fedora }).systemChanges, []);
+  assert.deepEqual(setUpOn({ scripts: fedora, isRoot: true }).systemChanges, ['dnf install -y nats-server']);
 });
