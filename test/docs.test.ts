@@ -1,20 +1,15 @@
 /** The documents say what is so: drawings are of this build, links lead somewhere, and their examples run. */
 import assert from 'node:assert/strict';
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { connect } from 'nats';
-import { connect as connectClient } from '../client/index.js';
-import { pause } from '../server/process/clock.js';
 import { drawDocuments } from '../scripts/docs-gen/main.js';
-import { freePorts } from './process/support/ports.js';
 import { routes } from '../transport/etcd-api/json/gateway-routes.js';
 import { blocks } from './examples/blocks.js';
-import { startTestCluster } from './process/support/cluster.js';
-import type { TestCluster } from './process/support/cluster.js';
-import { shortLivedFlags } from './process/support/with-cluster.js';
+import { conversations, type DocumentCluster, patternOf, startDocumentCluster } from './examples/document-cluster.js';
 import { requestFields } from '../transport/wire/requests.js';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
@@ -113,33 +108,9 @@ test('docs/reference/requests.md names every operation and each of its fields', 
 });
 
 describe('the examples run as they stand', () => {
-  let cluster: TestCluster;
-  /** The etcd API's ports: as the document has them, and as they are here. */
-  const ports = ['2379', '22379', '32379'];
-  const real = new Map<string, string>();
-  const withRealPorts = (text: string): string =>
-    text.replace(
-      /(http:\/\/127\.0\.0\.1):(\d+)/g,
-      (_, host: string, port: string) => `${host}:${real.get(port) ?? port}`,
-    );
+  let cluster: DocumentCluster;
   before(async () => {
-    const free = await freePorts(3);
-    for (const [index, port] of free.entries()) real.set(ports[index] ?? '', String(port));
-    const flags = (name: string): Record<string, string> => ({
-      'listen-client-urls': withRealPorts(`http://127.0.0.1:${ports[Number(name.slice(1)) - 1]}`),
-    });
-    cluster = await startTestCluster({
-      steadyLeader: true,
-      runtimeFlags: shortLivedFlags,
-      clusterName: 'quorate',
-      flags,
-    });
-    // Members learn each other's client URLs within seconds.
-    const client = await connectClient({ servers: cluster.servers });
-    const isKnown = async () =>
-      (await client.cluster.memberList({ member: 'n1' })).members.every(({ clientUrls }) => clientUrls.length > 0);
-    while (!(await isKnown())) await pause(100);
-    await client.close();
+    cluster = await startDocumentCluster();
   });
   after(() => cluster.stop());
 
@@ -147,14 +118,6 @@ describe('the examples run as they stand', () => {
     test(command, async () => {
       const output = command.startsWith('nats req ') ? await natsRequest(command) : shell(command);
       assert.match(output.trimEnd(), patternOf(answer));
-    });
-  }
-
-  for (const { command, answer } of conversations(etcdApi)) {
-    test(command, async (t) => {
-      const output = await etcdClient(withRealPorts(command));
-      if (output === undefined) return t.skip('etcdctl is not installed');
-      assert.match(output.trimEnd(), patternOf(withRealPorts(answer)));
     });
   }
 
@@ -166,7 +129,7 @@ describe('the examples run as they stand', () => {
   ];
   for (const [document, prints] of programs) {
     test(`the TypeScript of ${document}`, () => {
-      assert.match(run(withRealPorts(readFileSync(join(root, document), 'utf8'))), prints);
+      assert.match(run(cluster.withRealPorts(readFileSync(join(root, document), 'utf8'))), prints);
     });
   }
 
@@ -174,7 +137,10 @@ describe('the examples run as they stand', () => {
     const missing: string[] = [];
     for (const { path, service, method } of routes()) {
       if (!/\.(Cluster|Auth|Maintenance)$/.test(service)) continue;
-      const { status } = await fetch(withRealPorts(`http://127.0.0.1:2379${path}`), { method: 'POST', body: '{}' });
+      const { status } = await fetch(cluster.withRealPorts(`http://127.0.0.1:2379${path}`), {
+        method: 'POST',
+        body: '{}',
+      });
       if (status === 501 && !missing.includes(method)) missing.push(method);
     }
     const row = (service: string): string => new RegExp(`^\\| ${service} \\| (.*) \\|$`, 'm').exec(etcdApi)?.[1] ?? '';
@@ -189,17 +155,6 @@ describe('the examples run as they stand', () => {
     const path = join(root, 'dist', 'document-example.mjs');
     writeFileSync(path, example.replace('nats://127.0.0.1:4222', cluster.servers[0] ?? ''));
     return execFileSync(process.execPath, [path], { encoding: 'utf8' });
-  }
-
-  /** Undefined where it is not installed. */
-  async function etcdClient(command: string): Promise<string | undefined> {
-    const [program = '', ...args] = command.split(' ');
-    if (program === 'curl') {
-      const [, url = '', body] = /^curl -s (\S+)(?: -d '(.*)')?$/.exec(command) ?? [];
-      return (await fetch(url, body === undefined ? {} : { method: 'POST', body })).text();
-    }
-    const { stdout, stderr, error } = spawnSync(program, args, { encoding: 'utf8', timeout: 30_000 });
-    return error === undefined ? stdout + stderr : undefined;
   }
 
   function shell(command: string): string {
@@ -218,25 +173,3 @@ describe('the examples run as they stand', () => {
     return answer.string();
   }
 });
-
-/** The commands of ```console blocks, each with what is printed. */
-function conversations(text: string): readonly { readonly command: string; readonly answer: string }[] {
-  return blocks(text, 'console').flatMap((block) =>
-    block
-      .split(/^\$ /m)
-      .slice(1)
-      .map((part) => {
-        const [command = '', ...answer] = part.split('\n');
-        return { command, answer: answer.join('\n').trimEnd() };
-      }),
-  );
-}
-
-/** `…` stands for anything within a line. */
-const patternOf = (answer: string): RegExp =>
-  new RegExp(
-    `^${answer
-      .split('…')
-      .map((part) => part.replace(/[.*+?^${}()|[\]\\]/g, '\\$&'))
-      .join('.*')}$`,
-  );

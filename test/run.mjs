@@ -1,6 +1,6 @@
 /**
- * Runs every test file that has a source, each in a process of its own. Arguments choose files by a part of their path;
- * `--quick` chooses among those that need no server, and other flags go to Node.
+ * Runs test files, each in a process of its own. `selection.mjs` chooses them by the words and flags that are given.
+ * `--times` lists the slowest files, and unknown flags go to Node.
  * `node --test` is not used, since it sorts the files by name and gives all the same priority.
  */
 import { spawn } from 'node:child_process';
@@ -8,16 +8,18 @@ import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { SourceMap } from 'node:module';
 import { availableParallelism, constants, getPriority, setPriority } from 'node:os';
-import { dirname, join } from 'node:path';
+import { delimiter, dirname, join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { clearTimeout, setTimeout } from 'node:timers';
 import { fileURLToPath } from 'node:url';
-import { unlistedSkips } from './skips.mjs';
+import { isSelected, suites } from './selection.mjs';
+import { skipsOf, unlistedSkips } from './skips.mjs';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const wanted = process.argv.slice(2).filter((argument) => !argument.startsWith('-'));
-const flags = process.argv.slice(2).filter((argument) => argument.startsWith('-') && argument !== '--quick');
-const isQuick = process.argv.includes('--quick');
+const givenFlags = process.argv.slice(2).filter((argument) => argument.startsWith('-'));
+const suite = givenFlags.findLast((flag) => suites.includes(flag));
+const flags = givenFlags.filter((flag) => !suites.includes(flag) && flag !== '--times');
 const cores = Math.min(4, availableParallelism());
 
 /** Files with real processes spend much of their time waiting for timeouts and leases, so two share a core. */
@@ -49,27 +51,17 @@ const longestFirst = [
 ];
 const rankOf = (path) => longestFirst.findIndex((folder) => path.startsWith(folder));
 
-/** These start no server. */
-const quick = /^(actors|client|common|machines|scenarios|store|tidy)\b/;
-/** Of those, these compute for many seconds. A quick run takes them only when it is given parts of paths. */
-const slow = ['chart-coverage', 'exclusively', 'large-commands', 'released-raft', 'watch/transfers'];
-/** These read declaration files, which only the checked build writes. */
-const needsDeclarations = /\/(disposal|two-copies)\.test/;
-const fitsQuickRun = (path) =>
-  quick.test(path) &&
-  !needsDeclarations.test(path) &&
-  (wanted.length > 0 || !slow.some((name) => path.endsWith(`/${name}.test.js`)));
-
 /** A built file whose source is gone is no test any more. */
 const files = readdirSync(join(root, 'dist', 'test'), { recursive: true })
   .filter((path) => path.endsWith('.test.js'))
   .filter((path) => existsSync(join(root, 'test', path.replace(/\.js$/, '.ts'))))
-  .filter((path) => wanted.length === 0 || wanted.some((part) => path.includes(part)))
-  .filter((path) => !isQuick || fitsQuickRun(path))
+  .filter((path) => isSelected(path, suite, wanted))
   .sort((a, b) => rankOf(a) - rankOf(b) || a.localeCompare(b));
 
-/** Node 20 parses these certificates at every start, which triples its cost. Only installing needs them. */
-const env = process.env.TEST_INSTALL === undefined ? { ...process.env, NODE_EXTRA_CA_CERTS: undefined } : process.env;
+// The released versions and the installed packages that tests start look for the clone's NATS server only on PATH.
+const env = { ...process.env, PATH: [process.env.PATH, join(root, '.cache')].join(delimiter) };
+// Node 20 parses these certificates at every start, which triples its cost. Only installing needs them.
+if (env.TEST_INSTALL === undefined) delete env.NODE_EXTRA_CA_CERTS;
 
 const running = new Set();
 const results = [];
@@ -92,6 +84,7 @@ function withSourceLines(text) {
 
 const print = (text) => process.stdout.write(`${withSourceLines(text)}\n`);
 const seconds = (duration_ms) => `${(duration_ms / 1_000).toFixed(1)} s`;
+const sourceOf = (path) => `test/${path.replace(/\.js$/, '.ts')}`;
 
 function refuse(reason) {
   process.stderr.write(`${reason}\n`);
@@ -140,11 +133,15 @@ async function runFile(path, isBackground) {
     /^(.*)(ℹ tests \d+.*?ℹ duration_ms \S+)(.*)$/s.exec(output) ?? [];
   if (code !== 0) failure ??= `ended with ${signal ?? `exit code ${code}`}`;
   if (totals === '') failure ??= 'ended without reporting its tests';
-  const unlisted = process.env.TEST_SKIPS === 'listed' ? unlistedSkips(path, report) : [];
+  const skips = skipsOf(report);
+  const unlisted = process.env.TEST_SKIPS === 'listed' ? unlistedSkips(path, skips) : [];
   if (unlisted.length > 0) failure ??= ['skipped what test/skips.mjs does not list:', ...unlisted].join('\n  ');
   const duration_ms = performance.now() - started_ms;
-  results.push({ path, duration_ms, failure, totals, details: details.trim() || report.slice(-2_000) });
-  if (files.length > 1) print(`# ${path} (${seconds(duration_ms)})\n${report}`);
+  results.push({ path, duration_ms, failure, totals, skips, details: details.trim() || report.slice(-2_000) });
+  if (files.length === 1) return;
+  const position = `${results.length}/${files.length}`.padStart(7);
+  print(`${position} ${failure === undefined ? '✔' : '✖'} ${sourceOf(path)} (${seconds(duration_ms)})`);
+  if (wanted.length > 0) print(report);
 }
 
 async function runQueue(queue, atOnce, isBackground) {
@@ -164,19 +161,30 @@ function printTimes(title, groupOf, rows_max) {
   }
 }
 
-function printSummary() {
-  printTimes('slowest files:', (path) => path, 10);
-  printTimes('folders (the sum of their files, which run side by side):', (path) => path.replace(/\/.*/, '/'));
-  for (const name of ['tests', 'pass', 'fail', 'cancelled', 'skipped', 'todo']) {
-    const counts = results.map(({ totals }) => Number(new RegExp(`ℹ ${name} (\\d+)`).exec(totals)?.[1] ?? 0));
-    print(`ℹ ${name} ${counts.reduce((sum, count) => sum + count, 0)}`);
+/** The sum of one of the counts that Node prints at the end of each file. */
+function countOf(name) {
+  const counts = results.map(({ totals }) => Number(new RegExp(`ℹ ${name} (\\d+)`).exec(totals)?.[1] ?? 0));
+  return counts.reduce((sum, count) => sum + count, 0);
+}
+
+function printSummary(failed) {
+  const skips = results.flatMap((result) => result.skips);
+  print('');
+  for (const reason of new Set(skips.map((line) => line.replace(/^.*? # /, '')))) print(`skipped: ${reason}`);
+  for (const { path } of failed) print(`failed: ${sourceOf(path)}`);
+  const failures = countOf('fail') + countOf('cancelled');
+  print(`tests: ${countOf('pass')} passed, ${failures} failed, ${skips.length} skipped`);
+  print(`files: ${results.length - failed.length} of ${files.length} passed in ${seconds(performance.now())}`);
+  if (isInterrupted) print('The run was interrupted.');
+  else if (failed.length > 0) print(`To repeat one file: npm test -- ${failed[0].path.replace(/\.js$/, '')}`);
+  else if (suite === undefined && wanted.length === 0) {
+    print('All passed. npm run test:all adds the long tests, and those that need etcd, Go, Python or a browser.');
   }
-  print(`ℹ ${results.length} of ${files.length} files run in ${seconds(performance.now())}`);
 }
 
 if (files.length === 0) {
   const chosen = wanted.length > 0 ? ` with ${wanted.join(' or ')} in its path` : '';
-  refuse(`no ${isQuick ? 'quick ' : ''}test file${chosen} in dist/test`);
+  refuse(`no test file${chosen} in dist/test${suite === undefined ? '' : ` belongs to ${suite}`}`);
 }
 if (!Number.isInteger(concurrency) || concurrency < 1) {
   refuse(`--test-concurrency is "${given}": give a whole number of files, 1 or more`);
@@ -185,11 +193,15 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, interrupt);
 // The reader of a pipe has gone, as `head` does.
 process.stdout.on('error', interrupt);
 
-const background = wanted.length === 0 && !isQuick ? files.filter((path) => computesOnly.test(path)) : [];
+const background = wanted.length === 0 && suite !== '--quick' ? files.filter((path) => computesOnly.test(path)) : [];
 const foreground = files.filter((path) => !background.includes(path));
 await Promise.all([runQueue(foreground, concurrency, false), runQueue(background, Math.min(cores, concurrency), true)]);
 
-if (files.length > 1) printSummary();
+if (givenFlags.includes('--times')) {
+  printTimes('slowest files:', (path) => path, 10);
+  printTimes('folders (the sum of their files, which run side by side):', (path) => path.replace(/\/.*/, '/'));
+}
 const failed = results.filter(({ failure }) => failure !== undefined);
 for (const { path, failure, details } of failed) print(`\n✖ ${path} ${failure}\n${files.length > 1 ? details : ''}`);
+if (files.length > 1) printSummary(failed);
 process.exitCode = failed.length > 0 || isInterrupted ? 1 : 0;

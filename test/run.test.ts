@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -26,7 +26,7 @@ function run(names: string | string[], source: string, TEST_SKIPS?: string, ...a
         JSON.stringify({ version: 3, sources: ['source'], mappings: 'AAEA,CAAA;' }),
       );
     }
-    for (const file of ['test/run.mjs', 'test/skips.mjs']) cpSync(file, join(root, file));
+    for (const file of ['test/run.mjs', 'test/selection.mjs', 'test/skips.mjs']) cpSync(file, join(root, file));
     const env = { ...process.env, NODE_TEST_CONTEXT: undefined, TEST_SKIPS };
     return spawnSync(process.execPath, [join(root, 'test/run.mjs'), ...args], { env, encoding: 'utf8' });
   } finally {
@@ -44,8 +44,8 @@ const skips = {
 
 for (const [what, source] of Object.entries(skips)) {
   test(`the skip of ${what} fails the run only with TEST_SKIPS=listed`, () => {
-    assert.equal(run('some', source).status, 0);
-    const { status, stdout } = run('some', source, 'listed');
+    assert.equal(run('some', source, undefined, '--all').status, 0);
+    const { status, stdout } = run('some', source, 'listed', '--all');
     assert.equal(status, 1);
     assert.match(stdout, /✖ some\.test\.js skipped what test\/skips\.mjs does not list:\n {2}it /);
   });
@@ -53,20 +53,65 @@ for (const [what, source] of Object.entries(skips)) {
 
 test('a listed skip passes, but only in its file and for its reason', () => {
   const skipped = (reason: string): string => `test('it', { skip: '${reason}' });`;
-  assert.equal(run('conformance/etcd', skipped('since 3.5: it is new'), 'listed').status, 0);
-  assert.equal(run('conformance/quorate', skipped('since 3.5: it is new'), 'listed').status, 1);
-  assert.equal(run('conformance/etcd', skipped('no etcd on PATH'), 'listed').status, 1);
+  assert.equal(run('conformance/etcd', skipped('since 3.5: it is new'), 'listed', '--all').status, 0);
+  assert.match(run('conformance/quorate', skipped('since 3.5: it is new'), 'listed', '--all').stdout, /does not list/);
+  assert.match(run('conformance/etcd', skipped('no etcd on PATH'), 'listed', '--all').stdout, /does not list/);
 });
 
 test('a quick run leaves out servers and mutants, and prints the time of each folder', () => {
   const names = ['store/one', 'store/log/two', 'client/three', 'process/four', 'machines/raft/chart-coverage'];
-  const { stdout } = run(names, '', undefined, '--quick');
-  assert.match(stdout, /3 of 3 files/);
+  const { stdout } = run(names, '', undefined, '--quick', '--times');
+  assert.match(stdout, /files: 3 of 3 passed/);
   assert.deepEqual(stdout.match(/(?<=\d s {2})\S+\/$/gm)?.sort(), ['client/', 'store/']);
 });
 
+test('npm test and the rest share no file, and together they are all; a word finds any file', () => {
+  const names = ['store/one', 'store/two', 'interop/etcdctl', 'simulation/variants/variants', 'unlisted/new'];
+  const ran = (...args: string[]) =>
+    run(names, '', undefined, ...args)
+      .stdout.match(/(?<=✔ test\/)\S+(?=\.test\.ts)/g)
+      ?.sort();
+  assert.deepEqual(ran(), ['store/one', 'store/two']);
+  assert.deepEqual(ran('--rest'), ['interop/etcdctl', 'simulation/variants/variants', 'unlisted/new']);
+  assert.deepEqual(ran('--all'), [...names].sort());
+  assert.deepEqual(ran('etcdctl', 'one'), ['interop/etcdctl', 'store/one']);
+});
+
+test('a run ends with its counts, the reasons of skips, and the files that failed', () => {
+  const source = `test('a', { skip: 'no etcd' }); test('b', () => { if (__filename.includes('two')) throw 1; });`;
+  const { status, stdout } = run(['store/one', 'store/two'], source);
+  assert.equal(status, 1);
+  assert.deepEqual(
+    stdout
+      .replace(/in [\d.]+ s/, 'in …')
+      .split('\n')
+      .slice(-6),
+    [
+      'skipped: no etcd',
+      'failed: test/store/two.test.ts',
+      'tests: 3 passed, 1 failed, 2 skipped',
+      'files: 1 of 2 passed in …',
+      'To repeat one file: npm test -- store/two.test',
+      '',
+    ],
+  );
+});
+
+test('every path in the selection names a test, so that a renamed file does not leave npm test unseen', () => {
+  const tests = readdirSync('test', { recursive: true, encoding: 'utf8' }).filter((path) => path.endsWith('.test.ts'));
+  const entries = readFileSync('test/selection.mjs', 'utf8').match(/(?<=')\w[\w/-]*[./-](?=')/g) ?? [];
+  assert.ok(entries.length > 20);
+  assert.deepEqual(
+    entries.filter((entry) => !tests.some((path) => path.startsWith(entry))),
+    [],
+  );
+});
+
 test('a failure names the line of the source', () => {
-  assert.match(run('some', `test('it', () => { throw new Error(); });`).stdout, /at .*\/test\/some\.test\.ts:3:1/);
+  assert.match(
+    run('store/some', `test('it', () => { throw new Error(); });`).stdout,
+    /at .*\/test\/store\/some\.test\.ts:3:1/,
+  );
 });
 
 test('a reserved port can be listened on, but no process can reserve it again', async () => {

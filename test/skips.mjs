@@ -9,8 +9,7 @@ const listed = [
   ['process/programs/', 'run by npm run test:install'],
   // Node 20 does not load it. That later step runs its compliance suites on the newest Node.
   ['store/engine/rocks-engine.test', 'needs the package rocksdb-js'],
-  // No user can run all of these.
-  ['server/nats-options.test', 'root reads everything'],
+  // Only root can run these, and not in every container.
   ['process/faults/disk-full.test', 'mounting a small file system is not permitted'],
   ['process/edge/disk-full.test', 'mounting a small file system is not permitted'],
   ['cli/doctor/space.test', 'mounting a small file system is not permitted'],
@@ -22,9 +21,10 @@ const listed = [
   ['', 'not a clone'],
 ];
 
-/** The skipped tests and suites in a file's report that are not listed. Node's totals leave skipped suites out. */
-export function unlistedSkips(path, report) {
+/** The skipped tests and suites in a file's report. Node's totals leave skipped suites out. */
+export const skipsOf = (report) => stripVTControlCharacters(report).match(/(?<=^\s*﹣ ).*/gm) ?? [];
+
+export function unlistedSkips(path, skips) {
   const reasons = listed.filter(([file]) => path.startsWith(file)).map(([, reason]) => reason);
-  const skips = stripVTControlCharacters(report).match(/(?<=^\s*﹣ ).*/gm) ?? [];
   return skips.filter((line) => !reasons.some((reason) => line.includes(` # ${reason}`)));
 }

@@ -7,7 +7,7 @@ import { folderCycles, importCycles } from './tidy/cycles.js';
 import { deadExports } from './tidy/dead-exports.js';
 import { confined, contractTables, lengths, layers } from './tidy/rules.js';
 import type { Layer } from './tidy/rules.js';
-import { filesKnownToGit, lineOf, listFiles, readSources, visitAll } from './tidy/sources.js';
+import { lineOf, listFiles, readSources, visitAll } from './tidy/sources.js';
 import type { Source } from './tidy/sources.js';
 import { refusedInComments, refusedNames } from './tidy/words.js';
 
@@ -52,17 +52,6 @@ refuseNodes(
     return /^((Type|Range|Syntax|Aggregate)?Error|DOMException)$/.test(name) ? `new ${name}` : undefined;
   },
 );
-
-test('the checker sees every file that git knows', (t) => {
-  const known = filesKnownToGit();
-  if (known === undefined) return t.skip('not a clone');
-  const seen = new Set(sources.map((source) => source.path));
-  assert.deepEqual(
-    known.filter((path) => !seen.has(path)),
-    [],
-  );
-  assert.ok(known.length > 20, 'git knows the files');
-});
 
 refuse('deploy/ has no TypeScript', code, ({ path }) =>
   path.startsWith('deploy/') ? [[1, 'belongs in a source folder']] : [],

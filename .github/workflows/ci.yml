@@ -19,10 +19,12 @@ jobs:
       fail-fast: false
       matrix:
         include:
+          - { part: test, node: 20 }
+          - { part: test, node: 26 }
           - { part: lint, node: 20 }
           - { part: docs, node: 20 }
-          - { part: suite, node: 20 }
-          - { part: suite, node: 26 }
+          - { part: rest, node: 20 }
+          - { part: rest, node: 26 }
           - { part: install, node: 20 }
     runs-on: ubuntu-latest
     timeout-minutes: 90
@@ -41,9 +43,8 @@ jobs:
       - run: git config --global --add safe.directory '*'
       # Debian's Go is too old for the NATS server. This also keeps Go's build cache between runs.
       - uses: actions/setup-go@v5
-        if: matrix.part == 'suite' || matrix.part == 'install'
+        if: matrix.part == 'rest' || matrix.part == 'install'
         with:
           go-version-file: deploy/nats-package/go.mod
           cache-dependency-path: deploy/nats-package/go.sum
-      - run: apt-get update
       - run: .ci/run ${{ matrix.part }}

@@ -44,6 +44,7 @@ import { benchBulk, benchStart } from './one-node.js';
 import { readOptions } from './options.js';
 import type { BenchOptions } from './options.js';
 import { findQuorate } from './quorate.js';
+import { findNatsServer } from '../../server/nats-server/program.js';
 import { benchCalls, callsMethod } from './real-work/calls.js';
 import { benchControlPlane, controlPlaneMethod } from './real-work/control-plane.js';
 import { versionOf } from './real-work/rounds.js';
@@ -153,7 +154,7 @@ function record(): void {
     versionOf((['real', 'kubernetes'].includes(name) && options.nodePrograms[0]) || process.execPath);
   const { records, incomplete } = recordsOf({ ...results, notes: [], took_minutes: 0 }, (name) => ({
     versions: `Quorate ${version}, Node.js ${nodeOf(name)}${etcd}`,
-    method: `${methods[name] ?? command}; NATS ${versionOf('nats-server')}`,
+    method: `${methods[name] ?? command}; NATS ${findNatsServer().version}`,
   }));
   writeFigures({ ...readRecorded(), ...records });
   log(`recorded: ${Object.keys(records).join(', ') || 'nothing'}`);

@@ -87,9 +87,14 @@ describe('flags that are not usable are refused with their names', () => {
     });
   }
 
-  test('a file that may not be read', { skip: process.getuid?.() === 0 && 'root reads everything' }, () => {
+  test('a file that may not be read', (t) => {
     const locked = file('locked', newUserKey().seed);
     chmodSync(locked, 0);
+    // Root reads everything.
+    if (process.geteuid?.() === 0) {
+      process.seteuid?.(65_534);
+      t.after(() => process.seteuid?.(0));
+    }
     assert.throws(() => accessOf({ 'nats-nkey': locked }), /--nats-nkey: ".*locked" cannot be read: EACCES/);
   });
 

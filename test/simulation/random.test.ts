@@ -1,4 +1,5 @@
 /** Whole clusters in virtual time, under faults from a few fixed seeds. */
+import './engine/small-limits.js';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runCluster } from './engine/cluster-run.js';

@@ -1,11 +1,10 @@
 /** Every source file of the project, parsed once, and what each imports and exports. */
-import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, readdirSync, statSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import ts from 'typescript';
 
-const root = fileURLToPath(new URL('../../../', import.meta.url));
+export const root = fileURLToPath(new URL('../../../', import.meta.url));
 const { include } = JSON.parse(readFileSync(join(root, 'tsconfig.json'), 'utf8')) as { include: string[] };
 const folders = [...include, 'deploy'];
 
@@ -40,13 +39,6 @@ export function readSources(): readonly Source[] {
   const paths = listFiles().filter((path) => /\.tsx?$/.test(path));
   const known = new Set(paths);
   return paths.sort().map((path) => readSource(path, known));
-}
-
-/** The TypeScript files that git knows, or undefined outside a clone. */
-export function filesKnownToGit(): readonly string[] | undefined {
-  if (!existsSync(join(root, '.git'))) return undefined;
-  const listed = execFileSync('git', ['ls-files', '*.ts', '*.tsx'], { cwd: root, encoding: 'utf8' });
-  return listed.split('\n').filter((path) => path !== '' && existsSync(join(root, path)));
 }
 
 /** Calls `visit` for every node below the root of the tree. */

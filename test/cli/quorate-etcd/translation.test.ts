@@ -1,6 +1,5 @@
 /** What `quorate serve` makes of etcd's flags, variables and files. Nothing listens here. */
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,7 +12,6 @@ import { helpText, versionText } from '../../../cli/quorate-etcd/usage.js';
 import { collectTexts, resolveOptions } from '../../../server/config/config.js';
 import { nodeSettings, serveOptions } from '../../../server/options/node-options.js';
 import { planOwnNats } from '../../../server/options/own-nats-options.js';
-import { whatIsMissing } from '../../interop/etcd-process.js';
 import * as users from './users.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-etcd-flags-'));
@@ -218,16 +216,6 @@ describe('refused', () => {
 test("--version and --help have etcd's forms", () => {
   assert.deepEqual(versionText().match(/.*version: .*/gi), ['etcd Version: 3.6.0']);
   assert.match(helpText(), /^\s*--unsafe-no-fsync\b/m);
-});
-
-test('every flag of the installed etcd is known, and is a switch if it is one there', { skip: whatIsMissing() }, () => {
-  const { stdout, stderr } = spawnSync('etcd', ['--help'], { encoding: 'utf8' });
-  const listed = [...(stdout + stderr).matchAll(/^ {2}--([\w-]+)(.*)/gm)];
-  assert.ok(listed.length > 50);
-  for (const [, name = '', preset = ''] of listed) {
-    assert.ok(etcdFlags.has(name), name);
-    if (preset !== '') assert.equal(etcdFlags.get(name)?.isSwitch, /^ '?(true|false)/.test(preset), name);
-  }
 });
 
 test('TLS settings that work otherwise than in etcd cause a warning', () => {

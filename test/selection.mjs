@@ -1,0 +1,86 @@
+/** Which test files a command runs. Each entry is the beginning of a path below test/. */
+
+/** `npm test` runs these. They need no program but Node.js and the NATS server, and take a few minutes together. */
+const standard = [
+  // Mostly in memory.
+  'actors/',
+  'auth/',
+  'bench/',
+  'cli/pod/entry.',
+  'cli/quorate-etcd/translation.',
+  'cli/quoratectl/',
+  'cli/up-',
+  'client/',
+  'common/',
+  'deploy/files.',
+  'inspector/',
+  'machines/',
+  'playground/session.',
+  'run.',
+  'scenarios/',
+  'scripts/',
+  'server/config.',
+  'server/exit-codes.',
+  'server/limits-file.',
+  'server/metrics.',
+  'server/nats-options.',
+  'server/peer-key.',
+  'server/replica/core.',
+  'server/replica/router.',
+  'simulation/',
+  'store/',
+  'test-kit/test-server/',
+  'tidy.',
+  'transport/',
+  // Real processes, on NATS and RocksDB.
+  'access/logins.',
+  'conformance/',
+  'docs.',
+  'examples/settings.',
+  'process/edge/linearizable.',
+  'process/faults/archive.',
+  'process/faults/chaos.',
+  'process/faults/kill.',
+  'process/faults/minority.',
+  'process/programs/backup-schedule.',
+  'process/programs/size-limits.',
+];
+
+/** These lie in the folders above, but are left to `npm run test:all`. */
+const needsAnotherProgram = ['conformance/etcd.', 'inspector/page.', 'inspector/served/', 'store/engine/rocks-engine.'];
+const long = [
+  'actors/watch/transfers.',
+  'auth/every-way.',
+  'cli/quoratectl/top.',
+  'cli/up-members.',
+  'client/arguments/two-copies.',
+  'client/locks/exclusively.',
+  'client/values/view.',
+  'machines/raft/chart-coverage.',
+  'machines/released-raft.',
+  'simulation/cluster.',
+  'simulation/variants/',
+  'store/large-commands.',
+  'transport/etcd-api/abuse.',
+];
+
+/** `npm run test:quick` runs these. They start no server. */
+const quick = ['actors/', 'client/', 'common/', 'machines/', 'scenarios/', 'store/', 'tidy.'];
+/** These read declaration files, which the quick build does not write. */
+const needsDeclarations = ['client/locks/disposal.', 'client/arguments/two-copies.'];
+
+/** The flags that choose a suite. `--rest` is what `--all` adds to `npm test`. */
+export const suites = ['--all', '--rest', '--quick'];
+
+/** With words, a file must have one of them in its path, and may be any file unless a suite is named. */
+export function isSelected(path, suite, words) {
+  const isIn = (list) => list.some((beginning) => path.startsWith(beginning));
+  const hasWords = words.length > 0;
+  if (hasWords && !words.some((word) => path.includes(word))) return false;
+
+  const isStandard = isIn(standard) && !isIn(needsAnotherProgram) && !isIn(long);
+  if (suite === '--all') return true;
+  if (suite === '--rest') return !isStandard;
+  if (suite === '--quick') return isIn(quick) && !isIn(needsDeclarations) && (hasWords || !isIn(long));
+  return hasWords || isStandard;
+}
