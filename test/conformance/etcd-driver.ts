@@ -4,6 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { once } from 'node:events';
+import { Caller } from '../interop/auth/calls.js';
 import { freePorts } from '../process/support/ports.js';
 import {
   Refused,
@@ -126,7 +127,7 @@ export function gatewayDriver(url: string, version: string, close: () => Promise
       answered('kv/deleterange', { ...asked, key: bytes(asked.key), range_end: bytes(asked.range_end) }, deleteAnswer),
     txn: (asked) => answered('kv/txn', txnBody(asked), txnAnswer),
     compact: async (revision, physical) => at(await ask('kv/compaction', { revision, physical })),
-    hashKv: (revision = 0) => hashByEtcdctl(url, revision),
+    hashKv: (revision = 0) => hashByGrpc(url, revision),
     grant: (TTL, ID) =>
       answered('lease/grant', { TTL, ID: String(ID ?? 0n) }, (answer) => ({
         id: idOf(answer['ID']),
@@ -148,17 +149,13 @@ export function gatewayDriver(url: string, version: string, close: () => Promise
   };
 }
 
-/** The gateway has no way to HashKV (its path `maintenance/hash` is the hash of the backend file), so etcdctl asks. */
-async function hashByEtcdctl(url: string, revision: number): Promise<HashAnswer> {
-  const words = ['--endpoints', url, 'endpoint', 'hashkv', '--rev', String(revision), '-w', 'json'];
-  const { code, output } = await run('etcdctl', words);
-  const reason = /\((etcdserver: [^)"]*)\)|Error: (etcdserver: [^"]*)|desc = (etcdserver: [^"]*)/.exec(output);
-  if (reason !== null) throw new Refused(reason[1] ?? reason[2] ?? reason[3] ?? output);
-  if (code !== 0) throw new Error(`etcdctl endpoint hashkv ended with ${code}: ${output}`);
-  // Newer ones have a word about their environment before it.
-  const [answer] = JSON.parse(/^\[.*$/m.exec(output)?.[0] ?? '[]') as Json[];
-  const hash = object(answer?.['HashKV']);
-  return { hash: number(hash['hash']), compact_revision: number(hash['compact_revision']) };
+/** The gateway of etcd 3.4 has no route to HashKV, so this one call goes by gRPC. */
+async function hashByGrpc(url: string, revision: number): Promise<HashAnswer> {
+  const answer = await new Caller(new URL(url).host).call('HashKV', { revision }).catch((error: Error) => {
+    const [reason] = /etcdserver: .*/.exec(error.message) ?? [];
+    throw reason === undefined ? error : new Refused(reason);
+  });
+  return { hash: answer.hash, compact_revision: Number(answer.compact_revision) };
 }
 
 /** The version of the etcd on PATH (with etcdctl beside it), or undefined. */

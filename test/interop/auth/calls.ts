@@ -11,6 +11,8 @@ export interface Response {
   readonly ID: string;
   readonly TTL: string;
   readonly count: string;
+  readonly hash: number;
+  readonly compact_revision: string;
   readonly key: Buffer;
   readonly watch_id: string;
   readonly created: boolean;
