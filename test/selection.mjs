@@ -37,7 +37,7 @@ const standard = [
   'conformance/',
   'docs.',
   'examples/settings.',
-  'process/edge/linearizable.',
+  'process/edge/rights.',
   'process/faults/archive.',
   'process/faults/chaos.',
   'process/faults/kill.',
