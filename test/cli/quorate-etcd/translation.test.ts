@@ -5,7 +5,6 @@ import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { etcdApiListeners } from '../../../server/options/listeners.js';
-import { etcdFlags } from '../../../cli/quorate-etcd/flags.js';
 import { readCommandLine } from '../../../cli/quorate-etcd/settings.js';
 import { translate } from '../../../cli/quorate-etcd/translate.js';
 import { helpText, versionText } from '../../../cli/quorate-etcd/usage.js';
