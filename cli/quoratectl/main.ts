@@ -3,11 +3,6 @@ import { exitCodes } from './command-error.js';
 import { COMPLETING, runCommandLine } from './run.js';
 import { processTerminal } from './terminal/terminal.js';
 
-/* A reader that has seen enough (`| head`) is no failure. */
-process.stdout.on('error', (error: NodeJS.ErrnoException) =>
-  process.exit(error.code === 'EPIPE' ? exitCodes.success : exitCodes.io),
-);
-
 /* A command that is left with nothing to wait for, and so never finishes, must not report success. */
 process.exitCode = exitCodes.error;
 

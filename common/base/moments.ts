@@ -33,6 +33,12 @@ export function momentText(time_ms: number): string {
   return new Date(time_ms).toISOString().replace('T', ' ').replace('.000Z', 'Z');
 }
 
+/** Where a revision or a time is expected, `0130` may mean 01:30, revision 130, or octal 88 as in etcdctl. */
+export function leadingZeroProblem(text: string): string | undefined {
+  if (!/^\+?0[\d_]+$/.test(text.trim())) return undefined;
+  return `${JSON.stringify(text)} is ambiguous. Write a time as 01:30, and a revision without a leading zero`;
+}
+
 /** Milliseconds since 1970. A time without a date is today's, and a date without a time is the start of that day. */
 export function parseMoment(text: string, now_ms: number, { future = false } = {}): number {
   const refuse: Refuse = (problem) => {
@@ -41,6 +47,9 @@ export function parseMoment(text: string, now_ms: number, { future = false } = {
   const words = text.trim().toLowerCase().replace(/\s+/g, ' ');
   if (words === 'now') return now_ms;
   if (words.length > 100) refuse(NOT_A_TIME);
+  if (words.endsWith('ago') && /\d\s*M(?![A-Za-z])/.test(text)) {
+    refuse('is ambiguous: M may be months. Write minutes as m, and a month as 30d');
+  }
   const time_ms = words.endsWith('ago') ? now_ms - age_ms(words, refuse) : absolute(words, now_ms, refuse);
   if (time_ms < 0) refuse('is before 1970');
   if (time_ms <= now_ms || future) return time_ms;

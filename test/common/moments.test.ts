@@ -32,6 +32,8 @@ test('a time that names no moment, or two, is refused', () => {
     '': /not a time/,
     '1405': /not a time/,
     '2h': /"2h ago"/,
+    '1M ago': /M may be months/,
+    '1h 2 M ago': /M may be months/,
     '2 months ago': /unknown unit/,
     '03/04': /ambiguous/,
     '14:05 CST': /time zone/,

@@ -45,6 +45,7 @@ async function observe(context: CommandContext, name: string, signal: AbortSigna
   const client = await context.client();
   const { header } = await client.kv.get(fromText(`${name}/`));
   const print = await context.printer(getOutput);
+  context.terminal.exitWhenOutputCloses(exitCodes.success);
   for await (const kv of client.observe(name, signal)) {
     const revision = Math.max(header.revision, kv.modRevision);
     print({ header: { ...header, revision }, kvs: [kv], more: false, count: 0 });

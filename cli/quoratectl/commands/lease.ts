@@ -109,6 +109,8 @@ const keepAlive: Run<{ readonly once: boolean }> = async (context, words, { once
 
 /** Prints every renewal. */
 async function untilLost(terminal: Terminal, print: Printer<KeepAliveResponse>, kept: KeepAlive): Promise<void> {
+  // The lease is no longer renewed then.
+  terminal.exitWhenOutputCloses(exitCodes.io);
   try {
     await new Promise<void>((resolve, reject) => {
       kept.onRenewed((response) => {

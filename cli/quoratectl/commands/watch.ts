@@ -17,6 +17,7 @@ export const watchCommand = (): Command =>
 
 const watch: Run<WithTime<WatchFlags> & { readonly interactive: boolean }> = async (context, words, flags) => {
   const target = targetOf(context.environment);
+  context.terminal.exitWhenOutputCloses(exitCodes.success);
   if (flags.interactive) return (await import('./watch-interactive.js')).watchInteractively(context, target);
   const named = watchArguments(words, context.dashAt, target);
   const { key, ...options } = optionsOf(named, { ...flags, rev: await startOf(context, flags.rev) }, fromText);

@@ -15,6 +15,13 @@ export interface Terminal extends Input {
   flush(): void;
   /** In characters; undefined where the output is no terminal. */
   readonly columns: number | undefined;
+  /** A person can see the output, and answer a question. */
+  isInteractive(): boolean;
+  /**
+   * For a command that would print for long or for ever: ends the process once the output's reader has gone, as `head`
+   * does. Other commands then finish their work unseen, so that their exit code is true.
+   */
+  exitWhenOutputCloses(exitCode: number): void;
   /**
    * Aborts on `SIGINT`, `SIGTERM` or `SIGHUP`, which is its reason. Until this is first called, a signal ends the
    * process at once.
@@ -41,6 +48,8 @@ export function processTerminal(): Terminal & { close(): void } {
     out: (chunk) => void chunks.push(chunk),
     flush,
     columns: process.stdout.columns,
+    isInteractive: () => process.stdin.isTTY && process.stdout.isTTY && process.stderr.isTTY,
+    exitWhenOutputCloses: watchOutput(),
     interruption: interruptions(),
     run: (child) => {
       flush();
@@ -70,6 +79,18 @@ export function processTerminal(): Terminal & { close(): void } {
       flush();
       return input.readLine();
     },
+  };
+}
+
+function watchOutput(): Terminal['exitWhenOutputCloses'] {
+  let exitCodeWhenClosed: number | undefined;
+  process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+    if (error.code !== 'EPIPE') process.exit(exitCodes.io);
+    if (exitCodeWhenClosed !== undefined) process.exit(exitCodeWhenClosed);
+  });
+  process.stderr.on('error', () => undefined);
+  return (exitCode) => {
+    exitCodeWhenClosed = exitCode;
   };
 }
 

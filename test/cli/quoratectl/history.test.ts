@@ -86,6 +86,7 @@ test('no format lets a control character through', async (t) => {
 test('undo says what it did, and a refused one writes nothing', async (t) => {
   const ctl = await withValues(t, 'one', 'two');
   assert.match(await ctl('undo k --to 2 --seen 2', 1), /has changed since revision 2/);
+  assert.match(await ctl('undo k --to 02', 1), /"02" is ambiguous/);
   assert.match(await ctl('undo k --to 9', 1), /revision 9 was given, and the latest is 3/);
   assert.match(await ctl('undo k --to 2 -w table', 4), /table not supported/);
   for (const rest of ['k', 'k 2', 'k --to -1', 'k --to 2 --seen=', 'k --to 2 --lease x'])

@@ -23,6 +23,8 @@ export function scriptedTerminal(stdin: string | Buffer = ''): ScriptedTerminal 
     out: notify,
     complain,
     columns: undefined,
+    isInteractive: () => false,
+    exitWhenOutputCloses: () => undefined,
     interruption: () => interruption.signal,
     interrupt: (signal) => interruption.abort(signal),
     run: (child) => runChild(child, { out: notify, complain }),

@@ -1,13 +1,13 @@
 /** `archive list`: one line for each revision and each change of users or roles, oldest first. */
 import { hex16 } from '../../../../common/base/bytes.js';
-import { MomentError, momentText, parseMoment } from '../../../../common/base/moments.js';
+import { leadingZeroProblem, MomentError, momentText, parseMoment } from '../../../../common/base/moments.js';
 import { realClock } from '../../../../server/process/clock.js';
 import type { Archive } from '../../../../store/archive/archive.js';
 import { rangeText } from '../../../../common/archive-coverage.js';
 import type { ArchiveSurvey, AuthChange, RevisionRange } from '../../../../store/archive/types.js';
 import { eventOfRecord, keyOfRecord } from '../../../../store/state/revision-record.js';
 import type { Run } from '../../command-context.js';
-import { badArguments } from '../../command-error.js';
+import { badArguments, exitCodes } from '../../command-error.js';
 import type { Terminal } from '../../terminal/terminal.js';
 import { refuseNegative } from '../history/arguments.js';
 import { type Listed, listOutput } from './list-output.js';
@@ -38,6 +38,7 @@ export const list: Run<ListFlags> = async (context, words, flags) => {
   const filter = filterOf(flags, terminal);
   const { archive, surveys, progress } = await openArchive(context, 'list', words, flags.clusterId);
   const print = await context.printer(listOutput);
+  terminal.exitWhenOutputCloses(exitCodes.success);
   let [read, listed] = [0, 0];
   for (const survey of surveys) {
     if (surveys.length > 1) terminal.complain(`Cluster ${hex16(survey.cluster)}:\n`);
@@ -67,6 +68,8 @@ function filterOf({ since, until, prefix }: ListFlags, terminal: Terminal): Filt
 
 function boundOf(flag: string, text: string, terminal: Terminal): { revision?: number; time_ms?: number } {
   if (text === '') return {};
+  const ambiguity = leadingZeroProblem(text);
+  if (ambiguity !== undefined) throw badArguments(`${flag} ${ambiguity}`);
   if (/^\d+$/.test(text)) return { revision: Number(text) };
   try {
     const time_ms = parseMoment(text, realClock.wall_ms(), { future: flag === '--until' });

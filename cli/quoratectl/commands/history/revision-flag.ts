@@ -1,6 +1,6 @@
 /** A flag that takes a revision or a time. */
 import { InvalidArgumentError, type Option } from 'commander';
-import { MomentError, momentText, parseMoment } from '../../../../common/base/moments.js';
+import { leadingZeroProblem, MomentError, momentText, parseMoment } from '../../../../common/base/moments.js';
 import type { CommandContext } from '../../command-context.js';
 import { countFlag, whatIsWrong } from '../../command-line/flags.js';
 import { realClock } from '../../../../server/process/clock.js';
@@ -11,6 +11,8 @@ const LIKE_A_TIME = /[:/@]|\d-\d|\.\d+\.|ago|day|now|tomorrow|\d ?([smhdw]|[ap]m
 export function revisionFlag(flag: string, help: string): Option {
   const count = countFlag(flag, help);
   return countFlag(flag, `${help}; or a time, such as 14:05 or "2h ago"`).argParser((text: string) => {
+    const ambiguity = leadingZeroProblem(text);
+    if (ambiguity !== undefined) throw new InvalidArgumentError(ambiguity);
     if (!LIKE_A_TIME.test(text) || whatIsWrong(count, text) === undefined) return count.parseArg?.(text, 0);
     try {
       return new Date(parseMoment(text, realClock.wall_ms()));

@@ -98,6 +98,7 @@ const makeMirror: Run<WithTime<MirrorFlags>> = async (context, words, typed) => 
   const destination = await connectDestination(context, flags);
   await refuseItself(source, destination, from, to);
   const { terminal } = context;
+  terminal.exitWhenOutputCloses(exitCodes.io);
   let total = 0;
   every(REPORT_MS, () => {
     terminal.out(`${total}\n`);
