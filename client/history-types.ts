@@ -1,4 +1,5 @@
 /** The public types of a key's history, of the difference between two values, and of undo. */
+import type { QuorateError } from '../common/api/errors.js';
 import type { DeleteCause } from '../common/api/store-types.js';
 import type { Bytes, CallOptions, KeyValue, ResponseHeader } from './base-types.js';
 
@@ -95,6 +96,49 @@ export interface UndoResponse {
   readonly action: 'put' | 'delete' | 'none';
   /** The lease that the key has now; 0n is none. */
   readonly lease: bigint;
+}
+
+/** Options of `planUndo`. For a prefix, `lease` is attached only to the keys whose old lease has ended. */
+export interface UndoPlanOptions extends UndoOptions {
+  /** Undo all keys that begin with the key. */
+  readonly prefix?: boolean | undefined;
+  /** Gets a line of text for people, often, while keys are compared and written. */
+  readonly onProgress?: ((progress: string) => void) | undefined;
+  /** Supplies the keys as they were, for example from a backup. It is called if the revision is compacted. */
+  readonly readCompacted?: ((revision: number) => Promise<readonly OldPair[]>) | undefined;
+}
+
+/** A key as it was. */
+export type OldPair = Pick<KeyValue, 'key' | 'value' | 'lease'>;
+
+/** What an undo does with a key. The last three leave the key as it is. */
+export type UndoAction = 'put_back' | 'change' | 'delete' | 'lease_ended' | 'registered_again' | 'conflict';
+
+/** One key of an undo. */
+export interface UndoStep {
+  readonly key: Uint8Array;
+  /** `write` changes it to `conflict` or `lease_ended` if it cannot write the key. */
+  readonly action: UndoAction;
+  /** The lease that the key gets, that has ended, or that the key has now. 0n is none. */
+  readonly lease: bigint;
+}
+
+/** The result of `planUndo`. */
+export interface UndoPlan {
+  /** The revision that the keys go back to. */
+  readonly to: number;
+  /** The store's revision before the keys were compared. */
+  readonly seen: number;
+  /** The keys that differ, in order. */
+  readonly steps: readonly UndoStep[];
+  /** Set if the writes would exceed the quota or a prefix's limit. `write` then rejects with it, and writes nothing. */
+  readonly shortage: QuorateError | undefined;
+  /** The revision of each transaction so far. */
+  readonly revisions: readonly number[];
+  /** The number of keys written so far. */
+  readonly written: number;
+  /** Writes the steps, in several transactions if they are many. `signal` stops it between two of them. */
+  write(options?: Pick<CallOptions, 'signal'>): Promise<void>;
 }
 
 /** Its texts are as stored: escape them before they are shown. */

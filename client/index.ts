@@ -48,6 +48,7 @@ export type { TaskState } from '../machines/client/task.machine.js';
 export type { RangeOptions } from './base-types.js';
 export type { Closing } from './disposable.js';
 export { diffValues } from './history/diff-values.js';
+export { planUndo } from './history/undo.js';
 export { compare, keyExists, keyMissing, op } from './txn.js';
 export type { Comparable } from './txn.js';
 export type * from './auth-types.js';

@@ -6,6 +6,7 @@ import type { Connection } from './connection/connection.js';
 import { deleteRequest, putRequest, rangeRequest } from './convert/requests.js';
 import { readDiff, readHistory } from './history/reads.js';
 import { undo } from './history/undo.js';
+import { timeToLiveOf } from './lease.js';
 import { txnBuilder } from './txn.js';
 import type { CallOptions, Kv } from './types.js';
 import { readHeader, reading, rejecting, send } from './operation-call.js';
@@ -42,7 +43,7 @@ export function kvOf(connection: Connection): Kv {
     history: (key, options) => readHistory(connection, key, options),
     revisionAt: (time, options) => revisionAt(connection, time, options),
     diff: (key, options) => readDiff(kv, key, options),
-    undo: (key, options) => undo(kv, key, options),
+    undo: (key, options) => undo({ kv, lease: { timeToLive: timeToLiveOf(connection) } }, key, options),
   };
   return kv;
 }

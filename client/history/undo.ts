@@ -1,55 +1,109 @@
-/** Makes a key what it was at an earlier revision, by a transaction that fails if the key has changed meanwhile. */
-import { detailedError, futureRevision, isError, QuorateError } from '../../common/api/errors.js';
+/** Makes a key or a prefix what it was at an earlier revision: first a plan, then guarded writes. */
+import { badRequest, detailedError, errorOf, futureRevision, QuorateError } from '../../common/api/errors.js';
+import { prefixEnd } from '../../common/base/bytes.js';
 import { CALL_OPTIONS } from '../arguments/option-names.js';
 import { checkOptions, type OptionNames } from '../arguments/options.js';
-import { compare, op } from '../txn.js';
-import type { Bytes, CallOptions, GetResponse, Kv } from '../types.js';
-import { atLeast, pairAt } from './reads.js';
-import type { UndoOptions, UndoResponse } from '../history-types.js';
+import { toBytes } from '../convert/requests.js';
+import type { UndoOptions, UndoPlan, UndoPlanOptions, UndoResponse } from '../history-types.js';
+import type { Bytes, CallOptions, Client, GetOptions } from '../types.js';
+import { atLeast } from './reads.js';
 import { toRevision } from './times.js';
+import { findShortage } from './undo-capacity.js';
+import { isAlive, isWrite, planSteps } from './undo-plan.js';
+import { paced, type Scope, type UndoClient } from './undo-scope.js';
+import { UndoWriter } from './undo-write.js';
 
 const OPTIONS: OptionNames<UndoOptions & CallOptions> = { to: true, seen: true, lease: true, ...CALL_OPTIONS };
+const PLAN_OPTIONS: OptionNames<UndoPlanOptions & CallOptions> = {
+  ...OPTIONS,
+  prefix: true,
+  onProgress: true,
+  readCompacted: true,
+};
 
-export async function undo(kv: Kv, key: Bytes, given: UndoOptions & CallOptions): Promise<UndoResponse> {
-  checkOptions('kv.undo', given, OPTIONS);
-  const { to: target, seen, lease: chosenLease, ...options } = { ...given };
-  const to = atLeast(1, 'to', await toRevision(kv, target, options));
+/** Compares a key or a prefix with an earlier revision. Nothing is written until you call `write` on the plan. */
+export async function planUndo(
+  client: Pick<Client, 'kv' | 'lease' | 'cluster' | 'maintenance'>,
+  key: Bytes,
+  options: UndoPlanOptions & CallOptions,
+): Promise<UndoPlan> {
+  checkOptions('planUndo', options, PLAN_OPTIONS);
+  const { scope, to, header, steps } = await plan(client, key, options);
+  // One key is one write, which is refused whole.
+  const isPrefix = scope.rangeEnd !== undefined;
+  const shortage = isPrefix ? await findShortage(client, steps.filter(isWrite), scope.options) : undefined;
+  const writer = new UndoWriter(scope);
+  let writing: Promise<void> | undefined;
+  return {
+    to,
+    seen: header.revision,
+    steps,
+    shortage,
+    get revisions() {
+      return writer.headers.map(({ revision }) => revision);
+    },
+    get written() {
+      return writer.written;
+    },
+    async write({ signal } = {}) {
+      if (shortage !== undefined) throw shortage;
+      if (writing !== undefined) throw badRequest('client: this plan was written before; call planUndo again');
+      writing = writer.write(steps, signal);
+      await writing;
+    },
+  };
+}
+
+/** `kv.undo`: a key that is skipped is an error here. */
+export async function undo(client: UndoClient, key: Bytes, options: UndoOptions & CallOptions): Promise<UndoResponse> {
+  checkOptions('kv.undo', options, OPTIONS);
+  // [safety] An unknown option causes only a warning, and must not widen the undo.
+  const { scope, to, header, steps } = await plan(client, key, { ...options, prefix: false });
+  const [step] = steps;
+  if (step === undefined) return { header, action: 'none', lease: 0n };
+  const writer = new UndoWriter(scope);
+  await writer.write(steps);
+  const [written] = writer.headers;
+  if (written !== undefined) {
+    const isDeleted = step.action === 'delete';
+    return { header: written, action: isDeleted ? 'delete' : 'put', lease: isDeleted ? 0n : step.lease };
+  }
+  if (step.action === 'conflict') throw changedError(options.seen ?? header.revision);
+  if (options.lease !== undefined) throw errorOf('LeaseNotFound');
+  // Without its lease, a lock or a registration would come back for ever.
+  const advice =
+    step.action === 'registered_again'
+      ? `${REGISTERED_AGAIN} ${step.lease.toString(16)} (hexadecimal), so give that lease`
+      : 'give another lease, or lease 0 for none';
+  throw detailedError('LeaseNotFound', `the lease that the key had at revision ${to} has ended; ${advice}`);
+}
+
+async function plan(client: UndoClient, given: Bytes, planOptions: UndoPlanOptions & CallOptions) {
+  const { to: target, seen, lease, prefix, onProgress, readCompacted, timeoutMs, signal, member } = { ...planOptions };
+  const options = { timeoutMs, signal, member };
+  const key = toBytes('the key', given);
+  if (key.length === 0) throw errorOf('EmptyKey');
+  const to = atLeast(1, 'to', await toRevision(client.kv, target, options));
   if (seen !== undefined) atLeast(1, 'seen', seen);
-  const present = await kv.get(key, { ...options, keysOnly: true });
-  const { pair } = await pairAt(kv, key, to, options);
-  if (seen !== undefined) await checkUnchanged(kv, key, present, seen, options);
-  const modRevision = present.kvs[0]?.modRevision ?? 0;
-  if (pair === null && modRevision === 0) return { header: present.header, action: 'none', lease: 0n };
+  const rangeEnd = prefix === true ? prefixEnd(key) : undefined;
+  const scope: Scope = { client, key, rangeEnd, options, report: (progress) => onProgress?.(progress) };
 
-  const lease = pair === null ? 0n : (chosenLease ?? pair.lease);
-  const { header, succeeded } = await kv
-    .txn()
-    .if(compare.modRevision(key).equals(modRevision))
-    .then(pair === null ? op.delete(key) : op.put(key, pair.value, { lease }))
-    .commit(options)
-    .catch((error: unknown) => {
-      if (chosenLease !== undefined || !isError(error, 'LeaseNotFound')) throw error;
-      // Without its lease, a lock or a registration would come back for ever.
-      const advice = 'give another lease, or lease 0 for none';
-      throw detailedError('LeaseNotFound', `the lease that the key had at revision ${to} has ended; ${advice}`);
-    });
-  if (!succeeded) throw changedError(seen ?? present.header.revision);
-  return { header, action: pair === null ? 'delete' : 'put', lease };
+  const { header } = await paced(scope, () => client.kv.get(key, { ...options, countOnly: true }));
+  if (to > header.revision) throw futureRevision(to, header.revision);
+  if (seen !== undefined && seen > header.revision) throw futureRevision(seen, header.revision);
+  if (lease !== undefined && !(await isAlive(scope, lease))) throw errorOf('LeaseNotFound');
+  const steps = await planSteps(scope, to, { lease, readCompacted });
+  // [safety] After the plan, so that a change that the plan has read cannot slip past the check.
+  if (seen !== undefined) await (prefix === true ? checkPrefixUnchanged : checkKeyUnchanged)(scope, seen);
+  return { scope, to, header, steps };
 }
 
 /**
- * A transaction cannot compare the revision of a deletion, so for an absent key the history is checked first. A key
- * that is both created and deleted between this check and the transaction goes unnoticed; no value is overwritten then.
+ * A transaction cannot compare the revision of a deletion, so for an absent key the history is checked. A key that is
+ * both created and deleted between this check and the transaction goes unnoticed; no value is overwritten then.
  */
-async function checkUnchanged(
-  kv: Kv,
-  key: Bytes,
-  present: GetResponse,
-  seen: number,
-  options: CallOptions,
-): Promise<void> {
-  if (seen > present.header.revision) throw futureRevision(seen, present.header.revision);
-  let newest = present.kvs[0];
+async function checkKeyUnchanged({ client: { kv }, key, options }: Scope, seen: number): Promise<void> {
+  let [newest] = (await kv.get(key, { ...options, keysOnly: true })).kvs;
   if (newest === undefined) {
     const { events, compactRevision } = await kv.history(key, { ...options, limit: 1 });
     newest = events[0]?.kv;
@@ -61,7 +115,18 @@ async function checkUnchanged(
   if (newest !== undefined && newest.modRevision > seen) throw changedError(seen);
 }
 
+/** A put shows in a key's revision, and a deletion in the number of keys. */
+async function checkPrefixUnchanged(scope: Scope, seen: number): Promise<void> {
+  const { client, key, rangeEnd, options } = scope;
+  const get = (more: GetOptions) => paced(scope, () => client.kv.get(key, { ...options, rangeEnd, ...more }));
+  const { kvs, count } = await get({ minModRevision: seen + 1, keysOnly: true, limit: 1 });
+  if (kvs.length === 0 && count === (await get({ revision: seen, countOnly: true })).count) return;
+  throw new QuorateError('Aborted', `${PREFIX_CHANGED} ${seen}; nothing was written`);
+}
+
 const CHANGED = 'quorate: the key has changed since revision';
+export const PREFIX_CHANGED = 'quorate: a key has changed since revision';
+export const REGISTERED_AGAIN = 'the key was registered again with the lease';
 
 const changedError = (seen: number): QuorateError =>
   new QuorateError('Aborted', `${CHANGED} ${seen}; nothing was written, read its history again`);

@@ -2,7 +2,9 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { Connection } from '../../client/connection/connection.js';
-import { undo } from '../../client/history/undo.js';
+import { WRITE_OVERHEAD_BYTES } from '../../client/history/undo-capacity.js';
+import { planUndo, undo } from '../../client/history/undo.js';
+import { PUT_RECORD_BYTES } from '../../store/state/prefix-sizes.js';
 import type { Client, KeyValue, Kv } from '../../client/index.js';
 import { kvOf } from '../../client/kv.js';
 import { toText } from '../../common/base/bytes.js';
@@ -102,12 +104,12 @@ for (const seed of [1, 2, 3, 4]) {
 }
 
 test('[safety] undo is refused when somebody writes between its reads and its transaction', async (t) => {
-  const { kv } = await open(t);
+  const { kv, lease } = await open(t);
   const [put, remove] = [() => kv.put('k', 'theirs'), () => kv.delete('k')];
   await kv.put('k', 'old');
   for (const write of [put, remove, put]) {
     const overtaken: Kv = { ...kv, txn: () => (void write(), kv.txn()) };
-    await assert.rejects(undo(overtaken, 'k', { to: 2 }), { code: 'Aborted', maybe_applied: false });
+    await assert.rejects(undo({ kv: overtaken, lease }, 'k', { to: 2 }), { code: 'Aborted', maybe_applied: false });
   }
   assert.equal((await kv.history('k')).events.length, 4);
 });
@@ -134,6 +136,39 @@ test('undo restores a lease that is alive, and needs a choice for one that has e
     assert.equal((await kv.get('k')).kvs[0]?.lease, chosen);
   }
 });
+
+test('undo of a key that was registered again advises its live lease, not lease 0', async (t) => {
+  const { kv, lease } = await open(t);
+  await kv.put('k', 'old', { lease: (await lease.grant(60_000, { id: 1n })).id });
+  await lease.revoke(1n);
+  await kv.put('k', 'new', { lease: (await lease.grant(60_000, { id: 0xabn })).id });
+  await assert.rejects(kv.undo('k', { to: 2 }), { code: 'NotFound', message: /again with the lease ab .*that lease$/ });
+});
+
+test('a program plans the undo of a prefix in a namespace, and writes the plan once', async (t) => {
+  const client = await open(t);
+  const inside = client.namespace('team/');
+  await Promise.all([inside.kv.put('a/1', 'old'), inside.kv.delete('a/1'), inside.kv.put('a/2', 'new')]);
+  await client.kv.put('a/3', 'outside');
+  const plan = await planUndo(inside, 'a/', { to: 2, prefix: true });
+  assert.deepEqual(
+    plan.steps.map(({ action }) => action),
+    ['put_back', 'delete'],
+  );
+  assert.equal(await inside.text.get('a/2'), 'new');
+  await plan.write();
+  assert.deepEqual([plan.revisions, plan.written], [[6], 2]);
+  const { kvs } = await client.kv.get('', { prefix: true });
+  assert.deepEqual(
+    kvs.map(({ key }) => Buffer.from(key).toString()),
+    ['a/3', 'team/a/1'],
+  );
+  await assert.rejects(plan.write(), /written before/);
+  await assert.rejects(planUndo(client, '', { to: 2, prefix: true }), /key is not provided/);
+  assert.equal((await client.kv.undo('a/', { to: 1, prefix: true } as never)).action, 'none');
+});
+
+test("an undo counts a write's bytes as the store does", () => assert.equal(WRITE_OVERHEAD_BYTES, PUT_RECORD_BYTES));
 
 test('wrong arguments are rejected with their value', async (t) => {
   const client = await open(t);

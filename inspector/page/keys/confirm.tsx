@@ -28,7 +28,8 @@ export function Confirm({ path, seen, to, written, closed }: Props) {
     dialog.current?.close();
     written(to === undefined ? `Deleted at revision ${revision}.` : `Put revision ${to} back as revision ${revision}.`);
   });
-  const withoutLease = failure?.code === 'NotFound';
+  // A key that was registered again has a live lease, which it must not lose.
+  const withoutLease = failure?.code === 'NotFound' && !failure.error.includes('registered again');
   const [title, action] =
     to === undefined
       ? ['Delete this key?', 'Delete']

@@ -30,8 +30,8 @@ async function withKeys(t: TestContext, count: number) {
     return Object.assign(builder, { commit: () => Promise.resolve(events.shift()?.()).then(() => commit()) });
   };
   const connect = async () => ({ ...fakeCluster(), kv: { ...kv, txn }, lease });
-  const undo = async (line: string, expectedCode = 0): Promise<string> => {
-    const terminal = scriptedTerminal();
+  const undo = async (line: string, expectedCode = 0, typed?: string): Promise<string> => {
+    const terminal = { ...scriptedTerminal(typed), isInteractive: () => typed !== undefined };
     const code = await runCommandLine(`undo ${line}`.split(' '), { terminal, environment: {}, connect });
     assert.equal(code, expectedCode, `${line}: ${terminal.stderr()}`);
     return terminal.stdout().toString() + terminal.stderr();
@@ -96,6 +96,50 @@ test('undo keeps live leases, and lists the keys whose lease ends before or duri
   assert.deepEqual(await state(), [['a/3', 'v', 3n]]);
   assert.match(await undo('--prefix a/ --to 4 --lease 0'), /\nput back 2 keys, changed 0/);
   assert.match(await undo('--prefix a/ --to 4 --lease 0'), /^nothing to undo/);
+});
+
+test('at a terminal, undo of a prefix asks before it writes', async (t) => {
+  const { kv, undo, state, before } = await withKeys(t, 2);
+  await kv.delete('a/', { prefix: true });
+  for (const typed of ['', '\n', 'no\n']) {
+    assert.match(await undo('--prefix a/ --to 3', 1, typed), /Put back 2 keys, change 0 and delete 0, .*\[y\/N\]/);
+  }
+  assert.deepEqual(await state(), []);
+  await undo('--prefix a/ --to 3', 0, 'y\n');
+  assert.deepEqual(await state(), before);
+  assert.doesNotMatch(await undo('--prefix a/ --to 1 --yes', 0, ''), /y\/N/);
+  assert.deepEqual(await state(), []);
+});
+
+test('[safety] undo leaves a key that was registered again its live lease, also with --lease 0', async (t) => {
+  const { kv, lease, undo, state } = await withKeys(t, 0);
+  await lease.grant(600_000, { id: 1n });
+  for (const key of ['a/again', 'a/gone']) await kv.put(key, 'old', { lease: 1n });
+  await lease.revoke(1n);
+  await kv.put('a/again', 'new', { lease: (await lease.grant(600_000, { id: 2n })).id });
+  assert.match(await undo('--prefix a/ --to 3 --lease 0'), /^skip \(registered again\) "a\/again"/);
+  assert.deepEqual(await state(), [
+    ['a/again', 'new', 2n],
+    ['a/gone', 'old', 0n],
+  ]);
+});
+
+test('a dry run of one key shows the write that the undo then makes', async (t) => {
+  const { undo } = await withKeys(t, 1);
+  assert.match(await undo('a/0 --to 2 --dry-run'), /^change +"a\/0"/);
+  assert.match(await undo('a/0 --to 2'), /^restored revision 2 as revision 3/);
+});
+
+test('an undo that runs out of space does not advise a compaction', async (t) => {
+  const { kv, events, undo } = await withKeys(t, 1);
+  await kv.delete('a/0');
+  const overRule = detailedError('NoSpace', 'the rule allows 1 B; old values count until they are compacted');
+  for (const error of [errorOf('NoSpace'), overRule]) {
+    events.push(() => Promise.reject(error));
+    const text = await undo('--prefix a/ --to 2', 1);
+    assert.match(text, /space exceeded; (the store has reached|the rule allows 1 B).*; raise that limit/);
+    assert.doesNotMatch(text, /compact/);
+  }
 });
 
 test('[safety] undo reads a compacted revision only from files of its cluster that cover it', async (t) => {

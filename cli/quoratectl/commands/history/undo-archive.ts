@@ -1,5 +1,7 @@
 /** Reads the past of a range from a backup directory, for `undo --from`. */
-import { compareBytes, hex16, isNul } from '../../../../common/base/bytes.js';
+import type { OldPair } from '../../../../client/history-types.js';
+import { grouped } from '../../../../client/history/undo-scope.js';
+import { compareBytes, hex16 } from '../../../../common/base/bytes.js';
 import { momentText } from '../../../../common/base/moments.js';
 import { Archive } from '../../../../store/archive/archive.js';
 import { ArchiveError } from '../../../../store/archive/types.js';
@@ -7,14 +9,13 @@ import { FileDisk } from '../../../../store/engine/file-disk.js';
 import { openPast } from '../../../../store/restore/open-past.js';
 import type { CommandContext } from '../../command-context.js';
 import { CommandFailure, exitCodes } from '../../command-error.js';
-import { grouped, Pace } from './undo-pace.js';
-import type { OldPair, Scope } from './undo-plan.js';
+import { progressOn } from './undo-output.js';
 import { realClock } from '../../../../server/process/clock.js';
 
 /** [safety] Only the running cluster's files are read: another cluster's revisions and leases mean something else. */
-export async function openDirectory(context: CommandContext, directory: string, key: Uint8Array) {
+export async function openDirectory(context: CommandContext, directory: string, key: Uint8Array, isPrefix: boolean) {
   const { kv } = await context.client();
-  const { header } = await new Pace(context.terminal).send(() => kv.get(key, { countOnly: true }));
+  const { header } = await kv.get(key, { countOnly: true });
   const archive = new Archive(new FileDisk('.'), [directory]);
   const clusters = await archive.clusters();
   const files = clusters.find(({ cluster }) => cluster === header.clusterId);
@@ -37,12 +38,13 @@ export async function openDirectory(context: CommandContext, directory: string, 
     return revision;
   };
 
-  const pairsAt = async ({ key: first, rangeEnd, pace }: Scope, revision: number): Promise<OldPair[]> => {
+  const pairsAt = async (revision: number): Promise<OldPair[]> => {
+    const report = progressOn(context.terminal);
     const past = await openPast(archive, files, {
       clock: realClock,
       revision,
-      includes: (key) => compareBytes(key, first) >= 0 && (isNul(rangeEnd) || compareBytes(key, rangeEnd) < 0),
-      progress: (done) => pace.report(`read ${grouped(done)} revisions from the archive`),
+      includes: (each) => compareBytes(isPrefix ? each.subarray(0, key.length) : each, key) === 0,
+      progress: (done) => report(`read ${grouped(done)} revisions from the archive`),
       warn,
     });
     const pairs: OldPair[] = [];
@@ -50,12 +52,12 @@ export async function openDirectory(context: CommandContext, directory: string, 
       for await (const kvs of past.keys()) {
         for (const { key, value, lease } of kvs)
           pairs.push({ key: new Uint8Array(key), value: new Uint8Array(value), lease });
-        pace.report(`read ${grouped(pairs.length)} keys from the archive`);
+        report(`read ${grouped(pairs.length)} keys from the archive`);
       }
     } finally {
       await past.file.close();
     }
-    return pairs.sort((a, b) => compareBytes(a.key, b.key));
+    return pairs;
   };
   return { revisionAt, pairsAt };
 }

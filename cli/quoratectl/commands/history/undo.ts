@@ -1,6 +1,7 @@
 /** `undo`: makes a key or a prefix what it was at an earlier revision. */
 import type { Command } from 'commander';
 import type { UndoResponse } from '../../../../client/history-types.js';
+import { REGISTERED_AGAIN } from '../../../../client/history/undo.js';
 import { QuorateError } from '../../../../common/api/errors.js';
 import { MomentError, parseMoment } from '../../../../common/base/moments.js';
 import { realClock } from '../../../../server/process/clock.js';
@@ -14,13 +15,15 @@ import { boolFlag, countFlag, fileFlag, nameFlag } from '../../command-line/flag
 import { leaseOf } from '../put.js';
 import { keyOf, refuseNegative } from './arguments.js';
 import { revisionFlag, revisionOf } from './revision-flag.js';
-import { undoRange } from './undo-range.js';
+import { progressOn } from './undo-output.js';
+import { undoPlanned } from './undo-planned.js';
 
 interface UndoFlags {
   readonly to: number | Date;
   readonly toTime: string;
   readonly prefix: boolean;
   readonly dryRun: boolean;
+  readonly yes: boolean;
   readonly from: string;
   readonly seen: number;
   readonly lease: string;
@@ -38,6 +41,7 @@ export const undoCommand = (): Command =>
     .addOption(nameFlag('--to-time', '', 'time to go back to, such as 14:05Z or "2h ago"'))
     .addOption(boolFlag('--prefix', false, 'undo all keys that begin with the key'))
     .addOption(boolFlag('--dry-run', false, 'show what would be written, and write nothing'))
+    .addOption(boolFlag('--yes', false, 'with --prefix at a terminal: write without asking'))
     .addOption(fileFlag('--from', 'backup directory to read a compacted revision from'))
     .addOption(countFlag('--seen', 'refuse if the key has changed since this revision (default: the latest)'))
     .addOption(nameFlag('--lease', '', 'lease ID (in hexadecimal) to attach, 0 for none (default: the one it had)'));
@@ -57,7 +61,7 @@ function targetOf({ to, toTime }: UndoFlags): number | Date {
 }
 
 const undo: Run<UndoFlags> = async (context, words, flags) => {
-  const { seen, lease, prefix, dryRun, from } = flags;
+  const { seen, lease, prefix, dryRun, yes, from } = flags;
   const key = keyOf('undo', words, '--to 42');
   const target = targetOf(flags);
   refuseNegative({ seen });
@@ -74,14 +78,18 @@ const undo: Run<UndoFlags> = async (context, words, flags) => {
   // Before the write, so that a command that fails has changed nothing.
   if (!(format in undoOutput)) throw unsupportedFormat(format);
   const directory =
-    from === '' ? undefined : await (await import('./undo-archive.js')).openDirectory(context, from, key);
+    from === '' ? undefined : await (await import('./undo-archive.js')).openDirectory(context, from, key, prefix);
   const to = await (directory && target instanceof Date ? directory.revisionAt(target) : revisionOf(context, target));
   const options = { to, seen: seen || undefined, lease: chosenLease };
-  if (prefix || dryRun || directory)
-    return undoRange(context, { ...options, key, prefix, dryRun, archived: directory?.pairsAt });
+  if (prefix || dryRun || directory) {
+    const onProgress = progressOn(context.terminal);
+    const readCompacted = directory?.pairsAt;
+    return undoPlanned(context, { ...options, key, prefix, dryRun, yes, onProgress, readCompacted });
+  }
   const response = await (await context.client()).kv.undo(key, options).catch((error: unknown) => {
     if (!(error instanceof QuorateError) || error.code !== 'NotFound' || lease !== '') throw error;
-    throw new CommandFailure(exitCodes.error, `${error.message}: --lease ID or --lease 0`);
+    const advice = error.message.includes(REGISTERED_AGAIN) ? '--lease ID' : '--lease ID or --lease 0';
+    throw new CommandFailure(exitCodes.error, `${error.message}: ${advice}`);
   });
   await context.print(undoOutput, { ...response, to });
 };

@@ -1,0 +1,101 @@
+/** Finds out, before the first write, whether an undo fits the quota and the limits of its prefixes. */
+import { detailedError, QuorateError } from '../../common/api/errors.js';
+import { type LimitRule, LimitRules } from '../../common/api/limit-rules.js';
+import { pairBytes } from '../../common/api/sizes.js';
+import { concatBytes } from '../../common/base/bytes.js';
+import { namespacePrefixOf } from '../namespace.js';
+import type { CallOptions, Client, RuleUsage } from '../types.js';
+import type { Step } from './undo-plan.js';
+import { grouped } from './undo-scope.js';
+
+export type CapacityClient = Pick<Client, 'cluster' | 'maintenance'>;
+
+/** What the store takes for a put beyond its key and value. A deletion takes less. */
+export const WRITE_OVERHEAD_BYTES = 51;
+
+const SIZE_LIMITS = ['bytes', 'keys'] as const;
+
+/** What an undo adds below one prefix of a rule. */
+interface Growth {
+  readonly rule: LimitRule;
+  readonly prefix: string;
+  bytes: number;
+  keys: number;
+}
+
+export const noSpaceError = (cause: string): QuorateError =>
+  detailedError('NoSpace', `${cause}; raise that limit, and keep the history: the old values are read from it`);
+
+const bytesOf = (step: Step): number => WRITE_OVERHEAD_BYTES + pairBytes(step);
+const nameOf = (prefix: Uint8Array): string => new TextDecoder().decode(prefix);
+
+/** Undefined if the writes fit. The leader enforces the limits, so its figures count. */
+export async function findShortage(
+  client: CapacityClient,
+  writes: readonly Step[],
+  options: CallOptions,
+): Promise<QuorateError | undefined> {
+  // Deletions are never refused for their size.
+  if (writes.every(({ action }) => action === 'delete')) return undefined;
+  // A replica, an old member or a NATS permission may withhold the figures. The leader still checks each write.
+  const leader = await leaderName(client, options).catch(() => undefined);
+  if (leader === undefined) return undefined;
+  const [status, usage] = await Promise.all([
+    client.maintenance.status(leader, options).catch(() => undefined),
+    client.maintenance.usage(leader, options).catch(() => undefined),
+  ]);
+
+  const bytes = writes.reduce((sum, step) => sum + bytesOf(step), 0);
+  if (status !== undefined && status.dbSizeQuota > 0 && status.dbSizeInUse + bytes > status.dbSizeQuota) {
+    return shortage(`${grouped(bytes)} bytes`, '--quota-backend-bytes', status.dbSizeQuota, status.dbSizeInUse);
+  }
+  const rows = usage?.rows.filter(({ kind }) => kind === 'prefix') ?? [];
+  for (const growth of growthsOf(writes, rows, namespacePrefixOf(client))) {
+    const { rule, prefix } = growth;
+    const row = rows.find((each) => each.rule === rule.pattern && nameOf(each.scope) === prefix);
+    for (const name of SIZE_LIMITS) {
+      const used = row?.uses.find((use) => use.name === name)?.used ?? 0;
+      const limit = rule.values[name] ?? Infinity;
+      if (growth[name] <= 0 || used + growth[name] <= limit) continue;
+      const needed = `${grouped(growth[name])} ${name} below ${JSON.stringify(prefix)}`;
+      return shortage(needed, `the rule ${JSON.stringify(rule.pattern)} of --limits-file`, limit, used);
+    }
+  }
+  return undefined;
+}
+
+function shortage(needed: string, setting: string, limit: number, used: number): QuorateError {
+  const allowed = `${grouped(used)} are in use, and ${setting} allows ${grouped(limit)}`;
+  return noSpaceError(`nothing was written: the undo adds ${needed}, ${allowed}`);
+}
+
+async function leaderName({ cluster, maintenance }: CapacityClient, options: CallOptions): Promise<string | undefined> {
+  const [{ leader }, { members }] = await Promise.all([
+    maintenance.status(undefined, options),
+    cluster.memberList(options),
+  ]);
+  return members.find(({ id }) => id === leader)?.name;
+}
+
+function growthsOf(writes: readonly Step[], rows: readonly RuleUsage[], namespace: Uint8Array): Iterable<Growth> {
+  const rules = new LimitRules([...new Map(rows.map((row) => [row.rule, ruleOf(row)])).values()]);
+  const growths = new Map<string, Growth>();
+  for (const step of writes) {
+    const key = concatBytes([namespace, step.key]);
+    for (const { rule, length } of rules.ofKey(key)) {
+      const prefix = nameOf(key.subarray(0, length));
+      const id = JSON.stringify([rule.pattern, prefix]);
+      const growth = growths.get(id) ?? { rule, prefix, bytes: 0, keys: 0 };
+      growth.bytes += bytesOf(step);
+      if (step.action === 'put_back') growth.keys += 1;
+      if (step.action === 'delete') growth.keys -= 1;
+      growths.set(id, growth);
+    }
+  }
+  return growths.values();
+}
+
+function ruleOf({ rule, uses }: RuleUsage): LimitRule {
+  const limitOf = (name: string): number => uses.find((use) => use.name === name && use.limit >= 0)?.limit ?? Infinity;
+  return { kind: 'prefix', pattern: rule, values: { bytes: limitOf('bytes'), keys: limitOf('keys') } };
+}

@@ -1,0 +1,88 @@
+/** Writes the steps of an undo, in transactions that compare the revision of each key. */
+import { errors, isError, QuorateError } from '../../common/api/errors.js';
+import { pairBytes } from '../../common/api/sizes.js';
+import { canceledError } from '../connection/wait.js';
+import { compare, op } from '../txn.js';
+import type { ResponseHeader } from '../types.js';
+import { noSpaceError } from './undo-capacity.js';
+import type { Step } from './undo-plan.js';
+import { grouped, keysText, paced, type Scope } from './undo-scope.js';
+
+export class UndoWriter {
+  /** One for each transaction that has succeeded. */
+  readonly headers: ResponseHeader[] = [];
+  written = 0;
+  // Both shrink if the members have lower limits.
+  #keys_max = 128;
+  #bytes_max = 512 << 10;
+
+  constructor(private readonly scope: Scope) {}
+
+  /** A step that cannot be written gets the action `conflict` or `lease_ended`. `signal` stops between transactions. */
+  async write(steps: readonly Step[], signal = this.scope.options.signal): Promise<void> {
+    // Deletions come first, because they free capacity under a limit on keys.
+    const writes = ['delete', 'change', 'put_back'].flatMap((action) => steps.filter((step) => step.action === action));
+    let batch: Step[] = [];
+    let bytes = 0;
+    for (const step of writes) {
+      if (batch.length >= this.#keys_max || bytes + pairBytes(step) > this.#bytes_max) {
+        await this.#commit(batch, signal);
+        this.scope.report(`wrote ${grouped(this.written)} of ${keysText(writes.length)}`);
+        batch = [];
+        bytes = 0;
+      }
+      batch.push(step);
+      bytes += pairBytes(step);
+    }
+    await this.#commit(batch, signal);
+  }
+
+  /** A refused batch is halved until it fits, or until the key that is at fault stands alone. */
+  async #commit(batch: readonly Step[], signal: AbortSignal | undefined): Promise<void> {
+    const [first] = batch;
+    if (first === undefined) return;
+    if (signal?.aborted) throw canceledError(signal.reason);
+    const half = Math.ceil(batch.length / 2);
+    let obstacle: Step['action'] = 'conflict';
+    try {
+      const succeeded = await paced(this.scope, () => this.#transact(batch), signal);
+      if (succeeded) return;
+    } catch (error) {
+      if (isError(error, 'LeaseNotFound')) obstacle = 'lease_ended';
+      else if (isNoSpace(error)) {
+        // A deletion frees capacity only for later transactions, so the halves may fit.
+        if (batch.length === 1 || first.action !== 'delete') throw noSpaceError(causeOf(error));
+      } else if (batch.length === 1) throw error;
+      else if (isError(error, 'TooManyOps')) this.#keys_max = half;
+      else if (isError(error, 'RequestTooLarge'))
+        this.#bytes_max = batch.reduce((sum, step) => sum + pairBytes(step), 0) / 2;
+      else throw error;
+    }
+    if (batch.length === 1) first.action = obstacle;
+    else for (const part of [batch.slice(0, half), batch.slice(half)]) await this.#commit(part, signal);
+  }
+
+  async #transact(batch: readonly Step[]): Promise<boolean> {
+    const { header, succeeded } = await this.scope.client.kv
+      .txn()
+      .if(...batch.map(({ key, seen }) => compare.modRevision(key).equals(seen)))
+      .then(
+        ...batch.map(({ action, key, value, lease }) =>
+          action === 'delete' ? op.delete(key) : op.put(key, value, { lease }),
+        ),
+      )
+      .commit(this.scope.options);
+    if (succeeded) {
+      this.headers.push(header);
+      this.written += batch.length;
+    }
+    return succeeded;
+  }
+}
+
+const isNoSpace = (error: unknown): error is QuorateError =>
+  error instanceof QuorateError && error.message.startsWith(errors.NoSpace.message);
+
+/** A member's error names the rule between two semicolons. Its advice after them, to compact, is wrong for an undo. */
+const causeOf = ({ message }: QuorateError): string =>
+  /; (.*); /s.exec(message)?.[1] ?? 'the store has reached --quota-backend-bytes';
