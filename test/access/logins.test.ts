@@ -2,13 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connect as connectRaw, headers, RequestStrategy } from 'nats';
-import { connect, createMutex, openSession, type Watcher } from '../../client/index.js';
-import { pause } from '../../server/process/clock.js';
-import { leaderOf } from '../process/support/cluster.js';
+import { connect, type Watcher } from '../../client/index.js';
 import { withCluster } from '../process/support/with-cluster.js';
+import { keysOf } from './watched-keys.js';
 
-const TOKEN_TTL_S = 2;
-const cluster = await withCluster({ flags: { 'bcrypt-cost': '4', 'auth-token-ttl': String(TOKEN_TTL_S) } });
+const cluster = await withCluster({ flags: { 'bcrypt-cost': '4' } });
 const as = (username: string) => cluster.connect({ username, userPassword: `${username}-secret`, timeoutMs: 60_000 });
 const [root, anna, nobody] = [await as('root'), await as('anna'), await cluster.connect({ timeoutMs: 600_000 })];
 const raw = await connectRaw({ servers: [...cluster.servers] });
@@ -16,15 +14,6 @@ cluster.beforeStop(() => raw.close());
 
 const userEmpty = { code: 'InvalidArgument', message: 'etcdserver: user name is empty' };
 const denied = { code: 'PermissionDenied', message: 'etcdserver: permission denied', maybe_applied: false };
-
-async function keysOf(watcher: Watcher, count = Infinity): Promise<string[]> {
-  const keys: string[] = [];
-  for await (const { events } of watcher) {
-    keys.push(...events.map(({ kv }) => Buffer.from(kv.key).toString()));
-    if (keys.length >= count) break;
-  }
-  return keys;
-}
 
 async function request(subject: string, body: object | string, token?: string): Promise<string> {
   const given = headers();
@@ -135,29 +124,6 @@ test('a denied lease is lost alone, and a watcher ends when its right is taken a
   const ended = assert.rejects(keysOf(watcher), denied);
   await root.auth.roleRevokePermission('a', 'c');
   await ended;
-});
-
-test('with an expired token and a new leader, watchers, locks, large puts and snapshots go on', async () => {
-  const watcher = anna.watch('a/later/', { prefix: true });
-  await watcher.created;
-  const session = await openSession(anna, { ttlMs: 60_000 });
-  await pause(1_000 * TOKEN_TTL_S + 100);
-  const second = anna.watch('a/later/2');
-  await second.created;
-  const leader = await leaderOf(nobody, cluster.names);
-  await pause(1_000 * TOKEN_TTL_S + 100);
-  await cluster.kill(leader, 'SIGKILL');
-  await anna.kv.put('a/later/1', new Uint8Array(1_200_000));
-  await cluster.start(leader);
-  await createMutex(session, 'a/lock').lock();
-  await anna.kv.put('a/later/2', '');
-  assert.deepEqual(await keysOf(watcher, 2), ['a/later/1', 'a/later/2']);
-  assert.deepEqual(await keysOf(second, 1), ['a/later/2']);
-  await session.close();
-  const snapshot = await root.maintenance.snapshot();
-  let bytes = 0;
-  for await (const chunk of snapshot) bytes += chunk.length;
-  assert.equal(bytes, snapshot.sizeBytes);
 });
 
 test('a new password ends the watchers and calls of the old one; the same one again goes unnoticed', async () => {
