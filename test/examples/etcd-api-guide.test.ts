@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { conversations, patternOf, startDocumentCluster } from '../examples/document-cluster.js';
-import { missing } from './side-by-side.js';
+import { conversations, patternOf, startDocumentCluster } from './document-cluster.js';
+import { missing } from '../interop/side-by-side.js';
 
 const page = readFileSync(new URL('../../../docs/etcd-api.md', import.meta.url), 'utf8');
 

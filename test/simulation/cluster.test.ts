@@ -7,6 +7,7 @@ import './restore.suite.js';
 import './rewind.suite.js';
 import './force-new-cluster.suite.js';
 import './variants/listed-variants.suite.js';
+import './rare-paths.suite.js';
 import './auth.suite.js';
 import './members/random.suite.js';
 import './members/changes.suite.js';

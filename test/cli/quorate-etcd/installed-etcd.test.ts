@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
-import { etcdFlags } from '../../cli/quorate-etcd/flags.js';
-import { whatIsMissing } from './etcd-process.js';
+import { etcdFlags } from '../../../cli/quorate-etcd/flags.js';
+import { whatIsMissing } from '../../interop/etcd-process.js';
 
 test('every flag of the installed etcd is known, and is a switch if it is one there', { skip: whatIsMissing() }, () => {
   const { stdout, stderr } = spawnSync('etcd', ['--help'], { encoding: 'utf8' });
